@@ -23,6 +23,8 @@ export interface UpgradeRun {
    * The run before this one did not end well, so what it left is not verified, even where nothing is pending.
    */
   readonly isUnverified: boolean;
+  /** Name of the step at which it ended, where that is known. */
+  readonly leftStep?: string | undefined;
   /** Of this package. */
   readonly toolVersion: string;
   /** The live cluster as one value. */

@@ -15,6 +15,7 @@ import { requireGoingOn } from "./stopping";
 import { oneAtATime } from "./checks";
 import { newRecord, type RunState, type Step, type UpgradeRun } from "./run-state";
 import { steps } from "./steps";
+import { warnOfLeftManifests } from "./steps/upgrade-kubernetes";
 
 /**
  * Brings the cluster to the request, hop by hop. After every step that changed the cluster it observes and
@@ -30,6 +31,7 @@ export async function runUpgrade(upgrade: UpgradeRun): Promise<RunResult> {
   const run = await begin(upgrade);
   const endSilence = hasClusterChanges(run.planned.plan) ? keepSilence(run) : undefined;
   try {
+    warnOfLeftManifests(run);
     for (const step of steps.first) {
       if (step.isDue(run)) requireGoingOn(run, "before it changed anything");
       await runStep(run, step);

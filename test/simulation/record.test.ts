@@ -218,6 +218,21 @@ describe("the record of a run", () => {
     assert.equal(recordIn(stage), allFellBack(stage));
   });
 
+  for (const [name, kubernetesVersion, isWarned] of [
+    ["upgrade-kubernetes", "1.35.1", true],
+    ["upgrade-kubernetes", "1.34.1", false],
+    ["verify-kubernetes", "1.35.1", false],
+  ] as const) {
+    it(`${isWarned ? "warns" : "says nothing"} of manifests after an end at ${name}, with Kubernetes ${kubernetesVersion} everywhere`, async () => {
+      const stage = await openFive({}, { talosVersion: requested, kubernetesVersion });
+      leave(stage, recordText(buildRecord({ clusterUid: uidOf(stage), step: { name, since: 0 } })));
+      const ran = await runUp(stage);
+      assertDone(stage, ran);
+      const advice = /CoreDNS.*: talosctl upgrade-k8s --to \S+ -n \S+ --manifests-no-prune$/m;
+      assert.equal(advice.test(ran.lines.join("\n")), isWarned);
+    });
+  }
+
   it("is on the lease during a run, and is removed after its success", async () => {
     const stage = await openFive();
     let seen = 0;

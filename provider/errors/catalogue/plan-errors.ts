@@ -172,7 +172,7 @@ export const planErrors = {
     why: ({ node = unknownNode, address = "no address", system = "another system" }) =>
       `${node} runs ${system}: talosctl upgrade-k8s expects Talos on every node and fails at ${address}.`,
     next: () =>
-      "Upgrade Talos alone with upgradeType: os, which skips such nodes. Upgrade Kubernetes by hand: talosctl upgrade-k8s --upgrade-kubelet=false, then each kubelet, on other systems by their own means.",
+      "Upgrade Talos alone with upgradeType: os, which skips such nodes. Upgrade Kubernetes by hand: talosctl upgrade-k8s --upgrade-kubelet=false (from talosctl 1.13 on with --manifests-no-prune), then each kubelet, on other systems by their own means.",
     blame: "cluster",
   },
   NODE_IN_CONTAINER: {

@@ -227,6 +227,7 @@ async function runUpgrade(
         toolVersion,
         neededBackups: () => neededBackups(earlier),
         isUnverified: isResumed,
+        leftStep: earlier.records[0]?.step?.name,
         observe: () => cluster.observe(),
         plan: async (seen) => {
           const left = { stored: stored?.fallbacks, recorded: nodes(), areHooksLeft };

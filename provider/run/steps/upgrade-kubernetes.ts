@@ -146,12 +146,26 @@ async function completeManifests(
   const result = await runTalosctl(run, change, deadlineMs);
   if (result?.exitCode !== 0) await requireVersions(run, result);
   if (result === undefined || !hasFailed(run, result)) return;
-  const { to } = change;
+  warnOfManifests(run, change.to, `${describeOutcome(result)}. Repair the cause, then run`);
+}
+
+/**
+ * Only kube-proxy tells by its version that talosctl got as far as the manifests, and many clusters have none. A
+ * later hop of Kubernetes writes them anyway.
+ */
+export function warnOfLeftManifests(run: RunState): void {
+  if (run.leftStep !== upgradeKubernetes.name) return;
+  if (run.planned.plan.hops.some(({ kind }) => kind === "kubernetes")) return;
+  const version = lowestOfPods(run);
+  if (version === undefined || countLagging(run.snapshot, version) > 0) return;
+  warnOfManifests(run, version, "the previous run ended early. When this one is done, run");
+}
+
+function warnOfManifests(run: RunState, to: Version, advice: string): void {
   const { address } = requireControlPlaneNode(run);
-  const outcome = describeOutcome(result);
   const again = ["--to", to, ...imageFlags(ownRepositories(run.snapshot.nodes)), "-n", address];
   run.ports.reporter.warn(
-    `Kubernetes runs ${to}, but some of its manifests, such as CoreDNS, may be missing: ${outcome}. Repair the cause, then run: talosctl upgrade-k8s ${again.join(" ")}`,
+    `Kubernetes runs ${to}, but some of its manifests, such as CoreDNS, may be old or missing: ${advice} (before talosctl 1.13 without the last flag): talosctl upgrade-k8s ${again.join(" ")} --manifests-no-prune`,
   );
 }
 
@@ -172,19 +186,36 @@ async function waitUntilDoneOrEnded(
   command: StartedCommand,
   version: Version,
 ): Promise<void> {
-  const unheard = { ...run, ports: { ...run.ports, reporter: nobody } };
+  let seen = run.snapshot;
+  const observe = async () => (seen = await run.observe());
+  const unheard = { ...run, observe, ports: { ...run.ports, reporter: nobody } };
   const { clock, reporter } = run.ports;
+  let told: string | undefined;
   let still = { missing: "", since: clock.now() };
   while (!command.hasEnded()) {
     await letEnd(clock, command, lookEveryMs);
     if (command.hasEnded()) return;
+    const before = seen;
     const missing = await waitForKubernetes(unheard, { version, deadlineMs: 0 });
     if (missing === undefined) return;
     if (missing !== still.missing) still = { missing, since: clock.now() };
     const stillMs = clock.now() - still.since;
-    if (stillMs >= standstillMs)
+    const away = seen === before ? undefined : describeKubeletAway(before, seen);
+    if (away !== undefined && away !== told) reporter.warn(away);
+    told = away ?? told;
+    if (away !== undefined) reporter.status(away);
+    else if (stillMs >= standstillMs)
       reporter.status(`Kubernetes: no progress for ${describeDuration(stillMs)}: ${missing}`);
   }
+}
+
+/** One that only restarts is back by the next look. */
+function describeKubeletAway(before: ClusterSnapshot, now: ClusterSnapshot): string | undefined {
+  const notReady = ({ nodes }: ClusterSnapshot) => nodes.filter((node) => !node.kubernetesReady);
+  const names = new Set(notReady(before).map(({ name }) => name));
+  const node = notReady(now).find(({ name }) => names.has(name));
+  if (node === undefined) return undefined;
+  return `${node.name} is not Ready, and Kubernetes will evict its pods within minutes. See why: talosctl logs kubelet -n ${node.address}`;
 }
 
 /** The exit code decides nothing but how long it is worth to wait, and what the error says. */

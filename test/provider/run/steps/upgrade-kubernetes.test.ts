@@ -209,6 +209,28 @@ describe("step upgrade-kubernetes", () => {
     assert.match(told?.text ?? "", /kube-apiserver on demo-control-plane-1 runs 1\.34\.1/);
   });
 
+  for (const [title, downMs, warnings] of [
+    ["names a kubelet that stays away before its pods are evicted, and warns once", 240_000, 1],
+    ["says nothing of a kubelet that only restarts", 70_000, 0],
+  ] as const) {
+    it(title, async () => {
+      const simulation = simulate();
+      const { lines } = await performWith(simulation, (upgrade, run) => async (...given) => {
+        const lift = armFault(simulation.world, {
+          kind: "kubelet-not-ready",
+          node: "demo-worker-1",
+        });
+        await run.ports.clock.sleep(downMs);
+        lift();
+        return upgrade(...given);
+      });
+      const advice = /demo-worker-1 is not Ready.* talosctl logs kubelet -n 10\.5\.0\.5$/;
+      const kinds = lines.filter(({ text }) => advice.test(text)).map(({ kind }) => kind);
+      assert.equal(kinds.filter((kind) => kind === "warn").length, warnings);
+      assert.equal(kinds.includes("status"), warnings > 0);
+    });
+  }
+
   it("ends a talosctl that hangs although everything runs the version", async () => {
     const simulation = simulate();
     const { error } = await performWith(simulation, (upgrade) => async (command, options) => {
