@@ -113,7 +113,8 @@ function describe({ isGood, text, complaint }: Answer): readonly string[] {
   const told = documents.length === 0 ? text.split("\n") : documents.flatMap(linesOf);
   const lines = [...told, ...(isGood ? [] : ["exit code 1", ...complaint.split("\n")])]
     .map((line) => mask(line).trim())
-    .filter((line) => line !== "");
+    // talosctl says that only if the answer is slower than its own display.
+    .filter((line) => line !== "" && !line.endsWith("waiting for actor ID"));
   return [...new Set(lines)];
 }
 
