@@ -153,7 +153,8 @@ function describeDuration(milliseconds: number): string {
 }
 
 // Real programs in real time come first: they take longest, and must not compete with the others for the processor.
-const first = ["engine", "wire", "quorum", "demo"];
+// The real nodes come before the emulated machine, because they show a fault sooner.
+const first = ["engine", "wire", "quorum", "demo", "real/nodes.test.js"];
 // These only compute and have no deadlines. The stories come last, because they use every free core.
 const last = ["parsers", "simulation"];
 
@@ -193,9 +194,8 @@ function byTurn(a: string, b: string): number {
 }
 
 function rank(file: string): number {
-  const folder = file.split("/")[0] ?? "";
-  if (first.includes(folder)) return first.indexOf(folder) - first.length;
-  return last.indexOf(folder) + 1;
+  const holds = (path: string): boolean => `${file}/`.startsWith(`${path}/`);
+  return first.some(holds) ? first.findIndex(holds) - first.length : last.findIndex(holds) + 1;
 }
 
 // Developers name sources (`test/tools`, `test/**/lock.test.ts`). This gives the compiled files.

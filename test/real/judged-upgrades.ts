@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
+import type { Context } from "mocha";
 import type { Access } from "../../accept/ask";
 import { judge, type Versions } from "../../accept/judge";
 import { look } from "../../accept/look";
@@ -18,6 +19,12 @@ export interface JudgedUpgrades {
   up(): StartedCommand;
   /** Looks at the cluster before, meanwhile and afterwards. */
   judged(wanted: Versions, upgrade: () => Promise<unknown>): Promise<void>;
+}
+
+/** For `afterEach`: the runner tells of a spec only when all of it has ended, which is an hour later. */
+export function tellOutcome(this: Context): void {
+  const { state = "", title = "", duration = 0, err } = this.currentTest ?? {};
+  console.error(`${state} after ${Math.round(duration / 1_000)} s: ${title}`, err?.message ?? "");
 }
 
 export async function openUpgrades({ directory, registry }: RealCluster): Promise<JudgedUpgrades> {
@@ -51,7 +58,14 @@ export async function openUpgrades({ directory, registry }: RealCluster): Promis
         ...settings,
       });
     },
-    up: () => engine.start("dev", "up", "--yes", "--skip-preview"),
+    up: () => {
+      const started = engine.start("dev", "up", "--yes", "--skip-preview");
+      const ended = started.ended.then((outcome) => {
+        console.error(outcome.output);
+        return outcome;
+      });
+      return { ...started, ended };
+    },
     judged: async (wanted, upgrade) => {
       const before = await look(access, { minutes: 5 });
       const watching = startWatching(access, before.nodes);
@@ -66,6 +80,7 @@ export async function openUpgrades({ directory, registry }: RealCluster): Promis
       const good = { isGood: true, codes: [] };
       const told = { up: good, previewAfterwards: good, minutes: 0, after, seen };
       const findings = judge({ request: wanted, before, upgrade: told });
+      console.error("seen meanwhile:", JSON.stringify(seen));
       assert.deepEqual(
         findings.filter(({ isGood }) => !isGood),
         [],

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { findTalosctl } from "../../tools/find-tools";
 import { askAll, requireRecorded } from "../contract/talos-answers";
 import { fail, succeed } from "../engine/support/engine";
-import { type JudgedUpgrades, openUpgrades } from "./judged-upgrades";
+import { type JudgedUpgrades, openUpgrades, tellOutcome } from "./judged-upgrades";
 import { type RealCluster, startRealMachine } from "./real-cluster";
 
 const kubernetes = "1.35.0";
@@ -20,6 +20,8 @@ describe("pulumi up on a real Talos machine", () => {
       upgrades.engine.remove();
     });
   });
+
+  afterEach(tellOutcome);
 
   after(async () => {
     for (const end of endings) await end();

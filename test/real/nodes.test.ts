@@ -1,18 +1,21 @@
 import assert from "node:assert/strict";
+import { readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { spawnSync } from "node:child_process";
 import { setTimeout } from "node:timers/promises";
-import { type Access, askKubernetes, askTalos } from "../../accept/ask";
+import type { Versions } from "../../accept/judge";
+import { type Access, type Answer, askKubernetes, askTalos } from "../../accept/ask";
 import { askAll, requireRecorded, unknown } from "../contract/talos-answers";
 import { fail, succeed } from "../engine/support/engine";
 import { findTalosctl } from "../../tools/find-tools";
 import { endLanguageHostsOf, signalProvider, whenNobodyWorks } from "../engine/support/traces";
 import { program } from "../cli/run-program";
-import { type JudgedUpgrades, openUpgrades } from "./judged-upgrades";
+import { type JudgedUpgrades, openUpgrades, tellOutcome } from "./judged-upgrades";
 import { type RealCluster, startRealNodes } from "./real-cluster";
 
-const wanted = { talos: "1.13.4", kubernetes: "1.35.0" };
-const versions = ["--talos", "1.13.0,1.13.4", "--kubernetes", "1.34.0,1.35.0"];
+const nextMinor = { talos: "1.13.0", kubernetes: "1.35.0" };
+const nextPatches = { talos: "1.13.4", kubernetes: "1.35.1" };
+const versions = ["--talos", "1.13.0,1.13.4", "--kubernetes", "1.34.0,1.35.0,1.35.1"];
 
 describe("pulumi up on real Talos nodes", () => {
   let nodes: RealCluster;
@@ -28,6 +31,8 @@ describe("pulumi up on real Talos nodes", () => {
     });
   });
 
+  afterEach(tellOutcome);
+
   after(async () => {
     for (const end of endings) await end();
   });
@@ -41,11 +46,43 @@ describe("pulumi up on real Talos nodes", () => {
     return text;
   };
 
+  /** Gives the worker its first machine configuration, with another setting of its kubelet. */
+  const configureKubelet = async (setting: string): Promise<void> => {
+    const first = await readFile(join(nodes.directory, "config", "worker-1.yaml"), "utf8");
+    const file = join(nodes.directory, "config", "changed.yaml");
+    await writeFile(file, first.replace("failCgroupV1: false", setting));
+    await tellWorker("apply-config", "--file", file);
+  };
+
+  const tellWorker = (...command: readonly string[]) =>
+    requireGood(askTalos(upgrades.access, ["--nodes", nodes.workers.join(), ...command]));
+
+  const judged = (wanted: Versions, upgrade: () => Promise<unknown>) =>
+    withinBudget(upgrades.access, () => upgrades.judged(wanted, upgrade));
+
+  const killUpAt = async (line: RegExp): Promise<void> => {
+    const { engine, up } = upgrades;
+    const killed = up();
+    await killed.said(line);
+    killed.signal("SIGKILL");
+    signalProvider({ engine }, "SIGKILL");
+    endLanguageHostsOf({ engine });
+    await Promise.all([killed.ended, whenNobodyWorks({ engine })]);
+    await engine.cancel("dev");
+  };
+
+  const interruptUpAt = async (line: RegExp): Promise<string> => {
+    const interrupted = upgrades.up();
+    await interrupted.said(line);
+    interrupted.signal("SIGINT");
+    return fail(await interrupted.ended);
+  };
+
   it("answers as recorded, which npm test holds the simulated nodes to", async () => {
     const { access } = upgrades;
     const reader = join(nodes.directory, "reader");
     const create = ["config", "new", "--roles", "os:reader", reader];
-    assert.ok((await askTalos(access, create)).isGood);
+    await requireGood(askTalos(access, create));
     const talosctl = await findTalosctl("1.13.0");
     const { talosconfig: admin } = access;
     const [controlPlane] = nodes.controlPlanes;
@@ -56,92 +93,86 @@ describe("pulumi up on real Talos nodes", () => {
   });
 
   it("refuses a setting that the new kubelet ends with, and that talosctl lets pass", async () => {
-    const { access, engine, request } = upgrades;
-    const file = join(nodes.directory, "config", "worker-1.yaml");
-    const configure = async (...patch: readonly string[]) => {
-      const apply = ["apply-config", "--nodes", nodes.workers.join(), "--file", file, ...patch];
-      const { isGood, complaint } = await askTalos(access, apply);
-      assert.ok(isGood, complaint);
-    };
-    request(wanted);
-    const featureGates = { StatefulSetAutoDeletePVC: true };
-    const machine = { kubelet: { extraConfig: { featureGates } } };
-    await configure("--config-patch", JSON.stringify({ machine }));
-    const preview = await engine.run("dev", "preview");
-    await configure();
+    upgrades.request(nextMinor);
+    await configureKubelet("featureGates: { StatefulSetAutoDeletePVC: true }");
     assert.match(
-      fail(preview),
+      fail(await upgrades.engine.run("dev", "preview")),
       /feature gate StatefulSetAutoDeletePVC of kubelet \(gone in 1\.35\)/,
     );
   });
 
-  it("brings Kubernetes and Talos to the requested versions, as it was rehearsed", async () => {
-    const { engine, access, request, judged, up } = upgrades;
-    request(wanted);
+  it("goes up a minor of Kubernetes, through a kill -9, a kubelet that does not start and a Ctrl-C", async () => {
+    const { request, up } = upgrades;
+    // From 1.35 on kubelet refuses cgroup v1 unless it is told otherwise.
+    await configureKubelet("");
+    await judged(nextMinor, async () => {
+      request(nextMinor);
+      await killUpAt(/upgraded kube-apiserver on \d/);
+      const stopped = await interruptUpAt(/talosctl logs kubelet/);
+      request(nextMinor, { timeouts: { healthSeconds: 30 } });
+      const refused = await up().ended;
+
+      const machine = { kubelet: { extraConfig: { failCgroupV1: false } } };
+      await tellWorker("patch", "machineconfig", "--patch", JSON.stringify({ machine }));
+      request(nextMinor);
+      succeed(await up().ended);
+      assert.match(stopped, /worker-1 runs kubelet 1\.34\.0[^]*Code: RUN_STOPPED/);
+      assert.match(fail(refused), /Code: HEALTH_CHECK_FAILED/);
+    });
+  });
+
+  it("brings Kubernetes and Talos to their next patches, as it was rehearsed", async () => {
+    const { engine, access, request, up } = upgrades;
+    request(nextPatches);
     const stack = join(engine.folder, "config", "Pulumi.dev.yaml");
     const page = join(engine.folder, "rehearsal.html");
     const rehearse = ["rehearse", "--stories", "20", "--page", page, "--stack-file", stack];
-    assert.match(
-      say(...rehearse, "--talosconfig", access.talosconfig),
-      /Kubernetes API never away/,
-    );
-    const fewestReplicas = await startWorkload(access);
-    const upgraded = judged(wanted, async () => succeed(await up().ended));
-    const fewest = await upgraded.then(fewestReplicas, fewestReplicas);
-    await upgraded;
-    assert.ok(fewest >= 1, `the budget wants one replica, and ${fewest} were there`);
+    const rehearsal = say(...rehearse, "--talosconfig", access.talosconfig);
+    await judged(nextPatches, async () => succeed(await up().ended));
     const report = say("report", "--directory", join(engine.folder, "backups"));
+    assert.match(rehearsal, /Kubernetes API never away/);
     assert.match(report, /^Rehearsed: .*; nodes in the same order/m);
   });
 
   it("goes back to the older Talos, after a kill -9 and a Ctrl-C on the way", async () => {
-    const { engine, request, judged, up } = upgrades;
-    const older = { ...wanted, talos: "1.13.0" };
-    request(older, { allow: ["downgrade"] });
+    const older = { ...nextPatches, talos: "1.13.0" };
+    upgrades.request(older, { allow: ["downgrade"] });
     await judged(older, async () => {
-      const killed = up();
       // Not the first one: Kubernetes is reached through it.
-      await killed.said(/talos:node controlplane-[23] .* reboots,/);
-      killed.signal("SIGKILL");
-      signalProvider({ engine }, "SIGKILL");
-      endLanguageHostsOf({ engine });
-      await Promise.all([killed.ended, whenNobodyWorks({ engine })]);
-      await engine.cancel("dev");
-
-      const interrupted = up();
-      await interrupted.said(/talos:node .* reboots,/);
-      interrupted.signal("SIGINT");
-      assert.match(fail(await interrupted.ended), /Code: RUN_STOPPED/);
-
-      succeed(await up().ended);
+      await killUpAt(/talos:node controlplane-[23] .* reboots,/);
+      assert.match(await interruptUpAt(/talos:node .* reboots,/), /Code: RUN_STOPPED/);
+      succeed(await upgrades.up().ended);
     });
   });
 });
 
-/** Two replicas and a disruption budget. Gives the fewest available ones that kubectl has seen until it is called. */
-async function startWorkload(access: Access): Promise<() => Promise<number>> {
+/** Beside two replicas and their disruption budget, which kubectl must see kept all the time. */
+async function withinBudget(access: Access, upgrade: () => Promise<void>): Promise<void> {
   const input = JSON.stringify({ apiVersion: "v1", kind: "List", items: [web, budget] });
-  const wait = ["rollout", "status", "deployment", "web", "--timeout=5m"];
-  for (const command of [["apply", "-f", "-"], wait]) {
-    const { isGood, complaint } = await askKubernetes(access, command, { input, seconds: 320 });
-    assert.ok(isGood, complaint);
-  }
-  let isOver = false;
-  const watch = async (): Promise<number> => {
-    const seen = [];
+  await requireGood(askKubernetes(access, ["apply", "-f", "-"], { input }));
+  const wait = ["rollout", "status", "deployment", "web"];
+  await requireGood(askKubernetes(access, wait, { seconds: 300 }));
+  const available: number[] = [];
+  const over = new AbortController();
+  const watch = async (): Promise<void> => {
     const get = ["get", "deployment", "web", "--output=jsonpath={.status.availableReplicas}"];
-    while (!isOver) {
+    while (!over.signal.aborted) {
       const { isGood, text } = await askKubernetes(access, get);
-      if (isGood) seen.push(Number(text));
+      if (isGood) available.push(Number(text));
       await setTimeout(2_000);
     }
-    return Math.min(...seen);
   };
   const watching = watch();
-  return () => {
-    isOver = true;
+  await upgrade().finally(() => {
+    over.abort();
     return watching;
-  };
+  });
+  assert.ok(available.length > 0 && !available.includes(0), `replicas: ${available.join("")}`);
+}
+
+async function requireGood(answer: Promise<Answer>): Promise<void> {
+  const { isGood, complaint } = await answer;
+  assert.ok(isGood, complaint);
 }
 
 const metadata = { name: "web", namespace: "default" };
