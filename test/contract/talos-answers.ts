@@ -113,10 +113,15 @@ function describe({ isGood, text, complaint }: Answer): readonly string[] {
   const told = documents.length === 0 ? text.split("\n") : documents.flatMap(linesOf);
   const lines = [...told, ...(isGood ? [] : ["exit code 1", ...complaint.split("\n")])]
     .map((line) => mask(line).trim())
-    // talosctl says that only if the answer is slower than its own display.
-    .filter((line) => line !== "" && !line.endsWith("waiting for actor ID"));
+    .filter((line) => line !== "" && !byChance.test(line));
   return [...new Set(lines)];
 }
+
+/**
+ * talosctl says the first only if the answer is slower than its own display. The second is known only to the node that
+ * won the race to apply the manifests (v1.13.0 internal/app/machined/pkg/controllers/k8s/manifest_apply.go).
+ */
+const byChance = /waiting for actor ID$|\/owning-inventory: /;
 
 /** Each value with its path, such as `spec.status.ready: true`. */
 function linesOf(document: string): readonly string[] {
