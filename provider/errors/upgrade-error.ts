@@ -56,6 +56,11 @@ export function renderError(
   ].join("\n");
 }
 
+/** For a warning in the middle of a run: only the error at its end knows what has been changed. */
+export function withoutChanges({ message }: UpgradeError): string {
+  return message.replace(/^Changed so far: .*\n/m, "");
+}
+
 /** A quoted reason may end with a full stop already. */
 export function withSingleStops(text: string): string {
   return text.replace(/(?<=[^\s.])\.\.(?=\s|$)/g, ".");

@@ -1,5 +1,5 @@
 import type { Belongings, Fallback } from "../model/fallback";
-import type { Hop, Planned, ProfileVersions } from "../model/plan";
+import type { Hop, Planned, ProfileVersions, UpgradeKubernetes, UpgradeNode } from "../model/plan";
 import type { Request } from "../model/request";
 import type { ClusterSnapshot } from "../model/snapshot";
 import type { BackupState, ReportedCheck, StepDurations, TalosctlState } from "../model/state";
@@ -55,6 +55,8 @@ interface RunRecord {
   talosctl: TalosctlState | undefined;
   /** Sentences about what was changed and leaves no trace in a snapshot. */
   readonly notes: string[];
+  /** What was given to talosctl, however it ended. */
+  readonly begun: (UpgradeKubernetes | UpgradeNode)[];
   /** Versions by name of the nodes that this run has upgraded. */
   readonly upgraded: Map<string, Version>;
   /** Schematic ids by name of the nodes that this run gives another one; undefined where the image does not tell. */
@@ -106,6 +108,7 @@ export function newRecord(): RunRecord {
     backup: undefined,
     talosctl: undefined,
     notes: [],
+    begun: [],
     upgraded: new Map(),
     schematics: new Map(),
     leftBoots: new Map(),

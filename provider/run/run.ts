@@ -1,4 +1,4 @@
-import type { UpgradeError } from "../errors/upgrade-error";
+import { type UpgradeError, withoutChanges } from "../errors/upgrade-error";
 import type { Hop } from "../model/plan";
 import {
   describeChanges,
@@ -10,7 +10,13 @@ import {
 import { withoutLeftPods } from "./drain/pods";
 import { factsOfEnd, flushWebhooks, keepSilence, runHooks, tellWebhooks } from "./hooks";
 import { planAnew } from "./plan-anew";
-import { hasClusterChanges, pendingHop, requireAllowed, requireProgress } from "./progress";
+import {
+  changeKey,
+  hasClusterChanges,
+  pendingHop,
+  requireAllowed,
+  requireProgress,
+} from "./progress";
 import { requireGoingOn } from "./stopping";
 import { oneAtATime } from "./checks";
 import { newRecord, type RunState, type Step, type UpgradeRun } from "./run-state";
@@ -143,7 +149,7 @@ async function finishHooks(run: RunState, error?: UpgradeError): Promise<void> {
 async function failed(run: RunState, error: UpgradeError, started: number): Promise<RunResult> {
   await finishHooks(run, error).catch((reason: unknown) => {
     run.ports.reporter.warn(
-      `The hooks after the run are not done: ${toUpgradeError(reason).message}`,
+      `The hooks after the run are not done: ${withoutChanges(toUpgradeError(reason))}`,
     );
   });
   await lookOnceMore(run);
@@ -158,8 +164,21 @@ async function lookOnceMore(run: RunState): Promise<void> {
     run.snapshot = await run.observe();
     run.planned = await run.plan(run.snapshot);
   } catch (error) {
-    run.ports.reporter.warn(`Cannot read the cluster any more: ${toUpgradeError(error).message}`);
+    run.ports.reporter.warn(
+      `Cannot read the cluster any more: ${withoutChanges(toUpgradeError(error))}`,
+    );
+    run.record.notes.push(...describeUnseen(run));
   }
+}
+
+function describeUnseen({ record, planned }: RunState): readonly string[] {
+  const pending = new Set(planned.plan.changes.map(changeKey));
+  return record.begun
+    .filter((change) => pending.has(changeKey(change)))
+    .map((change) => {
+      const what = "node" in change ? `${change.node} to Talos` : "Kubernetes to";
+      return `the upgrade of ${what} ${change.to} was begun, and may be done`;
+    });
 }
 
 function factsOf(run: RunState, started: number): RunFacts {

@@ -1,4 +1,4 @@
-import { UpgradeError } from "../../errors/upgrade-error";
+import { UpgradeError, withoutChanges } from "../../errors/upgrade-error";
 import { cordonMark, talosCordonMark } from "../../model/node";
 import type { KubernetesApi, KubernetesNodeFacts, Ports } from "../../ports";
 import { patiently, waitFor } from "../../verify/wait-for";
@@ -9,11 +9,13 @@ const intervalMs = 2_000;
 /**
  * Cordons the node for as long as the body runs. However the body ends, the node is left as unschedulable as a
  * human left it: a mark on the Node says how that was, so that a later run can restore it when this one is killed.
+ * After a good end Kubernetes has `patienceMs` to answer, if that is more than usual: it may have rebooted with the node.
  */
 export async function withCordon<T>(
   ports: Ports,
   node: string,
   body: () => Promise<T>,
+  patienceMs = 0,
 ): Promise<T> {
   let result: T;
   try {
@@ -23,7 +25,7 @@ export async function withCordon<T>(
     await restoreAfterFailure(ports, node);
     throw error;
   }
-  await restoreCordon(ports, node);
+  await restoreCordon(ports, node, Math.max(restoreDeadlineMs, patienceMs));
   return result;
 }
 
@@ -32,13 +34,17 @@ export async function withCordon<T>(
  * stands: an uncordoned node stays so, one without our mark is left alone, and a mark set to `true` keeps the
  * cordon.
  *
- * @throws UpgradeError CORDON_NOT_RESTORED when the Kubernetes API does not take it for five minutes.
+ * @throws UpgradeError CORDON_NOT_RESTORED when the Kubernetes API does not take it in time.
  */
-export async function restoreCordon(ports: Ports, node: string): Promise<void> {
+export async function restoreCordon(
+  ports: Ports,
+  node: string,
+  deadlineMs = restoreDeadlineMs,
+): Promise<void> {
   const result = await waitFor(ports, {
     node,
     what: "its cordon to be restored",
-    deadlineMs: restoreDeadlineMs,
+    deadlineMs,
     intervalMs,
     look: async () => {
       await restoreOnce(ports, node);
@@ -88,7 +94,7 @@ async function restoreAfterFailure(ports: Ports, node: string): Promise<void> {
     await restoreCordon(ports, node);
   } catch (error) {
     if (!(error instanceof UpgradeError)) throw error;
-    ports.reporter.warn(`${node}: ${error.message}`);
+    ports.reporter.warn(`${node}: ${withoutChanges(error)}`);
   }
 }
 

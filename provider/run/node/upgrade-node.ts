@@ -86,7 +86,7 @@ export async function upgradeNode(
     let booted: UpgradeNode;
     try {
       const bringOver = () => bringDownAndUp(run, change, deadlineMs);
-      booted = await withCordon(run.ports, node.name, bringOver);
+      booted = await withCordon(run.ports, node.name, bringOver, run.request.timeouts.verifyMs);
     } finally {
       run.record.inFlight.delete(node.name);
     }
@@ -133,7 +133,10 @@ async function bringDownAndUp(
   await requireNoGuardedPod(ports, { node: change.node, replaced });
   requireGoingOn(run, beforeDown(change.node));
   const expected = expectedSystem(node, change, run.request);
-  const boot = () => bootImage(run, { node, change, deadlineMs, replaced });
+  const boot = () => {
+    run.record.begun.push(change);
+    return bootImage(run, { node, change, deadlineMs, replaced });
+  };
   return withAttempt(run, { change, expected }, boot);
 }
 

@@ -55,6 +55,7 @@ async function runTalosctlAndLook(run: RunState, deadlineMs: number): Promise<vo
   await guardEtcd(run);
   const started = run.ports.clock.now();
   run.record.kubernetesVersion = undefined;
+  run.record.begun.push(change);
   const mayComplete = await runWhileItMoves(run, change, deadlineMs);
   if (mayComplete) await completeManifests(run, change, deadlineMs);
   run.record.timings.push({ kind: "kubernetesMs", ms: run.ports.clock.now() - started });

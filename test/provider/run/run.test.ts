@@ -10,6 +10,7 @@ import { runUpgrade } from "../../../provider/run/run";
 import type { RunResult } from "../../../provider/run/run-result";
 import type { UpgradeRun } from "../../../provider/run/run-state";
 import { armFault } from "../../../sandbox/world/faults";
+import type { WorldNode } from "../../../sandbox/world/types";
 import { buildCommandResult } from "../../builders/command-result-builder";
 import { assertDone, mutations } from "../../simulation/judge";
 import { simulate, type Simulation, type SimulationOptions } from "../../simulation/simulate";
@@ -127,6 +128,44 @@ describe("runUpgrade", () => {
     const worker = result.snapshot.nodes.find(({ name }) => name === "demo-worker-1");
     assert.equal(worker?.talosVersion, "1.12.0");
   });
+
+  /** Kubernetes lists no nodes for so long, once a node runs the new version. */
+  function runWithApiAway(awayMs: number, request: Partial<Request>) {
+    const simulation = simulate({ request });
+    const { world, clock } = simulation;
+    const isNew = ({ running, kubelet }: WorldNode) =>
+      running.image.endsWith(":v1.13.0") || kubelet.image.endsWith(":v1.35.1");
+    let until: number | undefined;
+    const unlessAway = <T>(ask: () => Promise<T>): Promise<T> => {
+      if ([...world.nodes.values()].some(isNew)) until ??= clock.now() + awayMs;
+      if (until === undefined || clock.now() >= until) return ask();
+      return Promise.reject(new PortError({ kind: "unreachable", message: "no answer" }));
+    };
+    return runWith(simulation, ({ ports, observe }) => {
+      const nodes = () => unlessAway(() => ports.kubernetes.nodes());
+      const kubernetes = { ...ports.kubernetes, nodes };
+      return { ports: { ...ports, kubernetes }, observe: () => unlessAway(observe) };
+    });
+  }
+
+  it("waits for Kubernetes after a reboot as long as for any verification", async () => {
+    const { message } = await runWithApiAway(540_000, { kubernetesVersion: "1.34.1" });
+    assert.equal(message, "done");
+  });
+
+  for (const [kubernetesVersion, begun] of [
+    ["1.34.1", "demo-control-plane-\\d to Talos 1.13.0"],
+    ["1.35.1", "Kubernetes to 1.35.1"],
+  ] as const) {
+    it(`tells what it had begun where it cannot see what came of it: ${begun}`, async () => {
+      const { message, lines } = await runWithApiAway(Infinity, { kubernetesVersion });
+      assert.match(
+        message,
+        new RegExp(`^Changed so far: .*the upgrade of ${begun} was begun`, "m"),
+      );
+      assert.ok(!lines.some(({ text }) => text.includes("Changed so far: nothing")));
+    });
+  }
 
   const full = buildCommandResult({ exitCode: 1, stderr: "write: no space left on device" });
   const withoutBackup: Change = ({ ports }) => {
