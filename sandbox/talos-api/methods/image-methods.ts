@@ -1,4 +1,3 @@
-import { createHash } from "node:crypto";
 import { create } from "@bufbuild/protobuf";
 import { type Timestamp, timestampFromDate } from "@bufbuild/protobuf/wkt";
 import { status } from "@grpc/grpc-js";
@@ -19,6 +18,7 @@ import {
   type LifecycleServiceUpgradeResponse,
   LifecycleServiceUpgradeResponseSchema,
 } from "../../../proto/generated/machine_pb";
+import { pinned } from "../../world/factory/registry";
 import { type NodeCall, refuseBefore, StatusError } from "../router/node-call";
 
 /** `MachineService.ImagePull`: answers when the image is there. */
@@ -51,10 +51,10 @@ interface ListedImage {
 /** Each image stands there by its tag, by its repository with the digest, and by the digest alone. */
 function imagesOf(call: NodeCall, namespace: ContainerdNamespace | undefined): ListedImage[] {
   return [...call.node.images[namespaceOf(namespace)]].toSorted().flatMap((tagged) => {
-    const digest = `sha256:${createHash("sha256").update(tagged).digest("hex")}`;
-    const repository = tagged.replace(/:[^:/]*$/, "");
+    const byDigest = pinned(tagged);
+    const [, digest = ""] = byDigest.split("@");
     const createdAt = timestampFromDate(call.calendar(0));
-    const names = [tagged, `${repository}@${digest}`, digest];
+    const names = [tagged, byDigest, digest];
     return names.map((name) => ({ name, digest, size: 96_000_000n, createdAt }));
   });
 }

@@ -173,10 +173,10 @@ function extensionsOf(
   return first?.some(({ name }) => lacks(name)) === true ? undefined : first;
 }
 
-/** The reference with the digest of what it leads to, as a pull names it. */
+/** The repository with the digest in place of the tag, as a pull names it. */
 export function pinned(reference: string): string {
-  if (reference.includes("@")) return reference;
-  return `${reference}@sha256:${createHash("sha256").update(reference).digest("hex")}`;
+  const tagged = withoutDigest(reference);
+  return `${tagged.replace(/:[^:/]*$/, "")}@sha256:${createHash("sha256").update(tagged).digest("hex")}`;
 }
 
 export function withoutDigest(reference: string): string {

@@ -165,9 +165,10 @@ function* pull(
   // `inmem` came with 1.13 (talos.md §1.3).
   if (namespace === "inmem" && !isAtLeastMinor(node.running.talosVersion, 13))
     throw new WorldError("invalid-argument", `unsupported containerd namespace inmem`);
-  if (!hasImage(node, { namespace, image })) yield* download(world, node, image, onProgress);
-  if (!hasImage(node, { namespace, image })) keep(world, node, { namespace, image });
-  return { name: pinned(image) };
+  const stored = () => storedImage(node, { namespace, image });
+  if (stored() === undefined) yield* download(world, node, image, onProgress);
+  if (stored() === undefined) keep(world, node, { namespace, image });
+  return { name: pinned(stored() ?? image) };
 }
 
 /** Two layers are enough to see progress. */
@@ -225,7 +226,12 @@ function keep(world: World, node: WorldNode, { namespace, image }: PullRequest):
   announce(world, { kind: "node", node: node.name });
 }
 
-/** True when the image lies in that containerd namespace of the node, with or without its digest. */
-export function hasImage(node: WorldNode, { namespace, image }: PullRequest): boolean {
-  return node.images[namespace].has(withoutDigest(image));
+/** The image with its tag, if it lies in that containerd namespace of the node: by tag, by digest or by both. */
+export function storedImage(
+  node: WorldNode,
+  { namespace, image }: PullRequest,
+): string | undefined {
+  const stored = node.images[namespace];
+  if (stored.has(withoutDigest(image))) return withoutDigest(image);
+  return [...stored].find((tagged) => pinned(tagged) === image);
 }

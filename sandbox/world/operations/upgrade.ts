@@ -5,7 +5,7 @@ import { strikes } from "../faults/armed";
 import { moveLeaderAtWorst, noteEtcdSeen } from "../faults/etcd-faults";
 import { isMutexHeldElsewhere } from "../faults/talos-api-faults";
 import { internalsOf } from "../internals";
-import { hasImage, type PullRequest, runInstaller } from "../node/install";
+import { storedImage, type PullRequest, runInstaller } from "../node/install";
 import { answer, demandUp, type Story } from "../play";
 import { announce, recordFact, recordMutation } from "../record";
 import {
@@ -173,20 +173,15 @@ function* installInNamespace(
 ): Story<{ exitCode: number }> {
   demandUp(node);
   moveLeaderAtWorst(world, node);
-  demandAcceptance(node, request);
-  recordMutation(world, { node: node.name, action: "lifecycle-upgrade", detail: request.image });
+  const image = acceptedImage(node, request);
+  recordMutation(world, { node: node.name, action: "lifecycle-upgrade", detail: image });
   setInstalling(world, node, true);
-  const exitCode = yield* runInstaller(
-    world,
-    node,
-    { image: request.image, path: "lifecycle" },
-    onLine,
-  );
+  const exitCode = yield* runInstaller(world, node, { image, path: "lifecycle" }, onLine);
   setInstalling(world, node, false);
   return { exitCode };
 }
 
-function demandAcceptance(node: WorldNode, request: PullRequest): void {
+function acceptedImage(node: WorldNode, request: PullRequest): string {
   if (!hasLifecycleApi(node.running.talosVersion))
     throw new WorldError("unimplemented", "unknown service machine.LifecycleService");
   if (node.isInstalling)
@@ -196,11 +191,13 @@ function demandAcceptance(node: WorldNode, request: PullRequest): void {
     );
   if (request.image === "")
     throw new WorldError("invalid-argument", "installer image name is required");
-  if (!hasImage(node, request))
+  const image = storedImage(node, request);
+  if (image === undefined)
     throw new WorldError(
       "internal",
       `upgrade failed: image "${request.image}" not found in containerd store`,
     );
+  return image;
 }
 
 function setInstalling(world: World, node: WorldNode, isInstalling: boolean): void {

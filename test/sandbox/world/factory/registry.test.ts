@@ -73,7 +73,7 @@ describe("findImage", () => {
 
   it("tells Secure Boot images by their name, and takes a digest", () => {
     const name = `factory.talos.dev/metal-installer-secureboot/${schematic}:v1.13.0`;
-    const found = findImage(world, pinned(name));
+    const found = findImage(world, `${name}@sha256:${"a".repeat(64)}`);
     assert.ok(found?.kind === "installer");
     assert.equal(found.secureBoot, true);
     assert.equal(found.system.image, name);
@@ -121,11 +121,11 @@ describe("findImage", () => {
 });
 
 describe("pinned", () => {
-  it("adds a digest once, and withoutDigest takes it away", () => {
-    const name = pinned("ghcr.io/siderolabs/kubelet:v1.35.1");
-    assert.match(name, /^ghcr\.io\/siderolabs\/kubelet:v1\.35\.1@sha256:[0-9a-f]{64}$/);
-    assert.equal(pinned(name), name);
-    assert.equal(withoutDigest(name), "ghcr.io/siderolabs/kubelet:v1.35.1");
+  it("puts a digest in place of the tag, and withoutDigest takes it away", () => {
+    const name = pinned("mirror:5000/kubelet:v1.35.1");
+    assert.match(name, /^mirror:5000\/kubelet@sha256:[0-9a-f]{64}$/);
+    assert.notEqual(pinned("mirror:5000/kubelet:v1.35.2"), name);
+    assert.equal(withoutDigest(name), "mirror:5000/kubelet");
   });
 });
 

@@ -3,7 +3,7 @@ import type { CreateWorldOptions } from "../../../../sandbox/world/create-world"
 import { emptySchematic } from "../../../../sandbox/world/factory/registry";
 import { armFault } from "../../../../sandbox/world/faults";
 import {
-  hasImage,
+  storedImage,
   prepareInstall,
   pullImage,
   type PullProgress,
@@ -113,12 +113,12 @@ describe("pullImage", () => {
     const progress: PullProgress[] = [];
     const request = { namespace: "system", image: imageOf(world, "1.13.1") } as const;
     const { name } = await play(pullImage(world, worker(1), request, (one) => progress.push(one)));
-    assert.match(name, /:v1\.13\.1@sha256:[0-9a-f]{64}$/);
+    assert.match(name, /^[^:]+@sha256:[0-9a-f]{64}$/);
     assert.equal(clock.now(), world.options.durations.pullImage);
     assert.equal(progress.filter(({ isComplete }) => isComplete).length, 2);
     assert.ok(progress.every(({ offset, total }) => offset <= total));
-    assert.equal(hasImage(worker(1), { ...request, image: name }), true);
-    assert.equal(hasImage(worker(1), { ...request, namespace: "cri" }), false);
+    assert.equal(storedImage(worker(1), { ...request, image: name }), request.image);
+    assert.equal(storedImage(worker(1), { ...request, namespace: "cri" }), undefined);
   });
 
   it("has nothing to wait for when the image is there", async () => {
@@ -153,6 +153,6 @@ describe("pullImage", () => {
     const pulled = pullImage(world, worker(1), request, ignore);
     goDown(world, worker(1), "test");
     await assert.rejects(play(pulled), worldError("unavailable"));
-    assert.equal(hasImage(worker(1), request), false);
+    assert.equal(storedImage(worker(1), request), undefined);
   });
 });
