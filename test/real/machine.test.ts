@@ -3,11 +3,12 @@ import { findTalosctl } from "../../tools/find-tools";
 import { askAll, requireRecorded } from "../contract/talos-answers";
 import { fail, succeed } from "../engine/support/engine";
 import { type JudgedUpgrades, openUpgrades, tellOutcome } from "./judged-upgrades";
-import { type RealCluster, startRealMachine } from "./real-cluster";
+import { longestMs, type RealCluster, startRealMachine } from "./real-cluster";
 
 const kubernetes = "1.35.0";
 
-describe("pulumi up on a real Talos machine", () => {
+describe("pulumi up on a real Talos machine", function () {
+  this.timeout(longestMs);
   let machine: RealCluster;
   let upgrades: JudgedUpgrades;
   const endings: (() => unknown)[] = [];

@@ -11,13 +11,14 @@ import { findTalosctl } from "../../tools/find-tools";
 import { endLanguageHostsOf, signalProvider, whenNobodyWorks } from "../engine/support/traces";
 import { program } from "../cli/run-program";
 import { type JudgedUpgrades, openUpgrades, tellOutcome } from "./judged-upgrades";
-import { type RealCluster, startRealNodes } from "./real-cluster";
+import { longestMs, type RealCluster, startRealNodes } from "./real-cluster";
 
 const nextMinor = { talos: "1.13.0", kubernetes: "1.35.0" };
 const nextPatches = { talos: "1.13.4", kubernetes: "1.35.1" };
 const versions = ["--talos", "1.13.0,1.13.4", "--kubernetes", "1.34.0,1.35.0,1.35.1"];
 
-describe("pulumi up on real Talos nodes", () => {
+describe("pulumi up on real Talos nodes", function () {
+  this.timeout(longestMs);
   let nodes: RealCluster;
   let upgrades: JudgedUpgrades;
   const endings: (() => unknown)[] = [];

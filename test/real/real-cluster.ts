@@ -19,6 +19,9 @@ export interface RealCluster {
   readonly stop: () => Promise<void>;
 }
 
+/** For each test and start: the first one builds everything, and an emulated upgrade may outlast the usual limit. */
+export const longestMs = 3 * 3_600_000;
+
 interface Starting {
   readonly context: Context;
   /** To write tests without waiting for a cluster each time: names the folder of one that runs. */
@@ -55,16 +58,12 @@ export function startRealMachine(context: Context): Promise<RealCluster> {
   });
 }
 
-/** The first time everything is built. */
-const longestStartMs = 3 * 3_600_000;
-
 async function start({ command, ...starting }: Starting): Promise<RealCluster> {
   const running = process.env[starting.variable];
   if (running !== undefined)
     return { ...(await readCluster(running)), stop: () => Promise.resolve() };
   const reason = whyNot(starting);
   if (reason !== undefined) skipBecause(starting.context, reason);
-  starting.context.timeout(longestStartMs);
   const directory = await mkdtemp(join(tmpdir(), "real-talos-"));
   const [name = "", ...flags] = command;
   const program = join(projectRoot(), "test", "real", name);
