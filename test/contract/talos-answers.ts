@@ -62,6 +62,7 @@ const questions = rowsOf(`
   admin  | worker       | etcd snapshot /dev/null
   admin  | worker       | kubeconfig -
   admin  | controlPlane | image pull --namespace system example.invalid/none:v1
+  admin  | worker       | image pull --namespace system ghcr.io/siderolabs/kubelet:v1.34.0
   admin  | controlPlane | events --tail 20 --duration 1s
   admin  | unknown      | version
   admin  | machine      | version
@@ -111,7 +112,7 @@ async function askOne(cluster: AskedCluster, [who, node = "", command = ""]: rea
 function describe({ isGood, text, complaint }: Answer): readonly string[] {
   const documents = text.split(/^(?=\{$)/m).filter((document) => document.startsWith("{\n"));
   const told = documents.length === 0 ? text.split("\n") : documents.flatMap(linesOf);
-  const lines = [...told, ...(isGood ? [] : ["exit code 1", ...complaint.split("\n")])]
+  const lines = [...told, ...(isGood ? [] : ["exit code 1"]), ...complaint.split("\n")]
     .map((line) => mask(line).trim())
     .filter((line) => line !== "" && !byChance.test(line));
   return [...new Set(lines)];
@@ -119,9 +120,10 @@ function describe({ isGood, text, complaint }: Answer): readonly string[] {
 
 /**
  * talosctl says the first only if the answer is slower than its own display. The second is known only to the node that
- * won the race to apply the manifests (v1.13.0 internal/app/machined/pkg/controllers/k8s/manifest_apply.go).
+ * won the race to apply the manifests (v1.13.0 internal/app/machined/pkg/controllers/k8s/manifest_apply.go). The third
+ * tells of a container that has restarted, as some do while a slow cluster starts.
  */
-const byChance = /waiting for actor ID$|\/owning-inventory: /;
+const byChance = /waiting for actor ID$|\/owning-inventory: |\.lastState\./;
 
 /** Each value with its path, such as `spec.status.ready: true`. */
 function linesOf(document: string): readonly string[] {
