@@ -26,6 +26,8 @@ interface ReportedUpgrade {
 }
 
 export interface ReportKeeping extends Pick<Timeline, "reporter" | "rows"> {
+  /** As the first run of the upgrade found them. */
+  readonly nodes: readonly ReportedNode[];
   /** Notes how the run ended, and gives the whole. Never throws. */
   end(result: RunResult): Promise<UpgradeReport>;
 }
@@ -83,6 +85,7 @@ export async function keepReport(
   return {
     reporter: timeline.reporter,
     rows: timeline.rows,
+    nodes: report.nodes,
     end: async (result) => {
       run.ended = timeText(clock.now());
       if (result.kind === "failed") run.problem = redact(result.error.message);

@@ -205,8 +205,7 @@ async function runUpgrade(
         joints,
       );
       told.rows = keeping.rows;
-      const doneBefore = isResumed ? doneAlready(plan, { snapshot, request }) : 0;
-      const overviewOf = followPlans(estimate, doneBefore);
+      const overviewOf = followPlans(estimate, doneAlready(plan, snapshot, keeping.nodes));
       let areHooksLeft = earlier.records.some(({ areHooksOpen }) => areHooksOpen);
       const result = await joints.run({
         ports: guard({

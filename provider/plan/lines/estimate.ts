@@ -1,9 +1,7 @@
 import type { Hop, Plan, UpgradeNode } from "../../model/plan";
 import type { Parallelism, Request } from "../../model/request";
 import type { ClusterSnapshot } from "../../model/snapshot";
-import type { StepDurations } from "../../model/state";
-import type { PlanSetting } from "../plan-hops";
-import { requestedNodes } from "../requested";
+import type { ReportedNode, StepDurations } from "../../model/state";
 
 const minute = 60_000;
 
@@ -120,12 +118,26 @@ export function followPlans(
   };
 }
 
-/** How much of a request is done before the plan begins: nodes and Kubernetes that it does not change. */
-export function doneAlready({ hops }: Pick<Plan, "hops">, setting: PlanSetting): number {
-  const { snapshot, request } = setting;
-  const changes = hops.flatMap((hop) => hop.changes);
-  const pending = new Set(changes.map((change) => ("node" in change ? change.node : "")));
-  const nodes = request.talosVersion === undefined ? [] : requestedNodes(snapshot, request);
-  const parts = [...nodes.map(({ name }) => name), ...(request.kubernetesVersion ? [""] : [])];
-  return parts.filter((part) => !pending.has(part)).length;
+/**
+ * How much of an upgrade is done before the plan begins: nodes and Kubernetes that are not as it `found` them, and that
+ * the plan leaves alone.
+ */
+export function doneAlready(
+  { hops }: Pick<Plan, "hops">,
+  { nodes }: ClusterSnapshot,
+  found: readonly ReportedNode[],
+): number {
+  const kubernetes = "";
+  const systems = new Map(found.map(({ name, before }) => [name, before]));
+  const done = new Set<string>();
+  for (const { name, talosVersion, schematic, kubeletVersion } of nodes) {
+    const before = systems.get(name);
+    if (before === undefined) continue;
+    if (before.kubeletVersion !== kubeletVersion) done.add(kubernetes);
+    if (before.talosVersion !== talosVersion || before.schematic !== (schematic?.id ?? ""))
+      done.add(name);
+  }
+  for (const change of hops.flatMap(({ changes }) => changes))
+    done.delete("node" in change ? change.node : kubernetes);
+  return done.size;
 }

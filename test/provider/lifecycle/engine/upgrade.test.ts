@@ -115,6 +115,35 @@ describe("upgrade", () => {
     assert.deepEqual(report((await start(request, outputs)).outputs), report(outputs));
   });
 
+  const oneNode = (facts: object, base = buildSnapshot()) => withNode(base, "demo-worker-1", facts);
+  const newKubernetes = buildSnapshot({ kubernetesVersion: "1.35.1" });
+  for (const [wanted, reached, count] of [
+    [{ kubernetesVersion: "1.35.1" }, oneNode({ kubeletVersion: "1.35.1" }), "0/1"],
+    [{ talosVersion: "1.13.0" }, oneNode({ talosVersion: "1.13.0" }), "1/5"],
+    [request, oneNode({ talosVersion: "1.13.0" }, newKubernetes), "2/6"],
+  ] as const)
+    it(`counts as done only what the run before has changed: ${count}`, async () => {
+      mkdirSync(join(world.folder, "backups"));
+      const { run } = world;
+      world.run = async (upgradeRun) => {
+        upgradeRun.onStep?.("upgrade-kubernetes", { ...newRecord(), backup });
+        const error = new UpgradeError("DISK_FULL", { values: { directory: "/backups" } });
+        return { ...(await resultOf(world, upgradeRun, reached)), kind: "failed", error };
+      };
+      await assert.rejects(start(wanted), PartialFailure);
+      const told: string[] = [];
+      const { openProgress } = world.joints;
+      Object.assign(world.joints, {
+        openProgress: () => ({ ...openProgress(undefined), overview: told.push.bind(told) }),
+      });
+      world.run = async (upgradeRun) => {
+        await upgradeRun.plan(world.snapshot);
+        return run(upgradeRun);
+      };
+      await start(wanted);
+      assert.match(told.join(), new RegExp(`^${count} done`));
+    });
+
   it("begins nothing whose backup would be lost, and still adopts a cluster there", async () => {
     const inMemory = "1 0 0:1 / / rw - tmpfs tmpfs rw\n";
     Object.assign(world.joints, { readMounts: () => Promise.resolve(inMemory) });

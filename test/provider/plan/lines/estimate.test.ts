@@ -3,7 +3,6 @@ import type { Hop, UpgradeNode } from "../../../../provider/model/plan";
 import {
   approximately,
   defaultDurations,
-  doneAlready,
   followPlans,
   hopDuration,
   nodesDuration,
@@ -13,7 +12,7 @@ import {
 } from "../../../../provider/plan/lines/estimate";
 import { makePlan } from "../../../../provider/plan/make-plan";
 import { buildRequest } from "../../../builders/request-builder";
-import { buildSnapshot, withNode } from "../../../builders/snapshot-builder";
+import { buildSnapshot } from "../../../builders/snapshot-builder";
 
 const pace: Pace = {
   durations: { kubernetesMs: 1000, controlPlaneNodeMs: 100, workerMs: 10 },
@@ -71,18 +70,6 @@ describe("the default durations", () => {
 
 const plansOf = (...sizes: readonly number[]) => ({
   hops: sizes.map((size) => ({ changes: Array.from({ length: size }) }) as unknown as Hop),
-});
-
-describe("doneAlready", () => {
-  it("counts nodes and Kubernetes that run what is requested", () => {
-    const request = buildRequest();
-    const begun = { talosVersion: "1.12.0", kubernetesVersion: "1.35.1" };
-    const snapshot = withNode(buildSnapshot(begun), "demo-worker-1", { talosVersion: "1.13.0" });
-    const { plan } = makePlan(snapshot, request);
-    assert.equal(doneAlready(plan, { snapshot, request }), 2);
-    const fresh = buildSnapshot();
-    assert.equal(doneAlready(makePlan(fresh, request).plan, { snapshot: fresh, request }), 0);
-  });
 });
 
 describe("followPlans", () => {
