@@ -19,7 +19,7 @@ export interface NodeState {
 
 /** How long one step of each kind took in a run on average, in milliseconds; absent where the run made none. */
 export interface StepDurations {
-  /** `talosctl upgrade-k8s` on the whole cluster. */
+  /** `talosctl upgrade-k8s` on the whole cluster; absent where it only finished what was half done. */
   kubernetesMs?: number;
   /** One control-plane node, from its drain until it is back and in sync. */
   controlPlaneNodeMs?: number;

@@ -54,11 +54,15 @@ async function runTalosctlAndLook(run: RunState, deadlineMs: number): Promise<vo
   // Every kube-apiserver restarts in turn, and with it the only clients of etcd.
   await guardEtcd(run);
   const started = run.ports.clock.now();
+  // talosctl skips what is done, and the rest tells nothing of how long the next upgrade takes.
+  const components = run.snapshot.nodes.flatMap((node) => node.components);
+  const isWhole = components.every(({ version }) => version !== change.to);
   run.record.kubernetesVersion = undefined;
   run.record.begun.push(change);
   const mayComplete = await runWhileItMoves(run, change, deadlineMs);
   if (mayComplete) await completeManifests(run, change, deadlineMs);
-  run.record.timings.push({ kind: "kubernetesMs", ms: run.ports.clock.now() - started });
+  if (isWhole)
+    run.record.timings.push({ kind: "kubernetesMs", ms: run.ports.clock.now() - started });
 }
 
 /**

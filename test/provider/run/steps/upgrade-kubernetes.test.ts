@@ -43,7 +43,7 @@ async function performWith(
     () => "",
     (thrown: unknown) => (thrown instanceof Error ? thrown.message : String(thrown)),
   );
-  return { error, tries, lines: engine.ports.reporter.lines };
+  return { error, tries, lines: engine.ports.reporter.lines, timings: run.record.timings };
 }
 
 const secret = "c2VjcmV0";
@@ -64,6 +64,23 @@ describe("step upgrade-kubernetes", () => {
     assertRuns(simulation.world, { talosVersion: "1.12.0", kubernetesVersion: "1.35.1" });
     assert.ok(lines.some(({ text }) => text === "Kubernetes: upgrading kube-scheduler"));
     assert.ok(!lines.some(({ text }) => text.startsWith("waiting for")));
+  });
+
+  it("measures a whole upgrade for later estimates, and not the rest of a broken one", async () => {
+    assert.equal((await performWith(simulate())).timings.length, 1);
+    const simulation = simulate();
+    const breakOff =
+      (upgrade: Upgrade): Upgrade =>
+      (command, options) => {
+        const ending = new AbortController();
+        const onLine = (line: string) => {
+          if (line.startsWith('updating "kube-scheduler"')) ending.abort();
+        };
+        return upgrade(command, { ...options, signal: ending.signal, onLine });
+      };
+    assert.match((await performWith(simulation, breakOff)).error, /KUBERNETES_NOT_UPGRADED/);
+    const { error, timings } = await performWith(simulation);
+    assert.deepEqual({ error, timings }, { error: "", timings: [] });
   });
 
   it("has an hour, in big clusters two minutes for each node, or what the user gives it", async () => {
