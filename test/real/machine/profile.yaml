@@ -9,6 +9,7 @@ customization:
       net.ifnames=0,
       talos.dashboard.disabled=1,
       mitigations=off,
+      nopti,
       nokaslr,
       nowatchdog,
       transparent_hugepage=never,
