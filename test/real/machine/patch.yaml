@@ -4,10 +4,22 @@ machine:
   time: { disabled: true }
   # Talos' own kernel has it built in, and kubelet insists on it
   sysctls: { kernel.panic_on_oops: "1" }
+  # Here and below: what an idle cluster does by the clock would take all of a slow processor.
+  env: { GOGC: "400", GODEBUG: asyncpreemptoff=1 }
+  kubelet: { extraArgs: { housekeeping-interval: 5m } }
 cluster:
   allowSchedulingOnControlPlanes: true
-  # On a slow processor they would lose their leases, and end each time.
-  controllerManager: { extraArgs: { leader-elect: "false" } }
+  etcd: { extraArgs: { log-level: error, heartbeat-interval: "1000", election-timeout: "5000" } }
+  apiServer:
+    env: { GOGC: "400", GODEBUG: asyncpreemptoff=1 }
+    extraArgs:
+      watch-cache: "false"
+      enable-priority-and-fairness: "false"
+      etcd-count-metric-poll-period: "0"
+    auditPolicy: { apiVersion: audit.k8s.io/v1, kind: Policy, rules: [{ level: None }] }
+  # They would lose their leases too, and end each time.
+  controllerManager:
+    extraArgs: { leader-elect: "false", controllers: "-garbagecollector,-resourcequota" }
   scheduler: { extraArgs: { leader-elect: "false" } }
   coreDNS: { disabled: true }
   proxy: { disabled: true }
@@ -26,3 +38,8 @@ kind: RegistryMirrorConfig
 name: "*"
 endpoints: [{ url: "http://10.5.0.1:5000" }]
 skipFallback: true
+---
+# Twice a second, its look at all cgroups takes a quarter of a slow processor.
+apiVersion: v1alpha1
+kind: OOMConfig
+sampleInterval: 1h
