@@ -1,5 +1,5 @@
 import { type UpgradeError, withoutChanges } from "../errors/upgrade-error";
-import type { Hop } from "../model/plan";
+import type { Hop, UpgradeKubernetes, UpgradeNode } from "../model/plan";
 import {
   describeChanges,
   meanDurations,
@@ -163,6 +163,7 @@ async function lookOnceMore(run: RunState): Promise<void> {
   try {
     run.snapshot = await run.observe();
     run.planned = await run.plan(run.snapshot);
+    run.record.notes.push(...describeUnfinished(run));
   } catch (error) {
     run.ports.reporter.warn(
       `Cannot read the cluster any more: ${withoutChanges(toUpgradeError(error))}`,
@@ -171,14 +172,25 @@ async function lookOnceMore(run: RunState): Promise<void> {
   }
 }
 
+/** A node on its old system looks as before, though it may have rebooted, and its other slot may be overwritten. */
+function describeUnfinished({ record }: RunState): readonly string[] {
+  const changes = record.begun.filter((change) => "node" in change);
+  const latest = new Map(changes.map((change) => [change.node, change]));
+  return [...latest.values()]
+    .filter(({ node, to }) => record.upgraded.get(node) !== to)
+    .map(describeBegun);
+}
+
 function describeUnseen({ record, planned }: RunState): readonly string[] {
   const pending = new Set(planned.plan.changes.map(changeKey));
   return record.begun
     .filter((change) => pending.has(changeKey(change)))
-    .map((change) => {
-      const what = "node" in change ? `${change.node} to Talos` : "Kubernetes to";
-      return `the upgrade of ${what} ${change.to} was begun, and may be done`;
-    });
+    .map((change) => `${describeBegun(change)}, and may be done`);
+}
+
+function describeBegun(change: UpgradeKubernetes | UpgradeNode): string {
+  const what = "node" in change ? `${change.node} to Talos` : "Kubernetes to";
+  return `the upgrade of ${what} ${change.to} was begun`;
 }
 
 function factsOf(run: RunState, started: number): RunFacts {

@@ -129,6 +129,26 @@ describe("runUpgrade", () => {
     assert.equal(worker?.talosVersion, "1.12.0");
   });
 
+  for (const kind of ["boot-fallback", "installer-fails"] as const) {
+    it(`tells of a node that was given its image and runs the old one: ${kind}`, async () => {
+      const { world, clock, start } = simulate({
+        world: { talosVersion: "1.11.6", kubernetesVersion: "1.34.1" },
+        request: { kubernetesVersion: "1.34.1" },
+      });
+      const armInSecondHop = () => {
+        if (world.nodes.get("demo-control-plane-1")?.running.image.endsWith(":v1.13.0"))
+          armFault(world, { kind, node: "demo-worker-1" });
+        else clock.after(10_000, armInSecondHop);
+      };
+      armInSecondHop();
+      const { changed } = await start().run();
+      assert.deepEqual(
+        changed.filter((line) => line.includes("begun")),
+        ["the upgrade of demo-worker-1 to Talos 1.13.0 was begun"],
+      );
+    });
+  }
+
   /** Kubernetes lists no nodes for so long, once a node runs the new version. */
   function runWithApiAway(awayMs: number, request: Partial<Request>) {
     const simulation = simulate({ request });
