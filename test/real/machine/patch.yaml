@@ -17,7 +17,7 @@ cluster:
       enable-priority-and-fairness: "false"
       etcd-count-metric-poll-period: "0"
     auditPolicy: { apiVersion: audit.k8s.io/v1, kind: Policy, rules: [{ level: None }] }
-  # They would lose their leases too, and end each time.
+  # With leader election, controller manager and scheduler lose their leases and end.
   controllerManager:
     extraArgs: { leader-elect: "false", controllers: "-garbagecollector,-resourcequota" }
   scheduler: { extraArgs: { leader-elect: "false" } }
@@ -39,7 +39,7 @@ name: "*"
 endpoints: [{ url: "http://10.5.0.1:5000" }]
 skipFallback: true
 ---
-# Twice a second, its look at all cgroups takes a quarter of a slow processor.
+# Talos reads all cgroups twice a second to see whether memory is short, which takes a quarter of a slow processor.
 apiVersion: v1alpha1
 kind: OOMConfig
 sampleInterval: 1h
