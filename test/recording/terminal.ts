@@ -33,7 +33,8 @@ export function openTerminal(options: TerminalOptions): Terminal {
     });
   const size = ["-x", String(columns), "-y", String(rows)];
   tmux("new-session", "-d", "-s", "one", ...size, "-c", folder, "bash --norc --noprofile");
-  const screen = (): string => tmux("capture-pane", "-p", "-t", "one");
+  // Where a line with a path wraps depends on the temporary folder, so -J joins what the terminal has wrapped.
+  const screen = (): string => tmux("capture-pane", "-p", "-J", "-t", "one").replace(/ +$/gm, "");
   return {
     type: (line) => {
       // What the line before has printed is no answer to this one.
