@@ -372,6 +372,11 @@ export interface TalosClusterVersionArgs {
    * for all others that were ready on a node before the next node goes down. Default: none.
    */
   brokenPods?: pulumi.Input<string | LabelSelectorArgs>;
+  /**
+   * Node resources whose allocatable amount changes by itself, such as `example.org/spare-cpu`. They are not compared
+   * after a node's upgrade. Default: none.
+   */
+  varyingResources?: pulumi.Input<pulumi.Input<string>[]>;
   /** How long each kind of step may take. */
   timeouts?: pulumi.Input<TimeoutsArgs>;
   /**
@@ -396,9 +401,9 @@ export interface TalosClusterVersionArgs {
   lease?: pulumi.Input<LeaseArgs>;
   /**
    * Hazards that you accept: `control-plane-downtime`, `skip-talos-minor`, `downgrade`, `etcd-minor-crossing`,
-   * `force-drain`, `unproven-backup`, `generic-image`, `prune-manifests`, `cluster-changed`. A plan with one that
-   * is not listed is refused with the line to write. `retry-fallback:<node>` retries the same image on a node that
-   * fell back. Default: none.
+   * `force-drain`, `unproven-backup`, `generic-image`, `prune-manifests`, `downgrade-manifests`, `cluster-changed`. A
+   * plan with one that is not listed is refused with the line to write. `retry-fallback:<node>` retries the same image
+   * on a node that fell back. Default: none.
    */
   allow?: pulumi.Input<pulumi.Input<Hazard | `retry-fallback:${string}`>[]>;
   /**
@@ -567,6 +572,7 @@ const open: ReadonlySet<string> = new Set<keyof TalosClusterVersionArgs>([
   "canaryRebootMode",
   "drain",
   "brokenPods",
+  "varyingResources",
   "timeouts",
   "maintenanceWindows",
   "finishInWindow",

@@ -62,6 +62,9 @@ config:
   # Pods that may stay unready after an upgrade; all others are waited for before the next node.
   # pulumi-talos-upgrade:brokenPods: app=flaky
 
+  # Node resources whose amount changes by itself; they are not compared after an upgrade.
+  # pulumi-talos-upgrade:varyingResources: [example.org/spare-cpu]
+
   # How long each kind of step may take.
   # pulumi-talos-upgrade:timeouts:
   #   healthSeconds: 300

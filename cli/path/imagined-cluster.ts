@@ -62,6 +62,7 @@ export function imaginedRequest(request: VersionPair, allow: readonly Hazard[]):
     drain: defaultDrain,
     leftPods: undefined,
     brokenPods: undefined,
+    varyingResources: [],
     timeouts: defaultTimeouts,
     maintenanceWindows: [],
     healthChecks: [],

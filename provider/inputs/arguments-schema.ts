@@ -154,6 +154,9 @@ export const argumentsSchema = z.strictObject({
     )
     .optional(),
   brokenPods: chosenLabels.optional(),
+  varyingResources: z
+    .array(z.string({ error: "must be text" }), { error: "must be a list of resource names" })
+    .optional(),
   timeouts: z
     .strictObject(
       {

@@ -122,6 +122,7 @@ function buildRequest(data: Arguments, urn: unknown, context: InputContext): Req
     },
     leftPods: data.drain?.leave,
     brokenPods: data.brokenPods,
+    varyingResources: data.varyingResources ?? [],
     timeouts: {
       healthMs: data.timeouts?.healthSeconds ?? defaultTimeouts.healthMs,
       backupMs: data.timeouts?.backupSeconds ?? defaultTimeouts.backupMs,

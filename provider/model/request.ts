@@ -97,6 +97,8 @@ export interface Request {
   readonly leftPods: LabelSelector | undefined;
   /** Pods that need not be ready after an upgrade; undefined for none. */
   readonly brokenPods: LabelSelector | undefined;
+  /** Node resources whose amount changes by itself, which are not compared after an upgrade. */
+  readonly varyingResources: readonly string[];
   readonly timeouts: Timeouts;
   /** When changes may begin; always where there is none. */
   readonly maintenanceWindows: readonly MaintenanceWindow[];
@@ -129,6 +131,7 @@ export const hazards = [
   "unproven-backup",
   "generic-image",
   "prune-manifests",
+  "downgrade-manifests",
   "cluster-changed",
 ] as const;
 

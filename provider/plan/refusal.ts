@@ -77,6 +77,10 @@ export const hazardMeanings: Readonly<Record<Hazard, HazardMeaning>> = {
     means: "Kubernetes objects that Talos once installed and no longer ships are deleted",
     needs: "nothing of your own in such objects",
   },
+  "downgrade-manifests": {
+    means: "talosctl upgrade-k8s replaces live images with older ones from the bootstrap manifests",
+    needs: "add-ons that support the downgrade",
+  },
   "cluster-changed": {
     means: "a cluster other than the one in the state is upgraded and replaces it there",
     needs: "a cluster that you rebuilt on purpose",

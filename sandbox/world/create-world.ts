@@ -175,6 +175,7 @@ function internalsFor(world: World, store: MemoryObjectStore): Internals {
     reconcile: () => {
       reconcile(world);
     },
+    operators: [],
     isBeginning: false,
     isReconcileDue: false,
     heldBoots: new Map(),

@@ -23,6 +23,8 @@ export interface Internals {
   readonly seenBy: Map<(world: World) => void, number>;
   /** Lets every controller look at everything. Without etcd quorum they catch up later. */
   readonly reconcile: () => void;
+  /** Controllers of add-ons. They run after those of Kubernetes. */
+  readonly operators: ((world: World) => void)[];
   /** True while the first state is made, when everything is ready at once. */
   isBeginning: boolean;
   isReconcileDue: boolean;

@@ -76,6 +76,7 @@ export function reconcile(world: World): void {
     unlessSeen(world, reconcileDeployments);
     unlessSeen(world, reconcileStatefulSets);
     reconcilePods(world);
+    for (const operator of internalsOf(world).operators) operator(world);
     unlessSeen(world, reconcileBudgets);
   }
   for (const node of world.nodes.values()) judgeMachine(world, node);
@@ -100,4 +101,9 @@ export function changeAtOnce(world: World, change: () => void): void {
     inside.reconcile();
   }
   inside.isBeginning = false;
+}
+
+/** Registers the controller of an add-on. It runs after every change while etcd has quorum, and must be idempotent. */
+export function addOperator(world: World, operator: (world: World) => void): void {
+  internalsOf(world).operators.push(operator);
 }

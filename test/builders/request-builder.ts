@@ -34,6 +34,7 @@ export function buildRequest(request: Partial<Request> = {}): Request {
     drain: { timeoutMs: 300_000, barePods: "refuse", localData: "evict" },
     leftPods: undefined,
     brokenPods: undefined,
+    varyingResources: [],
     timeouts: {
       healthMs: 300_000,
       backupMs: 600_000,
