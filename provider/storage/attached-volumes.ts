@@ -67,6 +67,8 @@ export interface StorageRisk {
    * node may go.
    */
   readonly drain?: "blocked" | "moves-copy" | undefined;
+  /** The most careful value of Longhorn's node-drain-policy under which a blocked drain would succeed. */
+  readonly policy?: string | undefined;
 }
 
 export type StorageReads = Pick<KubernetesApi, "objects">;
