@@ -9,7 +9,7 @@ import type {
 import { isSelected } from "../model/kubernetes-objects";
 import { programIn } from "../model/texts";
 import { type KubernetesApi, type ObjectSelection, PortError } from "../ports";
-import type { ServiceWay } from "../ports/inspection";
+import type { ServiceWay } from "../ports/services";
 import type { Outside } from "../ports/outside";
 import { compileExpression, type Expression } from "./expression";
 

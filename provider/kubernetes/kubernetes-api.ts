@@ -9,7 +9,7 @@ import type {
   V1StatefulSet,
 } from "@kubernetes/client-node";
 import { type EvictionResult, type KubernetesApi, type PodFacts, PortError } from "../ports";
-import type { ServiceWay } from "../ports/inspection";
+import type { ServiceWay } from "../ports/services";
 import { type CountedResource, countedResources, type ObjectCount } from "../ports/object-counts";
 import {
   type ApiFailure,

@@ -3,7 +3,7 @@ import { askHealthChecks } from "../../../provider/health-checks/ask-health-chec
 import { healthChecks } from "../../../provider/inputs/health-checks";
 import type { Fields } from "../../../provider/model/fields";
 import { type ObjectSelection, PortError } from "../../../provider/ports";
-import type { ServiceWay } from "../../../provider/ports/inspection";
+import type { ServiceWay } from "../../../provider/ports/services";
 import type { Outside } from "../../../provider/ports/outside";
 
 const deployments = [
