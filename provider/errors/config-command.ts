@@ -1,0 +1,28 @@
+/**
+ * The `pulumi config set` command that sets an argument, quoted for a POSIX shell. `path` is the name of an argument
+ * or a property path such as `drain.timeoutSeconds`. A list is written as JSON and replaces the existing value.
+ */
+export function configSetCommand(
+  path: string,
+  value: string | number | boolean | readonly string[],
+): string {
+  const text = typeof value === "object" ? JSON.stringify(value) : String(value);
+  return [
+    "pulumi config set",
+    ...(/[.[]/.test(path) ? ["--path"] : []),
+    shellQuote(path),
+    // Otherwise Pulumi parses the value as a flag.
+    ...(text.startsWith("-") ? ["--"] : []),
+    shellQuote(text),
+  ].join(" ");
+}
+
+/** The command that adds hazards to `allow` and keeps those that are already allowed. */
+export function allowCommand(allowed: readonly string[], ...added: readonly string[]): string {
+  return configSetCommand("allow", [...new Set([...allowed, ...added])]);
+}
+
+/** The text as one word of a POSIX shell, quoted only if it has to be. */
+export function shellQuote(text: string): string {
+  return /^[\w./:@%+,-][\w./:@%+=,-]*$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
+}
