@@ -1,3 +1,5 @@
+import { apiVersion, longhornObject, namespace } from "../add-ons/longhorn-volumes";
+import { definitionObject } from "../add-ons/stateful-operators";
 import { internalsOf } from "../internals";
 import type { KubernetesObject } from "../object-store";
 import type { World } from "../types";
@@ -11,23 +13,23 @@ interface CopySpec {
 }
 
 /**
- * Installs Longhorn, with a volume for each worker and a second copy on the next one. A copy fails with its node and
- * is good again `rebuildMs` after the node is back. Copies on removed nodes are given up.
+ * Installs only Longhorn's volumes, one for each worker with a second copy on the next one. A copy fails with its node
+ * and is good again `rebuildMs` after the node is back. Copies on removed nodes are given up. For its pods and PDBs too,
+ * see add-ons/longhorn.ts.
  */
 export function installLonghorn(world: World, { rebuildMs }: { readonly rebuildMs: number }): void {
   const { store } = internalsOf(world);
-  for (const [kind, plural] of Object.entries({ Volume: "volumes", Replica: "replicas" }))
-    store.create(definitionOf(kind, plural));
+  for (const kind of ["Volume", "Replica"]) store.create(definitionObject(apiVersion, kind));
   const workers = [...world.nodes.values()].flatMap((node) =>
     node.role === "worker" ? [node.name] : [],
   );
   for (const [index, first] of workers.entries()) {
     const volumeName = `pvc-${index + 1}`;
     const nodes = new Set([first, workers[(index + 1) % workers.length] ?? first]);
-    store.create(objectOf("Volume", volumeName, { numberOfReplicas: nodes.size }));
+    store.create(longhornObject("Volume", volumeName, { spec: { numberOfReplicas: nodes.size } }));
     for (const nodeID of nodes) {
       const spec: CopySpec = { volumeName, nodeID, healthyAt: timeOf(world), failedAt: "" };
-      store.create(objectOf("Replica", `${volumeName}-${nodeID}`, { ...spec }));
+      store.create(longhornObject("Replica", `${volumeName}-${nodeID}`, { spec }));
     }
   }
   world.listeners.add((change) => {
@@ -42,28 +44,6 @@ export function installLonghorn(world: World, { rebuildMs }: { readonly rebuildM
       changeCopies(world, node, { healthyAt: timeOf(world), failedAt: "" });
     });
   });
-}
-
-const group = "longhorn.io";
-
-function definitionOf(kind: string, plural: string): KubernetesObject {
-  return {
-    apiVersion: "apiextensions.k8s.io/v1",
-    kind: "CustomResourceDefinition",
-    metadata: { name: `${plural}.${group}` },
-    spec: {
-      group,
-      names: { kind, plural, singular: kind.toLowerCase() },
-      scope: "Namespaced",
-      versions: [{ name: "v1beta2", served: true, storage: true }],
-    },
-  };
-}
-
-const namespace = "longhorn-system";
-
-function objectOf(kind: string, name: string, spec: Record<string, unknown>): KubernetesObject {
-  return { apiVersion: `${group}/v1beta2`, kind, metadata: { name, namespace }, spec };
 }
 
 function timeOf({ clock }: World): string {
