@@ -54,13 +54,19 @@ export async function cephRisks(
   });
 }
 
-/** What most kubelets say, which report every 5 minutes: the clock of this machine may be another one than Rook's. */
+/**
+ * The median heartbeat of the Ready nodes, because this machine's clock may differ from Rook's. Kubelets refresh it
+ * every 5 minutes. Other conditions, such as a CNI's NetworkUnavailable, are never refreshed.
+ */
 function clusterTime(nodes: readonly Fields[]): number | undefined {
-  const reported = nodes.flatMap(({ status }) => {
-    const [condition = {}] = listOf(fieldsOf(status)["conditions"]);
-    return Date.parse(String(condition["lastHeartbeatTime"])) || [];
-  });
+  const reported = nodes
+    .filter(isReady)
+    .flatMap((node) => Date.parse(String(readyCondition(node)?.["lastHeartbeatTime"])) || []);
   return reported.toSorted((left, right) => left - right)[Math.floor(reported.length / 2)];
+}
+
+function readyCondition({ status }: Fields): Fields | undefined {
+  return listOf(fieldsOf(status)["conditions"]).find(({ type }) => type === "Ready");
 }
 
 type Reason = Pick<StorageRisk, "kind" | "reason">;
@@ -134,9 +140,7 @@ function isSerious(code: string, { severity }: Fields): boolean {
 /** When the pod was made, or was last Ready or no longer so. */
 function changedAt(pod: Fields): number {
   const { creationTimestamp } = fieldsOf(pod["metadata"]);
-  const conditions = listOf(fieldsOf(pod["status"])["conditions"]);
-  const ready = conditions.find(({ type }) => type === "Ready");
-  const times = [creationTimestamp, ready?.["lastTransitionTime"]];
+  const times = [creationTimestamp, readyCondition(pod)?.["lastTransitionTime"]];
   return Math.max(...times.map((time) => Date.parse(String(time)) || 0));
 }
 

@@ -221,7 +221,7 @@ describe("storageRisks of Rook Ceph", () => {
 
   it("tells the age of that status by the clocks of the nodes, not by ours", async () => {
     const Node = [3_600, 7_200, 7_300].map((seconds) => ({
-      status: { conditions: [{ lastHeartbeatTime: ago(seconds) }] },
+      status: { conditions: [{ type: "Ready", status: "True", lastHeartbeatTime: ago(seconds) }] },
     }));
     const late = "unclear: Rook has not asked Ceph how it is for 1 h 1 min";
     for (const [seconds, objects, expected] of [
