@@ -67,7 +67,19 @@ export interface LeaseObject {
   readonly spec?: Readonly<Record<string, unknown>>;
 }
 
+/** Metadata that has its own field in LeaseFacts, or that the API server keeps when an update omits it. */
+const knownMetadata: readonly string[] = [
+  "namespace",
+  "name",
+  "uid",
+  "resourceVersion",
+  "annotations",
+  "creationTimestamp",
+  "managedFields",
+];
+
 export function leaseFacts({ metadata = {}, spec = {} }: LeaseObject): LeaseFacts {
+  const other = Object.entries(metadata).filter(([key]) => !knownMetadata.includes(key));
   return {
     namespace: textIn(metadata["namespace"]) ?? "",
     name: textIn(metadata["name"]) ?? "",
@@ -79,6 +91,7 @@ export function leaseFacts({ metadata = {}, spec = {} }: LeaseObject): LeaseFact
     renewedAt: timeOf(spec["renewTime"]),
     transitions: countOf(spec["leaseTransitions"]),
     annotations: textsOf(metadata["annotations"]),
+    ...(other.length > 0 && { otherMetadata: Object.fromEntries(other) }),
   };
 }
 
@@ -89,7 +102,7 @@ export function leaseObject(lease: LeaseKey & LeaseContent & Partial<LeaseFacts>
   return {
     apiVersion: "coordination.k8s.io/v1",
     kind: "Lease",
-    metadata: { namespace, name, annotations, ...version },
+    metadata: { ...lease.otherMetadata, namespace, name, annotations, ...version },
     spec: {
       ...(lease.holder === "" ? {} : { holderIdentity: lease.holder }),
       ...(lease.durationMs === undefined ? {} : { leaseDurationSeconds: lease.durationMs / 1000 }),

@@ -22,6 +22,8 @@ export interface LeaseContent {
 export interface LeaseFacts extends LeaseKey, LeaseContent {
   readonly uid: string;
   readonly resourceVersion: string;
+  /** Labels, finalizers, owner references and so on. An update would remove them unless it sends them back. */
+  readonly otherMetadata?: Readonly<Record<string, unknown>>;
 }
 
 /**

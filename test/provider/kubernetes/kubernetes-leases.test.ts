@@ -61,6 +61,20 @@ describe("kubernetesLeases", () => {
     assert.deepEqual([uid, resourceVersion], ["u", "7"]);
   });
 
+  it("sends back the metadata that others put on the Lease", async () => {
+    const metadata = {
+      ...{ ...key, uid: "u", resourceVersion: "7", annotations: { a: "b" } },
+      labels: { "app.kubernetes.io/managed-by": "Helm" },
+      finalizers: ["example.org/keep"],
+      ownerReferences: [{ kind: "ConfigMap", name: "owner" }],
+    };
+    answers = ({ body = { metadata } }) => ({ status: 200, body });
+    const found = await leases.read(key);
+    assert.ok(found !== undefined);
+    await leases.replace(await leases.replace({ ...found, holder: "ann" }));
+    assert.deepEqual((server.requests.at(-1)?.body as { metadata: object }).metadata, metadata);
+  });
+
   it("tells who may not", async () => {
     answers = () => ({ status: 403, body: statusBody(403, "leases is forbidden") });
     await assert.rejects(leases.read(key), { kind: "not-permitted", message: /forbidden/ });
