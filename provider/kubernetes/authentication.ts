@@ -1,13 +1,14 @@
 import { createPrivateKey, X509Certificate } from "node:crypto";
 import { readFile } from "node:fs/promises";
 import type { Agent as HttpAgent } from "node:http";
-import { Agent } from "node:https";
+import { Agent, type AgentOptions } from "node:https";
 import { createSecureContext, type SecureContext } from "node:tls";
 import type { KubeConfig, User } from "@kubernetes/client-node";
 import { redact, rememberSecrets } from "../errors/redact";
 import { programIn } from "../model/texts";
 import { answerWithin } from "../ports/waiting";
 import { codeOf } from "../ports/file-error";
+import { tunnelAgent } from "../ports/proxies";
 import { KubeconfigError, type KubeconfigAccess, type PlainCredentials } from "./kubeconfig";
 
 /** What a request carries to be let in. Secret. */
@@ -35,8 +36,8 @@ const pluginMs = 120_000;
 type ProxiedAccess = KubeconfigAccess & { readonly proxy?: string | undefined };
 
 /**
- * Credentials in the kubeconfig itself are used as they are; all others, and the way through a proxy, go through the
- * full Kubernetes client, which is heavy.
+ * Credentials in the kubeconfig itself are used as they are; all others go through the full Kubernetes client, which
+ * is heavy.
  */
 export function authentication(
   kubeconfig: string,
@@ -45,8 +46,8 @@ export function authentication(
 ): Authenticate {
   const { plain, proxy } = access;
   const authenticate =
-    plain !== undefined && proxy === undefined
-      ? plainAuthentication(plain)
+    plain !== undefined
+      ? plainAuthentication(plain, proxy)
       : sharedWhileUnderWay(fetchedAuthentication(kubeconfig, access, hangingAfterMs));
   return async (connection) => {
     const found = await authenticate(connection);
@@ -56,12 +57,15 @@ export function authentication(
   };
 }
 
-function plainAuthentication({ tls, token }: PlainCredentials): Authenticate {
+function plainAuthentication(
+  { tls, token }: PlainCredentials,
+  proxy: string | undefined,
+): Authenticate {
   const headers: Record<string, string> =
     token === undefined ? {} : { authorization: `Bearer ${token}` };
   let agents: Agents | undefined;
   return async (connection) => {
-    agents ??= agentsFor(tls);
+    agents ??= agentsFor(tls, proxy);
     return Promise.resolve({ agent: agents[connection], headers });
   };
 }
@@ -69,12 +73,23 @@ function plainAuthentication({ tls, token }: PlainCredentials): Authenticate {
 type Agents = Readonly<Record<"kept" | "single", HttpAgent>>;
 
 /** Certificates and key are read once: a look opens dozens of connections at the same time. Throws KubeconfigError. */
-function agentsFor(tls: PlainCredentials["tls"]): Agents {
+function agentsFor(tls: PlainCredentials["tls"], proxy: string | undefined): Agents {
   const shared = { ...tls, secureContext: secureContextOf(tls) };
   return {
-    kept: new Agent({ ...shared, keepAlive: true, timeout: idleMs }),
-    single: new Agent(shared),
+    kept: agentFor({ ...shared, keepAlive: true, timeout: idleMs }, proxy),
+    single: agentFor(shared, proxy),
   };
+}
+
+/**
+ * The proxy agents of the Kubernetes client differ from kubectl: for `socks5://` they resolve the server's name on this
+ * machine, and they send IPv6 addresses without brackets. Throws KubeconfigError.
+ */
+function agentFor(options: AgentOptions, proxy: string | undefined): Agent {
+  if (proxy === undefined) return new Agent(options);
+  if (!URL.canParse(proxy)) throw new KubeconfigError("its proxy-url is not a URL");
+  const url = new URL(proxy);
+  return tunnelAgent(options, () => url);
 }
 
 function secureContextOf(tls: PlainCredentials["tls"]): SecureContext {
@@ -120,28 +135,34 @@ function sharedWhileUnderWay<T>(fetch: () => Promise<T>): () => Promise<T> {
  */
 function fetchedAuthentication(
   kubeconfig: string,
-  { plain, tokenFile, proxy }: ProxiedAccess,
+  { tokenFile, proxy }: ProxiedAccess,
   longestMs: number,
 ): () => Promise<Authentication> {
-  let loaded: Promise<KubeConfig> | undefined;
+  let loaded: Promise<LoadedKubeconfig> | undefined;
   return async () => {
-    if (plain !== undefined) secureContextOf(plain.tls);
-    const config = await (loaded ??= loadKubeconfig(kubeconfig, proxy));
+    const { config, proxyUrl = proxy } = await (loaded ??= loadKubeconfig(kubeconfig));
     try {
-      const fetched = await answerWithin(longestMs, fetchAuthentication(config));
+      const fetched = await answerWithin(longestMs, fetchAuthentication(config, proxyUrl));
       if (tokenFile === undefined) return fetched;
       // The client passes over this field; it counts before a token in the kubeconfig (Kubernetes: client-go
       // tools/clientcmd/api/types.go).
       const token = (await answerWithin(longestMs, readFile(tokenFile, "utf8"))).trim();
       return { ...fetched, headers: { ...fetched.headers, Authorization: `Bearer ${token}` } };
     } catch (error) {
+      if (error instanceof KubeconfigError) throw error;
       const reason = whyNone(config.getCurrentUser(), error);
       throw new KubeconfigError(reason, { cause: error });
     }
   };
 }
 
-async function loadKubeconfig(kubeconfig: string, proxy: string | undefined): Promise<KubeConfig> {
+interface LoadedKubeconfig {
+  readonly config: KubeConfig;
+  /** The `proxy-url` of an HTTPS server. It is removed from `config`, so that the client does not use its own agent. */
+  readonly proxyUrl?: string | undefined;
+}
+
+async function loadKubeconfig(kubeconfig: string): Promise<LoadedKubeconfig> {
   const client = await import("@kubernetes/client-node");
   const config = new client.KubeConfig();
   try {
@@ -154,22 +175,26 @@ async function loadKubeconfig(kubeconfig: string, proxy: string | undefined): Pr
       : reasonOf(error);
     throw new KubeconfigError(reason, { cause: error });
   }
-  if (proxy !== undefined) {
-    config.clusters = config.clusters.map((cluster) => ({
-      ...cluster,
-      proxyUrl: cluster.proxyUrl ?? proxy,
-    }));
-  }
-  return config;
+  const { server = "", proxyUrl = "" } = config.getCurrentCluster() ?? {};
+  if (server.startsWith("http:") || !proxyUrl) return { config };
+  config.clusters = config.clusters.map((cluster) => ({ ...cluster, proxyUrl: "" }));
+  return { config, proxyUrl };
 }
 
-async function fetchAuthentication(config: KubeConfig): Promise<Authentication> {
+async function fetchAuthentication(
+  config: KubeConfig,
+  proxy: string | undefined,
+): Promise<Authentication> {
   const { HttpMethod, RequestContext } = await import("@kubernetes/client-node");
   const request = new RequestContext("https://kubernetes", HttpMethod.GET);
   await config.applySecurityAuthentication(request);
   const agent = request.getAgent();
   if (agent === undefined) throw new Error("it does not say how to reach the API server");
-  return { agent, headers: request.getHeaders() };
+  const isProxied = proxy !== undefined && agent instanceof Agent;
+  return {
+    agent: isProxied ? agentFor(agent.options, proxy) : agent,
+    headers: request.getHeaders(),
+  };
 }
 
 /** The client cannot renew an OpenID token, and says so in words of its own code. */

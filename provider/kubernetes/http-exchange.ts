@@ -68,6 +68,10 @@ function send(request: HttpRequest, signal: AbortSignal): Promise<IncomingMessag
     });
     sent.on("response", resolve);
     sent.on("error", reject);
+    // Node reports an abort only once the agent has a socket, and a proxy may take any time to provide one.
+    signal.addEventListener("abort", () => {
+      reject(signal.reason as Error);
+    });
     sent.end(body === "" ? undefined : body);
   });
 }

@@ -1,6 +1,6 @@
 import { once } from "node:events";
 import { type IncomingMessage, request as requestPlain } from "node:http";
-import { Agent, request as requestSecure } from "node:https";
+import { Agent, type AgentOptions, request as requestSecure } from "node:https";
 import { BlockList, isIP, isIPv6, type Socket } from "node:net";
 import { connect as secure, type ConnectionOptions } from "node:tls";
 import { Readable } from "node:stream";
@@ -100,19 +100,39 @@ async function byConnect(proxy: URL, { host, port }: ProxiedServer, timeout: num
 
 /** For HTTPS requests that take the proxy which talosctl would take. */
 export function proxyAgent(variables: Parameters<typeof proxyFor>[1]): Agent {
-  const agent = new Agent({ keepAlive: true, maxSockets: 50 });
+  return tunnelAgent({ keepAlive: true, maxSockets: 50 }, (server) => proxyFor(server, variables));
+}
+
+/** An HTTPS agent that connects through the proxy that `proxyTo` returns, or directly if it returns none. */
+export function tunnelAgent(
+  agentOptions: AgentOptions,
+  proxyTo: (server: ProxiedServer) => URL | undefined,
+): Agent {
+  const agent = new Agent(agentOptions);
   const straight = agent.createConnection.bind(agent);
   agent.createConnection = (options, done) => {
     const server = { host: options.host ?? "localhost", port: Number(options.port ?? 443) };
-    const proxy = proxyFor(server, variables);
+    const proxy = proxyTo(server);
     if (proxy === undefined) return straight(options, done);
-    connectThrough(proxy, server).then(
-      (socket) => done?.(null, secure({ ...(options as ConnectionOptions), socket })),
-      (error: unknown) => done?.(error as Error, undefined as never),
-    );
+    connectThrough(proxy, server)
+      .then((socket) => startTls(socket, options as ConnectionOptions))
+      .then(
+        (socket) => done?.(null, socket),
+        (error: unknown) => done?.(error as Error, undefined as never),
+      );
     return undefined;
   };
   return agent;
+}
+
+/** Throws if a certificate or key cannot be parsed. */
+function startTls(socket: Socket, options: ConnectionOptions): Socket {
+  try {
+    return secure({ ...options, socket });
+  } catch (error) {
+    socket.destroy();
+    throw error;
+  }
 }
 
 interface Asked {
@@ -146,8 +166,10 @@ export async function fetchThrough(
   const { body, headers, method = "GET", signal } = asked;
   try {
     const request = requestSecure(url, { agent, method, headers, ...(signal && { signal }) });
+    // An aborted request emits its error only once the proxy has responded, after the wait below has ended.
+    request.on("error", () => undefined);
     request.end(body);
-    const [answer] = (await once(request, "response")) as [IncomingMessage];
+    const [answer] = (await once(request, "response", { signal })) as [IncomingMessage];
     const status = answer.statusCode ?? 0;
     const { location } = answer.headers;
     if (asked.redirect !== "manual" && location !== undefined && redirections > 0) {

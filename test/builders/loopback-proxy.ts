@@ -55,6 +55,16 @@ export async function startLoopbackSocks(port: number): Promise<LoopbackProxy> {
   return listening(server, { scheme: "socks5", asked, sockets });
 }
 
+/** A proxy that accepts connections and never responds. */
+export async function startHangingProxy(scheme: "http" | "socks5"): Promise<LoopbackProxy> {
+  const sockets = new Set<Socket>();
+  const server = createTcpServer((client) => {
+    sockets.add(client);
+    client.on("error", () => undefined);
+  });
+  return listening(server, { scheme, asked: [], sockets });
+}
+
 async function listening(
   server: Server,
   { scheme, asked, sockets }: { scheme: string; asked: string[]; sockets: Set<Socket> },

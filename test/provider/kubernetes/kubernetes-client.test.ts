@@ -6,7 +6,12 @@ import {
   type KubernetesClientOptions,
   listAll,
 } from "../../../provider/kubernetes/kubernetes-client";
-import { startLoopbackProxy } from "../../builders/loopback-proxy";
+import { answerWithin } from "../../../provider/ports/waiting";
+import {
+  startHangingProxy,
+  startLoopbackProxy,
+  startLoopbackSocks,
+} from "../../builders/loopback-proxy";
 import { type ApiAnswer, type FakeApiServer, startApiServer } from "./fake-api-server";
 
 const path = "/api/v1/namespaces/kube-system";
@@ -65,6 +70,56 @@ describe("kubernetesClient", () => {
       for (const proxy of proxies) proxy.stop();
     }
   });
+
+  for (const source of ["HTTPS_PROXY", "proxy-url"] as const) {
+    const clientVia = (proxy: string, behind: string, callTimeoutMs = 60_000) => {
+      const isOwn = source === "proxy-url";
+      const cluster = isOwn ? `${behind}\n      proxy-url: ${proxy}` : behind;
+      const variables: Record<string, string> = isOwn ? {} : { HTTPS_PROXY: proxy };
+      const kubeconfig = server.kubeconfig.replaceAll(server.url, cluster);
+      return kubernetesClient(kubeconfig, { ...options, variables, callTimeoutMs });
+    };
+
+    for (const [title, start, host, target, isTrusted] of [
+      [
+        "lets a SOCKS proxy resolve the name",
+        startLoopbackSocks,
+        "api.localhost",
+        "api.localhost",
+        true,
+      ],
+      [
+        "checks the certificate for the IP address",
+        startLoopbackSocks,
+        "192.0.2.1",
+        "an address",
+        false,
+      ],
+      ["brackets an IPv6 address", startLoopbackProxy, "[2001:db8::1]", "[2001:db8::1]", false],
+    ] as const)
+      it(`${title} with ${source}`, async () => {
+        answer = { status: 200, body: {} };
+        const proxy = await start(Number(new URL(server.url).port));
+        try {
+          const response = clientVia(proxy.url, `https://${host}:6443`).get(path);
+          await (isTrusted ? response : assert.rejects(response, /altnames/));
+          assert.deepEqual(proxy.asked, [`${target}:6443`]);
+        } finally {
+          proxy.stop();
+        }
+      });
+
+    for (const scheme of ["http", "socks5"] as const)
+      it(`keeps its deadline while the ${scheme} proxy of ${source} hangs`, async () => {
+        const proxy = await startHangingProxy(scheme);
+        const response = clientVia(proxy.url, "https://api.localhost:6443", 50).get(path);
+        await assert
+          .rejects(answerWithin(5_000, response), { name: "TimeoutError" })
+          .finally(() => {
+            proxy.stop();
+          });
+      });
+  }
 
   it("writes once, with the type of the body", async () => {
     answer = { status: 201, body: {} };

@@ -10,9 +10,14 @@ import {
   proxyFor,
   unusedProxy,
 } from "../../../provider/ports/proxies";
+import { answerWithin } from "../../../provider/ports/waiting";
 import { createCertificateAuthority } from "../../../sandbox/pki/certificate-authority";
 import { redact } from "../../../provider/errors/redact";
-import { startLoopbackProxy, startLoopbackSocks } from "../../builders/loopback-proxy";
+import {
+  startHangingProxy,
+  startLoopbackProxy,
+  startLoopbackSocks,
+} from "../../builders/loopback-proxy";
 import { refusingPort } from "../../builders/refusing-port";
 
 describe("connectThrough", () => {
@@ -77,6 +82,17 @@ describe("proxyAgent", () => {
 });
 
 describe("fetchThrough", () => {
+  it("keeps its deadline while the proxy hangs", async () => {
+    const proxy = await startHangingProxy("http");
+    const asked = { headers: {}, signal: AbortSignal.timeout(50) };
+    const response = fetchThrough(new URL("https://web.localhost"), asked, {
+      HTTPS_PROXY: proxy.url,
+    });
+    await assert.rejects(answerWithin(5_000, response), { name: "TimeoutError" }).finally(() => {
+      proxy.stop();
+    });
+  });
+
   it("goes through the proxy, with body and redirection, as fetch does without one", async () => {
     const { web, port } = await startWeb((request, answer) => {
       if (request.url === "/moved") answer.writeHead(302, { location: "/here" }).end();
