@@ -1,7 +1,8 @@
 import { fieldsOf, parseJson, textIn } from "../../provider/model/fields";
 import type { Request } from "../../provider/model/request";
 import { PortError } from "../../provider/ports";
-import type { Outside, OutsideRequest } from "../../provider/ports/outside";
+import type { OutsideRequest } from "../../provider/ports/outside";
+import { type HttpClients, sendRequest } from "../../provider/ports/services";
 
 /** Something that an upgrade will want of others, tried by day. */
 export interface Tried {
@@ -18,7 +19,7 @@ const silenceMs = 60_000;
 /** Sends each webhook a test message, and takes a silence of Alertmanager that ends at once. */
 export async function tryOutside(
   { hooks, silences }: Pick<Request, "hooks" | "silences">,
-  { cluster, now, outside }: { cluster: string; now: number; outside: Pick<Outside, "send"> },
+  { cluster, now, ...clients }: { cluster: string; now: number } & HttpClients,
 ): Promise<readonly Tried[]> {
   const urls = new Map(
     Object.entries(hooks).flatMap(([moment, all]) =>
@@ -29,7 +30,7 @@ export async function tryOutside(
   );
   const text = `${cluster}: this is a test message. An upgrade is being rehearsed, nothing is changed.`;
   const webhooks = [...urls].map(async ([url, property]): Promise<Tried> => {
-    const { status, problem } = await answerOf(outside, {
+    const { status, problem } = await answerOf(clients, {
       ...{ method: "POST", url, deadlineMs },
       body: { text, cluster, moment: "rehearsal" },
     });
@@ -38,17 +39,18 @@ export async function tryOutside(
       return { isGood: true, text: `webhook ${host} has a test message`, remedy: "" };
     return { isGood: false, text: `webhook ${host} ${problem}`, remedy: `correct ${property}` };
   });
-  const silence = silences === undefined ? [] : [trySilence(silences, { now, outside })];
+  const silence = silences === undefined ? [] : [trySilence(silences, now, clients)];
   return Promise.all([...webhooks, ...silence]);
 }
 
 async function trySilence(
   { alertmanager, matchers }: NonNullable<Request["silences"]>,
-  { now, outside }: { now: number; outside: Pick<Outside, "send"> },
+  now: number,
+  clients: HttpClients,
 ): Promise<Tried> {
   const address = `${alertmanager.replace(/\/+$/, "")}/api/v2/silence`;
   const host = new URL(address).host;
-  const { status, problem, body } = await answerOf(outside, {
+  const { status, problem, body } = await answerOf(clients, {
     ...{ method: "POST", url: `${address}s`, deadlineMs },
     body: {
       matchers,
@@ -63,15 +65,15 @@ async function trySilence(
     const remedy = "correct silences, or alerts will go off during the upgrade";
     return { isGood: false, text: `Alertmanager ${host} ${problem}`, remedy };
   }
-  await answerOf(outside, {
+  await answerOf(clients, {
     ...{ method: "DELETE", url: `${address}/${encodeURIComponent(id)}`, deadlineMs },
   });
   return { isGood: true, text: `Alertmanager ${host} takes silences`, remedy: "" };
 }
 
-async function answerOf(outside: Pick<Outside, "send">, request: OutsideRequest) {
+async function answerOf(clients: HttpClients, request: OutsideRequest) {
   try {
-    const { status, text } = await outside.send(request);
+    const { status, text } = await sendRequest(clients, request);
     return { status, problem: `answers ${String(status)}`, body: text };
   } catch (error) {
     if (!(error instanceof PortError)) throw error;

@@ -1,29 +1,25 @@
-import { type Fields, fieldsOf, isFields, parseJson, textIn } from "../model/fields";
-import type {
-  CommandCheck,
-  Expectation,
-  HealthCheck,
-  ObjectCheck,
-  PrometheusCheck,
-} from "../model/request";
+import { type Fields, fieldsOf, textIn } from "../model/fields";
+import type { CommandCheck, HealthCheck, ObjectCheck } from "../model/request";
 import { isSelected } from "../model/kubernetes-objects";
 import { programIn } from "../model/texts";
 import { type KubernetesApi, type ObjectSelection, PortError } from "../ports";
-import type { ServiceWay } from "../ports/services";
+import type { ServiceProxy } from "../ports/services";
 import type { Outside } from "../ports/outside";
 import { compileExpression, type Expression } from "./expression";
+import { type CheckFailure, runPrometheusCheck } from "./prometheus";
 
 interface Asked {
-  readonly kubernetes: Pick<KubernetesApi, "objects"> & Partial<ServiceWay>;
+  readonly kubernetes: Pick<KubernetesApi, "objects"> & Partial<ServiceProxy>;
   readonly outside: Pick<Outside, "run" | "send">;
   /** Interrupts commands; by default nothing does. */
   readonly signal?: AbortSignal;
+  /** Whether queries fail while a restarted Prometheus warms up; by default they do not. */
+  readonly detectRestart?: boolean;
 }
 
 /** A check that does not pass, and why: one clause without full stop. What cannot be answered does not pass either. */
-export interface Closed {
+export interface Closed extends CheckFailure {
   readonly check: HealthCheck;
-  readonly reason: string;
 }
 
 /** Asks each of the checks once, with one list for each kind of objects. Never throws. */
@@ -34,8 +30,9 @@ export async function askHealthChecks(
   const list = sharedLists(checks, asked.kubernetes);
   const answers = await Promise.all(
     checks.map(async (check) => {
-      const reason = await problemOf(check, asked, list).catch(reasonOf);
-      return reason === undefined ? [] : [{ check, reason }];
+      const problem = await problemOf(check, asked, list).catch(reasonOf);
+      if (problem === undefined) return [];
+      return [{ check, ...(typeof problem === "string" ? { reason: problem } : problem) }];
     }),
   );
   return answers.flat();
@@ -62,12 +59,12 @@ function problemOf(
   check: HealthCheck,
   asked: Asked,
   list: ListObjects,
-): Promise<string | undefined> {
+): Promise<CheckFailure | string | undefined> {
   switch (check.kind) {
     case "object":
       return problemWithObjects(check, list);
     case "prometheus":
-      return problemWithSamples(check, asked);
+      return runPrometheusCheck(check, asked);
     case "command":
       return problemWithCommand(check, asked);
   }
@@ -138,57 +135,6 @@ function problemWith(
   // Neither the content of a Secret nor what it is compared with is told.
   if (objectKind === "Secret") return `${objectKind} ${place}: its expr does not hold`;
   return `${objectKind} ${place}: \`${expression}\` ${found}`;
-}
-
-const questionMs = 10_000;
-
-async function problemWithSamples(
-  { url, query, expect }: PrometheusCheck,
-  { kubernetes, outside }: Asked,
-): Promise<string | undefined> {
-  const { href } = new URL(`${url.replace(/\/+$/, "")}/api/v1/query`);
-  const address = `${href}?query=${encodeURIComponent(query)}`;
-  const inside = await kubernetes.askService?.(address);
-  const { status, text } =
-    inside === undefined
-      ? await outside.send({ method: "GET", url: address, deadlineMs: questionMs })
-      : { status: 200, text: inside };
-  const samples = samplesIn(parseJson(text));
-  if (status !== 200 || samples === undefined)
-    return `Prometheus answers ${status} to \`${query}\``;
-  return problemWithValues(samples, expect, query);
-}
-
-/** The values of a vector or a scalar; undefined for what is neither (Prometheus: HTTP API, instant queries). */
-function samplesIn(answer: unknown): readonly number[] | undefined {
-  const { resultType, result } = fieldsOf(fieldsOf(answer)["data"]);
-  if (!Array.isArray(result)) return undefined;
-  if (resultType === "scalar") return [numberIn(result)];
-  if (resultType !== "vector") return undefined;
-  return result.map((sample: unknown) => {
-    const value = isFields(sample) ? sample["value"] : undefined;
-    return Array.isArray(value) ? numberIn(value) : Number.NaN;
-  });
-}
-
-/** Prometheus writes `+Inf`. */
-function numberIn([, value]: readonly unknown[]): number {
-  return Number(String(value).replace(/Inf$/, "Infinity"));
-}
-
-function problemWithValues(
-  values: readonly number[],
-  expect: Expectation,
-  query: string,
-): string | undefined {
-  if (expect.kind === "empty") {
-    if (values.length === 0) return undefined;
-    return `\`${query}\` has ${values.length} ${values.length === 1 ? "result" : "results"}, where none is expected`;
-  }
-  if (values.length === 0) return `\`${query}\` has no result`;
-  const { kind, limit } = expect;
-  const wrong = values.find((value) => !(kind === "below" ? value < limit : value > limit));
-  return wrong === undefined ? undefined : `\`${query}\` is ${wrong}, not ${kind} ${limit}`;
 }
 
 async function problemWithCommand(

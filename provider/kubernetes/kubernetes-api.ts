@@ -9,7 +9,7 @@ import type {
   V1StatefulSet,
 } from "@kubernetes/client-node";
 import { type EvictionResult, type KubernetesApi, type PodFacts, PortError } from "../ports";
-import type { ServiceWay } from "../ports/services";
+import type { ServiceProxy } from "../ports/services";
 import { type CountedResource, countedResources, type ObjectCount } from "../ports/object-counts";
 import {
   type ApiFailure,
@@ -23,6 +23,7 @@ import { type KubernetesClient, listAll } from "./kubernetes-client";
 import { type KubernetesApiOptions, lazyClient, type ReadCluster } from "./lazy-client";
 import { budgetFacts, nodeFacts, podFacts } from "./facts";
 import { objectLister } from "./kubernetes-inspection";
+import { serviceProxy } from "./service-proxy";
 
 export type { KubernetesApiOptions };
 
@@ -35,14 +36,14 @@ type Client = () => Promise<KubernetesClient>;
 export function kubernetesApi(
   kubeconfig: string,
   options: KubernetesApiOptions,
-): KubernetesApi & ServiceWay {
+): KubernetesApi & ServiceProxy {
   const { client, read } = options.client ?? lazyClient(kubeconfig, options);
   return {
     ...nodeCalls(client, read),
     ...podCalls(client, read),
     objectCounts: () => objectCounts(read),
     objects: objectLister(read),
-    askService: (address) => askService(read, address),
+    ...serviceProxy(client, read),
     workload: (kind, namespace, name) => {
       const path = `/apis/apps/v1/namespaces/${segment(namespace)}/${kind.toLowerCase()}s/${segment(name)}`;
       const call = `read ${kind} ${namespace}/${name}`;
@@ -53,19 +54,6 @@ export function kubernetesApi(
       );
     },
   };
-}
-
-/** Not with a user in it: the API server passes no password on. */
-const serviceAddress =
-  /^(https?):\/\/([a-z0-9-]+)\.([a-z0-9-]+)\.svc(?:\.[a-z0-9.-]+)?(?::(\d+))?(\/.*)$/;
-
-async function askService(read: ReadCluster, address: string): Promise<string | undefined> {
-  const [, scheme, name, namespace, port, path] = serviceAddress.exec(address) ?? [];
-  if (scheme === undefined) return undefined;
-  const service = `${scheme}:${name}:${port ?? (scheme === "https" ? 443 : 80)}`;
-  return read(`ask service ${namespace}/${name}`, ({ getText }) =>
-    getText(`/api/v1/namespaces/${namespace}/services/${service}/proxy${path}`),
-  );
 }
 
 function nodeCalls(client: Client, read: ReadCluster) {

@@ -10,7 +10,7 @@ export interface Outside {
    */
   problemWithProgram(command: readonly string[], directory: string): Promise<string | undefined>;
   /** Sends a request. Any status is an answer; throws PortError where there is none. */
-  send(request: OutsideRequest): Promise<{ readonly status: number; readonly text: string }>;
+  send(request: OutsideRequest): Promise<OutsideResponse>;
 }
 
 export interface OutsideProgram {
@@ -36,6 +36,11 @@ export interface OutsideRequest {
   /** Sent as JSON. */
   readonly body?: unknown;
   readonly deadlineMs: number;
+}
+
+export interface OutsideResponse {
+  readonly status: number;
+  readonly text: string;
 }
 
 /** An extension that a factory can build into an image of one Talos version. */

@@ -1,8 +1,42 @@
-/** The way to services inside the cluster, whose names resolve nowhere else. */
-export interface ServiceWay {
+import { type KubernetesApi, PortError } from "../ports";
+import type { Outside, OutsideRequest, OutsideResponse } from "./outside";
+
+/** The API server's proxy to Services, whose names resolve only inside the cluster. */
+export interface ServiceProxy {
   /**
-   * What a service answers to a GET of an address such as `http://prometheus.monitoring.svc:9090/`, asked through the
-   * API server; undefined for any other address. Throws PortError where it is refused or has no success.
+   * Sends a request for a URL such as `http://prometheus.monitoring.svc:9090/` through the API server, once. Returns
+   * the Service's response whatever its status, and undefined for a URL outside the cluster. Throws PortError if the
+   * API server refuses the request or cannot reach the Service.
    */
-  askService(address: string): Promise<string | undefined>;
+  callService(request: ServiceRequest): Promise<OutsideResponse | undefined>;
+}
+
+export type ServiceRequest = Omit<OutsideRequest, "deadlineMs">;
+
+export interface HttpClients {
+  /** Without it, every request is sent directly. */
+  readonly kubernetes?: Pick<KubernetesApi, "objects"> & Partial<ServiceProxy>;
+  readonly outside: Pick<Outside, "send">;
+}
+
+/**
+ * Sends a request for a Service through the API server, and any other directly. If the cluster has no such Service or
+ * forbids the proxy, the request is sent directly too: a run in a pod resolves these names itself. Throws PortError.
+ */
+export async function sendRequest(
+  { kubernetes, outside }: HttpClients,
+  request: OutsideRequest,
+): Promise<OutsideResponse> {
+  try {
+    const response = await kubernetes?.callService?.(request);
+    if (response !== undefined) return response;
+  } catch (error) {
+    if (!isRefusedByApiServer(error)) throw error;
+    return outside.send(request).catch(() => Promise.reject(error));
+  }
+  return outside.send(request);
+}
+
+export function isRefusedByApiServer(error: unknown): error is PortError {
+  return error instanceof PortError && ["not-found", "not-permitted"].includes(error.kind);
 }

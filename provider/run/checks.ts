@@ -13,6 +13,7 @@ import {
 } from "../verify/check";
 import { waitFor } from "../verify/wait-for";
 import { askHealthChecks, type Closed, nameOfCheck } from "../health-checks/ask-health-checks";
+import { warmUpMs } from "../health-checks/prometheus";
 import type { HealthCheck } from "../model/request";
 import type { RunState } from "./run-state";
 import { stopError } from "./stopping";
@@ -197,6 +198,31 @@ function nodesByName({ nodes }: ClusterSnapshot): ReadonlyMap<string, Node> {
 // What has only just turned good, such as a quorum, may turn back.
 const confirmMs = 10_000;
 
+/** Time for an evicted Prometheus to be scheduled and start. */
+const rescheduleMs = 5 * 60_000;
+
+/** What is added to a check's timeout, because the run itself may have restarted the check's Prometheus. */
+function graceFor({ monitoring }: Closed, { record }: RunState): number {
+  if (monitoring === "warming-up") return rescheduleMs + warmUpMs;
+  return monitoring === "unavailable" && record.begun.length > 0 ? rescheduleMs : 0;
+}
+
+/** Decides whether a check has failed for too long. A grace period, once granted, lasts for the rest of the wait. */
+function timeoutTracker(run: RunState): (failure: Closed, failingMs: number) => boolean {
+  const granted = new Map<HealthCheck, number>();
+  return (failure, failingMs) => {
+    const { check, monitoring } = failure;
+    // A Prometheus with a local volume cannot return before its node does.
+    const awaitsNode = monitoring === "unavailable" && run.record.inFlight.size > 0;
+    const graceMs = Math.max(
+      granted.get(check) ?? 0,
+      awaitsNode ? failingMs + rescheduleMs : graceFor(failure, run),
+    );
+    granted.set(check, graceMs);
+    return failingMs >= check.timeoutMs + graceMs;
+  };
+}
+
 /**
  * Waits until the user's health checks have all passed twice in a row. Each has its own time from when it
  * began to fail. `before` names what waits for them, such as `before cp-1 went down`.
@@ -216,6 +242,7 @@ export async function requireOwnChecks(
   // Since when each fails, of the last two looks: one that passes every now and then goes on failing.
   let last = new Map<HealthCheck, number>();
   let beforeLast = last;
+  const isOverdue = timeoutTracker(run);
   const closedError = (closed: readonly Closed[]): UpgradeError =>
     new UpgradeError("HEALTH_CHECK_CLOSED", { values: { before, checks: describe(closed) } });
   await waitFor(ports, {
@@ -229,7 +256,11 @@ export async function requireOwnChecks(
     interruption: () => stopError(run, before),
     look: async () => {
       const now = ports.clock.now();
-      const closed = await askHealthChecks(checks, { ...ports, signal: run.stopping.signal });
+      const closed = await askHealthChecks(checks, {
+        ...ports,
+        signal: run.stopping.signal,
+        detectRestart: true,
+      });
       const since = new Map(
         closed.map(({ check }) => [check, last.get(check) ?? beforeLast.get(check) ?? now]),
       );
@@ -238,8 +269,8 @@ export async function requireOwnChecks(
       // What was interrupted tells nothing.
       const stopped = stopError(run, before);
       if (stopped !== undefined) return { kind: "hopeless", error: stopped };
-      const overdue = closed.filter(
-        ({ check }) => now - (since.get(check) ?? now) >= check.timeoutMs,
+      const overdue = closed.filter((failure) =>
+        isOverdue(failure, now - (since.get(failure.check) ?? now)),
       );
       if (overdue.length > 0) return { kind: "hopeless", error: closedError(overdue) };
       return { kind: "waiting", reason: describe(closed) };

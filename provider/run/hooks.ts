@@ -6,10 +6,11 @@ import type { Hook, HookMoment } from "../model/request";
 import type { UpgradeNode } from "../model/plan";
 import { programIn } from "../model/texts";
 import { lowestVersions } from "../observe/summary";
-import { fieldsOf, parseJson, textIn } from "../model/fields";
-import { timeOfDay } from "../ports";
+import { sendRequest } from "../ports/services";
 import type { RunState } from "./run-state";
 import { requireGoingOn } from "./stopping";
+
+export { keepSilence } from "./silence";
 
 /** What a hook is told. */
 interface HookFacts {
@@ -129,10 +130,10 @@ function tellWebhook(
   { url }: Extract<Hook, { kind: "webhook" }>,
   facts: HookFacts,
 ): void {
-  const text = `${clusterName}: ${sentenceOf(facts)}`;
+  const text = escapeForChat(`${clusterName}: ${sentenceOf(facts)}`);
   // Slack and Mattermost show `text`; everybody else has the facts.
   const body = { text, cluster: clusterName, ...facts };
-  const sent = ports.outside.send({ method: "POST", url, body, deadlineMs: webhookMs }).then(
+  const sent = sendRequest(ports, { method: "POST", url, body, deadlineMs: webhookMs }).then(
     ({ status }) => {
       if (status >= 400)
         ports.reporter.info(`The webhook at ${new URL(url).host} answers ${status}.`);
@@ -142,6 +143,11 @@ function tellWebhook(
     },
   );
   record.webhooks.push(sent);
+}
+
+/** Slack reads these three characters as markup, so `<control-plane node>` would become a link. */
+function escapeForChat(text: string): string {
+  return text.replaceAll("&", "&amp;").replaceAll("<", "&lt;").replaceAll(">", "&gt;");
 }
 
 const sentences: Readonly<Record<HookMoment, (facts: HookFacts) => string>> = {
@@ -168,85 +174,4 @@ function sentenceOf(facts: HookFacts): string {
 export async function flushWebhooks({ ports, record }: RunState): Promise<void> {
   if (record.webhooks.length === 0) return;
   await Promise.race([Promise.all(record.webhooks), ports.clock.sleep(webhookMs)]);
-}
-
-// Short, so that it lapses by itself soon after a run that died.
-const lengthMs = 600_000;
-const extendMs = 180_000;
-const questionMs = 10_000;
-
-interface Silence {
-  readonly id: string;
-  readonly startsAt: string;
-}
-
-/**
- * Silences the expected alerts while the run is at work, and gives the way to end that. A failure never stops
- * the run (Alertmanager: API v2).
- */
-export function keepSilence({ ports, request, clusterName }: RunState): () => Promise<void> {
-  const { silences } = request;
-  if (silences === undefined) return () => Promise.resolve();
-  const { clock, outside, reporter } = ports;
-  const address = `${silences.alertmanager.replace(/\/+$/, "")}/api/v2/silence`;
-  const ask = (method: "GET" | "POST" | "DELETE", path: string, body?: unknown) =>
-    outside.send({
-      ...{ method, url: `${address}${path}`, deadlineMs: questionMs },
-      ...(body === undefined ? {} : { body }),
-    });
-  let current: Silence | undefined;
-  let isTold = false;
-  let end: () => void = () => undefined;
-  const ended = new Promise<void>((resolve) => (end = resolve));
-  let isOver = false;
-  const tell = (what: string): void => {
-    if (!isTold) reporter.info(`Cannot silence alerts: ${new URL(address).host} ${what}.`);
-    isTold = true;
-  };
-  const extend = async (): Promise<void> => {
-    const now = timeOfDay(clock);
-    const wanted = {
-      matchers: silences.matchers,
-      startsAt: timeOf(now),
-      endsAt: timeOf(now + lengthMs),
-      createdBy: "pulumi-talos-upgrade",
-      comment: `${clusterName} is being upgraded`,
-    };
-    const { status, text } = await ask("POST", "s", { ...wanted, ...current });
-    if (status === 404 && current !== undefined) {
-      // An Alertmanager that was restarted without its disk knows ours no more.
-      current = undefined;
-      await extend();
-      return;
-    }
-    const id = textIn(fieldsOf(parseJson(text))["silenceID"]);
-    if (status !== 200 || id === undefined) {
-      tell(`answers ${status}`);
-      return;
-    }
-    if (id === current?.id) return;
-    // Alertmanager extends a silence only under its first start time; otherwise each update makes a new one.
-    const begun = fieldsOf(parseJson((await ask("GET", `/${encodeURIComponent(id)}`)).text));
-    current = { id, startsAt: textIn(begun["startsAt"]) ?? wanted.startsAt };
-  };
-  const keep = async (): Promise<void> => {
-    while (!isOver) {
-      await extend().catch(() => {
-        tell("does not answer");
-      });
-      await Promise.race([clock.sleep(extendMs), ended]);
-    }
-    if (current === undefined) return;
-    await ask("DELETE", `/${encodeURIComponent(current.id)}`).catch(() => undefined);
-  };
-  const kept = keep();
-  return () => {
-    isOver = true;
-    end();
-    return kept;
-  };
-}
-
-function timeOf(ms: number): string {
-  return new Date(ms).toISOString();
 }

@@ -108,6 +108,18 @@ describe("rehearse", () => {
 });
 
 describe("tryOutside", () => {
+  it("reaches an Alertmanager in the cluster through the API server", async () => {
+    const silences = { alertmanager: "http://alerts.monitoring.svc:9093", matchers: [] };
+    const kubernetes = {
+      objects: () => Promise.resolve([]),
+      callService: () => Promise.resolve({ status: 200, text: '{"silenceID":"7"}' }),
+    };
+    const outside = { send: () => Promise.resolve({ status: 502, text: "" }) };
+    const context = { cluster: "production", now: 0, kubernetes, outside };
+    const [tried] = await tryOutside({ ...buildRequest(), silences }, context);
+    assert.equal(tried?.isGood, true);
+  });
+
   it("sends a test message, and gives a silence back", async () => {
     const sent: string[] = [];
     const outside = {

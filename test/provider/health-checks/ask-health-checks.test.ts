@@ -3,7 +3,7 @@ import { askHealthChecks } from "../../../provider/health-checks/ask-health-chec
 import { healthChecks } from "../../../provider/inputs/health-checks";
 import type { Fields } from "../../../provider/model/fields";
 import { type ObjectSelection, PortError } from "../../../provider/ports";
-import type { ServiceWay } from "../../../provider/ports/services";
+import type { ServiceProxy } from "../../../provider/ports/services";
 import type { Outside } from "../../../provider/ports/outside";
 
 const deployments = [
@@ -108,13 +108,13 @@ describe("askHealthChecks", () => {
 
   it("asks a Prometheus inside the cluster through Kubernetes, and says why that is refused", async () => {
     const prometheus = { url: "http://prom.monitoring.svc:9090", query: "up", expect: "empty" };
-    const judge = async (askService: ServiceWay["askService"]) => {
-      const kubernetes = { objects: () => Promise.resolve([]), askService };
+    const judge = async (callService: ServiceProxy["callService"]) => {
+      const kubernetes = { objects: () => Promise.resolve([]), callService };
       const checks = healthChecks.parse([{ prometheus }]);
       return (await askHealthChecks(checks, { kubernetes, outside: nobody }))[0]?.reason;
     };
     const answer = '{"data":{"resultType":"vector","result":[]}}';
-    assert.equal(await judge(() => Promise.resolve(answer)), undefined);
+    assert.equal(await judge(() => Promise.resolve({ status: 200, text: answer })), undefined);
     const forbidden = new PortError({ kind: "not-permitted", message: "ask service: forbidden" });
     assert.equal(await judge(() => Promise.reject(forbidden)), "ask service: forbidden");
     assert.equal(await judge(() => Promise.resolve(undefined)), "prom cannot be reached");

@@ -34,6 +34,8 @@ export interface FakeApiServer {
   readonly url: string;
   readonly kubeconfig: string;
   readonly requests: readonly ApiRequest[];
+  /** The Accept header of each request. */
+  readonly accepted: readonly string[];
   stop(): void;
 }
 
@@ -47,6 +49,7 @@ export async function startApiServer(
   const subject = { commonName: "admin", organizations: ["system:masters"] };
   const client = await authority.issueClient(subject, validity);
   const requests: ApiRequest[] = [];
+  const accepted: string[] = [];
   const server = createServer(
     {
       cert: pair.certificate,
@@ -58,6 +61,7 @@ export async function startApiServer(
     (message, response) => {
       void read(message).then((request) => {
         requests.push(request);
+        accepted.push(message.headers.accept ?? "");
         const given = answer(request);
         if (given === "silence") return;
         if (given === "hangUp") {
@@ -77,6 +81,7 @@ export async function startApiServer(
     url,
     kubeconfig: kubeconfigFor(url, authority, client),
     requests,
+    accepted,
     stop: () => {
       server.closeAllConnections();
       server.close();

@@ -113,23 +113,6 @@ describe("kubernetesApi", () => {
     ]);
   });
 
-  it("asks services inside the cluster through the API server, and no others", async () => {
-    const root = "/api/v1/namespaces/monitoring/services";
-    answers = ({ path }) => ok(path);
-    for (const [address, path] of [
-      ["http://prom.monitoring.svc:9090/api?query=up", "/http:prom:9090/proxy/api?query=up"],
-      ["https://prom.monitoring.svc.cluster.local/", "/https:prom:443/proxy/"],
-      ["http://prom.example.org:9090/", undefined],
-      ["http://user:password@prom.monitoring.svc/", undefined],
-    ] as const) {
-      assert.equal(await api.askService(address), path && root + path);
-    }
-    answers = () => failed(403, 'User "ci" cannot get resource "services/proxy"');
-    await assert.rejects(api.askService("http://prom.monitoring.svc/"), {
-      message: 'ask service monitoring/prom: User "ci" cannot get resource "services/proxy"',
-    });
-  });
-
   it("cordons with its mark in one strategic merge patch, and does not repeat it", async () => {
     answers = () => ok(node("w-1"));
     const annotations = { "pulumi-talos-upgrade/cordon": "run-1", "talos.dev/cordoned": null };

@@ -8,28 +8,33 @@ import type { Hook, HookMoment, Hooks } from "../../../provider/model/request";
 import { check, failed, hook, world } from "./programs";
 import { simulate } from "../../simulation/simulate";
 import type { OutsideProgram } from "../../../provider/ports/outside";
+import { PortError } from "../../../provider/ports";
+import type { ServiceProxy } from "../../../provider/ports/services";
 import { mutations } from "../../simulation/judge";
 
 const matchers = [{ name: "node", value: "w.*", isRegex: true, isEqual: true }];
 
-/** A run that keeps its silence; `pass` lets the time until the next extension pass. */
-function startRun({ url }: Pick<Alertmanager, "url">) {
+/** A run that keeps its silence; `extend` lets the time until the next poll pass. */
+function startRun({ url }: Pick<Alertmanager, "url">, kubernetes?: ServiceProxy) {
+  let elapsedMs = 0;
   const told: string[] = [];
   let pass: () => void = () => undefined;
   let onSleep: () => void = () => undefined;
   const asleep = (): Promise<void> => new Promise((resolve) => (onSleep = resolve));
   const clock = {
-    now: () => systemClock.now(),
-    sleep: () => {
+    now: () => systemClock.now() + elapsedMs,
+    sleep: async (ms: number) => {
       const sleeping = new Promise<void>((resolve) => (pass = resolve));
       onSleep();
-      return sleeping;
+      await sleeping;
+      elapsedMs += ms;
     },
   };
   const first = asleep();
   const end = keepSilence({
     ports: {
       clock,
+      kubernetes,
       outside: outside({ clock: systemClock, variables: {}, searchPath: [] }),
       reporter: { info: (line: string) => told.push(line) },
     },
@@ -41,7 +46,7 @@ function startRun({ url }: Pick<Alertmanager, "url">) {
     pass();
     await next;
   };
-  return { told, first, extend, end };
+  return { told, first, extend, end, elapsedMs: () => elapsedMs };
 }
 
 describe("keepSilence, with the rules of Alertmanager", () => {
@@ -60,22 +65,45 @@ describe("keepSilence, with the rules of Alertmanager", () => {
     await run.first;
     const [first] = active();
     assert.deepEqual(first?.matchers, matchers);
-    await run.extend();
-    await run.extend();
+    while (run.elapsedMs() < 200_000) await run.extend();
     assert.equal(alertmanager.silences.size, 1);
+    assert.ok(Date.parse(active()[0]?.endsAt ?? "") - Date.parse(first.endsAt) >= 170_000);
     await run.end();
     assert.deepEqual(active(), []);
     assert.deepEqual(run.told, []);
   });
 
-  it("begins another where Alertmanager has forgotten the first", async () => {
+  it("recreates a lost silence within seconds", async () => {
     const run = startRun(alertmanager);
     await run.first;
     alertmanager.silences.clear();
     await run.extend();
     assert.equal(active().length, 1);
+    assert.ok(run.elapsedMs() <= 10_000);
     await run.end();
     assert.deepEqual(active(), []);
+  });
+
+  it("reaches a Service through the API server, and recreates the silence when its pod is back", async () => {
+    const direct = outside({ clock: systemClock, variables: {}, searchPath: [] });
+    let isDown = false;
+    const callService: ServiceProxy["callService"] = (request) => {
+      if (isDown) throw new PortError({ kind: "unreachable", message: "no endpoints" });
+      const url = alertmanager.url + new URL(request.url).pathname;
+      return direct.send({ ...request, url, deadlineMs: 60_000 });
+    };
+    const run = startRun({ url: "http://alerts.monitoring.svc.localhost" }, { callService });
+    await run.first;
+    assert.equal(active().length, 1);
+    isDown = true;
+    alertmanager.silences.clear();
+    await run.extend();
+    isDown = false;
+    await run.extend();
+    assert.equal(active().length, 1);
+    assert.ok(run.elapsedMs() <= 20_000);
+    await run.end();
+    assert.deepEqual([active(), run.told], [[], []]);
   });
 
   it("says once that nobody answers, without the password", async () => {
@@ -169,6 +197,21 @@ describe("hooks in a run", () => {
     const told = engine.ports.reporter.lines.map(({ text }) => text).join("\n");
     assert.match(told, /The webhook at chat\.example answers 500/);
     assert.doesNotMatch(told, /secret/);
+  });
+
+  it("escape the text of a webhook for Slack, and reach a Service through the API server", async () => {
+    const afterRun: Hook[] = [{ kind: "webhook", url: "http://chat.tools.svc/hook" }];
+    const { start } = simulate({ world, request: { hooks: { ...hooks, afterRun } } });
+    const engine = start({ outside: { run: () => ({ exitCode: 1, outcome: "<node> & co" }) } });
+    const bodies: Record<string, string>[] = [];
+    const callService: ServiceProxy["callService"] = ({ body }) => {
+      bodies.push(body as Record<string, string>);
+      return Promise.resolve({ status: 200, text: "" });
+    };
+    Object.assign(engine.ports.kubernetes, { callService });
+    await engine.run();
+    assert.match(bodies[0]?.["text"] ?? "", /&lt;node&gt; &amp; co/);
+    assert.match(bodies[0]?.["reason"] ?? "", /<node> & co/);
   });
 
   it("tell webhooks in words why a run ended early, and what to do next", async () => {

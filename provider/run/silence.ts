@@ -1,0 +1,106 @@
+import { fieldsOf, parseJson, textIn } from "../model/fields";
+import type { Request } from "../model/request";
+import { timeOfDay } from "../ports";
+import type { OutsideRequest, OutsideResponse } from "../ports/outside";
+import { isRefusedByApiServer, sendRequest } from "../ports/services";
+import type { RunState } from "./run-state";
+
+// Short, so that it expires soon after a run that was killed.
+const lengthMs = 600_000;
+const extendMs = 180_000;
+// An Alertmanager without a volume loses its silences with its pod, and by default notifies 30 s after an alert.
+const pollMs = 5_000;
+const requestMs = 10_000;
+
+interface Silence {
+  readonly id: string;
+  readonly startsAt: string;
+  readonly endsAt: string;
+}
+
+type Send = (
+  method: OutsideRequest["method"],
+  path: string,
+  body?: unknown,
+) => Promise<OutsideResponse>;
+
+/**
+ * Silences the expected alerts for the duration of the run, and returns the function that ends the silence. A failure
+ * never stops the run (Alertmanager: api/v2/api.go).
+ */
+export function keepSilence({ ports, request, clusterName }: RunState): () => Promise<void> {
+  const { silences } = request;
+  if (silences === undefined) return () => Promise.resolve();
+  const { clock, reporter } = ports;
+  const api = `${silences.alertmanager.replace(/\/+$/, "")}/api/v2/`;
+  const send: Send = (method, path, body) =>
+    sendRequest(ports, {
+      ...{ method, url: api + path, deadlineMs: requestMs },
+      ...(body === undefined ? {} : { body }),
+    });
+  let current: Silence | undefined;
+  let isReported = false;
+  let isOver = false;
+  let end: () => void = () => undefined;
+  const ended = new Promise<void>((resolve) => (end = resolve));
+  const report = (problem: string): void => {
+    if (!isReported) reporter.info(`Cannot silence alerts: ${new URL(api).host} ${problem}.`);
+    isReported = true;
+  };
+  const renew = async (): Promise<void> => {
+    if (current !== undefined) current = await refresh(send, current);
+    const now = timeOfDay(clock);
+    if (current !== undefined && Date.parse(current.endsAt) - now > lengthMs - extendMs) return;
+    const wanted = { ...newSilence(silences, clusterName, now), ...identityOf(current) };
+    const { status, text } = await send("POST", "silences", wanted);
+    const id = textIn(fieldsOf(parseJson(text))["silenceID"]);
+    if (status !== 200 || id === undefined) report(`answers ${status}`);
+    else current = { id, startsAt: wanted.startsAt, endsAt: wanted.endsAt };
+  };
+  const keep = async (): Promise<void> => {
+    while (!isOver) {
+      await renew().catch((error: unknown) => {
+        report(isRefusedByApiServer(error) ? `is refused: ${error.message}` : "does not answer");
+      });
+      await Promise.race([clock.sleep(pollMs), ended]);
+    }
+    if (current !== undefined) await send("DELETE", pathOf(current)).catch(() => undefined);
+  };
+  const kept = keep();
+  return () => {
+    isOver = true;
+    end();
+    return kept;
+  };
+}
+
+/** The silence as Alertmanager has it now: undefined if it is lost, and unchanged if Alertmanager is down. */
+async function refresh(send: Send, silence: Silence): Promise<Silence | undefined> {
+  const response = await send("GET", pathOf(silence)).catch(() => undefined);
+  if (response?.status === 404) return undefined;
+  const { startsAt, endsAt } = fieldsOf(parseJson(response?.text ?? ""));
+  return {
+    id: silence.id,
+    startsAt: textIn(startsAt) ?? silence.startsAt,
+    endsAt: textIn(endsAt) ?? silence.endsAt,
+  };
+}
+
+function newSilence({ matchers }: NonNullable<Request["silences"]>, cluster: string, now: number) {
+  return {
+    matchers,
+    startsAt: new Date(now).toISOString(),
+    endsAt: new Date(now + lengthMs).toISOString(),
+    createdBy: "pulumi-talos-upgrade",
+    comment: `${cluster} is being upgraded`,
+  };
+}
+
+/** Alertmanager extends a silence only under the start time that it assigned; with another it creates a new one. */
+function identityOf(silence: Silence | undefined): Partial<Silence> {
+  return silence === undefined ? {} : { id: silence.id, startsAt: silence.startsAt };
+}
+
+function pathOf({ id }: Silence): string {
+  return `silence/${encodeURIComponent(id)}`;
+}
