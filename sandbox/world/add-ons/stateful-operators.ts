@@ -40,14 +40,15 @@ export function addController(world: World, control: (requeueAt: RequeueAt) => v
 
 const harms = new WeakMap<World, readonly string[]>();
 
-/** Outages that the operators exist to prevent, in order, whether a caller or a fault caused them. */
+/** Outages that the operators exist to prevent, each once, whether a caller or a fault caused them. */
 export function harmOf(world: World): readonly string[] {
   return harms.get(world) ?? [];
 }
 
 export function reportHarm(world: World, harm: string): void {
   // Nothing runs yet while an add-on is being installed.
-  if (!internalsOf(world).isBeginning) harms.set(world, [...harmOf(world), harm]);
+  if (internalsOf(world).isBeginning || harmOf(world).includes(harm)) return;
+  harms.set(world, [...harmOf(world), harm]);
 }
 
 /** The workers, or the control-plane nodes of a cluster without workers. */
