@@ -9,6 +9,7 @@ import {
 import { nameOf } from "../model/texts";
 import type { Fields } from "../model/fields";
 import { differencesOf } from "./rules/changed-objects";
+import { allManifests, describeObject } from "./manifest-downgrades";
 import { PortError } from "../ports";
 
 /** v1.13.0 pkg/machinery/constants/constants.go, KubernetesBootstrapManifestsInventoryName. */
@@ -35,13 +36,13 @@ export async function readManifests(
   const { talos, kubernetes } = input.ports;
   const nothing = { manifests: undefined, staleObjects: undefined };
   if (kubernetesMoves(input.plan).length === 0) return nothing;
-  const wanted = await attempt({ what: "Talos' manifests", read: () => talos.manifests() });
+  const wanted = await attempt({ what: allManifests, read: () => talos.manifests() });
   if (wanted === undefined) return nothing;
   const [manifests, staleObjects] = await Promise.all([
     Promise.all(
       wanted.map(async (manifest): Promise<ManifestPair> => {
         const { apiVersion, kind, namespace, name } = manifest;
-        const what = `${kind} ${nameOf(manifest)}`;
+        const what = describeObject(manifest);
         const read = () => kubernetes.object({ apiVersion, kind, namespace, name });
         const live = await attempt({ what, read });
         const refusal = live && (await refusalOf({ manifest, live }, kubernetes));

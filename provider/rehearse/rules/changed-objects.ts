@@ -3,18 +3,31 @@ import type { Finding } from "../../model/plan";
 import { counted, listed, nameOf } from "../../model/texts";
 import { parseImageReference } from "../../model/images";
 import type { Facts, ManifestPair } from "../facts";
+import { versionChanges } from "../version-changes";
+import { isDowngrade, type ManifestChange, manifestDowngrades } from "../manifest-downgrades";
 
 /**
  * Objects of Talos that were changed: `upgrade-k8s` overwrites them by force (go-kubernetes v0.2.41
  * kubernetes/manifests/sync.go, kubernetes/ssa/apply.go). Only fields that Talos sets are compared, without
  * those that an older Talos wrote last: the upgrade is to renew them.
  */
-export function changedObjects({ manifests }: Facts): readonly Finding[] {
-  return (manifests ?? []).flatMap((pair) => {
+export function changedObjects(facts: Facts): readonly Finding[] {
+  const { manifests = [] } = facts;
+  const overwritten = manifests.flatMap((pair) => {
     if (pair.refusal !== undefined) return [refusedFinding(pair, pair.refusal)];
     const paths = changedPaths(pair);
     return paths.length === 0 ? [] : [findingOf(pair, paths)];
   });
+  return [...manifestDowngrades(facts, manifests.flatMap(changedVersions)), ...overwritten];
+}
+
+function changedVersions({ manifest, live }: ManifestPair): readonly ManifestChange[] {
+  if (live === undefined) return [];
+  return versionChanges(manifest.object, live).map((change) => ({
+    ...change,
+    object: manifest,
+    isFromTalos: wasWrittenByTalos(live, change.path),
+  }));
 }
 
 function changedPaths({ manifest, live }: ManifestPair): readonly FieldPath[] {
@@ -24,7 +37,11 @@ function changedPaths({ manifest, live }: ManifestPair): readonly FieldPath[] {
 
 function findingOf({ manifest }: ManifestPair, paths: readonly FieldPath[]): Finding {
   const object = `${manifest.kind} ${nameOf(manifest)}`;
-  const fields = listed(paths.map((path) => path.join(".")).toSorted());
+  const fields = listed(
+    paths
+      .toSorted((a, b) => rankOf(a) - rankOf(b) || (a.join(".") < b.join(".") ? -1 : 1))
+      .map((path) => path.join(".")),
+  );
   return {
     code: "manifest-overwritten",
     severity: "warning",
@@ -34,13 +51,24 @@ function findingOf({ manifest }: ManifestPair, paths: readonly FieldPath[]): Fin
   };
 }
 
+/** Only the first few fields are shown: versions, then behaviour, then labels and annotations. */
+function rankOf(path: FieldPath): number {
+  if (path.includes("metadata")) return 2;
+  return /^(?:image|version|tag)$/.test(path.at(-1) ?? "") ? 0 : 1;
+}
+
 /**
  * What comes behind such an object is not written either, and from 1.13 on nothing at all is (go-kubernetes
  * v0.2.36 kubernetes/ssa/apply.go; siderolabs/talos#12618): kube-proxy would stay old.
  */
-function refusedFinding({ manifest }: ManifestPair, refusal: string): Finding {
+function refusedFinding(pair: ManifestPair, refusal: string): Finding {
+  const { manifest } = pair;
   const { kind, name, namespace } = manifest;
   const place = namespace === "" ? "" : ` -n ${namespace}`;
+  // Recreating the object would install the older version.
+  const recreate = changedVersions(pair).some(isDowngrade)
+    ? ""
+    : ` Or, if nothing is lost with the object, type: kubectl delete ${kind.toLowerCase()} ${name}${place}, and upgrade-k8s creates it again.`;
   return {
     code: "manifest-refused",
     severity: "blocker",
@@ -49,7 +77,7 @@ function refusedFinding({ manifest }: ManifestPair, refusal: string): Finding {
     remedy:
       name === "kube-dns"
         ? "Set cluster.coreDNS.disabled: true in the machine configuration of every control-plane node. CoreDNS keeps running as it is, and from then on you upgrade it yourself."
-        : `Make the machine configuration, from which Talos has it, say what is live. Or, if nothing is lost with the object, type: kubectl delete ${kind.toLowerCase()} ${name}${place}, and upgrade-k8s creates it anew.`,
+        : `Update the machine configuration to match the live object.${recreate}`,
   };
 }
 

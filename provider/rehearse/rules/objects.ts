@@ -80,7 +80,7 @@ export function staleObjects(facts: Facts): readonly Finding[] {
 }
 
 /** The talosctl that is used is at least as new as every node and the target. */
-function prunes({ plan, request, snapshot }: Facts): boolean {
+export function prunes({ plan, request, snapshot }: Facts): boolean {
   const client = highestVersion([
     ...talosVersionsOf(snapshot),
     ...(request.talosVersion === undefined ? [] : [request.talosVersion]),

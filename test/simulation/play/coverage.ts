@@ -35,6 +35,7 @@ export const everything: Covered = {
 export const unreached: Readonly<Record<string, string>> = {
   // Hazards.
   "cluster-changed": "the state of another cluster, which no story has",
+  "downgrade-manifests": "an outdated bootstrap manifest: test/cases/gitops.test.ts has those",
   // Codes.
   STEP_WITHOUT_EFFECT:
     "a mistake of ours: whatever can keep a step from its effect has its own code",

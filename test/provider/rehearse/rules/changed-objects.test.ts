@@ -45,6 +45,24 @@ describe("changed objects", () => {
       assert.match(findings[0]?.remedy ?? "", /kubectl delete deployment coredns -n kube-system/);
     });
 
+    it("lists images before other fields, and labels and annotations last", () => {
+      const objectWith = (value: string) => ({
+        metadata: { labels: { a: value, b: value } },
+        spec: {
+          replicas: value,
+          template: {
+            metadata: { annotations: { checksum: value } },
+            spec: { containers: [{ name: "dns", args: [value], image: `dns:${value}` }] },
+          },
+        },
+      });
+      const pair = { manifest: { ...coreDns, object: objectWith("2") }, live: objectWith("1") };
+      assert.match(
+        changedObjects(buildFacts({ manifests: [pair] }))[0]?.message ?? "",
+        /: \S+\.dns\.image, spec\.replicas, \S+\.dns\.args and 3 more/,
+      );
+    });
+
     it("says nothing of what an older Talos wrote", () => {
       assert.deepEqual(found(scaledBy("talos")), []);
     });

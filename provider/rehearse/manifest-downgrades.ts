@@ -1,0 +1,177 @@
+import { allowCommand, configSetCommand, shellQuote } from "../errors/config-command";
+import type { Finding } from "../model/plan";
+import { groupBy, listed, nameOf } from "../model/texts";
+import type { ObjectReference } from "../ports/inspection";
+import { type Facts, kubernetesMoves, nodeMoves } from "./facts";
+import { hasVersions, type VersionChange } from "./version-changes";
+import { prunes } from "./rules/objects";
+
+/** A version that `upgrade-k8s` would change in one of the bootstrap manifests' objects. */
+export interface ManifestChange extends VersionChange {
+  readonly object: ObjectReference;
+  /** Talos was the last to write the live field. */
+  readonly isFromTalos: boolean;
+}
+
+/** How a failed read of all bootstrap manifests is listed in `Facts.unread`. */
+export const allManifests = "Talos' manifests";
+
+/** `DaemonSet kube-system/cilium`. */
+export function describeObject(object: ObjectReference): string {
+  return `${object.kind} ${nameOf(object)}`;
+}
+
+const hazard = "downgrade-manifests";
+
+/** Its image is set to the target version of Kubernetes before the manifests are applied. */
+const kubeProxy = "DaemonSet kube-system/kube-proxy";
+
+/** How to stop Talos from shipping one of its own add-ons. */
+interface BuiltIn {
+  readonly patch: object;
+  /** Where this document of Talos 1.14 exists, it conflicts with the patch (pkg/machinery/config/types/k8s). */
+  readonly document: string;
+  readonly edit: string;
+}
+
+const builtIn: ReadonlyMap<string, BuiltIn> = new Map([
+  [
+    "Deployment kube-system/coredns",
+    {
+      patch: { cluster: { coreDNS: { disabled: true } } },
+      document: "KubeCoreDNSConfig",
+      edit: "set enabled: false in",
+    },
+  ],
+  [
+    "DaemonSet kube-system/kube-flannel",
+    {
+      patch: { cluster: { network: { cni: { name: "none" } } } },
+      document: "KubeFlannelCNIConfig",
+      edit: "remove",
+    },
+  ],
+]);
+
+/** A built-in add-on that nobody else has touched follows the version of Talos, in either direction. */
+export function isDowngrade({ object, order, isFromTalos }: ManifestChange): boolean {
+  const name = describeObject(object);
+  return order === "older" && name !== kubeProxy && !(isFromTalos && builtIn.has(name));
+}
+
+/**
+ * `upgrade-k8s` ends by applying every bootstrap manifest, whatever Flux, Argo CD or Helm have installed since
+ * (siderolabs/talos pkg/cluster/kubernetes/talos_managed.go, PerformManifestsSync).
+ */
+export function manifestDowngrades(
+  facts: Facts,
+  changes: readonly ManifestChange[],
+): readonly Finding[] {
+  const older = changes.filter(isDowngrade);
+  const unordered = changes.filter(
+    ({ object, order, isFromTalos }) =>
+      order === "unknown" && !isFromTalos && describeObject(object) !== kubeProxy,
+  );
+  return [
+    ...(older.length === 0 ? [] : [downgradeFinding(facts, older)]),
+    ...(unordered.length === 0 ? [] : [unorderedFinding(facts, unordered)]),
+    ...unverified(facts),
+  ];
+}
+
+function downgradeFinding(facts: Facts, changes: readonly ManifestChange[]): Finding {
+  const { allow } = facts.request;
+  const isAllowed = allow.includes(hazard);
+  const override = isAllowed ? [] : [`To downgrade anyway: ${allowCommand(allow, hazard)}`];
+  return {
+    code: "manifest-downgrade",
+    severity: isAllowed ? "warning" : "blocker",
+    node: undefined,
+    message: `talosctl upgrade-k8s applies the bootstrap manifests again, which would downgrade ${describeChanges(changes)}.`,
+    remedy: [...remedies(facts, changes), ...talosFirst(facts, changes), ...override].join(" "),
+  };
+}
+
+function unorderedFinding(facts: Facts, changes: readonly ManifestChange[]): Finding {
+  return {
+    code: "manifest-version-changed",
+    severity: "warning",
+    node: undefined,
+    message: `talosctl upgrade-k8s applies the bootstrap manifests again, which may be a downgrade of ${describeChanges(changes)}.`,
+    remedy: ["Check which version is newer.", ...remedies(facts, changes)].join(" "),
+  };
+}
+
+function describeChanges(changes: readonly ManifestChange[]): string {
+  return [...groupBy(changes, ({ object }) => describeObject(object))]
+    .map(([object, its]) => `${[...new Set(its.map(({ text }) => text))].join(", ")} in ${object}`)
+    .join("; ");
+}
+
+function remedies(facts: Facts, changes: readonly ManifestChange[]): readonly string[] {
+  const nodes = facts.snapshot.nodes.filter(({ role }) => role === "controlplane");
+  const target = `machineconfig -n ${nodes.map(({ address }) => address).join(",")}`;
+  const documents = new Set(nodes.flatMap(({ configuration }) => configuration?.documentKinds));
+  const sources = [
+    ...["KubeInlineManifestConfig", "KubeExternalManifestConfig"].filter((kind) =>
+      documents.has(kind),
+    ),
+    "cluster.inlineManifests, cluster.extraManifests or cluster.network.cni",
+  ].join(", ");
+  const advice = changes.map(({ object }) => {
+    const addOn = builtIn.get(describeObject(object));
+    if (addOn === undefined) {
+      return `Update the manifest to the live version, or remove it, in ${sources} of every control-plane node (talosctl edit ${target}).`;
+    }
+    const how = documents.has(addOn.document)
+      ? `talosctl edit ${target}, and ${addOn.edit} the ${addOn.document} document`
+      : `talosctl patch ${target} -p ${shellQuote(JSON.stringify(addOn.patch))}`;
+    return `To keep your ${object.name}, stop Talos from managing it (${how}).`;
+  });
+  return [...new Set(advice), pruningAdvice(facts)];
+}
+
+/** The objects of a removed manifest are still in Talos' inventory, which makes them candidates for pruning. */
+function pruningAdvice(facts: Facts): string {
+  if (!prunes(facts)) {
+    return "The objects of a removed manifest keep running, unless you allow prune-manifests or run upgrade-k8s of talosctl 1.13 or later yourself without --manifests-no-prune.";
+  }
+  const others = facts.request.allow.filter((each) => each !== "prune-manifests");
+  return `With prune-manifests the objects of a removed manifest are deleted, so turn that off first (${configSetCommand("allow", others)}).`;
+}
+
+/** Only the running Talos can be asked for its manifests, and the next release may ship newer add-ons. */
+function talosFirst({ plan }: Facts, changes: readonly ManifestChange[]): readonly string[] {
+  const [node] = nodeMoves(plan);
+  const [kubernetes] = kubernetesMoves(plan);
+  if (node === undefined || kubernetes === undefined) return [];
+  if (plan.changes.indexOf(kubernetes) < plan.changes.indexOf(node)) return [];
+  if (!changes.some(({ object }) => builtIn.has(describeObject(object)))) return [];
+  return [
+    `Talos ${node.to} is installed first and may ship a newer version: to compare with that one, upgrade Talos alone (${configSetCommand("upgradeType", "os")}) and Kubernetes afterwards.`,
+  ];
+}
+
+/** Fails closed: what could not be read may hide a downgrade. The reason is a finding of its own. */
+function unverified({ manifests = [], unread, request }: Facts): readonly Finding[] {
+  const versioned = manifests
+    .filter(({ manifest }) => hasVersions(manifest.object))
+    .map(({ manifest }) => describeObject(manifest))
+    .filter((name) => name !== kubeProxy);
+  const failed = unread.filter(({ what }) => what === allManifests || versioned.includes(what));
+  const [first] = failed;
+  if (first === undefined || request.allow.includes(hazard)) return [];
+  const retry =
+    first.kind === "not-permitted"
+      ? "Use a talosconfig and kubeconfig that may read them."
+      : "Run the preview again.";
+  return [
+    {
+      code: "manifest-unverified",
+      severity: "blocker",
+      node: undefined,
+      message: `Cannot rule out that talosctl upgrade-k8s downgrades an add-on, because ${listed(failed.map(({ what }) => what).toSorted())} could not be read.`,
+      remedy: `${retry} To go without this check: ${allowCommand(request.allow, hazard)}`,
+    },
+  ];
+}
