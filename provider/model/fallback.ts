@@ -59,7 +59,8 @@ export type Amounts = Readonly<Record<string, number>>;
 export interface Belongings {
   /**
    * Ready pods by controller, such as `DaemonSet kube-system/cilium`: on the node, or in the cluster if they can
-   * run anywhere.
+   * run anywhere. The key of a custom controller ends with its API version: `Cluster db/main postgresql.cnpg.io/v1`.
+   * Earlier releases wrote a Deployment as its ReplicaSet and an operator's pod as `Pod`; they skip other kinds.
    */
   readonly ready: Amounts;
   /** What pods can ask for there, such as `nvidia.com/gpu`. */

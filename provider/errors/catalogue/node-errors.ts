@@ -74,12 +74,23 @@ export const rebootErrors = {
 } as const satisfies Record<string, ErrorEntry>;
 
 const less = {
-  why: ({ missing = "something that was ready", after = "its time" }) =>
-    `Waited ${after} for what was there before. Still missing: ${missing}.`,
-  next: ({ node = "<node>", cordoned }) =>
-    cordoned === undefined
-      ? `See why (kubectl describe) and repair it, then ${again} If those pods were broken anyway, put a label of theirs into brokenPods. If something is gone for good, accept that: kubectl annotate node ${node} talos-upgrade.pulumi.com/belongings-`
-      : `Someone had cordoned ${cordoned} before the run, so no pod can start there. If these can run nowhere else, type kubectl uncordon ${cordoned}, then ${again}`,
+  why: ({ missing = "something that was ready", after = "until the timeout" }) =>
+    `Waited ${after} for pods and resources to recover. Still missing: ${missing}.`,
+  next: ({ node = "<node>", cordoned, ignorePods, ignoreResources }) => {
+    if (cordoned !== undefined) {
+      return `Someone had cordoned ${cordoned} before the run, so no pod can start there. If these can run nowhere else, type kubectl uncordon ${cordoned}, then ${again}`;
+    }
+    return [
+      `Find the cause (kubectl describe) and fix it, then ${again}`,
+      ignorePods !== undefined && `If those pods were broken anyway, ignore them (${ignorePods}).`,
+      ignoreResources !== undefined &&
+        `If those amounts change by themselves, ignore them (${ignoreResources}).`,
+      node !== "" &&
+        `If something is gone for good, accept that: kubectl annotate node ${node} talos-upgrade.pulumi.com/belongings-`,
+    ]
+      .filter((sentence) => sentence !== false)
+      .join(" ");
+  },
   blame: "cluster",
 } as const satisfies Omit<ErrorEntry, "title">;
 
@@ -101,7 +112,7 @@ export const rollErrors = {
       `Find out who did it and why: kubectl describe node ${node}. When the node may reboot, ${again}`,
     blame: "operator",
   },
-  NODE_HAS_LESS: { title: "A node has less than before its upgrade.", ...less },
+  NODE_HAS_LESS: { title: "Pods or resources did not recover after a node's upgrade.", ...less },
   LAST_REPLICA_NOT_BACK: {
     title: "A workload has no ready replica since its node was drained.",
     ...less,

@@ -1,21 +1,35 @@
+import { configSetCommand } from "../../errors/config-command";
+import type { ErrorValues } from "../../errors/error-entry";
 import { UpgradeError } from "../../errors/upgrade-error";
 import { describeDuration, groupBy, listed } from "../../model/texts";
 import { type Amounts, type Belongings, belongingsMark } from "../../model/fallback";
-import { type Fields, fieldsOf, isReady, listOf, parseJson, textIn } from "../../model/fields";
-import { isSelected, parseQuantity } from "../../model/kubernetes-objects";
-import { remembered } from "../../model/remembered";
-import type { KubernetesApi, WorkloadKind } from "../../ports";
+import { type Fields, fieldsOf, parseJson, textIn } from "../../model/fields";
+import { parseQuantity } from "../../model/kubernetes-objects";
+import type { Request } from "../../model/request";
+import type { KubernetesApi } from "../../ports";
 import { patiently, waitFor } from "../../verify/wait-for";
 import type { RunState } from "../run-state";
+import { directOwnerOf, isServing, ownerKey, ownerLookup, parseOwnerKey } from "./workload-owners";
+import {
+  daemonSetShortfall,
+  isBroken,
+  isNodeBound,
+  isReplicated,
+  labelsOf,
+  podShortfall,
+  type Poll,
+  readyReplicas,
+  replicaShortfall,
+  type Shortfall,
+} from "./workload-recovery";
 
 const intervalMs = 5_000;
 // A container that dies soon after each start is ready until then.
 const steadyMs = 10_000;
-const noReplica = "no ready replica";
 
 /**
- * Notes what the nodes have, and on request how many replicas their workloads have. What an earlier upgrade
- * took away and did not bring back is still missed.
+ * Records the baseline of the nodes: their ready pods and resources, and on request the replicas of their workloads.
+ * What an earlier upgrade did not bring back stays in it.
  *
  * @throws UpgradeError CLUSTER_CALL_FAILED.
  */
@@ -26,18 +40,19 @@ export async function noteBelongings(
 ): Promise<void> {
   const noted = await patiently(run.ports, {
     node: nodes.length === 1 ? listed(nodes) : "cluster",
-    what: "Kubernetes to tell what is ready",
+    what: "Kubernetes to report what is ready",
     ask: async () => {
-      const found = await lookAt(run.ports.kubernetes, nodes);
+      const found = await readNodes(run.ports.kubernetes, nodes);
+      const poll = newPoll(run);
       return Promise.all(
-        found.map(async (node) => ({ ...node, ready: await readyOn(run, node, withReplicas) })),
+        found.map(async (node) => ({ ...node, ready: await readyOn(poll, node, withReplicas) })),
       );
     },
   });
   const fallen = run.snapshot.nodes.filter(({ fallback }) => fallback !== undefined);
-  for (const { name, ready, resources, earlier: marked } of noted) {
+  for (const { name, ready, resources, earlier: stored } of noted) {
     // What a fallback took away comes back with the next upgrade of that node, and not before.
-    const earlier = isRetry || fallen.every((node) => node.name !== name) ? marked : nothing;
+    const earlier = isRetry || fallen.every((node) => node.name !== name) ? stored : nothing;
     run.record.belongings.set(name, {
       ready: { ...ready, ...earlier.ready },
       resources: { ...resources, ...earlier.resources },
@@ -45,19 +60,29 @@ export async function noteBelongings(
   }
 }
 
-async function readyOn(run: RunState, { pods }: SeenNode, withReplicas: boolean): Promise<Amounts> {
-  const kept = pods.filter((pod) => isServing(pod) && !isBroken(run, pod)).map(keeperOf);
-  const counts = [...new Set(kept)]
-    .filter((keeper) => keeper !== "" && (withReplicas || !isMovable(keeper)))
-    .map(async (keeper): Promise<[string, number]> => {
-      if (!isMovable(keeper)) return [keeper, 1];
-      return [keeper, (await workloadOf(run.ports.kubernetes, keeper))?.ready ?? 0];
-    });
+function newPoll({ ports: { kubernetes }, request: { brokenPods } }: RunState): Poll {
+  return { kubernetes, brokenPods, owners: ownerLookup(kubernetes) };
+}
+
+async function readyOn(poll: Poll, { pods }: LiveNode, withReplicas: boolean): Promise<Amounts> {
+  const owners = await Promise.all(
+    pods
+      .filter((pod) => isServing(pod) && !isBroken(poll, pod))
+      .flatMap((pod) => directOwnerOf(pod) ?? [])
+      .filter((owner) => withReplicas || !isReplicated(owner))
+      .map(poll.owners.topOwner),
+  );
+  const counts = [...new Map(owners.map((owner) => [ownerKey(owner), owner]))].map(
+    async ([key, owner]): Promise<[string, number]> => [
+      key,
+      isNodeBound(owner) ? 1 : await readyReplicas(poll, owner),
+    ],
+  );
   return Object.fromEntries(await Promise.all(counts));
 }
 
 /**
- * Waits until the nodes have again what was noted of them, twice in a row.
+ * Waits until the nodes are back at their baseline, twice in a row.
  *
  * @throws UpgradeError of that code, or LAST_REPLICA_NOT_BACK, with all that is missing at the deadline.
  */
@@ -67,230 +92,192 @@ export async function requireBelongings(
   code: "NODE_HAS_LESS" | "SOAK_FAILED" = "NODE_HAS_LESS",
 ): Promise<void> {
   const { recoveryMs: deadlineMs } = run.request.timeouts;
-  let poorer: readonly string[] = [];
+  let losses: readonly Loss[] = [];
   const result = await waitFor(run.ports, {
-    what: "what was there before",
+    what: "pods and resources to recover",
     deadlineMs,
     intervalMs,
     consecutivePasses: 2,
     passIntervalMs: steadyMs,
     look: async () => {
-      const found = await lookAt(run.ports.kubernetes, nodes);
-      // Many pods of one namespace may be missing at once.
-      const podsIn = remembered(Infinity, (namespace) =>
-        podsOf(run.ports.kubernetes, { namespace }),
-      );
-      const missing = await Promise.all(found.map((node) => missingOn(run, node, podsIn)));
-      const lacking = found.flatMap(({ name }, at) =>
-        missing[at]?.length ? [{ name, text: `${name}: ${missing[at].join(", ")}` }] : [],
-      );
-      if (lacking.length === 0) return { kind: "passed", value: undefined };
-      poorer = lacking.map(({ name }) => name);
-      return { kind: "waiting", reason: lacking.map(({ text }) => text).join("; ") };
+      const found = await findLosses(run, nodes);
+      if (found.length === 0) return { kind: "passed", value: undefined };
+      losses = found;
+      return { kind: "waiting", reason: found.map(describeLoss).join("; ") };
     },
   });
   if (result.kind === "passed") return;
+  const affected = losses.filter(({ isDeleted }) => !isDeleted).map(({ node }) => node);
   const cordoned = run.snapshot.nodes
-    .filter(({ name }) => poorer.includes(name))
+    .filter(({ name }) => affected.includes(name))
     .filter(({ unschedulable, cordonMark }) => unschedulable && cordonMark !== "false");
-  const isDown = code === "NODE_HAS_LESS" && result.lastAnswer.includes(noReplica);
-  throw new UpgradeError(isDown ? "LAST_REPLICA_NOT_BACK" : code, {
+  const isDown = losses.some(({ workloads }) => workloads.some((each) => each.isDown));
+  throw new UpgradeError(code === "NODE_HAS_LESS" && isDown ? "LAST_REPLICA_NOT_BACK" : code, {
     values: {
-      node: poorer.join(" "),
+      node: (losses.length === 0 ? nodes : affected).join(" "),
       after: describeDuration(deadlineMs),
       missing: result.lastAnswer,
       ...(cordoned.length === 0 ? {} : { cordoned: cordoned.map(({ name }) => name).join(" ") }),
+      ...ignoreAdvice(run.request, losses),
     },
   });
 }
 
-type PodsIn = (namespace: string) => Promise<readonly Fields[]>;
-
-async function missingOn(
-  run: RunState,
-  node: SeenNode,
-  podsIn: PodsIn,
-): Promise<readonly string[]> {
-  const had = run.record.belongings.get(node.name) ?? nothing;
-  const here = new Set(node.pods.filter(isServing).map(keeperOf));
-  const pods = await Promise.all(
-    Object.entries(had.ready)
-      .filter(([keeper]) => isMovable(keeper) || !here.has(keeper))
-      .map(([keeper, count]) => complaintAbout(run, { keeper, count, node: node.name, podsIn })),
-  );
-  const resources = Object.entries(had.resources).flatMap(([name, amount]) => {
-    const left = node.resources[name] ?? 0;
-    return left < amount * (varying.has(name) ? 0.5 : 1) ? [`${name}: ${left} of ${amount}`] : [];
-  });
-  return [...pods.filter((complaint) => complaint !== undefined), ...resources];
+/** What a node lacks of its baseline. */
+interface Loss {
+  readonly node: string;
+  readonly isDeleted: boolean;
+  readonly workloads: readonly Shortfall[];
+  readonly resources: readonly { readonly name: string; readonly text: string }[];
 }
 
-/**
- * Undefined where nothing is missing. What was removed, scaled down or moved, and pods that were broken
- * anyway, are not missed.
- */
-async function complaintAbout(
-  run: RunState,
-  {
-    keeper,
-    count,
-    node,
-    podsIn,
-  }: {
-    readonly keeper: string;
-    readonly count: number;
-    readonly node: string;
-    readonly podsIn: PodsIn;
-  },
-): Promise<string | undefined> {
-  const { kubernetes } = run.ports;
-  const isDaemonSet = keeper.startsWith("DaemonSet ");
-  const workload = await workloadOf(kubernetes, keeper);
-  if (workload === undefined && !keeper.startsWith("Pod ")) return undefined;
-  if (workload !== undefined) {
-    // Nodes that are away at this moment have taken replicas along, which are missed when those nodes are back.
-    const most = isDaemonSet ? Infinity : run.record.inFlight.size > 0 ? 1 : count;
-    if (workload.ready >= Math.min(workload.desired, most)) return undefined;
-  }
-  const { namespace, name } = placeOf(keeper);
-  const unready = (await podsIn(namespace)).filter(
-    (pod) =>
-      keeperOf(pod) === keeper &&
-      !isServing(pod) &&
-      (isDaemonSet ? isFor(pod, node) : !isOver(pod)),
-  );
-  const missed = unready.filter((pod) => !isBroken(run, pod));
-  if (missed.length === 0 && (unready.length > 0 || workload === undefined)) return undefined;
-  const names = missed.map(describePod);
-  if (workload !== undefined && !isDaemonSet) {
-    const { ready, desired } = workload;
-    const left = ready === 0 ? noReplica : `${ready} of ${desired} replicas are ready`;
-    return `${keeper}: ${listed([left, ...names])}`;
-  }
-  if (names.length > 0) return `${keeper}: ${listed(names)}`;
-  const sets = await kubernetes.objects({ apiVersion: "apps/v1", kind: "DaemonSet", namespace });
-  const set = sets?.find((each) => fieldsOf(each["metadata"])["name"] === name);
-  const { currentNumberScheduled, desiredNumberScheduled } = fieldsOf(set?.["status"]);
-  const isMissing = Number(currentNumberScheduled) < Number(desiredNumberScheduled);
-  return isMissing ? `${keeper}: it has no pod there` : undefined;
+function describeLoss({ node, workloads, resources }: Loss): string {
+  return `${node}: ${[...workloads, ...resources].map(({ text }) => text).join(", ")}`;
 }
 
-/** What Kubernetes tells of a node. */
-interface SeenNode {
+async function findLosses(run: RunState, names: readonly string[]): Promise<readonly Loss[]> {
+  const found = await readNodes(run.ports.kubernetes, names);
+  const poll = newPoll(run);
+  const losses = await Promise.all(
+    names.map(async (name): Promise<Loss> => {
+      const node = found.find((each) => each.name === name);
+      const { ready, resources } = run.record.belongings.get(name) ?? nothing;
+      // Nodes that are down right now have taken replicas along, which are checked when those nodes are back.
+      // The replicas of a deleted node may not all fit elsewhere. In both cases one ready replica is enough.
+      const most = node === undefined || run.record.inFlight.size > 0 ? 1 : Infinity;
+      const toleratesRollout = names.length > 1;
+      return {
+        node: name,
+        isDeleted: node === undefined,
+        workloads: await lostWorkloads(poll, ready, { node, most, toleratesRollout }),
+        resources: node === undefined ? [] : lostResources(run.request, resources, node),
+      };
+    }),
+  );
+  return losses.filter(({ workloads, resources }) => workloads.length + resources.length > 0);
+}
+
+interface Expectation {
+  /** Undefined if it was deleted. */
+  readonly node: LiveNode | undefined;
+  /** No workload needs more ready replicas than this. */
+  readonly most: number;
+  readonly toleratesRollout: boolean;
+}
+
+async function lostWorkloads(
+  poll: Poll,
+  baseline: Amounts,
+  { node, most, toleratesRollout }: Expectation,
+): Promise<readonly Shortfall[]> {
+  const serving = node?.pods.filter(isServing).flatMap((pod) => directOwnerOf(pod) ?? []);
+  const here = new Set(serving?.map(ownerKey));
+  const shortfalls = await Promise.all(
+    Object.entries(baseline).map(async ([key, count]) => {
+      // An earlier release stored ReplicaSets, which a rollout may have replaced since.
+      const owner = await poll.owners.topOwner(parseOwnerKey(key));
+      if (!isNodeBound(owner)) return replicaShortfall(poll, owner, Math.min(count, most));
+      if (node === undefined || here.has(key)) return undefined;
+      return owner.kind === "Pod"
+        ? podShortfall(poll, owner)
+        : daemonSetShortfall(poll, owner, { node: node.name, toleratesRollout });
+    }),
+  );
+  return shortfalls.filter((shortfall) => shortfall !== undefined);
+}
+
+/** Another kernel reserves a little more of these. */
+const reservedBySystem = new Set(["cpu", "memory", "ephemeral-storage"]);
+
+function lostResources(request: Request, baseline: Amounts, node: LiveNode): Loss["resources"] {
+  return Object.entries(baseline)
+    .filter(([name]) => !request.varyingResources.includes(name))
+    .flatMap(([name, amount]) => {
+      const left = node.resources[name] ?? 0;
+      const isLost = left < amount * (reservedBySystem.has(name) ? 0.5 : 1);
+      return isLost ? [{ name, text: `${name}: ${left} of ${amount}` }] : [];
+    });
+}
+
+/** Labels that name an application, best first. */
+const nameLabels = [
+  "cnpg.io/cluster",
+  "strimzi.io/name",
+  "vm.kubevirt.io/name",
+  "app.kubernetes.io/name",
+  "app",
+  "k8s-app",
+  "name",
+];
+
+/** The settings with which the next run does not wait for these losses. */
+function ignoreAdvice(request: Request, losses: readonly Loss[]): ErrorValues {
+  const pods = losses.flatMap(({ workloads }) => workloads.flatMap((each) => each.unreadyPods));
+  const resources = losses.flatMap((loss) => loss.resources.map(({ name }) => name));
+  const varying = [...new Set([...request.varyingResources, ...resources])];
+  return {
+    ...(pods.length === 0 ? {} : { ignorePods: brokenPodsAdvice(request, pods) }),
+    ...(resources.length === 0
+      ? {}
+      : { ignoreResources: configSetCommand("varyingResources", varying) }),
+  };
+}
+
+function brokenPodsAdvice({ brokenPods }: Request, pods: readonly Fields[]): string {
+  const labels = pods.map(labelsOf);
+  const key = nameLabels.find((name) => labels.every((each) => name in each));
+  // There is one selector, and a command would replace the one that is set.
+  if (key === undefined || brokenPods !== undefined) return "select them by a label in brokenPods";
+  const values = [...new Set(labels.map((each) => each[key]))].join(",");
+  const selector = values.includes(",") ? `${key} in (${values})` : `${key}=${values}`;
+  return configSetCommand("brokenPods", selector);
+}
+
+interface LiveNode {
   readonly name: string;
   readonly pods: readonly Fields[];
   readonly resources: Amounts;
-  /** What it had before an upgrade that did not end, by its mark. */
+  /** The baseline that an unfinished upgrade left in its annotation. */
   readonly earlier: Belongings;
 }
 
-async function lookAt(kubernetes: KubernetesApi, names: readonly string[]): Promise<SeenNode[]> {
+async function readNodes(kubernetes: KubernetesApi, names: readonly string[]): Promise<LiveNode[]> {
   const [only] = names.length === 1 ? names : [];
-  const [nodes, pods] = await Promise.all([
+  const onNode = only === undefined ? {} : { node: only };
+  const [nodes = [], pods = []] = await Promise.all([
     kubernetes.objects({ apiVersion: "v1", kind: "Node", namespace: undefined }),
-    podsOf(kubernetes, only === undefined ? {} : { node: only }),
+    kubernetes.objects({ apiVersion: "v1", kind: "Pod", namespace: undefined, ...onNode }),
   ]);
   const podsByNode = groupBy(pods, (pod) => textIn(fieldsOf(pod["spec"])["nodeName"]) ?? "");
-  return (nodes ?? []).flatMap((node) => {
+  return nodes.flatMap((node) => {
     const { name, annotations } = fieldsOf(node["metadata"]);
     if (typeof name !== "string" || !names.includes(name)) return [];
     return {
       name,
       pods: podsByNode.get(name) ?? [],
       resources: amountsIn(fieldsOf(node["status"])["allocatable"]),
-      earlier: readMark(fieldsOf(annotations)[belongingsMark]),
+      earlier: parseBaseline(fieldsOf(annotations)[belongingsMark]),
     };
   });
 }
 
 const nothing: Belongings = { ready: {}, resources: {} };
 
-function readMark(mark: unknown): Belongings {
-  const { ready, resources } = fieldsOf(parseJson(textIn(mark) ?? ""));
+function parseBaseline(annotation: unknown): Belongings {
+  const { ready, resources } = fieldsOf(parseJson(textIn(annotation) ?? ""));
   return { ready: amountsIn(ready), resources: amountsIn(resources) };
 }
 
-/** Another kernel reserves a little more of these. */
-const varying = new Set(["cpu", "memory", "ephemeral-storage"]);
+/**
+ * Resources that are never compared. The kubelet stops reporting attachable volumes when a CSI driver takes them over.
+ * Koordinator, Volcano, Katalyst and Crane compute the others from the node's current load.
+ */
+const knownToVary =
+  /^(?:attachable-volumes-|(?:kubernetes\.io|koordinator\.sh)\/(?:batch|mid)-|resource\.katalyst\.kubewharf\.io\/reclaimed_|gocrane\.io\/)/;
 
-/** Without how many volumes of a cloud can be attached: kubelet stops telling that when a driver takes them over. */
-function amountsIn(told: unknown): Amounts {
-  const amounts = Object.entries(fieldsOf(told))
-    .filter(([name]) => !name.startsWith("attachable-volumes-"))
+function amountsIn(quantities: unknown): Amounts {
+  const amounts = Object.entries(fieldsOf(quantities))
+    .filter(([name]) => !knownToVary.test(name))
     .map(([name, value]) => [name, parseQuantity(String(value)) ?? 0] as const);
   return Object.fromEntries(amounts.filter(([, amount]) => amount > 0));
-}
-
-async function podsOf(
-  kubernetes: KubernetesApi,
-  { namespace, node }: { readonly namespace?: string; readonly node?: string },
-): Promise<readonly Fields[]> {
-  const of = node === undefined ? {} : { node };
-  return (await kubernetes.objects({ apiVersion: "v1", kind: "Pod", namespace, ...of })) ?? [];
-}
-
-const workloads = new Set<unknown>(["DaemonSet", "ReplicaSet", "StatefulSet"]);
-
-/**
- * The controller that keeps such a pod, `<kind> <namespace>/<name>`. A static pod, or one of an unknown
- * operator, keeps its own name. Pods of Jobs have none.
- */
-function keeperOf({ metadata }: Fields): string {
-  const { namespace, name, ownerReferences } = fieldsOf(metadata);
-  const owner = listOf(ownerReferences).find(({ controller }) => controller === true);
-  if (owner?.["kind"] === "Job") return "";
-  const keeper =
-    owner !== undefined && workloads.has(owner["kind"]) ? owner : { kind: "Pod", name };
-  return `${String(keeper["kind"])} ${String(namespace)}/${String(keeper["name"])}`;
-}
-
-function placeOf(keeper: string): { readonly namespace: string; readonly name: string } {
-  const [namespace = "", name = ""] = (keeper.split(" ")[1] ?? "").split("/");
-  return { namespace, name };
-}
-
-/** A drain has its pods started elsewhere. */
-function isMovable(keeper: string): boolean {
-  return /^(?:ReplicaSet|StatefulSet) /.test(keeper);
-}
-
-async function workloadOf(kubernetes: KubernetesApi, keeper: string) {
-  const [kind = ""] = keeper.split(" ");
-  if (!workloads.has(kind)) return undefined;
-  const { namespace, name } = placeOf(keeper);
-  return kubernetes.workload(kind as WorkloadKind, namespace, name);
-}
-
-function isServing(pod: Fields): boolean {
-  return fieldsOf(pod["metadata"])["deletionTimestamp"] === undefined && isReady(pod);
-}
-
-function isOver({ status }: Fields): boolean {
-  return ["Succeeded", "Failed"].includes(String(fieldsOf(status)["phase"]));
-}
-
-/** A pod of a DaemonSet that no node has taken yet names the one that it is for. */
-function isFor({ spec }: Fields, node: string): boolean {
-  const { nodeName, affinity } = fieldsOf(spec);
-  return nodeName === undefined
-    ? JSON.stringify(affinity ?? "").includes(JSON.stringify(node))
-    : nodeName === node;
-}
-
-function isBroken({ request }: RunState, { metadata }: Fields): boolean {
-  const labels = fieldsOf(fieldsOf(metadata)["labels"]) as Readonly<Record<string, string>>;
-  return isSelected(request.brokenPods, labels);
-}
-
-function describePod({ metadata, status }: Fields): string {
-  const { initContainerStatuses, containerStatuses, phase } = fieldsOf(status);
-  const reasons = [...listOf(initContainerStatuses), ...listOf(containerStatuses)].flatMap(
-    ({ state }) => textIn(fieldsOf(fieldsOf(state)["waiting"])["reason"]) ?? [],
-  );
-  const reason = reasons[0] ?? textIn(conditionOf(status, "PodScheduled")["message"]) ?? phase;
-  return `pod ${String(fieldsOf(metadata)["name"])} is not ready (${String(reason)})`;
-}
-
-function conditionOf(status: unknown, type: string): Fields {
-  return listOf(fieldsOf(status)["conditions"]).find((each) => each["type"] === type) ?? {};
 }

@@ -1,0 +1,130 @@
+import { type Fields, fieldsOf, isReady, listOf, textIn } from "../../model/fields";
+import { remembered } from "../../model/remembered";
+import { type KubernetesApi, type ObjectSelection, PortError } from "../../ports";
+
+/** What a pod is counted under: its controller, or the pod itself if it is static or bare. */
+export interface Owner {
+  readonly kind: string;
+  readonly namespace: string;
+  readonly name: string;
+  /** Absent for a pod, and for the workloads of `apps/v1`. */
+  readonly apiVersion?: string | undefined;
+}
+
+/** The owner's key in the stored baseline. */
+export function ownerKey(owner: Owner): string {
+  return `${describeOwner(owner)} ${owner.apiVersion ?? ""}`.trimEnd();
+}
+
+export function parseOwnerKey(key: string): Owner {
+  const [kind = "", path = "", apiVersion] = key.split(" ");
+  const [namespace = "", name = ""] = path.split("/");
+  return { kind, namespace, name, apiVersion };
+}
+
+export function describeOwner({ kind, namespace, name }: Owner): string {
+  return `${kind} ${namespace}/${name}`;
+}
+
+/** Whether it is one of these kinds of Kubernetes itself; operators reuse their names. */
+export function isKind(owner: Owner, ...kinds: readonly string[]): boolean {
+  return owner.apiVersion === undefined && kinds.includes(owner.kind);
+}
+
+/**
+ * Their pods have `restartPolicy: Never` and yet run for good (kubevirt/kubevirt
+ * pkg/virt-controller/services/template.go; longhorn/longhorn-manager controller/instance_manager_controller.go,
+ * share_manager_controller.go and backing_image_manager_controller.go).
+ */
+const longLived = [
+  "VirtualMachineInstance",
+  "InstanceManager",
+  "ShareManager",
+  "BackingImageManager",
+];
+
+/** Undefined for a pod that runs to completion, such as one of a Job, a pipeline or a CI runner. */
+export function directOwnerOf(pod: Fields): Owner | undefined {
+  const controller = controllerOf(pod);
+  const kind = controller?.kind ?? "";
+  const { restartPolicy = "Always" } = fieldsOf(pod["spec"]);
+  if (kind === "Job" || (restartPolicy !== "Always" && !longLived.includes(kind))) return undefined;
+  if (controller !== undefined && kind !== "Node") return controller;
+  return { kind: "Pod", namespace: metadataOf(pod, "namespace"), name: metadataOf(pod, "name") };
+}
+
+function controllerOf(object: Fields): Owner | undefined {
+  const references = listOf(fieldsOf(object["metadata"])["ownerReferences"]);
+  const reference = references.find(({ controller }) => controller === true);
+  if (reference === undefined) return undefined;
+  const { kind, name, apiVersion } = reference;
+  return {
+    kind: String(kind),
+    namespace: metadataOf(object, "namespace"),
+    name: String(name),
+    apiVersion: apiVersion === "apps/v1" ? undefined : textIn(apiVersion),
+  };
+}
+
+export function metadataOf({ metadata }: Fields, field: "namespace" | "name"): string {
+  return textIn(fieldsOf(metadata)[field]) ?? "";
+}
+
+export function isTerminating({ metadata }: Fields): boolean {
+  return fieldsOf(metadata)["deletionTimestamp"] !== undefined;
+}
+
+export function isServing(pod: Fields): boolean {
+  return !isTerminating(pod) && isReady(pod);
+}
+
+/** Looks up owners and their pods. It caches what it lists, so each poll needs a new one. */
+export interface OwnerLookup {
+  /** Follows a ReplicaSet up to its Deployment, Argo Rollout or other controller. Other owners stay as they are. */
+  readonly topOwner: (owner: Owner) => Promise<Owner>;
+  readonly podsOf: (owner: Owner) => Promise<readonly Fields[]>;
+  /** Undefined if it is gone or may not be read. */
+  readonly objectOf: (owner: Owner) => Promise<Fields | undefined>;
+}
+
+export function ownerLookup(kubernetes: Pick<KubernetesApi, "objects">): OwnerLookup {
+  // The kubeconfig need not cover every operator's resources: the pods alone say most of it.
+  const listIfPermitted = async (selection: ObjectSelection): Promise<readonly Fields[]> => {
+    try {
+      return (await kubernetes.objects(selection)) ?? [];
+    } catch (error) {
+      if (error instanceof PortError && error.kind === "not-permitted") return [];
+      throw error;
+    }
+  };
+  const podsIn = remembered(Infinity, (namespace) =>
+    kubernetes.objects({ apiVersion: "v1", kind: "Pod", namespace }),
+  );
+  const replicaSetOwners = remembered(Infinity, async (namespace) => {
+    const sets = await listIfPermitted({ apiVersion: "apps/v1", kind: "ReplicaSet", namespace });
+    return new Map(sets.map((set) => [metadataOf(set, "name"), controllerOf(set)]));
+  });
+  const topOwner = async (owner: Owner): Promise<Owner> =>
+    isKind(owner, "ReplicaSet")
+      ? ((await replicaSetOwners(owner.namespace)).get(owner.name) ?? owner)
+      : owner;
+  const belongsTo = async (pod: Fields, owner: Owner): Promise<boolean> => {
+    const direct = directOwnerOf(pod);
+    if (direct === undefined) return false;
+    if (isKind(owner, "Pod")) return metadataOf(pod, "name") === owner.name;
+    const top = isKind(owner, "DaemonSet", "StatefulSet") ? direct : await topOwner(direct);
+    return describeOwner(top) === describeOwner(owner);
+  };
+  return {
+    topOwner,
+    podsOf: async (owner) => {
+      const pods = (await podsIn(owner.namespace)) ?? [];
+      const belongs = await Promise.all(pods.map((pod) => belongsTo(pod, owner)));
+      return pods.filter((_, index) => belongs[index]);
+    },
+    objectOf: async ({ apiVersion = "apps/v1", kind, namespace, name }) => {
+      const found = await listIfPermitted({ apiVersion, kind, namespace, name });
+      return found.find((each) => metadataOf(each, "name") === name);
+    },
+  };
+}

@@ -1,0 +1,209 @@
+import { type Fields, fieldsOf, listOf, textIn } from "../../model/fields";
+import { isSelected, type LabelSelector } from "../../model/kubernetes-objects";
+import { listed } from "../../model/texts";
+import type { KubernetesApi, WorkloadKind } from "../../ports";
+import {
+  describeOwner,
+  directOwnerOf,
+  isKind,
+  isServing,
+  isTerminating,
+  metadataOf,
+  type Owner,
+  type OwnerLookup,
+} from "./workload-owners";
+
+/** What one poll of the workloads needs. */
+export interface Poll {
+  readonly kubernetes: Pick<KubernetesApi, "workload">;
+  readonly owners: OwnerLookup;
+  readonly brokenPods: LabelSelector | undefined;
+}
+
+/** A workload that has fewer ready pods than it had. */
+export interface Shortfall {
+  readonly text: string;
+  readonly unreadyPods: readonly Fields[];
+  /** None of its replicas is ready. */
+  readonly isDown: boolean;
+}
+
+/** Whether the pod or pods of this owner are expected on the same node again. */
+export function isNodeBound(owner: Owner): boolean {
+  return isKind(owner, "DaemonSet", "Pod");
+}
+
+/** Whether Kubernetes itself keeps and counts its replicas. */
+export function isReplicated(owner: Owner): boolean {
+  return isKind(owner, "Deployment", "ReplicaSet", "StatefulSet");
+}
+
+/** The replicas that are ready, without the surge pods of a rollout. */
+export async function readyReplicas(poll: Poll, owner: Owner): Promise<number> {
+  if (!isReplicated(owner)) return (await poll.owners.podsOf(owner)).filter(isServing).length;
+  const { ready = 0, desired = 0 } = (await statusOf(poll, owner)) ?? {};
+  return Math.min(ready, desired);
+}
+
+interface Replicas {
+  readonly desired: number;
+  readonly ready: number;
+}
+
+function statusOf(poll: Poll, { kind, namespace, name }: Owner): Promise<Replicas | undefined> {
+  return poll.kubernetes.workload(kind as WorkloadKind, namespace, name);
+}
+
+/**
+ * Undefined if the workload has `expected` ready replicas anywhere in the cluster, or fewer because it was removed,
+ * scaled down or is rolling out.
+ */
+export async function replicaShortfall(
+  poll: Poll,
+  owner: Owner,
+  expected: number,
+): Promise<Shortfall | undefined> {
+  const replicas = isReplicated(owner)
+    ? await statusOf(poll, owner)
+    : await operatorReplicas(poll, owner, expected);
+  if (replicas === undefined) return undefined;
+  const { desired, ready } = replicas;
+  if (ready >= Math.min(desired, expected)) return undefined;
+  const pods = (await poll.owners.podsOf(owner)).filter((pod) => !hasEnded(pod));
+  const unready = pods.filter((pod) => !isServing(pod));
+  const unreadyPods = unready.filter((pod) => !isBroken(poll, pod));
+  if (unready.length > 0 && unreadyPods.length === 0) return undefined;
+  const isDown = ready === 0;
+  if (!isDown && ready >= desired - (await rolloutAllowance(poll, owner, { pods, desired }))) {
+    return undefined;
+  }
+  const left = isDown ? "no ready replica" : `${ready} of ${desired} replicas are ready`;
+  const text = `${describeOwner(owner)}: ${listed([left, ...unreadyPods.map(describePod)])}`;
+  return { text, unreadyPods, isDown };
+}
+
+/** Where the operator's object does not say how many pods it wants, it wants those that exist. */
+async function operatorReplicas(poll: Poll, owner: Owner, expected: number): Promise<Replicas> {
+  const pods = (await poll.owners.podsOf(owner)).filter(isActive);
+  const ready = pods.filter(isServing).length;
+  const object = ready >= expected ? undefined : await poll.owners.objectOf(owner);
+  return { ready, desired: (object && desiredBy(object)) ?? pods.length };
+}
+
+/** `instances` and hibernation are those of a CloudNativePG Cluster, `pods` is the list in a StrimziPodSet. */
+function desiredBy(object: Fields): number | undefined {
+  const annotations = fieldsOf(fieldsOf(object["metadata"])["annotations"]);
+  if (isTerminating(object) || annotations["cnpg.io/hibernation"] === "on") return 0;
+  const { replicas, instances, pods } = fieldsOf(object["spec"]);
+  const counts = [replicas, instances, Array.isArray(pods) ? pods.length : undefined];
+  return counts.find((count) => typeof count === "number");
+}
+
+/** How many replicas a rollout takes down by design, for as long as it runs or is stuck; 0 without a rollout. */
+async function rolloutAllowance(
+  { owners }: Poll,
+  owner: Owner,
+  { pods, desired }: { readonly pods: readonly Fields[]; readonly desired: number },
+): Promise<number> {
+  if (isKind(owner, "StatefulSet")) {
+    const { spec, status } = (await owners.objectOf(owner)) ?? {};
+    const { type, rollingUpdate } = fieldsOf(fieldsOf(spec)["updateStrategy"]);
+    const { currentRevision, updateRevision } = fieldsOf(status);
+    // With these, two revisions run side by side and no pod is being replaced.
+    const isManual = type === "OnDelete" || Number(fieldsOf(rollingUpdate)["partition"]) > 0;
+    return isManual || currentRevision === updateRevision ? 0 : 1;
+  }
+  const replicaSets = new Set(pods.filter(isActive).map((pod) => directOwnerOf(pod)?.name));
+  if (replicaSets.size < 2) return 0;
+  const { spec } = (await owners.objectOf(owner)) ?? {};
+  const { rollingUpdate, canary } = fieldsOf(fieldsOf(spec)["strategy"]);
+  const { maxUnavailable = "25%", maxSurge } = fieldsOf(rollingUpdate ?? canary);
+  // A rollout that may not surge takes down one pod even if the percentage rounds to none.
+  const least = scaled(maxSurge, desired) === 0 ? 1 : 0;
+  return Math.max(least, Math.floor(scaled(maxUnavailable, desired)));
+}
+
+/** A number, or a percentage of `total`. */
+function scaled(value: unknown, total: number): number {
+  const isPercentage = typeof value === "string" && value.endsWith("%");
+  return isPercentage ? (Number.parseFloat(value) * total) / 100 : Number(value);
+}
+
+/** For a static or bare pod. One that was evicted or has ended does not come back. */
+export async function podShortfall(poll: Poll, owner: Owner): Promise<Shortfall | undefined> {
+  const pods = await poll.owners.podsOf(owner);
+  const unready = pods.filter((pod) => isActive(pod) && !isServing(pod));
+  return unreadyOnNode(poll, owner, unready);
+}
+
+/**
+ * For a DaemonSet without a ready pod on `node`. Set `toleratesRollout` when many nodes are checked at once: during a
+ * rolling update some node always lacks its pod.
+ */
+export async function daemonSetShortfall(
+  poll: Poll,
+  owner: Owner,
+  { node, toleratesRollout }: { readonly node: string; readonly toleratesRollout: boolean },
+): Promise<Shortfall | undefined> {
+  const replicas = await statusOf(poll, owner);
+  if (replicas === undefined || replicas.ready >= replicas.desired) return undefined;
+  const set = (await poll.owners.objectOf(owner)) ?? {};
+  if (toleratesRollout && isRollingWithinLimit(set, replicas)) return undefined;
+  const pods = (await poll.owners.podsOf(owner)).filter((pod) => isFor(pod, node));
+  if (pods.some(isServing)) return undefined;
+  if (pods.length > 0) return unreadyOnNode(poll, owner, pods);
+  const { currentNumberScheduled, desiredNumberScheduled } = fieldsOf(set["status"]);
+  const isMissing = Number(currentNumberScheduled) < Number(desiredNumberScheduled);
+  const text = `${describeOwner(owner)}: it has no pod there`;
+  return isMissing ? { text, unreadyPods: [], isDown: false } : undefined;
+}
+
+function isRollingWithinLimit({ spec, status }: Fields, { desired, ready }: Replicas): boolean {
+  const { type, rollingUpdate } = fieldsOf(fieldsOf(spec)["updateStrategy"]);
+  const { maxUnavailable = 1 } = fieldsOf(rollingUpdate);
+  const { updatedNumberScheduled = 0, currentNumberScheduled } = fieldsOf(status);
+  const hasOldPods = Number(updatedNumberScheduled) < Number(currentNumberScheduled);
+  const limit = Math.ceil(scaled(maxUnavailable, desired));
+  return type !== "OnDelete" && hasOldPods && ready > 0 && desired - ready <= limit;
+}
+
+function unreadyOnNode(poll: Poll, owner: Owner, pods: readonly Fields[]): Shortfall | undefined {
+  const unreadyPods = pods.filter((pod) => !isBroken(poll, pod));
+  if (unreadyPods.length === 0) return undefined;
+  const text = `${describeOwner(owner)}: ${listed(unreadyPods.map(describePod))}`;
+  return { text, unreadyPods, isDown: false };
+}
+
+function hasEnded({ status }: Fields): boolean {
+  return ["Succeeded", "Failed"].includes(String(fieldsOf(status)["phase"]));
+}
+
+function isActive(pod: Fields): boolean {
+  return !hasEnded(pod) && !isTerminating(pod);
+}
+
+/** A pod of a DaemonSet that is not scheduled yet names its node in its affinity. */
+function isFor({ spec }: Fields, node: string): boolean {
+  const { nodeName, affinity } = fieldsOf(spec);
+  return nodeName === undefined
+    ? JSON.stringify(affinity ?? "").includes(JSON.stringify(node))
+    : nodeName === node;
+}
+
+export function labelsOf({ metadata }: Fields): Readonly<Record<string, string>> {
+  return fieldsOf(fieldsOf(metadata)["labels"]) as Readonly<Record<string, string>>;
+}
+
+export function isBroken({ brokenPods }: Poll, pod: Fields): boolean {
+  return isSelected(brokenPods, labelsOf(pod));
+}
+
+function describePod(pod: Fields): string {
+  const { initContainerStatuses, containerStatuses, conditions, phase } = fieldsOf(pod["status"]);
+  const reasons = [...listOf(initContainerStatuses), ...listOf(containerStatuses)].flatMap(
+    ({ state }) => textIn(fieldsOf(fieldsOf(state)["waiting"])["reason"]) ?? [],
+  );
+  const scheduled = listOf(conditions).find(({ type }) => type === "PodScheduled");
+  const reason = reasons[0] ?? textIn(scheduled?.["message"]) ?? phase;
+  return `pod ${metadataOf(pod, "name")} is not ready (${String(reason)})`;
+}
