@@ -1,4 +1,3 @@
-import { resolve } from "node:path";
 import { z } from "zod";
 import { path, positiveSeconds, text, wholeNumber } from "../provider/inputs/fields";
 import {
@@ -10,6 +9,7 @@ import {
   type StoreSetting,
 } from "./settings";
 import type { InputContext } from "./folder/folder-mistakes";
+import { resolvePath } from "../provider/model/home-directory";
 
 const secondsOfADay = 86_400;
 const mostDays = 36_500;
@@ -192,15 +192,15 @@ export function backupKeeping(
 function settingOf(store: StoreArguments, programDirectory: string): StoreSetting {
   switch (store.kind) {
     case "folder":
-      return { kind: "folder", directory: resolve(programDirectory, store.directory) };
+      return { kind: "folder", directory: resolvePath(programDirectory, store.directory) };
     case "s3":
       return s3Setting(store);
     case "module":
       return {
         kind: "module",
         // The name of a package is no path.
-        module: store.module.startsWith(".")
-          ? resolve(programDirectory, store.module)
+        module: /^[.~]/.test(store.module)
+          ? resolvePath(programDirectory, store.module)
           : store.module,
         options: store.options ?? {},
       };
@@ -238,7 +238,7 @@ function encryptionOf(
   return {
     recipients,
     passphrasePath:
-      passphrasePath === undefined ? undefined : resolve(programDirectory, passphrasePath),
+      passphrasePath === undefined ? undefined : resolvePath(programDirectory, passphrasePath),
   };
 }
 

@@ -19,6 +19,7 @@ import {
 } from "./lifecycle/connect/provider-process";
 import { openProgress } from "./lifecycle/connect/progress";
 import { placeOf } from "./lifecycle/connect/profile-file";
+import { expandHome } from "./model/home-directory";
 import type { Files } from "./ports";
 import { FileError } from "./ports/file-error";
 import { publishSchematic } from "./image-factory/ask-schematic-changes";
@@ -134,7 +135,10 @@ function projectAbove(folder: string): string | undefined {
 function readTemporaryFolders(): readonly string[] {
   const listed = variables[temporaryFoldersVariable];
   if (listed === undefined) return temporaryFolders(variables, tmpdir());
-  return listed.split(delimiter).filter((folder) => folder !== "");
+  return listed
+    .split(delimiter)
+    .filter((folder) => folder !== "")
+    .map((folder) => expandHome(folder));
 }
 
 function realPathOf(folder: string): string[] {

@@ -9,6 +9,7 @@ import type {
   UpgradeReport,
 } from "./model/state";
 import { programError } from "./errors/program-error";
+import { splitNames } from "./inputs/coerce";
 import { warnOfIgnoredSettings } from "./settings";
 import { shell } from "./shell";
 
@@ -185,7 +186,7 @@ export interface HooksArgs {
 export interface SilencesArgs {
   /** Address of the Alertmanager. */
   alertmanager: pulumi.Input<string>;
-  /** Such as `alertname=~"Kube.*"`. An alert is silent if all match. */
+  /** One per item, with Alertmanager's syntax and escapes, such as `alertname=~"Kube.*"`. An alert is silent if all match. */
   matchers: pulumi.Input<pulumi.Input<string>[]>;
 }
 
@@ -302,20 +303,26 @@ export interface TalosClusterVersionArgs {
    * required. One without context, without endpoints or with an expired certificate is an error.
    */
   talosconfig?: pulumi.Input<string>;
-  /** Path of a talosconfig file, absolute or relative to the program's folder. Its content does not enter the state. */
+  /**
+   * Path of a talosconfig file: absolute, starting with `~/`, or relative to the program's folder. Its content does
+   * not enter the state.
+   */
   talosconfigPath?: pulumi.Input<string>;
   /** In place of a talosconfig, with `endpoints`; kept as a secret. */
   clientConfiguration?: pulumi.Input<ClientConfigurationArgs>;
   /** Addresses of the control-plane nodes. Only with `clientConfiguration`: a talosconfig has its own. */
   endpoints?: pulumi.Input<pulumi.Input<string>[]>;
-  /** Context of the talosconfig. Default: its current context. */
+  /** Context of the talosconfig. Default: its current context, or its only one. */
   context?: pulumi.Input<string>;
   /**
    * Content of a kubeconfig; kept as a secret. Default: the admin kubeconfig from Talos. One of another
    * cluster than the talosconfig is refused. Set at most one of this and `kubeconfigPath`.
    */
   kubeconfig?: pulumi.Input<string | undefined>;
-  /** Path of a kubeconfig file, absolute or relative to the program's folder. Its content does not enter the state. */
+  /**
+   * Path of a kubeconfig file: absolute, starting with `~/`, or relative to the program's folder. Its content does
+   * not enter the state.
+   */
   kubeconfigPath?: pulumi.Input<string>;
   /**
    * Image-factory schematic for every node, as a customization: an object or YAML text. If the factory does not
@@ -402,7 +409,7 @@ export interface TalosClusterVersionArgs {
   /**
    * Hazards that you accept: `control-plane-downtime`, `skip-talos-minor`, `downgrade`, `etcd-minor-crossing`,
    * `force-drain`, `unproven-backup`, `generic-image`, `prune-manifests`, `downgrade-manifests`, `cluster-changed`. A
-   * plan with one that is not listed is refused with the line to write. `retry-fallback:<node>` retries the same image
+   * plan with one that is not listed is refused with the command to run. `retry-fallback:<node>` retries the same image
    * on a node that fell back. Default: none.
    */
   allow?: pulumi.Input<pulumi.Input<Hazard | `retry-fallback:${string}`>[]>;
@@ -527,7 +534,9 @@ function talosconfigOf(
   access: pulumi.Input<ClientConfigurationArgs>,
   endpoints: NonNullable<TalosClusterVersionArgs["endpoints"]>,
 ): pulumi.Output<string> {
-  return pulumi.output({ access, endpoints }).apply(({ access: given, endpoints: addresses }) => {
+  return pulumi.output({ access, endpoints }).apply(({ access: given, endpoints: listed }) => {
+    // Stack configuration may give text in place of a list.
+    const addresses = typeof listed === "string" ? splitNames(listed) : listed;
     const { caCertificate: ca, clientCertificate: crt, clientKey: key } = given;
     const needed = {
       "clientConfiguration.caCertificate": ca,

@@ -1,4 +1,4 @@
-import { dirname, resolve } from "node:path";
+import { dirname } from "node:path";
 import type { Request } from "../../provider/model/request";
 import type { Mistake } from "../../provider/inputs/mistake";
 import type { Files } from "../../provider/ports";
@@ -7,6 +7,8 @@ import { parseRequest } from "../../provider/inputs/parse-request";
 import { anyVersions } from "../../cli/lease";
 import { rememberSecrets } from "../../provider/errors/redact";
 import { fromYaml, longestFile, yamlValue } from "../../provider/model/parse-yaml";
+import { resolvePath } from "../../provider/model/home-directory";
+import { invisibleInYamlSyntax } from "../../provider/model/invisible-characters";
 
 type ReadConfig =
   | {
@@ -39,7 +41,7 @@ export async function readBackupConfig(
   path: string,
   { directory, files, variables }: ConfigSurroundings,
 ): Promise<ReadConfig> {
-  const whole = resolve(directory, path);
+  const whole = resolvePath(directory, path);
   const values = await readValues(whole, files);
   if (typeof values === "string") {
     return { kind: "mistakes", mistakes: [{ property: "--config", reason: `${path}: ${values}` }] };
@@ -78,7 +80,7 @@ function isName(value: unknown): value is string | undefined {
 /** Resolves relative paths. Values that are no path are reported by `parseRequest`. */
 function fromFolder(name: string, value: unknown, folder: string): unknown {
   return name.endsWith("Path") && typeof value === "string" && value !== ""
-    ? resolve(folder, value)
+    ? resolvePath(folder, value)
     : value;
 }
 
@@ -93,6 +95,8 @@ async function readValues(
   rememberSecrets(text);
   const read = fromYaml(text, longestFile, yamlValue);
   if (read.kind === "problem") return `it ${read.problem}`;
+  const invisible = invisibleInYamlSyntax(text);
+  if (invisible !== undefined) return invisible;
   const { value } = read;
   return typeof value === "object" && value !== null && !Array.isArray(value)
     ? (value as Readonly<Record<string, unknown>>)

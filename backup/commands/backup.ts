@@ -1,4 +1,3 @@
-import { resolve } from "node:path";
 import type { Mistake } from "../../provider/inputs/mistake";
 import type { Request } from "../../provider/model/request";
 import type { BackupState } from "../../provider/model/state";
@@ -11,6 +10,7 @@ import type { ClusterToBackUp, WayToBackUp } from "./open-cluster";
 import { backupSubjectOf } from "../subject";
 import { proofLevels } from "../settings";
 import type { TakenBackup } from "./take-now";
+import { resolvePath } from "../../provider/model/home-directory";
 
 /** Takes a backup now, without an upgrade. */
 export const backupCommand: Command = {
@@ -68,7 +68,7 @@ async function prepare(given: Given, terminal: Terminal): Promise<Prepared> {
   }
   const request: Request = {
     ...read.request,
-    ...(folder === undefined ? {} : { backupDirectory: resolve(terminal.directory, folder) }),
+    ...(folder === undefined ? {} : { backupDirectory: resolvePath(terminal.directory, folder) }),
     ...(level === undefined ? {} : { backupProof: level }),
   };
   const { clusterName } = read;
@@ -91,9 +91,9 @@ async function folderMistakes(
   const program =
     stackFile === undefined
       ? { directory }
-      : await findProject(resolve(directory, stackFile), systemFiles);
+      : await findProject(resolvePath(directory, stackFile), systemFiles);
   const mistakes = findBackupMistakes(
-    { directory: resolve(directory, folder) },
+    { directory: resolvePath(directory, folder) },
     { environment: {}, programDirectory: program.directory, temporaryDirectories: [] },
   );
   return mistakes.map(({ reason }) => ({ property: "--directory", reason }));

@@ -74,6 +74,8 @@ export interface OpenTalos {
   /** Names or addresses in the talosconfig. */
   readonly endpoints: readonly string[];
   readonly talos: TalosApi;
+  /** The file of the talosconfig, if talosctl can use it as it is. */
+  readonly talosconfigPath: string | undefined;
 }
 
 /** Sends nothing yet. Throws TALOSCONFIG_UNUSABLE. */
@@ -81,11 +83,12 @@ export async function openTalos(
   request: Pick<Request, "talosconfig" | "context">,
   ports: { readonly files: Pick<Files, "readText">; readonly clock: Clock },
 ): Promise<OpenTalos> {
-  const { access } = await readTalosconfig(request, ports);
+  const { access, usablePath } = await readTalosconfig(request, ports);
   const { variables } = readEnvironment();
   return {
     name: access.context,
     talosAuthority: authorityOf(access),
+    talosconfigPath: usablePath,
     endpoints: access.endpoints.map(({ host }) => host),
     talos: talosApi(access, { clock: ports.clock, connectTimeoutMs, variables }),
   };

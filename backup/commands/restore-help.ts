@@ -13,6 +13,7 @@ import {
   snapshotPositional,
   textOf,
 } from "../restore/location";
+import { expandHome } from "../../provider/model/home-directory";
 
 const { kubeconfig: _kubeconfig, ...accessFlags } = leaseFlags;
 
@@ -92,9 +93,12 @@ async function answer(
   await requireFile(joints.files, location);
   const { stores } = request.backupKeeping;
   const bucket = bucketOfStack(location, bucketAccess(given), stores);
-  const identity = given.texts.get("identity") ?? "identity.txt";
+  const identity = expandHome(given.texts.get("identity") ?? "identity.txt");
   const seen = await inspectSnapshot(joints, { location, bucket, identity });
-  const { talos, talosAuthority, endpoints, name } = await openTalos(request, joints);
+  const { talos, talosAuthority, endpoints, name, talosconfigPath } = await openTalos(
+    request,
+    joints,
+  );
   try {
     const { manifest } = seen;
     const nodes = await findRecoveryNodes({ talos, endpoints, manifest });
@@ -110,7 +114,7 @@ async function answer(
       location,
       endpoint: bucket.endpoint,
       region: bucket.region,
-      talosconfigPath: request.talosconfig.kind === "path" ? request.talosconfig.path : undefined,
+      talosconfigPath,
       context: request.context,
       nodes,
     });

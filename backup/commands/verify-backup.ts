@@ -1,4 +1,3 @@
-import { resolve } from "node:path";
 import type {
   Answer,
   Command,
@@ -21,6 +20,7 @@ import {
 } from "../restore/location";
 import type { Verification } from "../restore/verify-snapshot";
 import type { Identities } from "../ports";
+import { resolvePath } from "../../provider/model/home-directory";
 
 /** Files, because other users of the machine can see the command line. */
 const identityFlags: Readonly<Record<string, Flag>> = {
@@ -172,7 +172,7 @@ export async function readIdentities(
   const read = async (flag: string): Promise<string | undefined> => {
     const given = texts.get(flag);
     if (given === undefined) return undefined;
-    const path = resolve(directory, given);
+    const path = resolvePath(directory, given);
     const text = await files.readText(path).catch((error: unknown) => {
       const reason = error instanceof Error ? error.message : String(error);
       throw unreadableFlag(flag, reason.replaceAll(path, "it"), error);

@@ -1,8 +1,10 @@
-import { isAbsolute, join, relative, resolve, sep } from "node:path";
+import { isAbsolute, join, relative, sep } from "node:path";
+import { configSetCommand } from "../../provider/errors/config-command";
 import { defaultBackupFolder } from "../../provider/inputs/defaults";
 import type { Mistake } from "../../provider/inputs/mistake";
 import { path } from "../../provider/inputs/fields";
 import { isObject } from "../../provider/inputs/unknown-values";
+import { resolvePath } from "../../provider/model/home-directory";
 
 /** What arguments depend on besides their own text. */
 export interface InputContext {
@@ -22,7 +24,7 @@ export function takingNoBackup({ programDirectory }: InputContext): InputContext
 
 /** The absolute path of the backup folder. */
 export function backupDirectory(given: string | undefined, context: InputContext): string {
-  return resolve(context.programDirectory, given ?? defaultBackupFolder);
+  return resolvePath(context.programDirectory, given ?? defaultBackupFolder);
 }
 
 /**
@@ -41,10 +43,11 @@ export function findBackupMistakes(
       const folder = folderOf(store);
       if (folder === undefined) return [];
       const directory = backupDirectory(folder, context);
+      const property = `backup.stores[${String(index)}].directory`;
       return mistakesOf(
-        `backup.stores[${String(index)}].directory`,
+        property,
         folder,
-        () => folderProblem(directory, context) ?? buildProblem(directory, context),
+        () => folderProblem(directory, context, property) ?? buildProblem(directory, context),
       );
     }),
   ];
@@ -76,7 +79,7 @@ function backupProblem(
   if (given === undefined && isKeptElsewhere) return undefined;
   const job = jobVariables.find((name) => isSet(context.environment[name]));
   if (given === undefined && job !== undefined) {
-    return `is required where ${job} is set: the job's folder does not last, and the backup would go with it; write backup: { directory: "…" } with a folder that stays`;
+    return `is required where ${job} is set: the job's folder does not last, and the backup would go with it; write backup: { directory: "…" } with a folder that stays (pulumi config set --path backup.directory <directory>)`;
   }
   const directory = backupDirectory(given, context);
   return (
@@ -85,10 +88,14 @@ function backupProblem(
   );
 }
 
-function folderProblem(directory: string, context: InputContext): string | undefined {
+function folderProblem(
+  directory: string,
+  context: InputContext,
+  property = "backup.directory",
+): string | undefined {
   const temporary = context.temporaryDirectories.find((folder) => isWithin(directory, folder));
   if (temporary !== undefined) {
-    return `${directory} lies in ${temporary}, which the system cleans up; write a folder that stays, such as ${join("~", defaultBackupFolder)} as an absolute path`;
+    return `${directory} lies in ${temporary}, which the system cleans up; write a folder that stays (for example: ${configSetCommand(property, `~/${defaultBackupFolder}`)})`;
   }
   if (isWithin(context.programDirectory, directory)) {
     return `${directory} holds the program itself, and the backup folder hides all of its files from git; write a folder of its own, such as "${defaultBackupFolder}"`;

@@ -1,7 +1,8 @@
-import { basename, dirname, resolve } from "node:path";
+import { basename, dirname } from "node:path";
 import type { Flag, Given, Positional } from "../../cli/command-line/command";
 import type { Mistake } from "../../provider/inputs/mistake";
 import type { StoreSetting } from "../settings";
+import { resolvePath } from "../../provider/model/home-directory";
 
 /** Where a snapshot lies. */
 export type BackupLocation =
@@ -21,7 +22,7 @@ export interface BucketAccess {
 /** Undefined for a URL that names no file. */
 export function parseLocation(text: string, directory: string): BackupLocation | undefined {
   const scheme = /^([a-z][a-z0-9+.-]*):\/\//i.exec(text)?.[1]?.toLowerCase();
-  if (scheme === undefined) return { kind: "file", path: resolve(directory, text) };
+  if (scheme === undefined) return { kind: "file", path: resolvePath(directory, text) };
   if (scheme === "https" || scheme === "http") return parseWeb(text);
   const object = /^s3:\/\/([^/?#]+)\/([^?#]*[^/?#])$/i.exec(text);
   if (object === null) return undefined;
@@ -37,7 +38,7 @@ export function parseStore(
   if (bucket === null)
     return /^[a-z][a-z0-9+.-]*:\/\//i.test(text)
       ? undefined
-      : { kind: "folder", directory: resolve(directory, text) };
+      : { kind: "folder", directory: resolvePath(directory, text) };
   const prefix = (bucket[2] ?? "").replace(/^\/+|\/+$/g, "");
   const serverSideEncryption = { kind: "none" } as const;
   return { kind: "s3", bucket: bucket[1] ?? "", prefix, ...access, serverSideEncryption };

@@ -26,7 +26,7 @@ export interface Recovery {
   readonly encryption: Encryption;
   /** Whether the snapshot ends with etcd's checksum; undefined if that is not known. */
   readonly hasChecksum: boolean | undefined;
-  /** Absolute path; undefined if the talosconfig is no file. */
+  /** Absolute path; undefined if the talosconfig is no file that talosctl can use. */
   readonly talosconfigPath: string | undefined;
   readonly context: string | undefined;
   readonly nodes: readonly RecoveryNode[];
@@ -104,7 +104,7 @@ function heading({ cluster, location, manifest, origin, talosconfigPath }: Recov
     "set -eu",
     "umask 077",
     talosconfigPath === undefined
-      ? "# The talosconfig is no file: write it into one and name it here. export TALOSCONFIG=<file>"
+      ? "# The talosconfig is no file that talosctl can use: save it as plain YAML with a current context and name it here. export TALOSCONFIG=<file>"
       : `export TALOSCONFIG=${shellWord(talosconfigPath)}`,
   ];
 }

@@ -1,4 +1,3 @@
-import { resolve } from "node:path";
 import type { Mistake } from "../../provider/inputs/mistake";
 import { hazards, type Hazard } from "../../provider/model/request";
 import type { VersionPair } from "../../provider/model/plan";
@@ -20,6 +19,7 @@ import {
   readSize,
 } from "../path/journey";
 import { imaginedCluster, imaginedRequest } from "../path/imagined-cluster";
+import { resolvePath } from "../../provider/model/home-directory";
 
 /** What `path` is asked. */
 interface Question {
@@ -81,7 +81,7 @@ function prepare(given: Given, terminal: Terminal): Prepared {
     to: to.pair,
     size,
     allow: allowed.hazards,
-    matrix: matrix === undefined ? undefined : resolve(terminal.directory, matrix),
+    matrix: matrix === undefined ? undefined : resolvePath(terminal.directory, matrix),
     asJson: given.switches.has("json"),
   };
   return { kind: "ready", answer: () => answer(question, terminal) };

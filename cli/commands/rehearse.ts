@@ -1,4 +1,3 @@
-import { resolve } from "node:path";
 import type { Request } from "../../provider/model/request";
 import type { UpgradeReport } from "../../provider/model/state";
 import { systemFiles } from "../../provider/system/files";
@@ -9,6 +8,7 @@ import type { Arguments } from "../plan/stack-file";
 import { stackFlags } from "../plan/stack-flags";
 import type { ClusterCopy } from "../rehearse/cluster-copy";
 import type { RehearsedUpgrade } from "../rehearse/rehearsal-page";
+import { resolvePath } from "../../provider/model/home-directory";
 
 const usualStories = 200;
 
@@ -57,7 +57,7 @@ interface Asked {
 
 async function rehearseCopy(from: string, asked: Asked): Promise<Answer> {
   const { parseCopy } = await import("../rehearse/cluster-copy.js");
-  const text = await systemFiles.readText(resolve(asked.terminal.directory, from));
+  const text = await systemFiles.readText(resolvePath(asked.terminal.directory, from));
   const copy = text === undefined ? undefined : parseCopy(text);
   if (copy === undefined) {
     const problem = text === undefined ? "there is no such file" : "it holds no saved cluster";
@@ -85,7 +85,7 @@ async function rehearseLive(
   if (save !== undefined) {
     const saved = switches.has("anonymous") ? anonymized(copy) : copy;
     const text = `${JSON.stringify(saved, null, 2)}\n`;
-    await systemFiles.writeText(resolve(directory, save), text, 0o600);
+    await systemFiles.writeText(resolvePath(directory, save), text, 0o600);
   }
   const { keepRehearsal } = await import("../rehearse/keep-rehearsal.js");
   const onUsual = (report: UpgradeReport) =>
@@ -116,7 +116,7 @@ async function tell(
   const rehearsal = isPlayed ? simulated.rehearsal : undefined;
   if (rehearsal?.usual !== undefined) await onUsual?.(rehearsal.usual.report);
   const notes = releaseNotes(copy);
-  const path = resolve(directory, given.texts.get("page") ?? "upgrade-rehearsal.html");
+  const path = resolvePath(directory, given.texts.get("page") ?? "upgrade-rehearsal.html");
   await systemFiles.writeText(path, rehearsalPage({ items, rehearsal, lines, notes }), 0o600);
   const title = isPlayed
     ? `${String(simulated.rehearsal.stories)} upgrades of this cluster in the simulator:\n`

@@ -1,4 +1,3 @@
-import { resolve } from "node:path";
 import { fieldsOf, listOf, parseJson } from "../../provider/model/fields";
 import type { UpgradeReport } from "../../provider/model/state";
 import { systemFiles } from "../../provider/system/files";
@@ -7,6 +6,7 @@ import type { Terminal } from "../command-line/terminal";
 import { anyVersions } from "../lease";
 import { stackFlags } from "../plan/stack-flags";
 import type { ToldUpgrade } from "../report/describe-report";
+import { resolvePath } from "../../provider/model/home-directory";
 
 export const reportCommand: Command = {
   name: "report",
@@ -33,10 +33,16 @@ async function prepare(given: Given, terminal: Terminal): Promise<Prepared> {
   const { directory } = terminal;
   const file = given.positional;
   if (file !== undefined)
-    return { kind: "ready", answer: () => answerFrom(resolve(directory, file), given, terminal) };
+    return {
+      kind: "ready",
+      answer: () => answerFrom(resolvePath(directory, file), given, terminal),
+    };
   const folder = given.texts.get("directory");
   if (folder !== undefined)
-    return { kind: "ready", answer: () => answerIn(resolve(directory, folder), given, terminal) };
+    return {
+      kind: "ready",
+      answer: () => answerIn(resolvePath(directory, folder), given, terminal),
+    };
   // Loaded only here, because it takes the schema of all arguments.
   const { readRequest } = await import("../plan/plan-request.js");
   const read = await readRequest(given, {
@@ -101,7 +107,7 @@ async function answer(
   const file = texts.get("page");
   if (file !== undefined) {
     const { reportPage } = await import("../report/report-page.js");
-    const path = resolve(terminal.directory, file);
+    const path = resolvePath(terminal.directory, file);
     await systemFiles.writeText(path, reportPage(told), 0o600);
     return { exitCode: 0, stdout: `${path}\n`, stderr: "" };
   }

@@ -1,7 +1,7 @@
-import { resolve } from "node:path";
 import type { Flag, Given } from "../command-line/command";
 import { hazards } from "../../provider/model/request";
 import type { Arguments } from "./stack-file";
+import { resolvePath } from "../../provider/model/home-directory";
 
 /** A flag that is an argument of the resource. */
 interface ArgumentFlag extends Flag {
@@ -88,7 +88,9 @@ export function flagArguments({ texts, lists }: Given, directory: string): Argum
   const given = Object.entries(argumentFlags).flatMap(([name, { argument, isPath }]) => {
     const value = texts.get(name) ?? lists.get(name);
     if (value === undefined) return [];
-    return [[argument, isPath && typeof value === "string" ? resolve(directory, value) : value]];
+    return [
+      [argument, isPath && typeof value === "string" ? resolvePath(directory, value) : value],
+    ];
   });
   return Object.fromEntries(given) as Arguments;
 }

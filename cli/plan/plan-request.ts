@@ -1,4 +1,4 @@
-import { join, relative, resolve } from "node:path";
+import { join, relative } from "node:path";
 import { rememberSecrets } from "../../provider/errors/redact";
 import { UpgradeError } from "../../provider/errors/upgrade-error";
 import type { Mistake } from "../../provider/inputs/mistake";
@@ -19,6 +19,7 @@ import {
   type StackArguments,
   useOf,
 } from "./stack-file";
+import { resolvePath } from "../../provider/model/home-directory";
 
 export type ReadRequest =
   | {
@@ -136,7 +137,7 @@ async function findStack({ texts, lists }: Given, place: Place): Promise<StackSo
 }
 
 async function readStackFile(file: string, { directory, files }: Place): Promise<StackSource> {
-  const path = resolve(directory, file);
+  const path = resolvePath(directory, file);
   const name = relative(directory, path);
   const text = await files.readText(path).catch((error: unknown) => {
     throw unusable(name, error instanceof Error ? error.message : String(error), error);
@@ -153,7 +154,10 @@ async function readStack(
 ): Promise<Stack> {
   const project = await findProject(path, files);
   const read = readStackSettings(text, project.name);
-  if (read.kind === "unusable") throw unusable(name, read.problem);
+  if (read.kind === "unusable") {
+    const values = { path: name, problem: read.problem, cause: "content" };
+    throw new UpgradeError("STACK_FILE_UNUSABLE", { values });
+  }
   const replaced = replacedArguments(given);
   const program = readProgramSources(project.directory);
   const asked = [...read.settings].filter(([setting]) => counting?.includes(setting) ?? true);

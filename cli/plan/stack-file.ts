@@ -14,6 +14,8 @@ import {
 import { UpgradeError } from "../../provider/errors/upgrade-error";
 import type { Files } from "../../provider/ports";
 import type { Mistake } from "../../provider/inputs/mistake";
+import { resolvePath } from "../../provider/model/home-directory";
+import { invisibleInYamlSyntax, trimInvisible } from "../../provider/model/invisible-characters";
 
 /**
  * What a setting of a stack is to its program: an argument of the resource, something of its own, or nothing, since
@@ -171,7 +173,8 @@ function unreadable(name: string, { kind }: StackSetting): Mistake[] {
 
 function valueOf(name: string, value: unknown, programDirectory: string): unknown {
   if (typeof value !== "string") return value;
-  if (paths.includes(name) && value.trim() !== "") return resolve(programDirectory, value);
+  if (paths.includes(name) && value.trim() !== "")
+    return resolvePath(programDirectory, trimInvisible(value));
   return readSetting(name, value);
 }
 
@@ -200,6 +203,9 @@ export function readStackSettings(text: string, project: string): StackSettings 
   if (error !== undefined) {
     return { kind: "unusable", problem: `it ${unreadableYaml(text, error)}` };
   }
+  // Pulumi would ignore the setting in that line without a warning.
+  const invisible = invisibleInYamlSyntax(text);
+  if (invisible !== undefined) return { kind: "unusable", problem: invisible };
   if (typed === undefined || written === undefined) {
     return { kind: "unusable", problem: "it has no section config with settings" };
   }

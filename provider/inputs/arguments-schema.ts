@@ -2,6 +2,7 @@ import { z } from "zod";
 import { parseImageReference } from "../model/images";
 import { parseLabelSelector } from "../model/kubernetes-objects";
 import { backupArguments } from "../../backup/arguments";
+import { coerce } from "./coerce";
 import { isContent, path, positiveSeconds, readParallelism, text } from "./fields";
 import {
   chosenLabels,
@@ -20,6 +21,7 @@ import {
   waitSeconds,
 } from "./run-arguments";
 import { parseSchematic } from "./schematic/canonical-schematic";
+import type { Known } from "./unknown-values";
 
 const seconds = z.unknown().transform((value, context) => {
   const parsed = positiveSeconds(value);
@@ -82,10 +84,7 @@ const upgradeType = z.enum(["k8s", "os", "both"], {
 
 const drainPolicy = z.enum(["evict", "refuse"], { error: 'must be "evict" or "refuse"' });
 
-/** Pulumi gives a single setting of a stack as text. */
-const flag = z
-  .union([z.boolean(), z.enum(["true", "false"])], { error: "must be true or false" })
-  .transform((value) => value === true || value === "true");
+const flag = z.boolean({ error: "must be true or false" });
 
 const rebootMode = z.enum(["default", "powercycle"], {
   error: 'must be "default" or "powercycle"',
@@ -193,6 +192,11 @@ export const argumentsSchema = z.strictObject({
 });
 
 export type Arguments = z.output<typeof argumentsSchema>;
+
+/** The arguments with the types that the schema expects. Unknown and invalid values stay as they are. */
+export function coerceArguments(given: Known): Known {
+  return coerce(argumentsSchema, given) as Known;
+}
 
 /** Names of the arguments by the path of the group, or list of groups, that holds them. The empty path is the top. */
 export const argumentNames: Readonly<Record<string, readonly string[]>> = {

@@ -35,7 +35,10 @@ function readNumber(value: unknown): number | undefined {
 
 /** An argument that is a text, and says something. */
 export const text = z
-  .string({ error: "must be text" })
+  .string({
+    error: ({ input }) =>
+      typeof input === "number" ? "must be text: write it in quotes" : "must be text",
+  })
   .refine((value) => value.trim() !== "", "is empty: give it a value or leave it out");
 
 /** Longer than any path that people write; the Base64 of a talosconfig has some thousand characters. */

@@ -8,6 +8,7 @@ import {
   type Hooks,
 } from "../model/request";
 import { type LabelSelector, parseLabelSelector } from "../model/kubernetes-objects";
+import { parseAlertMatcher } from "./alert-matcher";
 import { text } from "./fields";
 
 /** As the best-known upgrader inside a cluster has it, so that its checks work here as they stand. */
@@ -170,18 +171,10 @@ export const hooksArguments = z.strictObject(
   { error: "must be an object" },
 );
 
-/** `alertname=KubeNodeNotReady`, `node=~"w-.*"`, `severity!=critical`, as amtool takes them. */
 const alertMatcher = text.transform((value, context): AlertMatcher => {
-  const [, name, operator = "", quoted, bare = ""] =
-    /^([A-Za-z_]\w*)\s*(=~|!~|!=|=)\s*(?:"([^"]*)"|([^"]*))$/.exec(value.trim()) ?? [];
-  if (name !== undefined)
-    return {
-      name,
-      value: quoted ?? bare,
-      isRegex: operator.endsWith("~"),
-      isEqual: !operator.startsWith("!"),
-    };
-  context.addIssue('must be a matcher such as alertname=~"Kube.*"');
+  const matcher = parseAlertMatcher(value);
+  if (typeof matcher !== "string") return matcher;
+  context.addIssue(matcher);
   return z.NEVER;
 });
 

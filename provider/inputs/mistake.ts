@@ -1,5 +1,6 @@
 import { redact } from "../errors/redact";
 import { UpgradeError } from "../errors/upgrade-error";
+import { describeInvisible, invisibleInYaml } from "../model/invisible-characters";
 
 /** One thing that is wrong with the arguments. */
 export interface Mistake {
@@ -7,6 +8,18 @@ export interface Mistake {
   readonly property: string;
   /** What is wrong and what to write instead. Any value may be a secret: it is quoted only where it is nearly right. */
   readonly reason: string;
+}
+
+/** Names an invisible character in the rejected value, which would otherwise look correct. */
+export function withInvisibleCharacter(mistake: Mistake, given: unknown): Mistake {
+  const value = (mistake.property.match(/[^.[\]]+/g) ?? []).reduce<unknown>(
+    (holder, key) => (holder as Readonly<Record<string, unknown>> | undefined)?.[key],
+    given,
+  );
+  if (typeof value !== "string" || mistake.reason.includes("(U+")) return mistake;
+  const name = describeInvisible(value);
+  const note = value.includes("\n") ? invisibleInYaml(value) : name && `it contains ${name}`;
+  return note === undefined ? mistake : { ...mistake, reason: `${mistake.reason}; ${note}` };
 }
 
 /** With more mistakes something else than arguments was given. */

@@ -1,7 +1,13 @@
+import { expandHome } from "../model/home-directory";
 import { isDeeperThan } from "../model/parse-yaml";
 import type { Credential, Request } from "../model/request";
 import { parseVersion, type Version } from "../model/version";
-import { argumentNames, type Arguments, argumentsSchema } from "./arguments-schema";
+import {
+  argumentNames,
+  type Arguments,
+  argumentsSchema,
+  coerceArguments,
+} from "./arguments-schema";
 import { schemaMistakes } from "./schema-mistakes";
 import {
   backupDirectory,
@@ -21,7 +27,7 @@ import {
   defaultWorkersParallel,
 } from "./defaults";
 import { withoutGaps } from "./health-checks";
-import type { Mistake } from "./mistake";
+import { type Mistake, withInvisibleCharacter } from "./mistake";
 import type { Allowance } from "./run-arguments";
 import { holdsUnknown, isObject, type Known, knownPart, mayBeUnknown } from "./unknown-values";
 import { isNeeded, versionMistakes } from "./requested-versions";
@@ -41,7 +47,9 @@ export function parseRequest(
   raw: Readonly<Record<string, unknown>>,
   context: InputContext,
 ): ParsedInputs {
-  const given = Object.fromEntries(Object.entries(raw).filter(([name]) => isOurs(name)));
+  const given = coerceArguments(
+    Object.fromEntries(Object.entries(raw).filter(([name]) => isOurs(name))),
+  );
   const tooDeep = Object.keys(given).filter((name) => isDeeperThan(deepest, given[name]));
   if (tooDeep.length > 0) {
     const reason = `is nested in more than ${deepest} levels`;
@@ -58,7 +66,11 @@ export function parseRequest(
     ...versionMistakes(known, isUnknown),
     ...backupMistakes(known, { isUnknown: isUnknown("backup"), context }),
   ];
-  if (mistakes.length > 0) return { kind: "mistakes", mistakes: inOrder(mistakes) };
+  if (mistakes.length > 0)
+    return {
+      kind: "mistakes",
+      mistakes: inOrder(mistakes).map((mistake) => withInvisibleCharacter(mistake, known)),
+    };
   if (!parsed.success || Object.keys(given).some(isUnknown)) return { kind: "unknown" };
   return { kind: "request", request: buildRequest(parsed.data, raw["__urn"], context) };
 }
@@ -104,9 +116,10 @@ function buildRequest(data: Arguments, urn: unknown, context: InputContext): Req
     installerImage: data.installerImage?.trim(),
     factory: data.factory,
     nodes: data.nodes === undefined ? undefined : [...new Set(data.nodes)],
+    // Not expanded: the plan names this path, and must be the same on every machine.
     profile: data.profile,
     profileCommit: data.profileCommit ?? false,
-    supportMatrix: data.supportMatrix,
+    supportMatrix: data.supportMatrix && expandHome(data.supportMatrix),
     backupDirectory: backupDirectory(data.backup?.directory, context),
     programDirectory: context.programDirectory,
     backupProof: data.backup?.proof ?? defaultBackupProof,
@@ -165,7 +178,9 @@ function version(value: unknown): Version | undefined {
 }
 
 function credential(content: string | undefined, path: string): Credential {
-  return content === undefined ? { kind: "path", path } : { kind: "content", content };
+  return content === undefined
+    ? { kind: "path", path: expandHome(path) }
+    : { kind: "content", content };
 }
 
 function optionalCredential(
@@ -183,7 +198,7 @@ function findConflicts(known: Known, isUnknown: (name: string) => boolean): Mist
     mistakes.push({
       property: "talosconfig",
       reason:
-        'is required: give its content as talosconfig, or write talosconfigPath: "…" with the path of the file',
+        'is required: give its content as talosconfig (pulumi config set --secret talosconfig < talosconfig), or write talosconfigPath: "…" with the path of the file',
     });
   }
   for (const name of ["profileSchematic", "profileCommit"]) {

@@ -1,5 +1,7 @@
 import { type Document, isAlias, isMap, isScalar, Scalar } from "yaml";
 import { UpgradeError } from "../errors/upgrade-error";
+import type { ErrorValues } from "../errors/error-entry";
+import { invisibleInYaml } from "../model/invisible-characters";
 import { fromYaml, longestFile, unreadableYaml, yamlDocuments } from "../model/parse-yaml";
 import type { ProfileVersions } from "../model/plan";
 import { parseVersion, type Version } from "../model/version";
@@ -77,10 +79,11 @@ export function updateProfile(
 
 function parse(text: string, path: string): Profile {
   const read = fromYaml(text, longestFile, (yaml) => yamlDocuments(yaml));
-  if (read.kind === "problem") throw unusable(path, `it ${read.problem}`);
+  if (read.kind === "problem") throw unusable(path, `it ${read.problem}`, { cause: "syntax" });
   const documents = read.value;
   const error = documents.flatMap(({ errors }) => errors)[0];
-  if (error !== undefined) throw unusable(path, `it ${unreadableYaml(text, error)}`);
+  if (error !== undefined)
+    throw unusable(path, `it ${unreadableYaml(text, error)}`, { cause: "syntax" });
   return { text, path, documents };
 }
 
@@ -88,16 +91,31 @@ const called = { talosVersion: "Talos", kubernetesVersion: "Kubernetes" } as con
 
 function findVersion(profile: Profile, name: keyof typeof called): WrittenVersion {
   const { text, path } = profile;
-  const [place = []] = places[name];
   const node = find(profile, name);
-  if (node === undefined)
-    throw unusable(path, `it names no ${called[name]} version: write ${place.join(".")}`);
-  const written = readWritten(node, text);
+  const written = node && readWritten(node, text);
   if (written !== undefined) return written;
-  const problem = String(node.value).includes("$")
-    ? "is filled in from elsewhere: name the file that has it"
-    : "is not a full version such as v1.13.0";
-  throw unusable(path, `its ${called[name]} version ${problem}`);
+  const keys = versionKeys(profile);
+  const key = name === "talosVersion" ? keys.talosKey : keys.kubernetesKey;
+  const problem =
+    node === undefined
+      ? `it names no ${called[name]} version: write ${key}`
+      : String(node.value).includes("$")
+        ? `its ${called[name]} version is filled in from elsewhere: name the file that has it`
+        : `its ${called[name]} version is not a full version such as v1.13.0`;
+  const invisible = invisibleInYaml(text);
+  throw unusable(path, invisible === undefined ? problem : `${problem}; ${invisible}`, keys);
+}
+
+/** The keys that this kind of file uses for its versions, so that advice fits the tool that owns it. */
+function versionKeys({ path, documents }: Profile): Record<"talosKey" | "kubernetesKey", string> {
+  const has = (key: Key): boolean => documents.some((each) => valueAt(each, [key]) !== undefined);
+  if (has(/^(?:TALOS|KUBERNETES)_VERSION$/))
+    return { talosKey: "TALOS_VERSION", kubernetesKey: "KUBERNETES_VERSION" };
+  if (/tal(?:config|env)[^/\\]*$/.test(path) || has(/^(?:talos|kubernetes)Version$|^clusterName$/))
+    return { talosKey: "talosVersion", kubernetesKey: "kubernetesVersion" };
+  const isOmni = documents.some((each) => valueAt(each, ["kind"])?.value === "Cluster");
+  const kubernetesKey = isOmni ? "kubernetes.version" : "talos.kubernetes_version";
+  return { talosKey: "talos.version", kubernetesKey };
 }
 
 /** The value at the first of the places that the profile has. */
@@ -146,6 +164,6 @@ const quotes: Readonly<Record<string, string>> = {
   [Scalar.QUOTE_DOUBLE]: '"',
 };
 
-function unusable(path: string, problem: string): UpgradeError {
-  return new UpgradeError("PROFILE_UNUSABLE", { values: { path, problem } });
+function unusable(path: string, problem: string, advice: ErrorValues): UpgradeError {
+  return new UpgradeError("PROFILE_UNUSABLE", { values: { path, problem, ...advice } });
 }

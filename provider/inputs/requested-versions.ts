@@ -1,3 +1,4 @@
+import { configSetCommand } from "../errors/config-command";
 import type { UpgradeType } from "../model/request";
 import { isOlder, parseVersion, type Version } from "../model/version";
 import type { Mistake } from "./mistake";
@@ -52,7 +53,7 @@ function missingVersion(name: VersionName, upgradeType: UpgradeType): Mistake {
   const other = name === "talosVersion" ? "k8s" : "os";
   return {
     property: name,
-    reason: `is required with upgradeType "${upgradeType}": write ${name}: "${examples[name]}", or set upgradeType: "${other}"`,
+    reason: `is required with upgradeType "${upgradeType}": write ${name}: "${examples[name]}" (${configSetCommand(name, examples[name])}), or set upgradeType: "${other}"`,
   };
 }
 

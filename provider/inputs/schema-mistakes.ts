@@ -1,4 +1,5 @@
 import type { z } from "zod";
+import { describeInvisible } from "../model/invisible-characters";
 import { closestName, type Mistake, nameOfKey } from "./mistake";
 import { argumentNames } from "./arguments-schema";
 
@@ -14,9 +15,10 @@ export function schemaMistakes(issues: readonly z.core.$ZodIssue[]): Mistake[] {
 function unknownName(path: readonly PropertyKey[], key: string): Mistake {
   const group = propertyPath(path.filter((part) => typeof part !== "number"));
   const name = nameOfKey(key);
+  const invisible = describeInvisible(key);
   return {
     property: propertyPath([...path, name]),
-    reason: `is no argument${hintFor(group, name)}`,
+    reason: `is no argument${invisible === undefined ? hintFor(group, name) : `: its name contains ${invisible}`}`,
   };
 }
 

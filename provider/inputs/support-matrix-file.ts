@@ -4,6 +4,7 @@ import { fromYaml, longestFile, unreadableYaml, yamlDocument } from "../model/pa
 import { type MatrixAdditions, parseVersion } from "../model/version";
 import { closestName, type Mistake, nameOfKey } from "./mistake";
 import { propertyPath } from "./schema-mistakes";
+import { invisibleInYaml } from "../model/invisible-characters";
 
 const property = "supportMatrix";
 
@@ -120,7 +121,13 @@ export function parseMatrixAdditions(text: string, path: string): MatrixAddition
     return [{ property, reason: `${path}: is not readable YAML (an alias that leads nowhere)` }];
   }
   const parsed = fileSchema.safeParse(content.value);
-  if (!parsed.success) return parsed.error.issues.flatMap((issue) => mistakes(issue, path));
+  if (!parsed.success) {
+    const invisible = invisibleInYaml(text);
+    return [
+      ...(invisible === undefined ? [] : [{ property, reason: `${path}: ${invisible}` }]),
+      ...parsed.error.issues.flatMap((issue) => mistakes(issue, path)),
+    ];
+  }
   const withSource = <Entry extends { source?: string | undefined }>(entry: Entry) => ({
     ...entry,
     source: entry.source ?? path,

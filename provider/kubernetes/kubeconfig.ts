@@ -1,6 +1,7 @@
 import type { AgentOptions } from "node:https";
-import { isAbsolute, resolve } from "node:path";
-import { type Fields, isFields, textIn } from "../model/fields";
+import { isAbsolute } from "node:path";
+import { type Fields, isFields, listOf, textIn } from "../model/fields";
+import { resolvePath } from "../model/home-directory";
 import { fromYaml, longestFile, withoutCircles, yamlValue } from "../model/parse-yaml";
 import { PortError } from "../ports";
 
@@ -109,6 +110,51 @@ function decoded(value: unknown): string | undefined {
   return base64 === undefined ? undefined : Buffer.from(base64, "base64").toString("utf8");
 }
 
+type CompletedKubeconfig =
+  | { readonly kind: "kubeconfig"; readonly text: string }
+  /** `context` is one that could be selected, where that solves the problem. Neither is secret. */
+  | { readonly kind: "problem"; readonly reason: string; readonly context?: string };
+
+/**
+ * Selects the only context if none is selected, and adds `https://` to a server without a scheme, as kubectl does
+ * for a cluster with certificates (client-go rest/url_utils.go). The result is also what hooks get. A text that needs
+ * neither, or that is no kubeconfig, stays as it is. Secret.
+ */
+export function completeKubeconfig(text: string): CompletedKubeconfig {
+  const read = fromYaml(text, longestFile, (yaml) => withoutCircles(yamlValue(yaml)));
+  if (read.kind === "problem" || !isFields(read.value)) return { kind: "kubeconfig", text };
+  const config = read.value;
+  const names = listOf(config.contexts).flatMap(({ name }) => textIn(name) ?? []);
+  const [first] = names;
+  if (first === undefined) return { kind: "kubeconfig", text };
+  const current = textIn(config["current-context"]);
+  const selected = current ?? (names.length === 1 ? first : undefined);
+  if (selected === undefined || !names.includes(selected)) {
+    const what =
+      current === undefined ? "no context is selected" : "its current context does not exist";
+    return { kind: "problem", reason: `${what}; it has ${names.join(", ")}`, context: first };
+  }
+  const context = entryOf(config.contexts, selected, "context");
+  const cluster: Record<string, unknown> | undefined = entryOf(
+    config.clusters,
+    context?.cluster,
+    "cluster",
+  );
+  if (cluster === undefined)
+    return { kind: "problem", reason: "its current context has no cluster" };
+  const given = textIn(cluster.server) ?? "";
+  const server = given.includes("://") ? given : `https://${given}`;
+  if (!URL.canParse(server) || !/^https?:/i.test(server))
+    return {
+      kind: "problem",
+      reason: "its server is not an address such as https://10.0.0.1:6443",
+    };
+  if (server === given && selected === current) return { kind: "kubeconfig", text };
+  cluster.server = server;
+  // JSON is YAML, too.
+  return { kind: "kubeconfig", text: JSON.stringify({ ...config, "current-context": selected }) };
+}
+
 /** A place in a kubeconfig where the name of a file stands. */
 interface Reference {
   readonly holder: Record<string, unknown>;
@@ -125,7 +171,7 @@ export function withFilesBeside(kubeconfig: string, folder: string): string {
   if (read.kind === "problem" || !isFields(read.value)) return kubeconfig;
   const references = referencesIn(read.value).filter(isRelative);
   if (references.length === 0) return kubeconfig;
-  for (const { holder, key } of references) holder[key] = resolve(folder, String(holder[key]));
+  for (const { holder, key } of references) holder[key] = resolvePath(folder, String(holder[key]));
   // JSON is YAML, too.
   return JSON.stringify(read.value);
 }

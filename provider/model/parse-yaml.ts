@@ -10,6 +10,7 @@ import {
   parseDocument,
   YAMLParseError,
 } from "yaml";
+import { invisibleInYaml, invisibleInYamlSyntax } from "./invisible-characters";
 
 /**
  * Reads YAML in linear time. The library itself compares each key with all before it, and quotes the whole line for
@@ -112,12 +113,17 @@ export function unreadableYaml(
   const what = "is not readable YAML";
   const fence = /^\s*```/.exec(text) ?? /\n```[ \t\r\n]*$/.exec(text);
   if (fence !== null) return `${what}: remove the lines with \`\`\`, which were copied along`;
+  const misplaced = invisibleInYamlSyntax(text);
+  if (misplaced !== undefined) return `${what}: ${misplaced}`;
+  if (text.includes("\r") && !text.includes("\n"))
+    return `${what}: its lines end with a carriage return alone: save it with LF line endings`;
   const [start] = error?.linePos ?? [];
   if (error === undefined || start === undefined) return what;
   const line = `line ${start.line}`;
   if (error.code === "TAB_AS_INDENT") return `${what}: ${line} is indented with a tab: use spaces`;
   const code = error.code.toLowerCase().replaceAll("_", " ");
-  return `${what}: ${line}, column ${start.col} (${code})`;
+  const invisible = invisibleInYaml(text);
+  return `${what}: ${line}, column ${start.col} (${code})${invisible === undefined ? "" : `; ${invisible}`}`;
 }
 
 /** The values of a document, of which none holds itself: aliases can make such. For use within `fromYaml`. */

@@ -1,4 +1,5 @@
 import { catalogue, type ErrorCode } from "../errors/catalogue";
+import { allowCommand } from "../errors/config-command";
 import type { ErrorEntry, ErrorValues } from "../errors/error-entry";
 import { UpgradeError } from "../errors/upgrade-error";
 import { type Hazard, hazards } from "../model/request";
@@ -93,15 +94,16 @@ export function inOrder(named: Iterable<Hazard>): readonly Hazard[] {
   return hazards.filter((hazard) => names.has(hazard));
 }
 
-/** The line that allows these hazards too, and another try of the nodes in `retried`. */
+/** The argument, and the command that sets it, to allow these hazards too and retry the nodes in `retried`. */
 export function allowLine(
   allowed: readonly Hazard[],
   missing: readonly Hazard[],
   retried: readonly string[] = [],
 ): string {
   const nodes = [...new Set(retried)].map((node) => `retry-fallback:${node}`);
-  const names = [...inOrder([...allowed, ...missing]), ...nodes].map((name) => `"${name}"`);
-  return `allow: [${names.join(", ")}]`;
+  const names = [...inOrder([...allowed, ...missing]), ...nodes];
+  const list = names.map((name) => `"${name}"`).join(", ");
+  return `allow: [${list}] in the program, or run: ${allowCommand(names)}`;
 }
 
 /** The hazards of the hops that `allow` does not name. */

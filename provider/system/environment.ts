@@ -3,6 +3,7 @@ import { existsSync, readFileSync } from "node:fs";
 import { homedir, hostname, userInfo } from "node:os";
 import { dirname, join } from "node:path";
 import { rememberSecrets } from "../errors/redact";
+import { expandHome } from "../model/home-directory";
 import { releasesAt } from "./download";
 
 export const officialTalosReleases = "https://github.com/siderolabs/talos/releases/download";
@@ -36,10 +37,13 @@ export function readEnvironment(
   rememberSecrets(JSON.stringify(source));
   const separator = platform === "win32" ? ";" : ":";
   return {
-    talosctl: presentText(source.PULUMI_TALOS_UPGRADE_TALOSCTL),
-    talosReleases: releasesAt(source.PULUMI_TALOS_UPGRADE_TALOS_RELEASES, officialTalosReleases),
-    etcd: presentText(source.PULUMI_TALOS_UPGRADE_ETCD),
-    etcdutl: presentText(source.PULUMI_TALOS_UPGRADE_ETCDUTL),
+    talosctl: pathIn(source, "PULUMI_TALOS_UPGRADE_TALOSCTL"),
+    talosReleases: releasesAt(
+      pathIn(source, "PULUMI_TALOS_UPGRADE_TALOS_RELEASES"),
+      officialTalosReleases,
+    ),
+    etcd: pathIn(source, "PULUMI_TALOS_UPGRADE_ETCD"),
+    etcdutl: pathIn(source, "PULUMI_TALOS_UPGRADE_ETCDUTL"),
     searchPath: (source.PATH ?? "").split(separator).filter((folder) => folder !== ""),
     cacheFolder: join(cacheHome(source, platform), "pulumi-talos-upgrade"),
     variables: definedVariables(source),
@@ -49,7 +53,13 @@ export function readEnvironment(
 function cacheHome(source: NodeJS.ProcessEnv, platform: NodeJS.Platform): string {
   const home = presentText(source.HOME) ?? homedir();
   const usual = platform === "darwin" ? join(home, "Library", "Caches") : join(home, ".cache");
-  return presentText(source.XDG_CACHE_HOME) ?? usual;
+  return pathIn(source, "XDG_CACHE_HOME") ?? usual;
+}
+
+/** CI systems and env files set variables without a shell, so `~` arrives unexpanded. */
+function pathIn(source: NodeJS.ProcessEnv, name: string): string | undefined {
+  const value = presentText(source[name]);
+  return value && expandHome(value, presentText(source.HOME));
 }
 
 function presentText(value: string | undefined): string | undefined {

@@ -6,6 +6,7 @@ import type { Clock } from "../ports";
 import { ownWords } from "../ports/file-error";
 import type { Outside, OutsideProgram, OutsideRequest, ProgramEnd } from "../ports/outside";
 import { runChild } from "./run-child";
+import { expandHome } from "../model/home-directory";
 
 interface OutsideOptions {
   readonly clock: Pick<Clock, "sleep">;
@@ -20,7 +21,7 @@ export function outside({ clock, variables, searchPath }: OutsideOptions): Outsi
   return {
     run: (program) => run(program, variables),
     problemWithProgram: (command, directory) =>
-      problemWithProgram(command, { directory, searchPath }),
+      problemWithProgram(command, { directory, searchPath, home: variables["HOME"] }),
     send: async ({ method, url: address, body, deadlineMs }) => {
       const { url, headers } = withoutCredentials(address);
       const options = { clock, deadlineMs, environment: variables, insecure: [url.host] };
@@ -62,7 +63,8 @@ async function run(
   variables: OutsideOptions["variables"],
 ): Promise<ProgramEnd> {
   const { runChild } = await import("./run-child.js");
-  const [path = "", ...argv] = command;
+  const [name = "", ...argv] = command;
+  const path = expandHome(name, variables["HOME"]);
   const kept = Object.entries(variables).filter(([name]) => wanted.test(name));
   const end = await runChild(
     {
@@ -98,10 +100,14 @@ function hintAt(path: string): string {
 /** Looks where the system does (execvp(3)); on Windows also for the endings that may be left out. */
 async function problemWithProgram(
   command: readonly string[],
-  { directory, searchPath }: { directory: string; searchPath: readonly string[] },
+  {
+    directory,
+    searchPath,
+    home,
+  }: { directory: string; searchPath: readonly string[]; home: string | undefined },
 ): Promise<string | undefined> {
   const { isProgram } = await import("./run-child.js");
-  const [path = ""] = command;
+  const path = expandHome(command[0] ?? "", home);
   const isPath = /[/\\]/.test(path);
   const folders = isPath ? [""] : searchPath;
   const endings = process.platform === "win32" ? ["", ".exe", ".cmd", ".bat"] : [""];
@@ -111,7 +117,7 @@ async function problemWithProgram(
   for (const file of files) if (await isProgram(file)) return undefined;
   const program = programIn(command);
   const file = isPath
-    ? resolve(directory, program)
+    ? resolve(directory, expandHome(program, home))
     : `${program} in PATH (${searchPath.join(delimiter)})`;
   return `there is no executable file ${file}${hintAt(path)}`;
 }
@@ -132,7 +138,12 @@ export async function commitFile(
   const end = await runChild(
     {
       path: "git",
-      arguments: ["--literal-pathspecs", "-C", dirname(path), ...commit],
+      arguments: [
+        "--literal-pathspecs",
+        "-C",
+        dirname(expandHome(path, variables["HOME"])),
+        ...commit,
+      ],
       // A question for a password would wait for ever.
       environment: { ...variables, GIT_TERMINAL_PROMPT: "0" },
       supervision: {},

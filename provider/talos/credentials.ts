@@ -70,13 +70,16 @@ function readKey(base64: string): KeyObject | undefined {
   }
 }
 
+/** In the problem of a certificate that the clock of this machine may explain. */
+export const notYetValid = "is not valid before";
+
 function validity(name: string, certificate: X509Certificate, now: number): string[] {
   if (Date.parse(certificate.validTo) < now) {
     return [`the certificate in ${name} expired on ${dayOf(certificate.validTo)}`];
   }
   if (Date.parse(certificate.validFrom) > now) {
     return [
-      `the certificate in ${name} is not valid before ${dayOf(certificate.validFrom)}: is the clock of this machine right?`,
+      `the certificate in ${name} ${notYetValid} ${dayOf(certificate.validFrom)}: is the clock of this machine right?`,
     ];
   }
   return [];

@@ -1,7 +1,9 @@
 import { isIP, isIPv6 } from "node:net";
+import { Scalar } from "yaml";
+import { shellQuote } from "../errors/config-command";
 import type { Fields } from "../model/fields";
-import { fromYaml, longestFile, yamlValue } from "../model/parse-yaml";
-import { decodeCredentials, type TalosCredentials } from "./credentials";
+import { fromYaml, longestFile, yamlDocument, yamlValue } from "../model/parse-yaml";
+import { decodeCredentials, notYetValid, type TalosCredentials } from "./credentials";
 
 /** How to reach a cluster's Talos API, taken from one context of a talosconfig. Secret. */
 export interface TalosAccess extends TalosCredentials {
@@ -17,8 +19,21 @@ export interface TalosAccess extends TalosCredentials {
 
 type ParsedTalosconfig =
   | { readonly kind: "access"; readonly access: TalosAccess }
-  /** Sentences without full stop; never secret. */
-  | { readonly kind: "problems"; readonly problems: readonly string[] };
+  | {
+      readonly kind: "problems";
+      /** Sentences without full stop; never secret. */
+      readonly problems: readonly string[];
+      readonly advice: TalosconfigAdvice;
+    };
+
+/** What the advice for an unusable talosconfig depends on. Never secret. */
+interface TalosconfigAdvice {
+  readonly cause: "syntax" | "other-file" | "context" | "endpoints" | "clock" | "credentials";
+  /** A context that could be selected. */
+  readonly context?: string;
+  /** The valid endpoints, quoted for a shell. */
+  readonly endpoints?: string;
+}
 
 interface TalosconfigOptions {
   /** Name of the context; the talosconfig's own choice by default. */
@@ -33,24 +48,33 @@ interface TalosconfigOptions {
  */
 export function parseTalosconfig(text: string, options: TalosconfigOptions): ParsedTalosconfig {
   const read = fromYaml(text, longestFile, (yaml) => yamlValue(yaml, { schema: "failsafe" }));
-  if (read.kind === "problem") return problem(`it ${read.problem}`);
+  if (read.kind === "problem") return problem(`it ${read.problem}`, { cause: "syntax" });
   const file = fieldsOf(read.value);
-  if (file === undefined) return problem("it is not a YAML document with the key contexts");
+  if (file === undefined)
+    return problem("it is not a YAML document with the key contexts", { cause: "other-file" });
   const contexts = fieldsOf(file.contexts);
   const names = Object.keys(contexts ?? {}).sort();
-  if (contexts === undefined || names.length === 0) return problem("it has no contexts");
-  const chosen = options.context ?? trimmedText(file.context);
+  if (contexts === undefined || names.length === 0)
+    return problem("it has no contexts", { cause: "credentials" });
+  const [first = ""] = names;
+  const chosen =
+    options.context ?? (trimmedText(file.context) || (names.length === 1 ? first : ""));
+  const select = { cause: "context", context: first } as const;
   if (chosen === "") {
-    return problem(`it has no current context; choose one of ${names.join(", ")}`);
+    return problem(`it has no current context; choose one of ${names.join(", ")}`, select);
   }
   const context = Object.hasOwn(contexts, chosen) ? fieldsOf(contexts[chosen]) : undefined;
   if (context === undefined) {
-    return problem(`it has no context ${JSON.stringify(chosen)}, only ${names.join(", ")}`);
+    return problem(`it has no context ${JSON.stringify(chosen)}, only ${names.join(", ")}`, select);
   }
   return parseContext(chosen, context, options.now);
 }
 
 function parseContext(name: string, context: Fields, now: number): ParsedTalosconfig {
+  if (trimmedText(context.endpoints) !== "") {
+    const text = `in context ${JSON.stringify(name)}: endpoints is not a list: put it in brackets`;
+    return problem(text, { cause: "syntax" });
+  }
   const texts = endpointTexts(context);
   const endpoints = texts.map(parseEndpoint);
   const endpointProblems = [
@@ -79,6 +103,10 @@ function parseContext(name: string, context: Fields, now: number): ParsedTalosco
     return {
       kind: "problems",
       problems: problems.map((each) => `in context ${JSON.stringify(name)}: ${each}`),
+      advice:
+        decoded.kind === "problems"
+          ? credentialsAdvice(decoded.problems, endpointProblems.length === 0 ? texts : [])
+          : { cause: "endpoints" },
     };
   }
   const proxy = trimmedText(context["proxy-url"]);
@@ -89,6 +117,25 @@ function parseContext(name: string, context: Fields, now: number): ParsedTalosco
     ...decoded.credentials,
   };
   return { kind: "access", access };
+}
+
+function credentialsAdvice(
+  problems: readonly string[],
+  endpoints: readonly string[],
+): TalosconfigAdvice {
+  if (problems.every((each) => each.includes(notYetValid))) return { cause: "clock" };
+  if (endpoints.length === 0) return { cause: "credentials" };
+  return { cause: "credentials", endpoints: endpoints.map(shellQuote).join(" ") };
+}
+
+/** The talosconfig with this context selected if it selects none, which talosctl would reject. Secret. */
+export function withCurrentContext(text: string, context: string): string {
+  const document = yamlDocument(text, { schema: "failsafe" });
+  if (trimmedText(document.get("context")) !== "") return text;
+  const name = new Scalar(context);
+  name.type = Scalar.QUOTE_DOUBLE;
+  document.set("context", name);
+  return document.toString({ lineWidth: 0 });
 }
 
 function missingCredentials(context: Fields, encoded: Readonly<Record<string, string>>): string[] {
@@ -117,8 +164,8 @@ function trimmedText(value: unknown): string {
   return typeof value === "string" ? value.trim() : "";
 }
 
-function problem(text: string): ParsedTalosconfig {
-  return { kind: "problems", problems: [text] };
+function problem(text: string, advice: TalosconfigAdvice): ParsedTalosconfig {
+  return { kind: "problems", problems: [text], advice };
 }
 
 /** apid's port (Talos: pkg/machinery/constants/constants.go, ApidPort). */
@@ -155,6 +202,13 @@ function parseHostAndPort(text: string, rest: string, defaultPort: number): Endp
   if (host === undefined || port < 1 || port > 65535) return undefined;
   if (match?.groups?.v6 !== undefined && !isIPv6(host)) return undefined;
   return { text, host, port };
+}
+
+/** Advice for endpoints that all use the port of another server: Kubernetes, or HTTPS by default. */
+export function wrongPortRemedy(endpoints: readonly Endpoint[]): string | undefined {
+  if (!endpoints.every(({ port }) => port === 443 || port === 6443)) return undefined;
+  const hosts = endpoints.map(({ host }) => shellQuote(host)).join(" ");
+  return `The Talos API listens on port ${apidPort}, but the endpoints of the talosconfig use 6443 (the Kubernetes API) or 443 (the default of https://). Unless a proxy forwards that port, run: talosctl --talosconfig <file> config endpoint ${hosts}`;
 }
 
 /** `host:port`, an IPv6 address in brackets. */

@@ -1,4 +1,5 @@
 import { readFileSync } from "node:fs";
+import { homedir } from "node:os";
 import * as pulumi from "@pulumi/pulumi";
 import { parse } from "yaml";
 import { MachineConfiguration } from "./machine-configuration";
@@ -15,15 +16,20 @@ interface MachineSetting {
   readonly installer: string;
 }
 
+/** No shell expands `~` in a stack's configuration. */
+function readFile(path: string): string {
+  return readFileSync(path.replace(/^~(?=\/)/, homedir()), "utf8");
+}
+
 const config = new pulumi.Config();
 // One file says the versions: this stack declares them, and the upgrade of the cluster writes them.
-const profile = parse(readFileSync(config.require("profile"), "utf8")) as Profile;
+const profile = parse(readFile(config.require("profile"))) as Profile;
 const talosconfigPath = config.require("talosconfigPath");
 
 export const talosVersion = profile.talos.version.replace(/^v/, "");
 export const kubernetesVersion = profile.talos.kubernetes_version.replace(/^v/, "");
-export const talosconfig = pulumi.secret(readFileSync(talosconfigPath, "utf8"));
-export const kubeconfig = pulumi.secret(readFileSync(config.require("kubeconfigPath"), "utf8"));
+export const talosconfig = pulumi.secret(readFile(talosconfigPath));
+export const kubeconfig = pulumi.secret(readFile(config.require("kubeconfigPath")));
 
 for (const { name, address, role, installer } of config.requireObject<MachineSetting[]>(
   "machines",

@@ -47,12 +47,15 @@ const patcher: pulumi.dynamic.ResourceProvider<Inputs, Inputs> = {
 /** Patches the live configuration like `talosctl patch machineconfig`; `no-reboot` where the changes allow it. */
 async function patch(inputs: Inputs): Promise<void> {
   const { execFile } = await import("node:child_process");
+  const { homedir } = await import("node:os");
+  // Expanded only here, so that the inputs are the same on every machine.
+  const expand = (path: string): string => path.replace(/^~(?=\/)/, homedir());
   const argv = [
-    ...["--talosconfig", inputs.talosconfigPath, "--nodes", inputs.node],
+    ...["--talosconfig", expand(inputs.talosconfigPath), "--nodes", inputs.node],
     ...["patch", "machineconfig", "--mode", "no-reboot", "--patch", patchOf(inputs)],
   ];
   await new Promise<void>((resolve, reject) => {
-    execFile(inputs.talosctl, argv, (error, _output, complaint) => {
+    execFile(expand(inputs.talosctl), argv, (error, _output, complaint) => {
       if (error === null) resolve();
       else reject(new Error(`talosctl patch machineconfig on ${inputs.node}: ${complaint}`));
     });

@@ -42,11 +42,11 @@ describe("a node that cannot be read", () => {
     const os = { upgradeType: "os", kubernetesVersion: undefined };
     assert.match(
       await preview(os),
-      /upgradeType: os and type: kubectl annotate node demo-worker-2/,
+      /upgradeType: os .* and type: kubectl annotate node demo-worker-2/,
     );
     assert.doesNotMatch(await preview({ ...os, nodes: others }), /WORKER_MISSING/);
     lock();
-    assert.match(await preview(), /upgrade-k8s asks every node.*upgradeType: os, and/);
+    assert.match(await preview(), /upgrade-k8s asks every node.*upgradeType: os .*, and/);
     const done = await up(os);
     assert.equal(done.kind, "done", JSON.stringify(done));
     assert.ok(lines.some((line) => /demo-worker-2.*stays at Talos 1\.12\.0/.test(line)));

@@ -1,11 +1,13 @@
 import type { ErrorEntry } from "../error-entry";
 
+const setDirectory = "pulumi config set --path backup.directory <directory>";
+
 export const backupErrors = {
   BACKUP_FOLDER_UNWRITABLE: {
     title: "Cannot write to the backup folder.",
     why: ({ directory = "", reason = "it cannot be opened" }) => `${directory}: ${reason}.`,
     next: ({ directory = "the folder", cause }) =>
-      `${cause === "ENODEV" ? "Mount it" : `Make ${directory} writable for the user that runs Pulumi`}, or set backup.directory to another folder, then run pulumi up again.`,
+      `${cause === "ENODEV" ? "Mount it" : `Make ${directory} writable for the user that runs Pulumi`}, or set backup.directory to another folder (${setDirectory}), then run pulumi up again.`,
     blame: "operator",
   },
   DISK_FULL: {
@@ -13,7 +15,7 @@ export const backupErrors = {
     why: ({ directory = "", reason = "talosctl could not write the etcd snapshot" }) =>
       `The backup does not fit into ${directory}: ${reason}.`,
     next: ({ directory = "the folder" }) =>
-      `Free some space (check with: df -h ${directory}), or set backup.directory to a folder on another disk, then run pulumi up again.`,
+      `Free some space (check with: df -h ${directory}), or set backup.directory to a folder on another disk (${setDirectory}), then run pulumi up again.`,
     blame: "operator",
   },
   BACKUP_FAILED: {
@@ -34,7 +36,7 @@ export const backupErrors = {
     why: ({ missing = "etcd and etcdutl", looked = "PATH", seen = "nothing" }) =>
       `backup.proof: restore needs ${missing}. Searched: ${looked}. Found: ${seen}.`,
     next: () =>
-      "Install etcd and etcdutl from https://github.com/etcd-io/etcd/releases, or set PULUMI_TALOS_UPGRADE_ETCD and PULUMI_TALOS_UPGRADE_ETCDUTL to their paths, then run pulumi up again. backup.proof: read needs neither.",
+      "Install etcd and etcdutl from https://github.com/etcd-io/etcd/releases, or set PULUMI_TALOS_UPGRADE_ETCD and PULUMI_TALOS_UPGRADE_ETCDUTL to their paths, then run pulumi up again. backup.proof: read needs neither: pulumi config set --path backup.proof read",
     blame: "operator",
   },
   BACKUP_UNPROVEN: {
@@ -56,7 +58,7 @@ export const backupErrors = {
     why: ({ kept = "0", required = "1", reasons = "no store took it" }) =>
       `${kept} of ${required} required stores have it. ${reasons}.`,
     next: ({ path = "the backup folder" }) =>
-      `Nothing was changed, and the backup stays at ${path}. Correct backup.stores, or lower backup.storesRequired, then run pulumi up again.`,
+      `Nothing was changed, and the backup stays at ${path}. Correct backup.stores, or lower backup.storesRequired (pulumi config set --path backup.storesRequired <count>), then run pulumi up again.`,
     blame: "operator",
   },
 } as const satisfies Record<string, ErrorEntry>;

@@ -11,8 +11,10 @@ export const commandLineErrors = {
   STACK_FILE_UNUSABLE: {
     title: "The stack's configuration file cannot be used.",
     why: ({ path = "the file", problem = "it cannot be read" }) => `${path}: ${problem}.`,
-    next: () =>
-      "Pass the Pulumi.<stack>.yaml of a project with --stack-file, or pass the settings as flags.",
+    next: ({ cause }) =>
+      cause === "content"
+        ? "Correct the file, or pass the settings as flags."
+        : "Pass the Pulumi.<stack>.yaml of a project with --stack-file, or pass the settings as flags.",
     blame: "operator",
   },
   BACKUP_UNREADABLE: {

@@ -1,3 +1,4 @@
+import { configSetCommand } from "../config-command";
 import type { ErrorEntry } from "../error-entry";
 
 const unknownNode = "a node";
@@ -17,10 +18,11 @@ export const imageErrors = {
     why: ({ image = "", problem = "it is not an image reference" }) => `${image}: ${problem}.`,
     next: ({ cause = "", right = "<registry>/<path>:v<talosVersion>" }) => {
       if (cause === "digest-alone") {
-        return `Add its tag: installerImage: "${right}". Or leave the digest out.`;
+        return `Add its tag: installerImage: "${right}" (${configSetCommand("installerImage", right)}). Or leave the digest out.`;
       }
-      const digest = cause === "digest" ? ", followed by the digest of that image" : "";
-      return `Write installerImage: "${right}"${digest}.`;
+      return cause === "digest"
+        ? `Write installerImage: "${right}", followed by the digest of that image.`
+        : `Write installerImage: "${right}" (${configSetCommand("installerImage", right)}).`;
     },
     blame: "operator",
   },
@@ -29,7 +31,7 @@ export const imageErrors = {
     why: ({ node = unknownNode }) =>
       `${node} runs an image signed for Secure Boot. It has no image-factory schematic, and its machine configuration names no signed image. Public images are not signed.`,
     next: ({ to = "<talosVersion>" }) =>
-      `Write installerImage: "…" with your signed image for v${to}, or schematicId: "…".`,
+      `Write installerImage: "…" with your signed image for v${to}, or schematicId: "…". In the stack: pulumi config set installerImage <image>`,
     blame: "operator",
   },
   INSTALLER_UNSIGNED: {
@@ -37,7 +39,7 @@ export const imageErrors = {
     why: ({ node = unknownNode, image = "installerImage" }) =>
       `${node} boots with Secure Boot, but ${image} is not signed: the node would not boot again.`,
     next: () =>
-      "Set installerImage to the signed image, at a factory <platform>-installer-secureboot/<schematic>. Or leave it out: each node then keeps its own.",
+      "Set installerImage to the signed image, at a factory <platform>-installer-secureboot/<schematic>. Or leave it out (pulumi config rm installerImage): each node then keeps its own.",
     blame: "operator",
   },
   SCHEMATIC_NOT_POSTED: {
@@ -52,7 +54,7 @@ export const imageErrors = {
     why: ({ factory = "the factory", theirs = "another", ours = "ours" }) =>
       `${factory} says ${theirs}, but the preview showed ${ours}. The images would differ.`,
     next: ({ theirs = "<id>" }) =>
-      `Write schematicId: "${theirs}" instead of schematic, and report this: the factory now writes schematics differently.`,
+      `Write schematicId: "${theirs}" instead of schematic (pulumi config rm schematic && ${configSetCommand("schematicId", theirs)}), and report this: the factory now writes schematics differently.`,
     blame: "us",
   },
 } as const satisfies Record<string, ErrorEntry>;

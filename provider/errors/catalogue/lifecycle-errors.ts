@@ -1,25 +1,18 @@
+import { configSetCommand } from "../config-command";
 import type { ErrorEntry } from "../error-entry";
+import { kubeconfigAdvice, talosconfigAdvice } from "./credential-advice";
 
 export const lifecycleErrors = {
   TALOSCONFIG_UNUSABLE: {
     title: "The talosconfig cannot be used.",
     why: ({ problems = "it cannot be read" }) => `${problems}.`,
-    next: () =>
-      "Take it from the stack that created the cluster. If you have another valid one, type: talosctl config new <file> -n <control-plane node>. If you have none, type: talosctl gen config --with-secrets secrets.yaml --output-types talosconfig <cluster> https://<endpoint>:6443. Then set talosconfig or talosconfigPath.",
+    next: talosconfigAdvice,
     blame: "operator",
   },
   KUBECONFIG_UNREADABLE: {
     title: "The kubeconfig cannot be used.",
     why: ({ reason = "it is not there" }) => `${reason}.`,
-    next: ({ cause = "" }) => {
-      if (cause === "none") {
-        return "Set kubeconfigPath, or in a pod with a service account inCluster: true.";
-      }
-      if (cause === "no-pod") {
-        return "Give the pod a service account, or set kubeconfigPath instead of inCluster.";
-      }
-      return "Correct it, or leave it out: Talos then provides one.";
-    },
+    next: kubeconfigAdvice,
     blame: "operator",
   },
   SUPPORT_MATRIX_UNUSABLE: {
@@ -56,7 +49,7 @@ export const leaseErrors = {
     }) =>
       `${lease} has been held by ${holder} for ${age} and was renewed ${renewed}${inFlight === "" ? "" : `; in flight: ${inFlight}`}.`,
     next: ({ remaining = "its duration" }) =>
-      `Wait until that run ends (pulumi up waits if you set lease.waitSeconds), or ask it to stop: npx pulumi-talos-upgrade stop --talosconfig <file>. If it is dead, run pulumi up again in ${remaining}: it watches the lease for the same time, then takes it over. If you are sure that it is dead, break its lease: npx pulumi-talos-upgrade unlock --talosconfig <file>`,
+      `Wait until that run ends (${configSetCommand("lease.waitSeconds", 3600)} makes pulumi up wait), or ask it to stop: npx pulumi-talos-upgrade stop --talosconfig <file>. If it is dead, run pulumi up again in ${remaining}: it watches the lease for the same time, then takes it over. If you are sure that it is dead, break its lease: npx pulumi-talos-upgrade unlock --talosconfig <file>`,
     blame: "operator",
   },
   LEASE_LOST: {
@@ -78,7 +71,7 @@ export const leaseErrors = {
     title: "The kubeconfig does not permit using the lease of the cluster.",
     why: ({ reason = "Kubernetes refused it" }) => `${reason}.`,
     next: ({ namespace = "kube-system" }) =>
-      `Give its user the verbs get, create and update on leases.coordination.k8s.io in ${namespace}, or set lease.namespace to a namespace where it has them, or leave the kubeconfig out: the one from Talos has these rights.`,
+      `Give its user the verbs get, create and update on leases.coordination.k8s.io in ${namespace}, or use a namespace where it has them (pulumi config set --path lease.namespace <namespace>), or leave the kubeconfig out: the one from Talos has these rights.`,
     blame: "operator",
   },
   LEASE_TAKEOVER_UNSAFE: {

@@ -1,4 +1,12 @@
+import { configSetCommand } from "../config-command";
 import type { ErrorEntry } from "../error-entry";
+
+const onlyTalos = configSetCommand("upgradeType", "os");
+
+/** A full stop after a quoted argument would be pasted with the command. */
+function sentence(advice: string | number): string {
+  return String(advice).endsWith("'") ? String(advice) : `${advice}.`;
+}
 
 export const inputsErrors = {
   INPUTS_WRONG: {
@@ -10,8 +18,23 @@ export const inputsErrors = {
   PROFILE_UNUSABLE: {
     title: "The cluster profile cannot be used.",
     why: ({ path = "the file", problem = "it cannot be read" }) => `${path}: ${problem}.`,
-    next: ({ path = "the file" }) =>
-      `Write both versions in full into ${path}, such as talos.version: v1.13.0 and talos.kubernetes_version: v1.35.1, or remove the argument profile.`,
+    next: ({
+      path = "the file",
+      cause,
+      talosKey = "talos.version",
+      kubernetesKey = "talos.kubernetes_version",
+    }) => {
+      switch (cause) {
+        case "file":
+          return "Give the path of a readable file, absolute or relative to the program's directory: pulumi config set profile <path>";
+        case "syntax":
+          return `Correct the YAML in ${path}, then run pulumi preview.`;
+        case "schematic":
+          return "Set the schematic in the stack instead: pulumi config rm profileSchematic && pulumi config set schematicId <id>";
+        default:
+          return `Write both versions in full into ${path}, such as ${talosKey}: v1.13.0 and ${kubernetesKey}: v1.35.1, or remove the argument profile (pulumi config rm profile).`;
+      }
+    },
     blame: "operator",
   },
 } as const satisfies Record<string, ErrorEntry>;
@@ -23,7 +46,7 @@ const supportErrors = {
     why: ({ to = "", running = "", nodes = "a node" }) =>
       `talosVersion ${to} is older than ${running}, which runs on ${nodes}.`,
     next: ({ running = "", advice = "No hazard in allow permits this downgrade" }) =>
-      `Write talosVersion: "${running}" or a newer version. ${advice}.`,
+      `Write talosVersion: "${running}" or a newer version (${configSetCommand("talosVersion", running || "<version>")}). ${sentence(advice)}`,
     blame: "operator",
   },
   KUBERNETES_DOWNGRADE: {
@@ -31,7 +54,7 @@ const supportErrors = {
     why: ({ to = "", running = "" }) =>
       `kubernetesVersion ${to} is older than ${running}, which runs on the cluster.`,
     next: ({ running = "", advice = "Kubernetes never goes down a minor, whatever allow says" }) =>
-      `Write kubernetesVersion: "${running}" or a newer version. ${advice}.`,
+      `Write kubernetesVersion: "${running}" or a newer version (${configSetCommand("kubernetesVersion", running || "<version>")}). ${sentence(advice)}`,
     blame: "operator",
   },
   TALOS_UNKNOWN: {
@@ -90,7 +113,7 @@ const supportErrors = {
       because = "no move is legal",
     }) =>
       `Talos ${talos} accepts Kubernetes ${lowest} to ${highest}, but the cluster runs ${kubernetes}; ${because}.`,
-    next: ({ advice = "Move them to supported versions by hand" }) => `${advice}.`,
+    next: ({ advice = "Move them to supported versions by hand" }) => sentence(advice),
     blame: "cluster",
   },
   NO_SUPPORTED_PATH: {
@@ -137,10 +160,12 @@ export const planErrors = {
     next: ({ node = "<node>", address = "<address>", cause = "" }) =>
       [
         ...(cause === "spared"
-          ? ["Upgrade Talos alone with upgradeType: os, and Kubernetes when the node is back."]
+          ? [
+              `Upgrade Talos alone with upgradeType: os (${onlyTalos}), and Kubernetes when the node is back.`,
+            ]
           : [
               `If it is booting, wait a few minutes. Otherwise see why: talosctl version -n ${address}.`,
-              `To upgrade Talos on the other nodes without it, set upgradeType: os and type: kubectl annotate node ${node} talos-upgrade.pulumi.com/locked="switched off".`,
+              `To upgrade Talos on the other nodes without it, set upgradeType: os (${onlyTalos}) and type: kubectl annotate node ${node} talos-upgrade.pulumi.com/locked="switched off".`,
             ]),
         `If its machine is gone for good, type: kubectl delete node ${node}`,
       ].join(" "),
@@ -172,7 +197,7 @@ export const planErrors = {
     why: ({ node = unknownNode, address = "no address", system = "another system" }) =>
       `${node} runs ${system}: talosctl upgrade-k8s expects Talos on every node and fails at ${address}.`,
     next: () =>
-      "Upgrade Talos alone with upgradeType: os, which skips such nodes. Upgrade Kubernetes by hand: talosctl upgrade-k8s --upgrade-kubelet=false (from talosctl 1.13 on with --manifests-no-prune), then each kubelet, on other systems by their own means.",
+      `Upgrade Talos alone with upgradeType: os (${onlyTalos}), which skips such nodes. Upgrade Kubernetes by hand: talosctl upgrade-k8s --upgrade-kubelet=false (from talosctl 1.13 on with --manifests-no-prune), then each kubelet, on other systems by their own means.`,
     blame: "cluster",
   },
   NODE_IN_CONTAINER: {
@@ -180,7 +205,7 @@ export const planErrors = {
     why: ({ nodes = unknownNode }) =>
       `${nodes} run in containers, as talosctl cluster create docker makes them, and refuse every upgrade of Talos.`,
     next: () =>
-      "Upgrade Kubernetes alone with upgradeType: k8s. For another Talos, create the cluster anew with its image.",
+      `Upgrade Kubernetes alone with upgradeType: k8s (${configSetCommand("upgradeType", "k8s")}). For another Talos, recreate the cluster with its image.`,
     blame: "operator",
   },
   CONTROL_PLANE_DOWNTIME: {
@@ -206,7 +231,7 @@ export const planErrors = {
     why: ({ node = unknownNode, lock = "" }) =>
       `${node} is locked (${String(lock).trim() === "" ? "no reason given" : lock}), and talosctl upgrade-k8s would give it another kubelet.`,
     next: ({ node = "<node>", mark = "<annotation>" }) =>
-      `When the reason no longer holds, unlock it: kubectl annotate node ${node} ${mark}-. Or upgrade Talos alone: upgradeType: os.`,
+      `When the reason no longer holds, unlock it: kubectl annotate node ${node} ${mark}-. Or upgrade Talos alone: upgradeType: os (${onlyTalos}).`,
     blame: "operator",
   },
   NODE_FELL_BACK_BEFORE: {

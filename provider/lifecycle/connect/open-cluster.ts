@@ -23,7 +23,7 @@ import { readEnvironment } from "../../system/environment";
 import { authorityOf } from "../../talos/credentials";
 import { lazyTalosClient } from "../../talos/lazy-client";
 import { talosApi, talosInspection } from "../../talos/talos-api";
-import type { TalosAccess } from "../../talos/talosconfig";
+import { type TalosAccess, wrongPortRemedy } from "../../talos/talosconfig";
 import type { OpenCluster } from "../joints";
 import { endpointForTalosctl } from "./endpoint-for-talosctl";
 import { explainSilence } from "./explain-silence";
@@ -107,7 +107,7 @@ export async function openCluster(request: Request, ports: OpeningPorts): Promis
       close,
     };
   } catch (error) {
-    const told = withProxy(toUnreachable(error), access, variables);
+    const told = withRemedy(toUnreachable(error), access, variables);
     const place = { directory: request.backupDirectory, clusterName: access.context };
     // Where Talos itself was silent, there is nothing more to ask.
     const lost = doesTalosAnswer
@@ -245,17 +245,18 @@ function toUnreachable(error: unknown, api = "Talos or Kubernetes API"): unknown
   return error instanceof PortError ? contactError(api, error) : error;
 }
 
-/** Adds what to do about a proxy, where one may be the reason. The proxy's password is left out. */
-function withProxy(
+/** Adds what to do about a proxy or a port, where one may be the reason. The proxy's password is left out. */
+function withRemedy(
   error: unknown,
-  { proxy = "direct" }: Pick<TalosAccess, "proxy">,
+  { proxy = "direct", endpoints }: Pick<TalosAccess, "proxy" | "endpoints">,
   variables: Readonly<Record<string, string>>,
 ): unknown {
   if (!(error instanceof UpgradeError) || error.code !== "CLUSTER_UNREACHABLE") return error;
   const remedy =
     error.values["api"] === "Kubernetes API" && URL.canParse(proxy)
       ? `The proxy-url of the talosconfig (${new URL(proxy).protocol}//${new URL(proxy).host}) leads to Talos alone. Set proxy-url in the kubeconfig too, or HTTPS_PROXY for both.`
-      : unusedProxy(variables);
+      : (unusedProxy(variables) ??
+        (error.values["api"] === "Kubernetes API" ? undefined : wrongPortRemedy(endpoints)));
   if (remedy === undefined) return error;
   const values = { ...error.values, remedy };
   return new UpgradeError(error.code, { values, cause: error.cause });

@@ -1,10 +1,14 @@
 import { realpath, stat } from "node:fs/promises";
+import { configSetCommand } from "../../errors/config-command";
+import type { ErrorValues } from "../../errors/error-entry";
 import { UpgradeError } from "../../errors/upgrade-error";
+import { coerceArguments } from "../../inputs/arguments-schema";
 import { defaultUpgradeType } from "../../inputs/defaults";
 import { isContent } from "../../inputs/fields";
 import { readProfile, readProfileSchematic, updateProfile } from "../../inputs/profile";
 import { unknownValue } from "../../inputs/unknown-values";
 import { isNeeded } from "../../inputs/requested-versions";
+import { expandHome } from "../../model/home-directory";
 import type { Finding, ProfileVersions } from "../../model/plan";
 import type { Node } from "../../model/node";
 import type { Request, UpgradeType } from "../../model/request";
@@ -23,14 +27,15 @@ export async function completedByProfile(
   { profileSchematic, ...given }: Readonly<Record<string, unknown>>,
   files: Pick<Files, "readText">,
 ): Promise<Readonly<Record<string, unknown>>> {
-  const path = given["profile"];
-  const takesSchematic = profileSchematic === true || profileSchematic === "true";
-  const isLeftOut = [undefined, false, "false"].some((no) => no === profileSchematic);
+  const coerced = coerceArguments({ ...given, profileSchematic });
+  const path = coerced["profile"];
+  const takesSchematic = coerced["profileSchematic"] === true;
+  const isLeftOut = profileSchematic === undefined || coerced["profileSchematic"] === false;
   const asked = isLeftOut ? given : { ...given, profileSchematic };
   // What is no path is a mistake, which is told with the others; one that is not known yet is none.
   if (typeof path !== "string" || path.trim() === "" || isContent(path)) return asked;
   if (path === unknownValue) return asked;
-  const type = given["upgradeType"] ?? defaultUpgradeType;
+  const type = coerced["upgradeType"] ?? defaultUpgradeType;
   const missing = (["talosVersion", "kubernetesVersion"] as const).filter(
     (name) => given[name] === undefined && isNeeded(name, type as UpgradeType),
   );
@@ -41,7 +46,11 @@ export async function completedByProfile(
   const text = await profileText(path, files);
   const schematicId = takesSchematic && !isNamed ? readProfileSchematic(text, path) : undefined;
   if (takesSchematic && !isNamed && schematicId === undefined)
-    throw unusable(path, "it names no schematic: write talos.factory.schematic_id");
+    throw unusable({
+      path,
+      problem: "it names no schematic in talos.factory.schematic_id or schematicId",
+      cause: "schematic",
+    });
   const versions = missing.length === 0 ? undefined : readProfile(text, path);
   return {
     ...(isNamed ? asked : given),
@@ -77,7 +86,7 @@ export async function judgeProfileSchematic(
   const others = nodes.filter(({ schematic }) => (schematic?.id ?? vanillaSchematic) !== named);
   if (others.length === 0) return [];
   const names = namesOrCount(others.map(({ name }) => name));
-  const remedy = "To bring all nodes to that of the profile, set profileSchematic: true.";
+  const remedy = `To install that of the profile on all nodes, set profileSchematic: true (${configSetCommand("profileSchematic", true)}).`;
   return [{ ...found, message: `${message}: ${names} keep their own.`, remedy }];
 }
 
@@ -99,7 +108,7 @@ export async function writeProfileVersions(
   { files, placeOf }: ProfileDisk,
 ): Promise<void> {
   const updated = updateProfile(await profileText(path, files), versions, path);
-  const place = await placeOf(path);
+  const place = await placeOf(expandHome(path));
   await files.writeText(place.path, updated, place.mode);
 }
 
@@ -128,13 +137,16 @@ export async function placeOf(path: string): Promise<FilePlace> {
 }
 
 async function profileText(path: string, files: Pick<Files, "readText">): Promise<string> {
-  const text = await files.readText(path).catch((error: unknown) => {
-    throw unusable(path, error instanceof Error ? error.message : String(error), error);
+  const text = await files.readText(expandHome(path)).catch((error: unknown) => {
+    throw unusable(
+      { path, problem: error instanceof Error ? error.message : String(error), cause: "file" },
+      error,
+    );
   });
-  if (text === undefined) throw unusable(path, "there is no such file");
+  if (text === undefined) throw unusable({ path, problem: "there is no such file", cause: "file" });
   return text;
 }
 
-function unusable(path: string, problem: string, cause?: unknown): UpgradeError {
-  return new UpgradeError("PROFILE_UNUSABLE", { values: { path, problem }, cause });
+function unusable(values: ErrorValues, cause?: unknown): UpgradeError {
+  return new UpgradeError("PROFILE_UNUSABLE", { values, cause });
 }

@@ -1,7 +1,9 @@
 import { dirname, join } from "node:path";
+import type { ErrorValues } from "../../errors/error-entry";
 import { rememberSecrets } from "../../errors/redact";
 import { UpgradeError } from "../../errors/upgrade-error";
 import {
+  completeKubeconfig,
   inClusterKubeconfig,
   serviceAccountFolder,
   withFilesBeside,
@@ -9,12 +11,15 @@ import {
 import type { Credential, Request } from "../../model/request";
 import { type Clock, type Files, timeOfDay } from "../../ports";
 import type { OwnPod } from "../../ports/inspection";
-import { parseTalosconfig, type TalosAccess } from "../../talos/talosconfig";
+import { parseTalosconfig, type TalosAccess, withCurrentContext } from "../../talos/talosconfig";
+import { credentialKind, decodeCredential } from "./credential-text";
 
 /** A usable talosconfig: its text, which is secret, and what it says. */
 interface ReadTalosconfig {
   readonly text: string;
   readonly access: TalosAccess;
+  /** Its file, if talosctl can use that as it is. */
+  readonly usablePath: string | undefined;
 }
 
 interface ReadingPorts {
@@ -27,12 +32,26 @@ export async function readTalosconfig(
   request: Pick<Request, "talosconfig" | "context">,
   { files, clock }: ReadingPorts,
 ): Promise<ReadTalosconfig> {
-  const text = await readCredential(request.talosconfig, files).catch((error: unknown) => {
-    throw unusable(reasonOf(error), error);
+  const { talosconfig } = request;
+  const unusable = (values: ErrorValues, cause?: unknown): UpgradeError =>
+    new UpgradeError("TALOSCONFIG_UNUSABLE", {
+      values: { ...values, ...pathOf(talosconfig) },
+      cause,
+    });
+  const { stored, decoded } = await readCredential(talosconfig, files).catch((error: unknown) => {
+    throw unusable({ problems: reasonOf(error), cause: "file" }, error);
   });
-  const parsed = parseTalosconfig(text, { context: request.context, now: timeOfDay(clock) });
-  if (parsed.kind === "problems") throw unusable(parsed.problems.join("; "));
-  return { text, access: parsed.access };
+  const parsed = parseTalosconfig(decoded, { context: request.context, now: timeOfDay(clock) });
+  if (parsed.kind === "problems") {
+    const kind = credentialKind(decoded) ?? "talosconfig";
+    throw kind === "talosconfig"
+      ? unusable({ problems: parsed.problems.join("; "), ...parsed.advice })
+      : unusable({ problems: `it is a ${kind}, not a talosconfig`, cause: "other-file" });
+  }
+  const { access } = parsed;
+  const text =
+    request.context === undefined ? withCurrentContext(decoded, access.context) : decoded;
+  return { text, access, usablePath: text === stored ? pathOf(talosconfig).path : undefined };
 }
 
 /** The text of a given kubeconfig; undefined when none is given. Throws KUBECONFIG_UNREADABLE. */
@@ -42,26 +61,45 @@ export async function readKubeconfig(
 ): Promise<string | undefined> {
   const { kubeconfig } = request;
   if (kubeconfig === undefined) return undefined;
-  const text = await readCredential(kubeconfig, files).catch((error: unknown) => {
-    const values = { reason: reasonOf(error) };
-    throw new UpgradeError("KUBECONFIG_UNREADABLE", { values, cause: error });
+  const unusable = (values: ErrorValues, cause?: unknown): UpgradeError =>
+    new UpgradeError("KUBECONFIG_UNREADABLE", {
+      values: { ...values, ...pathOf(kubeconfig) },
+      cause,
+    });
+  const { decoded } = await readCredential(kubeconfig, files).catch((error: unknown) => {
+    throw unusable({ reason: reasonOf(error), cause: "file" }, error);
   });
+  const kind = credentialKind(decoded) ?? "kubeconfig";
+  if (kind !== "kubeconfig")
+    throw unusable({ reason: `it is a ${kind}, not a kubeconfig`, cause: "other-file" });
+  const completed = completeKubeconfig(decoded);
+  if (completed.kind === "problem") {
+    const { reason, context } = completed;
+    throw unusable(context === undefined ? { reason } : { reason, context, cause: "context" });
+  }
+  const { text } = completed;
   return kubeconfig.kind === "path" ? withFilesBeside(text, dirname(kubeconfig.path)) : text;
 }
 
 async function readCredential(
   credential: Credential,
   files: Pick<Files, "readText">,
-): Promise<string> {
-  if (credential.kind === "content") return credential.content;
-  const text = await files.readText(credential.path);
-  if (text === undefined) throw new Error(`there is no file ${credential.path}`);
-  rememberSecrets(text);
+): Promise<{ readonly stored: string; readonly decoded: string }> {
+  const stored =
+    credential.kind === "content" ? credential.content : await readFile(credential.path, files);
+  const decoded = decodeCredential(stored);
+  rememberSecrets(decoded);
+  return { stored, decoded };
+}
+
+async function readFile(path: string, files: Pick<Files, "readText">): Promise<string> {
+  const text = await files.readText(path);
+  if (text === undefined) throw new Error(`there is no file ${path}`);
   return text;
 }
 
-function unusable(problems: string, cause?: unknown): UpgradeError {
-  return new UpgradeError("TALOSCONFIG_UNUSABLE", { values: { problems }, cause });
+function pathOf(credential: Credential): { readonly path?: string } {
+  return credential.kind === "path" ? { path: credential.path } : {};
 }
 
 function reasonOf(error: unknown): string {

@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { homedir } from "node:os";
 import {
   argumentFlags,
   flagArguments,
@@ -22,6 +23,12 @@ describe("the flags of plan", () => {
 });
 
 describe("flagArguments", () => {
+  it("expands ~, which a shell leaves in --flag=~/x", () => {
+    assert.deepEqual(flagArguments(given({ texts: { talosconfig: "~/t" } }), "/srv"), {
+      talosconfigPath: `${homedir()}/t`,
+    });
+  });
+
   it("gives each flag's argument, paths from the folder", () => {
     const flags = given({
       texts: { talosconfig: "access/talosconfig", talos: "1.13.0", context: "a/b" },

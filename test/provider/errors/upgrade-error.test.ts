@@ -10,7 +10,7 @@ describe("UpgradeError", () => {
       "Cannot write to the backup folder.",
       "Why: /srv/backups: permission denied.",
       "Changed so far: nothing.",
-      "Do next: Make /srv/backups writable for the user that runs Pulumi, or set backup.directory to another folder, then run pulumi up again.",
+      "Do next: Make /srv/backups writable for the user that runs Pulumi, or set backup.directory to another folder (pulumi config set --path backup.directory <directory>), then run pulumi up again.",
       "Code: BACKUP_FOLDER_UNWRITABLE",
     ]);
     assert.equal(error.name, "UpgradeError");

@@ -197,7 +197,7 @@ describe("parse request", () => {
       takes one schematic             | schematic: { customization: {} }, schematicId: ${vanillaSchematicId} | schematic
       takes an image alone            | installerImage: registry.local/installer, schematic: { customization: {} } | installerImage
       tells each argument that an image excludes | installerImage: registry.local/installer, schematicId: ${vanillaSchematicId}, factory: factory.local | installerImage installerImage
-      tells a backup folder of the wrong kind once | backup: { directory: 7 } | backup.directory
+      tells a backup folder of the wrong kind once | backup: { directory: [7] } | backup.directory
       tells an empty backup folder once | backup: { directory: " " } | backup.directory
       tells a backup that is no object | backup: here | backup
     `);
@@ -275,7 +275,7 @@ describe("parse request", () => {
           talosVersion: unknownValue,
           kubernetesVersion: "1.35",
           talosconfig: unknownValue,
-          nodes: [unknownValue, 7],
+          nodes: [unknownValue, 7.5],
         }),
         ["kubernetesVersion", "nodes[1]"],
       );

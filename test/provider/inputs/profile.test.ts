@@ -194,3 +194,17 @@ describe("updateProfile", () => {
     );
   });
 });
+
+describe("advice for an unusable profile", () => {
+  for (const [path, text, advice] of [
+    ["talconfig.yaml", "nodes: []\n", /talosVersion: v.* kubernetesVersion: v/],
+    ["lab.yaml", "clusterName: lab\n", /talosVersion: v/],
+    ["env.yaml", "TALOS_VERSION: v1.13.0\n", /KUBERNETES_VERSION: v/],
+    ["omni.yaml", "kind: Cluster\n", /talos\.version: v.* kubernetes\.version: v/],
+    ["talconfig.yaml", "a:\n\tb: 1\n", /Do next: Correct the YAML/],
+  ] as const) {
+    it(`fits ${path} with ${JSON.stringify(text)}`, () => {
+      assert.throws(() => readProfile(text, path), advice);
+    });
+  }
+});

@@ -73,7 +73,7 @@ describe("needed versions", () => {
       versionMistakes({ upgradeType }, () => false).map(({ reason }) => reason);
     assert.match(
       reasonsFor("both")[0] ?? "",
-      /write talosVersion: "1\.13\.0", or set upgradeType: "k8s"/,
+      /write talosVersion: "1\.13\.0" .*config set talosVersion.*, or set upgradeType: "k8s"/,
     );
     assert.match(reasonsFor("k8s")[0] ?? "", /set upgradeType: "os"/);
   });

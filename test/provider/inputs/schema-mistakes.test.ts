@@ -23,7 +23,9 @@ describe("schemaMistakes", () => {
   });
 
   it("names the place in a list", () => {
-    assert.deepEqual(mistakesOf({ nodes: ["cp-1", 7] }), ["nodes[1] must be text"]);
+    assert.deepEqual(mistakesOf({ nodes: ["cp-1", 7] }), [
+      "nodes[1] must be text: write it in quotes",
+    ]);
     assert.match(
       mistakesOf({ allow: ["control-plane-downtim"] })[0] ?? "",
       /^allow\[0\] .*did you mean "control-plane-downtime"\?$/,

@@ -31,7 +31,7 @@ describe("fallbacks", () => {
       assert.ok(message.includes(`${node} came back on its old system`), message);
       assert.ok(message.includes(imageOf("1.13.0")), message);
       assert.match(message, /talosctl dmesg -n 10\.5\.0\.3/);
-      assert.ok(message.endsWith(`write: allow: ["retry-fallback:${node}"]`), message);
+      assert.ok(message.endsWith(`pulumi config set allow '["retry-fallback:${node}"]'`), message);
     });
 
     it("is told in words of its own for each kind", () => {
@@ -112,7 +112,7 @@ describe("fallbacks", () => {
       );
       const line =
         'allow: ["control-plane-downtime", "prune-manifests", "retry-fallback:demo-worker-9", "retry-fallback:demo-worker-1", "retry-fallback:demo-worker-2"]';
-      for (const { message } of planned.refusals) assert.ok(message.endsWith(line), message);
+      for (const { message } of planned.refusals) assert.ok(message.includes(line), message);
     });
 
     it("has a line in the plan that says so, without its boot", () => {

@@ -127,7 +127,7 @@ describe("makePlan", () => {
     const planned = makePlan(snapshot, request);
     assert.equal(planned.kind, "refused");
     assert.deepEqual(codesOf(planned), ["CONTROL_PLANE_DOWNTIME", "HAZARD_NOT_ALLOWED"]);
-    const line = 'allow: ["control-plane-downtime", "etcd-minor-crossing", "prune-manifests"]';
+    const line = `pulumi config set allow '["control-plane-downtime","etcd-minor-crossing","prune-manifests"]'`;
     for (const { message } of planned.refusals) assert.ok(message.endsWith(line), message);
     const allowed = [...request.allow, ...planned.plan.hazards];
     assert.equal(makePlan(snapshot, { ...request, allow: allowed }).kind, "plan");

@@ -13,6 +13,16 @@ import {
 } from "../../../provider/system/environment";
 
 describe("readEnvironment", () => {
+  it("expands ~ in paths", () => {
+    const names = ["TALOSCTL", "ETCD", "ETCDUTL", "TALOS_RELEASES"];
+    const paths = Object.fromEntries(names.map((name) => [`PULUMI_TALOS_UPGRADE_${name}`, "~/x"]));
+    const { talosctl, etcd, etcdutl, talosReleases } = readEnvironment({ HOME: "/h", ...paths });
+    assert.deepEqual(
+      [talosctl, etcd, etcdutl, talosReleases],
+      ["/h/x", "/h/x", "/h/x", "file:///h/x"],
+    );
+  });
+
   it("finds the cache folder by each system's rules", () => {
     const folder = (source: NodeJS.ProcessEnv, platform: NodeJS.Platform) =>
       readEnvironment(source, platform).cacheFolder;

@@ -41,6 +41,13 @@ describe("outside", () => {
     assert.equal(redact(`no ${basic}, no p@ssword`), "no [redacted], no [redacted]");
   });
 
+  it("finds and runs a command in the home directory", async () => {
+    const home = outside({ clock: systemClock, variables: { HOME: "/bin" }, searchPath: [] });
+    const command = ["~/sh", "-c", "exit 3"];
+    assert.equal(await home.problemWithProgram(command, "/srv"), undefined);
+    assert.equal((await home.run({ command, environment: {}, deadlineMs: 60_000 })).exitCode, 3);
+  });
+
   it("runs a program without a shell and without the secrets of our own environment", async () => {
     const code =
       "console.error([process.env.HOME, process.env.TALOS_NODE, process.env.AWS_SECRET_ACCESS_KEY, process.argv[1]].join()); process.exitCode = 3";

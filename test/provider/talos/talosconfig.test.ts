@@ -9,6 +9,7 @@ import {
   isAddress,
   parseEndpoint,
   parseTalosconfig,
+  wrongPortRemedy,
 } from "../../../provider/talos/talosconfig";
 import { currentValidity, talosAuthority } from "./fake-apid";
 
@@ -198,5 +199,18 @@ describe("endpointsBeside", () => {
   it("gives all where it cannot be told", async () => {
     assert.deepEqual(await beside("10.5.0.3", undefined, ["cp-1", "cp-2", "cp-3"]), all);
     assert.deepEqual(await beside("10.5.0.3", "cp-2", [undefined, "cp-2", undefined]), all);
+  });
+});
+
+describe("wrongPortRemedy", () => {
+  const remedyFor = (...texts: string[]) =>
+    wrongPortRemedy(texts.flatMap((text) => parseEndpoint(text) ?? []));
+
+  it("removes the scheme and port only if no endpoint can be the Talos API", () => {
+    assert.match(
+      remedyFor("https://cp-1", "https://cp-2:6443") ?? "",
+      /config endpoint cp-1 cp-2$/,
+    );
+    assert.equal(remedyFor("https://cp-1", "https://cp-2:50000"), undefined);
   });
 });

@@ -8,8 +8,8 @@ import {
   symlinkSync,
   writeFileSync,
 } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { homedir, tmpdir } from "node:os";
+import { join, relative } from "node:path";
 import {
   completedByProfile,
   judgeProfileSchematic,
@@ -42,6 +42,16 @@ describe("the profile file", () => {
   it("is not looked for where its content stands in the place of its path, or the path is not known yet", async () => {
     for (const given of [{ profile: text }, { profile: unknownValue }])
       assert.deepEqual(await completedByProfile(given, systemFiles), given);
+  });
+
+  it("is read and written through ~, which stays in the inputs", async () => {
+    const path = `~/${relative(homedir(), profile)}`;
+    await writeProfileVersions(path, { talosVersion: "1.13.0" }, disk);
+    assert.deepEqual(await completedByProfile({ profile: path }, systemFiles), {
+      profile: path,
+      talosVersion: "1.13.0",
+      kubernetesVersion: "1.34.1",
+    });
   });
 
   it("is read", async () => {

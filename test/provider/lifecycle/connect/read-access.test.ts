@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { parse, stringify } from "yaml";
 import { kubernetesInspection } from "../../../../provider/kubernetes/kubernetes-inspection";
 import {
   readInCluster,
@@ -70,6 +71,75 @@ describe("access", () => {
       await readKubeconfig({ kubeconfig: content(kubeconfig) }, systemFiles),
       kubeconfig,
     );
+  });
+
+  const kubeconfigText = ({
+    current = "a",
+    server = "https://10.0.0.1:6443",
+    names = ["a"],
+  } = {}) =>
+    stringify({
+      "current-context": current,
+      clusters: [{ name: "c", cluster: { server } }],
+      users: [{ name: "u", user: { token: "t" } }],
+      contexts: names.map((name) => ({ name, context: { cluster: "c", user: "u" } })),
+    });
+
+  const forms: Readonly<Record<string, (text: string) => string>> = {
+    base64: (text) => btoa(text),
+    "wrapped base64": (text) => btoa(text).replace(/.{1,76}/g, "$&\r\n"),
+    "base64 of UTF-16": (text) => Buffer.from(`\ufeff${text}`, "utf16le").toString("base64"),
+    "no-break spaces": (text) => text.replaceAll(" ", "\u00a0"),
+    "one context, none selected": (text) => text.replace(/^(?:current-)?context:.*\n/m, ""),
+    "a server without a scheme": (text) => text.replace("https://", ""),
+  };
+  for (const [name, convert] of Object.entries(forms)) {
+    it(`accepts ${name}, and passes on what talosctl and kubectl can read`, async () => {
+      const [talos, kube] = [await talosconfigText(), kubeconfigText()];
+      writeFileSync(join(folder, "talosconfig"), convert(talos));
+      for (const talosconfig of [content(convert(talos)), path("talosconfig")]) {
+        const { text, usablePath } = await readTalosconfig(
+          { talosconfig, context: undefined },
+          ports,
+        );
+        assert.deepEqual(parse(text), parse(talos));
+        if (convert(talos) !== talos) assert.equal(usablePath, undefined);
+      }
+      const read = await readKubeconfig({ kubeconfig: content(convert(kube)) }, systemFiles);
+      assert.deepEqual(parse(read ?? ""), parse(kube));
+    });
+  }
+
+  it("gives advice for the cause of an unusable talosconfig", async () => {
+    const text = await talosconfigText();
+    const [in2020, in2040] = [Date.parse("2020-01-01"), Date.parse("2040-01-01")];
+    const cases: readonly (readonly [string, RegExp, number?])[] = [
+      [kubeconfigText(), /is a kubeconfig, not a talosconfig/],
+      ["version: v1alpha1\nmachine: {}\n---\nkind: X\n", /is a machine configuration/],
+      [await talosconfigText(""), /Do next: [^\n]*--talosconfig \S+\/t config endpoint/],
+      [text.replace(/^context:.*/m, "context: gone"), /pulumi config set context demo/],
+      ["a: [", /Do next: Correct the YAML/],
+      [text, /Do next: Correct the clock/, in2020],
+      [text, /gen config.*config endpoint cp-1\.invalid\n.*set talosconfigPath/s, in2040],
+    ];
+    for (const [given, advice, now = ports.clock.now()] of cases) {
+      writeFileSync(join(folder, "t"), given);
+      const request = { talosconfig: path("t"), context: undefined };
+      await assert.rejects(
+        readTalosconfig(request, { ...ports, clock: { now: () => now } }),
+        advice,
+      );
+    }
+  });
+
+  it("gives advice for the cause of an unusable kubeconfig", async () => {
+    for (const [given, advice] of [
+      [await talosconfigText(), /is a talosconfig, not a kubeconfig/],
+      [kubeconfigText({ current: "", names: ["a", "b"] }), /has a, b.*config use-context a/s],
+      [kubeconfigText({ current: "gone" }), /kubectl config use-context a/],
+      [kubeconfigText({ server: "" }), /its server is not an address/],
+    ] as const)
+      await assert.rejects(readKubeconfig({ kubeconfig: content(given) }, systemFiles), advice);
   });
 
   it("may do without a kubeconfig", async () => {

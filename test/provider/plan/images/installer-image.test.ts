@@ -202,7 +202,7 @@ describe("extensions", () => {
       "The upgrade would lose system extensions. demo-worker-1 runs: gvisor, v4l-uvc. " +
         `factory.talos.dev/metal-installer/${other}:v1.13.0 holds: siderolabs/gvisor. ` +
         "Set schematicId or schematic to one that has v4l-uvc, or installerImage to an image that has them. " +
-        'To drop them, write: allow: ["downgrade", "generic-image"]',
+        `To drop them, write: allow: ["downgrade", "generic-image"] in the program, or run: pulumi config set allow '["downgrade","generic-image"]'`,
     );
   });
 

@@ -14,12 +14,12 @@ const clusters: Readonly<Record<string, readonly PathNode[]>> = {
 // Talos/Kubernetes that run and that are requested; codes with the hazard that lifts them; the end of the first message.
 const rows = rowsOf(`
   a request upward that fits | 1.12.0/1.34.1 | 1.13.0/1.36.1 | | |
-  a lower Talos      | 1.13.4/1.35.4 | 1.12.0/1.35.4 | skip-talos-minor | TALOS_DOWNGRADE:downgrade | talosVersion 1.12.0 is older than 1.13.4, which runs on 5 nodes. Write talosVersion: "1.13.4" or a newer version. To downgrade anyway, write: allow: ["skip-talos-minor", "downgrade"].
+  a lower Talos      | 1.13.4/1.35.4 | 1.12.0/1.35.4 | skip-talos-minor | TALOS_DOWNGRADE:downgrade | talosVersion 1.12.0 is older than 1.13.4, which runs on 5 nodes. Write talosVersion: "1.13.4" or a newer version (pulumi config set talosVersion 1.13.4). To downgrade anyway, write: allow: ["skip-talos-minor", "downgrade"] in the program, or run: pulumi config set allow '["skip-talos-minor","downgrade"]'
   which is allowed   | 1.13.4/1.35.4 | 1.12.0/1.35.4 | downgrade | |
   no hazard helps behind an etcd minor | 1.11.4/1.33.4 | 1.10.9/1.33.4 | | TALOS_DOWNGRADE: | allow cannot permit this downgrade: Talos goes down one minor at a time, never across an etcd minor, and only if it accepts the running Kubernetes.
   Talos may go down where Kubernetes never may | 1.13.4/1.35.4 | 1.12.0/1.34.1 | | TALOS_DOWNGRADE:downgrade KUBERNETES_DOWNGRADE: |
   a newer Talos on excluded nodes | newer excluded | 1.12.3/1.34.1 | | |
-  a lower patch of Kubernetes | 1.13.4/1.35.4 | 1.13.4/1.35.1 | | KUBERNETES_DOWNGRADE:downgrade | kubernetesVersion 1.35.1 is older than 1.35.4, which runs on the cluster. Write kubernetesVersion: "1.35.4" or a newer version. To downgrade within the minor anyway, write: allow: ["downgrade"].
+  a lower patch of Kubernetes | 1.13.4/1.35.4 | 1.13.4/1.35.1 | | KUBERNETES_DOWNGRADE:downgrade | kubernetesVersion 1.35.1 is older than 1.35.4, which runs on the cluster. Write kubernetesVersion: "1.35.4" or a newer version (pulumi config set kubernetesVersion 1.35.4). To downgrade within the minor anyway, write: allow: ["downgrade"] in the program, or run: pulumi config set allow '["downgrade"]'
   which is allowed   | 1.13.4/1.35.4 | 1.13.4/1.35.1 | downgrade | |
   a lower minor of Kubernetes, whatever is allowed | 1.13.4/1.35.4 | 1.13.4/1.34.1 | downgrade | KUBERNETES_DOWNGRADE: | Kubernetes never goes down a minor, whatever allow says.
   a pair that does not fit | 1.12.4/1.35.4 | 1.13.4/1.37.1 | | TALOS_REFUSES_KUBERNETES: | Talos 1.13.4 accepts Kubernetes 1.31 to 1.36; the cluster would run 1.37.1. Write talosVersion: "1.13.4" and kubernetesVersion: "1.36.4", the nearest that works.

@@ -1,0 +1,35 @@
+import { isFields } from "../../model/fields";
+import { replaceInvisible } from "../../model/invisible-characters";
+import { fromYaml, longestFile, yamlValue } from "../../model/parse-yaml";
+import { decodeText } from "../../system/files";
+
+/**
+ * The YAML of a talosconfig or kubeconfig that may be base64-encoded, as CI secrets often are, or pasted with
+ * no-break spaces. Secret.
+ */
+export function decodeCredential(text: string): string {
+  const clean = replaceInvisible(text);
+  // A YAML mapping has a colon, so it is never mistaken for base64.
+  if (!/^[\w+/=\s-]+$/.test(clean)) return clean;
+  try {
+    const decoded = decodeText(Buffer.from(clean, "base64"));
+    return decoded.includes("contexts") ? replaceInvisible(decoded) : clean;
+  } catch {
+    return clean;
+  }
+}
+
+/** Files that are easily given in place of each other. */
+type CredentialKind = "talosconfig" | "kubeconfig" | "machine configuration" | "secrets bundle";
+
+/** Undefined for any other text. */
+export function credentialKind(text: string): CredentialKind | undefined {
+  // A machine configuration may have several documents.
+  if (/^machine:/m.test(text)) return "machine configuration";
+  const read = fromYaml(text, longestFile, yamlValue);
+  if (read.kind === "problem" || !isFields(read.value)) return undefined;
+  const { contexts, clusters, certs, secrets } = read.value;
+  if (Array.isArray(clusters)) return "kubeconfig";
+  if (isFields(contexts)) return "talosconfig";
+  return isFields(certs) && isFields(secrets) ? "secrets bundle" : undefined;
+}
