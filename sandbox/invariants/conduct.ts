@@ -1,7 +1,7 @@
 import { findImage, withoutDigest } from "../world/factory/registry";
 import { internalsOf } from "../world/internals";
 import { isCordoned } from "../world/kubernetes/read-objects";
-import type { World, WorldChange, WorldNode } from "../world/types";
+import type { LogEntry, World, WorldChange, WorldNode } from "../world/types";
 import {
   entryOf,
   graceBefore,
@@ -205,15 +205,21 @@ function followKeptNodes(world: World) {
   };
 }
 
-/** At the end every node is as schedulable as before the run, or as others have changed it since. */
+/**
+ * At the end every node is as schedulable as before the run, or as others have changed it since. The same holds for
+ * the annotations that keep autoscalers off a node.
+ */
 export const cordonStateRestored: Invariant = {
   name: "cordon-state-restored",
   watch(world, report) {
     const before = cordons(world);
+    const optOuts = followOptOuts(world);
     return {
       onChange(change) {
         const entry = entryOf(change);
-        if (entry?.by === undefined || entry.node === undefined) return;
+        if (entry?.node === undefined) return;
+        optOuts.hear(entry.node, entry);
+        if (entry.by === undefined) return;
         if (entry.action === "cordon") before.set(entry.node, true);
         if (entry.action === "uncordon") before.set(entry.node, false);
         if (entry.action === "left") before.delete(entry.node);
@@ -223,10 +229,48 @@ export const cordonStateRestored: Invariant = {
         for (const [name, was] of before)
           if (after.get(name) !== was)
             report(`${name} was ${word(was)} and is ${word(after.get(name) ?? false)}`);
+        for (const difference of optOuts.differences()) report(difference);
       },
     };
   },
 };
+
+const optOutAnnotations = [
+  "cluster-autoscaler.kubernetes.io/scale-down-disabled",
+  "karpenter.sh/do-not-disrupt",
+];
+
+/** Tracks the value that each annotation must have at the end: the first one, or the last that somebody else set. */
+function followOptOuts(world: World) {
+  const { store } = internalsOf(world);
+  const valuesOn = (node: string): readonly string[] => {
+    const annotations = store.peek("Node", undefined, node)?.metadata.annotations;
+    return optOutAnnotations.map((key) => annotations?.[key] ?? "absent");
+  };
+  const names = (): readonly string[] => store.peekAll("Node").map(({ metadata }) => metadata.name);
+  const expected = new Map(names().map((node) => [node, valuesOn(node)]));
+  const last = new Map(expected);
+  const expectedOn = (node: string, index: number): string =>
+    expected.get(node)?.[index] ?? "absent";
+  return {
+    hear(node: string, { action, by }: LogEntry): void {
+      const values = valuesOn(node);
+      const changed = (value: string, index: number): string =>
+        value === (last.get(node)?.[index] ?? "absent") ? expectedOn(node, index) : value;
+      if (action === "left") expected.delete(node);
+      else if (by !== undefined) expected.set(node, values.map(changed));
+      last.set(node, values);
+    },
+    differences: (): readonly string[] =>
+      names().flatMap((node) =>
+        valuesOn(node).flatMap((value, index) =>
+          value === expectedOn(node, index)
+            ? []
+            : `${optOutAnnotations[index] ?? ""} of ${node} was ${expectedOn(node, index)} and is ${value}`,
+        ),
+      ),
+  };
+}
 
 function cordons(world: World): Map<string, boolean> {
   return new Map(

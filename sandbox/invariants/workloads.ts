@@ -1,13 +1,16 @@
 import { internalsOf } from "../world/internals";
 import { budgetThatForbids } from "../world/kubernetes/budgets";
-import { ownedBy } from "../world/kubernetes/deployments";
+import { activePodsOf, replicasOf } from "../world/kubernetes/deployments";
 import { volumeCopies } from "../world/kubernetes/longhorn";
 import {
-  isMirrorPod,
+  controllerOf,
   isPodReady,
+  isShuttingDown,
   isTerminating,
+  mayMove,
   nodeNameOf,
 } from "../world/kubernetes/read-objects";
+import { feasibleNodes } from "../world/kubernetes/schedule";
 import type { KubernetesObject } from "../world/object-store";
 import type { LogEntry, World, WorldChange } from "../world/types";
 import { followSickness } from "./ills";
@@ -22,44 +25,57 @@ import {
   type RefereeOptions,
 } from "./invariant";
 
-/** No pod is deleted, or dies with its node, against a disruption budget, unless budgets may break. */
+/**
+ * No pod is deleted, or dies with its node, against a PodDisruptionBudget, unless budgets may break. A pod that no
+ * other node could run may shut down with its node.
+ */
 export const budgetsRespected: Invariant = {
   name: "budgets-respected",
-  watch: (world, report, { budgetsMayBreak }) => ({
-    onChange(change) {
-      const entry = ourEntryOf(change);
-      if (entry === undefined || budgetsMayBreak) return;
-      // A budget loses nothing with a pod that is not Ready.
-      for (const pod of lostPods(world, entry).filter(isPodReady)) {
-        const budget = budgetThatForbids(world, pod);
-        if (budget === undefined) continue;
-        const { namespace = "default", name } = pod.metadata;
-        report(
-          `${entry.action} takes pod ${namespace}/${name} from budget ${budget.metadata.name}`,
-        );
-      }
-    },
-  }),
+  watch(world, report, { budgetsMayBreak }) {
+    /** By node. Pods end when the shutdown begins, but only the later log entry says whose reboot it is. */
+    const atShutdown = new Map<string, readonly string[]>();
+    const breachesOf = (entry: LogEntry): readonly string[] => {
+      if (entry.action === "kubernetes-delete") return breaches(world, deletedPods(world, entry));
+      if (entry.action !== "down" || entry.node === undefined) return [];
+      return atShutdown.get(entry.node) ?? breachesOn(world, entry.node);
+    };
+    return {
+      onChange(change) {
+        if (budgetsMayBreak) return;
+        const node = change.kind === "node" ? world.nodes.get(change.node) : undefined;
+        if (node !== undefined && !isShuttingDown(node)) atShutdown.delete(node.name);
+        else if (node !== undefined && !atShutdown.has(node.name))
+          atShutdown.set(node.name, breachesOn(world, node.name));
+        const entry = ourEntryOf(change);
+        if (entry === undefined) return;
+        for (const breach of breachesOf(entry)) report(`${entry.action} takes ${breach}`);
+      },
+    };
+  },
 };
 
-/** The pods that are lost by this: a deleted one, or all that still run on a node that goes down. */
-function lostPods(world: World, { action, detail, node }: LogEntry): readonly KubernetesObject[] {
-  const { store } = internalsOf(world);
-  const [, namespace, name] = /^Pod ([^/]+)\/(.+)$/.exec(detail) ?? [];
-  if (action === "kubernetes-delete" && name !== undefined) {
-    const pod = store.peek("Pod", namespace, name);
-    return pod === undefined || isTerminating(pod) ? [] : [pod];
-  }
-  if (action !== "down") return [];
-  return store
-    .peekAll("Pod")
-    .filter((pod) => nodeNameOf(pod) === node && !isTerminating(pod) && mayMove(pod));
+/** A budget loses nothing with a pod that is not Ready. */
+function breaches(world: World, pods: readonly KubernetesObject[]): readonly string[] {
+  return pods.filter(isPodReady).flatMap((pod) => {
+    const budget = budgetThatForbids(world, pod)?.metadata.name;
+    const { namespace = "default", name } = pod.metadata;
+    return budget === undefined ? [] : `pod ${namespace}/${name} from budget ${budget}`;
+  });
+}
+
+function deletedPods(world: World, { detail }: LogEntry): readonly KubernetesObject[] {
+  const [, namespace, name = ""] = /^Pod ([^/]+)\/(.+)$/.exec(detail) ?? [];
+  const pod = internalsOf(world).store.peek("Pod", namespace, name);
+  return pod === undefined ? [] : [pod];
 }
 
 /** DaemonSet pods and static pods go down and up with their node. */
-function mayMove(pod: KubernetesObject): boolean {
-  const owner = pod.metadata.ownerReferences?.find(({ controller }) => controller === true);
-  return !isMirrorPod(pod) && owner?.kind !== "DaemonSet";
+function breachesOn(world: World, node: string): readonly string[] {
+  const pods = internalsOf(world)
+    .store.peekAll("Pod")
+    .filter((pod) => nodeNameOf(pod) === node && !isTerminating(pod) && mayMove(pod))
+    .filter((pod) => feasibleNodes(world, pod).some(({ name }) => name !== node));
+  return breaches(world, pods);
 }
 
 /** The node from which we took ready replicas of a workload that had others, and since when we wait for them. */
@@ -75,7 +91,7 @@ const worthMs = 240_000;
 export const oneReplicaStays: Invariant = {
   name: "one-replica-stays",
   watch(world, report) {
-    /** By uid of the ReplicaSet or StatefulSet. */
+    /** By uid of the Deployment, ReplicaSet or StatefulSet. */
     const losses = new Map<string, Loss>();
     const givenUp = new Set<string>();
     const emptied = new Set<string>();
@@ -115,24 +131,25 @@ export const oneReplicaStays: Invariant = {
 };
 
 function readyNodes(world: World, set: KubernetesObject): readonly string[] {
-  return livePods(world, set).flatMap((pod) => (isPodReady(pod) ? (nodeNameOf(pod) ?? []) : []));
-}
-
-function livePods(world: World, set: KubernetesObject): readonly KubernetesObject[] {
-  const pods = internalsOf(world).store.peekAll("Pod", set.metadata.namespace);
-  return ownedBy(pods, set).filter((pod) => !isTerminating(pod));
+  return activePodsOf(world, set).flatMap((pod) =>
+    isPodReady(pod) ? (nodeNameOf(pod) ?? []) : [],
+  );
 }
 
 /** Whether more replicas are wanted than are on this node. */
 function wantsMore(world: World, set: KubernetesObject, node: string): boolean {
-  const { replicas = 1 } = (set.spec ?? {}) as { replicas?: number };
-  return livePods(world, set).filter((pod) => nodeNameOf(pod) === node).length < replicas;
+  return (
+    activePodsOf(world, set).filter((pod) => nodeNameOf(pod) === node).length < replicasOf(set)
+  );
 }
 
-/** What keeps so many pods ready. */
+/** What keeps so many pods ready. During a rollout the ReplicaSets of a Deployment count together. */
 function setsOf(world: World): readonly KubernetesObject[] {
   const { store } = internalsOf(world);
-  return [...store.peekAll("ReplicaSet"), ...store.peekAll("StatefulSet")];
+  const standalone = store
+    .peekAll("ReplicaSet")
+    .filter((set) => controllerOf(set)?.kind !== "Deployment");
+  return [...store.peekAll("Deployment"), ...standalone, ...store.peekAll("StatefulSet")];
 }
 
 /** We do not empty a node with the last good copy of a volume that is to have more. */

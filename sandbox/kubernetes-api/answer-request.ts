@@ -3,6 +3,9 @@ import type { WorldClock } from "../world/clocks";
 import { demandPermission } from "../world/defects/seen-defects";
 import { demandCapacity } from "../world/faults/kubernetes-faults";
 import { isJsonObject } from "../world/json";
+import { demandAdmission } from "../world/kubernetes/admission";
+import { checkEviction } from "../world/kubernetes/budgets";
+import type { KubernetesObject } from "../world/object-store";
 import type { Operations } from "../world/operations";
 import type { World } from "../world/types";
 import { ApiError, statusOf, toApiError } from "./api-error";
@@ -151,17 +154,21 @@ function answerObject(
   if (name === undefined) return answerCollection(setting, asked, isDryRun);
   const named: NamedRequest = { ...target, name };
   const store = setting.world.kubernetes;
+  // A dry run never reaches the store, but it does call webhooks.
+  const updated = (object: KubernetesObject): Answer => {
+    if (isDryRun) demandAdmission(setting.world, { operation: "UPDATE", object });
+    return { code: 200, body: object };
+  };
   switch (method) {
     case "GET":
       return { code: 200, body: readObject(readableObjects(setting), named) };
     case "PUT":
-      return { code: 200, body: updateObject(store, named, { body: body.value, isDryRun }) };
+      return updated(updateObject(store, named, { body: body.value, isDryRun }));
     case "PATCH": {
       const manager = url.searchParams.get("fieldManager") ?? "";
-      return {
-        code: 200,
-        body: patchObject({ store, applied: setting.applied }, named, { body, isDryRun, manager }),
-      };
+      return updated(
+        patchObject({ store, applied: setting.applied }, named, { body, isDryRun, manager }),
+      );
     }
     case "DELETE":
       return { code: 200, body: deleteObject(store, named, { body: body.value, isDryRun }) };
@@ -185,7 +192,9 @@ function answerCollection(
   }
   if (method === "POST") {
     const asked = { body: body.value, isDryRun };
-    return { code: 201, body: createObject(setting.world.kubernetes, target, asked) };
+    const object = createObject(setting.world.kubernetes, target, asked);
+    if (isDryRun) demandAdmission(setting.world, { operation: "CREATE", object });
+    return { code: 201, body: object };
   }
   throw methodNotAllowed();
 }
@@ -206,8 +215,9 @@ function evict(
   const isDryRun = asked.isDryRun || isEvictionDryRun(asked.body);
   const uid = wantedUid(asked.body);
   const body = evictPod((namespace, name) => {
-    if (isDryRun) return;
-    operations.evictPod(world, { namespace, name, ...(uid === undefined ? {} : { uid }) });
+    const eviction = { namespace, name, ...(uid === undefined ? {} : { uid }) };
+    if (isDryRun) checkEviction(world, eviction);
+    else operations.evictPod(world, eviction);
   }, named);
   return { code: 201, body };
 }

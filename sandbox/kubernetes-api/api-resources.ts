@@ -57,7 +57,32 @@ const table: Readonly<Record<string, readonly Row[]>> = {
     { kind: "ReplicaSet", plural: "replicasets", shortNames: ["rs"], subresources: ["status"] },
     { kind: "StatefulSet", plural: "statefulsets", shortNames: ["sts"], subresources: ["status"] },
   ],
-  "batch/v1": [{ kind: "Job", plural: "jobs", subresources: ["status"] }],
+  "batch/v1": [
+    { kind: "CronJob", plural: "cronjobs", shortNames: ["cj"], subresources: ["status"] },
+    { kind: "Job", plural: "jobs", subresources: ["status"] },
+  ],
+  "admissionregistration.k8s.io/v1": [
+    {
+      kind: "MutatingWebhookConfiguration",
+      plural: "mutatingwebhookconfigurations",
+      isNamespaced: false,
+    },
+    {
+      kind: "ValidatingWebhookConfiguration",
+      plural: "validatingwebhookconfigurations",
+      isNamespaced: false,
+    },
+  ],
+  "storage.k8s.io/v1": [
+    { kind: "CSIDriver", plural: "csidrivers", isNamespaced: false },
+    { kind: "StorageClass", plural: "storageclasses", isNamespaced: false, shortNames: ["sc"] },
+    {
+      kind: "VolumeAttachment",
+      plural: "volumeattachments",
+      isNamespaced: false,
+      subresources: ["status"],
+    },
+  ],
   "policy/v1": [
     {
       kind: "PodDisruptionBudget",

@@ -1,6 +1,6 @@
 import { clockSkewOf } from "../world/defects/seen-defects";
 import { internalsOf } from "../world/internals";
-import { silenceOf } from "../world/kubernetes/node-objects";
+import { silenceOf, withHeartbeat } from "../world/kubernetes/node-objects";
 import { demandQuorum } from "../world/kubernetes/recording-store";
 import type { KubernetesObject } from "../world/object-store";
 import type { World, WorldNode } from "../world/types";
@@ -25,10 +25,15 @@ export function readableObjects(setting: LeaseSetting): ReadableObjects {
   demandQuorum(setting.world);
   return {
     resourceVersion: store.resourceVersion,
-    get: (kind, within, name) =>
-      store.peek(kind, within, name) ??
-      leasesFor(setting, kind, within).find(({ metadata }) => metadata.name === name),
+    get: (kind, within, name) => {
+      const stored = store.peek(kind, within, name);
+      if (stored === undefined)
+        return leasesFor(setting, kind, within).find(({ metadata }) => metadata.name === name);
+      return kind === "Node" ? withHeartbeat(setting.world, stored) : stored;
+    },
     list: (kind, within) => {
+      if (kind === "Node")
+        return store.peekAll(kind).map((node) => withHeartbeat(setting.world, node));
       const leases = leasesFor(setting, kind, within);
       const stored = store.peekAll(kind, within);
       return leases.length === 0 ? stored : [...stored, ...leases];

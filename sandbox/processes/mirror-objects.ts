@@ -2,6 +2,7 @@ import { type ApiResource, apiResources, groupVersionOf } from "../kubernetes-ap
 import { mergePatch } from "../kubernetes-api/patches";
 import { isJsonObject, isSameJson, type JsonObject } from "../world/json";
 import { terminatePod } from "../world/kubernetes/pods";
+import { nodeNameOf } from "../world/kubernetes/read-objects";
 import type { KubernetesObject } from "../world/object-store";
 import { recordMutation } from "../world/record";
 import type { World } from "../world/types";
@@ -126,13 +127,35 @@ export async function changeReal(
 ): Promise<Agreed> {
   const path = pathOf(world);
   const patch = mergePatchOf(changeableOf(agreed.world), changeableOf(world));
+  const bound = await bindReal(api, world, agreed.real);
   const real =
     patch === undefined
-      ? agreed.real
+      ? bound
       : objectIn(await api.send({ method: "PATCH", path, body: patch, contentType: patchType }));
   const isLeaving = isTerminating(world) && !isTerminating(real);
   const left = isLeaving ? objectIn(await api.send({ method: "DELETE", path })) : real;
   return isSameStatus(world, agreed.world) ? { world, real: left } : withStatus(api, world, left);
+}
+
+/** A pod's `spec.nodeName` can be set only through its binding subresource. */
+async function bindReal(
+  api: ApiClient,
+  world: KubernetesObject,
+  real: KubernetesObject,
+): Promise<KubernetesObject> {
+  const node = world.kind === "Pod" ? nodeNameOf(world) : undefined;
+  if (node === undefined || nodeNameOf(real) !== undefined) return real;
+  const path = pathOf(world);
+  const metadata = { name: world.metadata.name };
+  const body = {
+    apiVersion: "v1",
+    kind: "Binding",
+    metadata,
+    target: { kind: "Node", name: node },
+  };
+  const sent = await api.send({ method: "POST", path: `${path}/binding`, body });
+  if (sent.code !== 409) objectIn(sent);
+  return objectIn(await api.send({ method: "GET", path }));
 }
 
 function isSameStatus(left: KubernetesObject, right: KubernetesObject): boolean {

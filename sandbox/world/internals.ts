@@ -73,6 +73,13 @@ export function requestReconcile(world: World): void {
   });
 }
 
+/** Runs the controllers once after a delay in milliseconds. */
+export function reconcileAfter(world: World, delayMs: number): void {
+  world.clock.after(delayMs, () => {
+    requestReconcile(world);
+  });
+}
+
 /** Lets a machine boot that a fault holds down. Another fault that is armed may hold it again. */
 export function releaseBoot(world: World, node: string): void {
   const { heldBoots } = internalsOf(world);

@@ -2,8 +2,10 @@ import { hasQuorum, memberOf, newMember, removeMember } from "./etcd/membership"
 import { etcdDataOf, internalsOf, setEtcdData } from "./internals";
 import { reconcileBudgets } from "./kubernetes/budgets";
 import { reconcileDeployments, reconcileOrphans } from "./kubernetes/deployments";
-import { reconcileCordons, reconcileNodes } from "./kubernetes/node-objects";
+import { reconcileJobs } from "./kubernetes/jobs";
+import { reconcileCordons, reconcileNodes, reconcileTaints } from "./kubernetes/node-objects";
 import { reconcilePods } from "./kubernetes/pods";
+import { reconcileScheduling } from "./kubernetes/schedule";
 import { reconcileDaemonSets, reconcileStatefulSets } from "./kubernetes/sets";
 import { reconcileStaticPods } from "./kubernetes/static-pods";
 import { judgeMachine, setService } from "./node/services";
@@ -70,11 +72,14 @@ export function reconcile(world: World): void {
   if (hasQuorum(world.etcd)) {
     reconcileNodes(world);
     reconcileCordons(world);
+    unlessSeen(world, reconcileTaints);
     reconcileStaticPods(world);
     unlessSeen(world, reconcileOrphans);
     unlessSeen(world, reconcileDaemonSets);
     unlessSeen(world, reconcileDeployments);
     unlessSeen(world, reconcileStatefulSets);
+    unlessSeen(world, reconcileJobs);
+    unlessSeen(world, reconcileScheduling);
     reconcilePods(world);
     for (const operator of internalsOf(world).operators) operator(world);
     unlessSeen(world, reconcileBudgets);

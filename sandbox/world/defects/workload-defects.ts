@@ -130,7 +130,10 @@ function daemonSet(name: string): KubernetesObject {
     metadata: { name, namespace: "kube-system", labels: { ...labels } },
     spec: {
       selector: { matchLabels: { ...labels } },
-      template: { metadata: { labels }, spec: { containers: [{ name, image: pause }] } },
+      template: {
+        metadata: { labels },
+        spec: { containers: [{ name, image: pause }], tolerations: [{ operator: "Exists" }] },
+      },
     },
   };
 }

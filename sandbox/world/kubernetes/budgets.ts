@@ -1,34 +1,44 @@
 import { refusalOfEviction } from "../faults/kubernetes-faults";
 import { internalsOf } from "../internals";
+import { isJsonObject } from "../json";
 import type { KubernetesObject } from "../object-store";
 import { recordMutation } from "../record";
 import type { World } from "../types";
 import { WorldError } from "../world-error";
+import { demandAdmission } from "./admission";
+import { replicasOf, scaledValue } from "./deployments";
 import { terminatePod } from "./pods";
 import {
   type Condition,
+  controllerOf,
+  isFinished,
   isPodReady,
   isTerminating,
   nodeNameOf,
+  type OwnerReference,
+  phaseOf,
   withCondition,
 } from "./read-objects";
 import { demandQuorum } from "./recording-store";
-import { type LabelSelector, matchesSelector } from "./schedule";
+import { type LabelSelector, matchesSelector } from "./selectors";
 
-/** Keeps the numbers of every PodDisruptionBudget current. */
+/** Keeps the status of every PodDisruptionBudget current (Kubernetes: pkg/controller/disruption/disruption.go). */
 export function reconcileBudgets(world: World): void {
   const { store } = internalsOf(world);
   for (const budget of store.peekAll("PodDisruptionBudget")) {
-    const numbers = budgetNumbers(world, budget);
-    const before = budget.status as { conditions?: Condition[] } | undefined;
+    const { syncFailure, ...numbers } = budgetNumbers(world, budget);
+    const before = (budget.status ?? {}) as { conditions?: Condition[] };
     const allowed = numbers.disruptionsAllowed > 0;
+    const isSynced = syncFailure === undefined;
     const status = {
+      ...before,
       ...numbers,
-      observedGeneration: budget.metadata.generation ?? 1,
-      conditions: withCondition(world, before?.conditions, {
+      ...(isSynced ? { observedGeneration: budget.metadata.generation ?? 1 } : {}),
+      conditions: withCondition(world, before.conditions, {
         type: "DisruptionAllowed",
         status: allowed ? "True" : "False",
         reason: allowed ? "SufficientPods" : "InsufficientPods",
+        ...(isSynced ? {} : { reason: "SyncFailed", message: syncFailure }),
       }),
     };
     store.write({ ...budget, status });
@@ -52,10 +62,9 @@ export function budgetThatForbids(
     .find((budget) => budgetNumbers(world, budget).disruptionsAllowed === 0);
 }
 
-/** One that has not begun to run, or has ended (Kubernetes: eviction.go, canIgnorePDB). */
-function isUnguarded({ status }: KubernetesObject): boolean {
-  const { phase = "" } = (status ?? {}) as { phase?: string };
-  return ["Pending", "Succeeded", "Failed"].includes(phase);
+/** A pod that is pending, has ended or is being deleted (Kubernetes: eviction.go, canIgnorePDB). */
+function isUnguarded(pod: KubernetesObject): boolean {
+  return phaseOf(pod) === "Pending" || isFinished(pod) || isTerminating(pod);
 }
 
 interface BudgetSpec {
@@ -83,66 +92,109 @@ interface BudgetNumbers {
   readonly currentHealthy: number;
   readonly desiredHealthy: number;
   readonly disruptionsAllowed: number;
+  /** Why the numbers could not be computed. They then stay as they were, and no disruption is allowed. */
+  readonly syncFailure?: string;
 }
 
 export function budgetNumbers(world: World, budget: KubernetesObject): BudgetNumbers {
+  const { minAvailable, maxUnavailable } = (budget.spec ?? {}) as BudgetSpec;
   const pods = internalsOf(world)
     .store.peekAll("Pod", budget.metadata.namespace)
-    .filter((pod) => guards(budget, pod) && !isTerminating(pod));
-  const expectedPods = expectedCount(world, pods);
-  const currentHealthy = pods.filter(isPodReady).length;
-  const desiredHealthy = desiredCount(budget, expectedPods);
-  const disruptionsAllowed = Math.max(0, currentHealthy - desiredHealthy);
+    .filter((pod) => guards(budget, pod));
+  const usesScale = maxUnavailable !== undefined || typeof minAvailable === "string";
+  const countedPods = minAvailable === undefined ? 0 : pods.length;
+  const expectedPods = usesScale ? expectedScale(world, pods) : countedPods;
+  if (typeof expectedPods === "string") return failSafe(budget, expectedPods);
+  const currentHealthy = pods.filter((pod) => isPodReady(pod) && !isTerminating(pod)).length;
+  const desiredHealthy =
+    maxUnavailable === undefined
+      ? scaledValue(minAvailable ?? 0, expectedPods)
+      : Math.max(0, expectedPods - scaledValue(maxUnavailable, expectedPods));
+  const disruptionsAllowed = expectedPods === 0 ? 0 : Math.max(0, currentHealthy - desiredHealthy);
   return { expectedPods, currentHealthy, desiredHealthy, disruptionsAllowed };
 }
 
-/** What the owners want, not what exists: a pod that is being replaced still counts. */
-function expectedCount(world: World, pods: readonly KubernetesObject[]): number {
-  const { store } = internalsOf(world);
-  const owners = new Map<string, number>();
-  for (const pod of pods)
-    for (const { kind, name, uid } of pod.metadata.ownerReferences ?? []) {
-      const owner = store.peek(kind, pod.metadata.namespace, name);
-      const replicas = (owner?.spec as { replicas?: number } | undefined)?.replicas;
-      if (replicas !== undefined) owners.set(uid, replicas);
-    }
-  const wanted = [...owners.values()].reduce((sum, count) => sum + count, 0);
-  return Math.max(wanted, pods.length);
+function failSafe({ status }: KubernetesObject, syncFailure: string): BudgetNumbers {
+  const before = (status ?? {}) as Partial<BudgetNumbers>;
+  const { expectedPods = 0, currentHealthy = 0, desiredHealthy = 0 } = before;
+  return { expectedPods, currentHealthy, desiredHealthy, disruptionsAllowed: 0, syncFailure };
 }
 
-function desiredCount(budget: KubernetesObject, expected: number): number {
-  const { minAvailable, maxUnavailable } = (budget.spec ?? {}) as BudgetSpec;
-  if (maxUnavailable !== undefined) return Math.max(0, expected - amount(maxUnavailable, expected));
-  return amount(minAvailable ?? 0, expected);
+/** The sum of the scales of the pods' controllers, or why there is none. Pods without a controller add nothing. */
+function expectedScale(world: World, pods: readonly KubernetesObject[]): number | string {
+  const scales = new Map<string | undefined, number>();
+  for (const pod of pods) {
+    const reference = controllerOf(pod);
+    if (reference === undefined) continue;
+    const owner = scaledOwner(world, pod, reference);
+    if (owner === undefined) return `found no controllers for pod "${pod.metadata.name}"`;
+    const scale = scaleOf(world, owner);
+    if (scale === undefined) return `${owner.kind} does not implement the scale subresource`;
+    scales.set(owner.metadata.uid, scale);
+  }
+  return [...scales.values()].reduce((sum, scale) => sum + scale, 0);
 }
 
-/** Percentages round up (Kubernetes GetScaledValueFromIntOrPercent with roundUp). */
-function amount(value: number | string, total: number): number {
-  if (typeof value === "number") return value;
-  return value.endsWith("%")
-    ? Math.ceil((Number.parseInt(value, 10) * total) / 100)
-    : Number.parseInt(value, 10);
+/** A Deployment stands for all its ReplicaSets. */
+function scaledOwner(
+  world: World,
+  { metadata }: KubernetesObject,
+  { kind, name, uid }: OwnerReference,
+): KubernetesObject | undefined {
+  const owner = internalsOf(world).store.peek(kind, metadata.namespace, name);
+  if (owner?.metadata.uid !== uid) return undefined;
+  const above = kind === "ReplicaSet" ? controllerOf(owner) : undefined;
+  return above?.kind === "Deployment" ? scaledOwner(world, owner, above) : owner;
+}
+
+interface Definition {
+  readonly names: { readonly kind: string };
+  readonly versions: readonly {
+    readonly subresources?: { readonly scale?: { readonly specReplicasPath: string } };
+  }[];
+}
+
+function scaleOf(world: World, owner: KubernetesObject): number | undefined {
+  if (["Deployment", "ReplicaSet", "StatefulSet"].includes(owner.kind)) return replicasOf(owner);
+  const path = internalsOf(world)
+    .store.peekAll("CustomResourceDefinition")
+    .map(({ spec }) => spec as Definition)
+    .find(({ names }) => names.kind === owner.kind)?.versions[0]?.subresources
+    ?.scale?.specReplicasPath;
+  if (path === undefined) return undefined;
+  const keys = path.split(".").slice(1);
+  return Number(keys.reduce<unknown>((at, key) => (isJsonObject(at) ? at[key] : 0), owner) ?? 0);
 }
 
 /** Kubernetes: pkg/registry/core/pod/storage/eviction.go. */
 const manyBudgets =
   "This pod has more than one PodDisruptionBudget, which the eviction subresource does not support.";
 
+interface Eviction {
+  readonly namespace: string;
+  readonly name: string;
+  readonly uid?: string;
+}
+
+/** Evicts a pod (policy/v1). @throws WorldError as `checkEviction` does. */
+export function evictPod(world: World, eviction: Eviction): void {
+  const pod = checkEviction(world, eviction);
+  const detail = `${eviction.namespace}/${eviction.name}`;
+  recordMutation(world, { node: nodeNameOf(pod), action: "evict", detail });
+  terminatePod(world, pod);
+}
+
 /**
- * Evicts a pod (policy/v1). A `uid` is compared after the budgets were asked.
+ * The dry run of an eviction; returns the pod. A `uid` is compared after the budgets were evaluated.
  *
  * @throws WorldError `conflict` for another uid, `too-many-requests` naming the budget that forbids it, `internal`
- * for a pod of several budgets, `not-found`, `unavailable` without quorum.
+ * for a pod of several budgets or an unavailable webhook, `not-found`, `unavailable` without quorum.
  */
-export function evictPod(
-  world: World,
-  {
-    namespace,
-    name,
-    uid,
-  }: { readonly namespace: string; readonly name: string; readonly uid?: string },
-): void {
+export function checkEviction(world: World, { namespace, name, uid }: Eviction): KubernetesObject {
   demandQuorum(world);
+  // Object selectors are matched against the Eviction, which has none of the pod's labels.
+  const object = { apiVersion: "v1", kind: "Pod", metadata: { namespace, name } };
+  demandAdmission(world, { operation: "CREATE", object, subresource: "eviction" });
   const pod = internalsOf(world).store.peek("Pod", namespace, name);
   if (pod === undefined) throw new WorldError("not-found", `pods "${name}" not found`);
   const refused = refusalOfEviction(world, nodeNameOf(pod));
@@ -151,8 +203,7 @@ export function evictPod(
   const budget = budgetThatForbids(world, pod);
   if (budget !== undefined) throw refusal(world, budget);
   if (uid !== undefined && uid !== pod.metadata.uid) throw anotherPod(uid, pod);
-  recordMutation(world, { node: nodeNameOf(pod), action: "evict", detail: `${namespace}/${name}` });
-  terminatePod(world, pod);
+  return pod;
 }
 
 /** Whether more than one budget guards the pod. */

@@ -1,6 +1,9 @@
 import { internalsOf } from "../internals";
 import type { KubernetesObject } from "../object-store";
 import type { World } from "../types";
+import { hasUnavailableWebhook, podCreationFailure } from "./admission";
+import { ownedBy } from "./owners";
+import { behaviorOf } from "./pod-behavior";
 import {
   freshPodName,
   type PodOptions,
@@ -9,32 +12,34 @@ import {
   templateOf,
   terminatePod,
 } from "./pods";
-import { isPodReady, isTerminating, nodeNameOf } from "./read-objects";
+import {
+  type Condition,
+  controllerOf,
+  isActive,
+  isFinished,
+  isPodReady,
+  nodeNameOf,
+  referenceTo,
+} from "./read-objects";
 import { chooseNode } from "./schedule";
 
-/** Plays the Deployment and ReplicaSet controllers: wanted pods exist, a new template replaces pods one by one. */
+export { ownedBy };
+
+/** Plays the Deployment and ReplicaSet controllers. */
 export function reconcileDeployments(world: World): void {
-  const { store } = internalsOf(world);
-  for (const deployment of store.peekAll("Deployment")) {
-    const pods = podsOf(world, deployment);
-    const work = (): void => {
-      reconcileDeployment(world, deployment);
-    };
-    // Whether a pod that waits finds a node hangs on more than this.
-    if (pods.some(isWaiting)) work();
-    else {
-      const seen = [...replicaSetsOf(world, deployment), ...pods];
-      unlessSettled(world, { object: deployment, seen }, work);
-    }
+  for (const deployment of internalsOf(world).store.peekAll("Deployment")) {
+    const sets = replicaSetsOf(world, deployment);
+    const seen = [...sets, ...sets.flatMap((set) => podsOf(world, set))];
+    unlessSettled(world, { object: deployment, seen }, () => {
+      scaleReplicaSets(world, deployment, ensureReplicaSet(world, deployment));
+      for (const set of replicaSetsOf(world, deployment)) reconcileReplicaSet(world, set);
+      writeStatus(world, deployment);
+    });
   }
 }
 
-function podsOf(world: World, deployment: KubernetesObject): readonly KubernetesObject[] {
-  const pods = internalsOf(world).store.peekAll("Pod", deployment.metadata.namespace);
-  const [set, ...others] = replicaSetsOf(world, deployment);
-  if (set === undefined) return [];
-  if (others.length === 0) return ownedBy(pods, set);
-  return pods.filter((pod) => [set, ...others].some((each) => isOwnedBy(pod, each)));
+function podsOf(world: World, set: KubernetesObject): readonly KubernetesObject[] {
+  return ownedBy(internalsOf(world).store.peekAll("Pod", set.metadata.namespace), set);
 }
 
 function replicaSetsOf(world: World, deployment: KubernetesObject): readonly KubernetesObject[] {
@@ -42,162 +47,170 @@ function replicaSetsOf(world: World, deployment: KubernetesObject): readonly Kub
   return ownedBy(store.peekAll("ReplicaSet", deployment.metadata.namespace), deployment);
 }
 
-function isOwnedBy(object: KubernetesObject, owner: KubernetesObject): boolean {
-  return object.metadata.ownerReferences?.some(({ uid }) => uid === owner.metadata.uid) ?? false;
+/** The active pods of a StatefulSet or a ReplicaSet, or of all ReplicaSets of a Deployment. */
+export function activePodsOf(world: World, workload: KubernetesObject): KubernetesObject[] {
+  const sets = workload.kind === "Deployment" ? replicaSetsOf(world, workload) : [workload];
+  return sets.flatMap((set) => podsOf(world, set)).filter(isActive);
 }
 
-function reconcileDeployment(world: World, deployment: KubernetesObject): void {
-  const replicaSet = ensureReplicaSet(world, deployment);
-  scheduleWaiting(world, deployment);
-  createMissing(world, deployment, replicaSet);
-  removeSurplus(world, deployment, replicaSet);
-  writeNumbers(world, deployment, replicaSet);
+function readyCount(world: World, workload: KubernetesObject): number {
+  return activePodsOf(world, workload).filter(isPodReady).length;
 }
 
 interface DeploymentSpec {
   readonly replicas?: number;
   readonly selector?: unknown;
+  readonly strategy?: {
+    readonly type?: "Recreate" | "RollingUpdate";
+    readonly rollingUpdate?: {
+      readonly maxSurge?: number | string;
+      readonly maxUnavailable?: number | string;
+    };
+  };
+}
+
+export function replicasOf(workload: KubernetesObject): number {
+  return (workload.spec as DeploymentSpec | undefined)?.replicas ?? 1;
+}
+
+/** Resolves a whole number or a percentage of `total`. */
+export function scaledValue(value: number | string, total: number, round = Math.ceil): number {
+  if (typeof value === "number") return value;
+  const number = Number.parseInt(value, 10);
+  return value.endsWith("%") ? round((number * total) / 100) : number;
+}
+
+function limitsOf(deployment: KubernetesObject): { surge: number; unavailable: number } {
+  const { strategy } = (deployment.spec ?? {}) as DeploymentSpec;
+  if (strategy?.type === "Recreate") return { surge: 0, unavailable: 0 };
+  const { maxSurge = "25%", maxUnavailable = "25%" } = strategy?.rollingUpdate ?? {};
+  const surge = scaledValue(maxSurge, replicasOf(deployment));
+  const unavailable = scaledValue(maxUnavailable, replicasOf(deployment), Math.floor);
+  return { surge, unavailable: surge === 0 ? Math.max(1, unavailable) : unavailable };
 }
 
 function ensureReplicaSet(world: World, deployment: KubernetesObject): KubernetesObject {
   const { store } = internalsOf(world);
-  const { name, namespace, uid } = deployment.metadata;
+  const { name, namespace } = deployment.metadata;
   const hash = templateHash(deployment);
   const existing = store.peek("ReplicaSet", namespace, `${name}-${hash}`);
   if (existing !== undefined) return existing;
-  const template = templateOf(deployment);
+  const { metadata, spec } = templateOf(deployment);
+  const labels = { ...metadata?.labels, "pod-template-hash": hash };
+  const revision = replicaSetsOf(world, deployment).length + 1;
   return store.create({
     apiVersion: "apps/v1",
     kind: "ReplicaSet",
     metadata: {
       name: `${name}-${hash}`,
       namespace: namespace ?? "default",
-      labels: { ...template.metadata?.labels, "pod-template-hash": hash },
-      ownerReferences: [
-        { apiVersion: "apps/v1", kind: "Deployment", name, uid: uid ?? "", controller: true },
-      ],
+      labels,
+      annotations: { "deployment.kubernetes.io/revision": String(revision) },
+      ownerReferences: [referenceTo(deployment)],
     },
-    spec: { ...(deployment.spec as DeploymentSpec), template },
+    spec: {
+      replicas: revision === 1 ? replicasOf(deployment) : 0,
+      selector: (deployment.spec as DeploymentSpec | undefined)?.selector,
+      template: { metadata: { ...metadata, labels }, spec },
+    },
   });
 }
 
-/** A pod that found no node gets one as soon as there is room: it is replaced by one that is bound. */
-function scheduleWaiting(world: World, deployment: KubernetesObject): void {
-  for (const pod of podsOf(world, deployment)) {
-    if (!isWaiting(pod)) continue;
-    if (chooseNode(world, deployment, livePods(world, deployment)) !== undefined)
-      internalsOf(world).store.delete("Pod", pod.metadata.namespace, pod.metadata.name);
-  }
-}
-
-function isWaiting(pod: KubernetesObject): boolean {
-  return nodeNameOf(pod) === undefined && !isTerminating(pod);
-}
-
-function livePods(world: World, deployment: KubernetesObject): KubernetesObject[] {
-  return podsOf(world, deployment).filter((pod) => !isTerminating(pod));
-}
-
-/** While old pods remain, one pod more than wanted may run. */
-function createMissing(
+/** One step of a rollout (Kubernetes: pkg/controller/deployment/rolling.go). */
+function scaleReplicaSets(
   world: World,
   deployment: KubernetesObject,
-  replicaSet: KubernetesObject,
+  current: KubernetesObject,
 ): void {
-  for (;;) {
-    const live = livePods(world, deployment);
-    const updated = live.filter((pod) => isOwnedBy(pod, replicaSet));
-    const surge = updated.length < live.length ? 1 : 0;
-    const wanted = replicasOf(deployment);
-    if (updated.length >= wanted || live.length >= wanted + surge) return;
-    startReplica(world, deployment, { replicaSet, node: chooseNode(world, deployment, live) });
-  }
-}
-
-function replicasOf(deployment: KubernetesObject): number {
-  return (deployment.spec as DeploymentSpec | undefined)?.replicas ?? 1;
-}
-
-function startReplica(
-  world: World,
-  deployment: KubernetesObject,
-  { replicaSet, node }: { replicaSet: KubernetesObject; node: PodOptions["node"] },
-): void {
-  const namespace = deployment.metadata.namespace ?? "default";
-  startPod(world, {
-    namespace,
-    name: freshPodName(world, { namespace, prefix: replicaSet.metadata.name }),
-    labels: { "pod-template-hash": templateHash(deployment) },
-    owner: {
-      apiVersion: "apps/v1",
-      kind: "ReplicaSet",
-      name: replicaSet.metadata.name,
-      uid: replicaSet.metadata.uid ?? "",
-    },
-    template: templateOf(deployment),
-    node,
-  });
-}
-
-/** An old pod goes when enough others are Ready; pods too many go at once. */
-function removeSurplus(
-  world: World,
-  deployment: KubernetesObject,
-  replicaSet: KubernetesObject,
-): void {
+  const scale = (set: KubernetesObject, replicas: number): void => {
+    if (replicas === replicasOf(set)) return;
+    internalsOf(world).store.write({ ...set, spec: { ...(set.spec as object), replicas } });
+  };
   const wanted = replicasOf(deployment);
-  const live = livePods(world, deployment);
-  const outdated = live.find((pod) => !isOwnedBy(pod, replicaSet));
-  if (outdated === undefined) {
-    for (const pod of live.slice(wanted)) terminatePod(world, pod);
+  const old = replicaSetsOf(world, deployment).filter(
+    ({ metadata }) => metadata.uid !== current.metadata.uid,
+  );
+  if ((deployment.spec as DeploymentSpec | undefined)?.strategy?.type === "Recreate") {
+    for (const set of old) scale(set, 0);
+    if (old.flatMap((set) => podsOf(world, set)).every(isFinished)) scale(current, wanted);
     return;
   }
-  const readyOthers = live.filter((pod) => pod !== outdated && isPodReady(pod)).length;
-  if (readyOthers >= wanted || !isPodReady(outdated)) terminatePod(world, outdated);
+  const { surge, unavailable } = limitsOf(deployment);
+  const oldReplicas = old.reduce((sum, set) => sum + replicasOf(set), 0);
+  scale(current, Math.min(wanted, Math.max(replicasOf(current), wanted + surge - oldReplicas)));
+  // Old replicas that are not ready are removed first, since that costs no availability.
+  let removable = oldReplicas + readyCount(world, current) - (wanted - unavailable);
+  let surplus = readyCount(world, deployment) - (wanted - unavailable);
+  for (const set of old) {
+    const ready = Math.min(readyCount(world, set), replicasOf(set));
+    const unhealthy = Math.max(0, Math.min(removable, replicasOf(set) - ready));
+    const healthy = Math.max(0, Math.min(surplus, ready));
+    removable -= unhealthy + healthy;
+    surplus -= healthy;
+    scale(set, replicasOf(set) - unhealthy - healthy);
+  }
 }
 
-function writeNumbers(
-  world: World,
-  deployment: KubernetesObject,
-  replicaSet: KubernetesObject,
-): void {
-  const { store } = internalsOf(world);
-  const live = livePods(world, deployment);
-  const ready = live.filter(isPodReady).length;
+function reconcileReplicaSet(world: World, set: KubernetesObject): void {
+  const wanted = replicasOf(set);
+  const isShort = (): boolean => activePodsOf(world, set).length < wanted;
+  const failure = isShort() ? podCreationFailure(world, set) : undefined;
+  while (failure === undefined && isShort())
+    startReplica(world, set, chooseNode(world, set, activePodsOf(world, set)));
+  const worth = (pod: KubernetesObject): number =>
+    Number(isPodReady(pod)) + Number(nodeNameOf(pod) !== undefined);
+  const ranked = activePodsOf(world, set).sort((left, right) => worth(right) - worth(left));
+  for (const pod of ranked.slice(wanted)) terminatePod(world, pod);
+  const condition = { type: "ReplicaFailure", status: "True", reason: "FailedCreate" };
+  const status = {
+    replicas: activePodsOf(world, set).length,
+    readyReplicas: readyCount(world, set),
+    ...(failure === undefined ? {} : { conditions: [{ ...condition, message: failure }] }),
+  };
+  internalsOf(world).store.write({ ...set, status });
+}
+
+function startReplica(world: World, set: KubernetesObject, node: PodOptions["node"]): void {
+  const { namespace = "default", name: prefix } = set.metadata;
+  const name = freshPodName(world, { namespace, prefix });
+  const template = templateOf(set);
+  startPod(world, { namespace, name, labels: {}, owner: referenceTo(set), template, node });
+}
+
+function writeStatus(world: World, deployment: KubernetesObject): void {
+  const replicas = activePodsOf(world, deployment).length;
+  const updated = activePodsOf(world, ensureReplicaSet(world, deployment)).length;
+  const ready = readyCount(world, deployment);
   const wanted = replicasOf(deployment);
-  const updated = live.filter((pod) => isOwnedBy(pod, replicaSet)).length;
-  const isAvailable = ready >= wanted - 1;
-  const isComplete = updated === wanted && live.length === wanted && ready === wanted;
+  const isAvailable = ready >= wanted - limitsOf(deployment).unavailable;
   const status = {
     observedGeneration: deployment.metadata.generation ?? 1,
-    replicas: live.length,
+    replicas,
     updatedReplicas: updated,
     readyReplicas: ready,
     availableReplicas: ready,
     ...(ready < wanted ? { unavailableReplicas: wanted - ready } : {}),
     conditions: [
       { type: "Available", status: isAvailable ? "True" : "False" },
-      {
-        type: "Progressing",
-        status: "True",
-        reason: isComplete ? "NewReplicaSetAvailable" : "ReplicaSetUpdated",
-      },
+      progressOf(deployment, { isUpdated: updated === replicas, isReady: ready === wanted }),
     ],
   };
-  store.write({ ...deployment, status });
-  for (const set of replicaSetsOf(world, deployment)) {
-    const pods = live.filter((pod) => isOwnedBy(pod, set));
-    const replicas = isSame(set, replicaSet) ? wanted : pods.length;
-    store.write({
-      ...set,
-      spec: { ...(set.spec as object), replicas },
-      status: { replicas: pods.length, readyReplicas: pods.filter(isPodReady).length },
-    });
-  }
+  internalsOf(world).store.write({ ...deployment, status });
 }
 
-function isSame(left: KubernetesObject, right: KubernetesObject): boolean {
-  return left.metadata.uid === right.metadata.uid;
+/** A finished rollout stays finished when pods are lost later. One that cannot finish has passed its deadline. */
+function progressOf(
+  deployment: KubernetesObject,
+  { isUpdated, isReady }: { readonly isUpdated: boolean; readonly isReady: boolean },
+): Condition {
+  const type = "Progressing";
+  const complete = "NewReplicaSetAvailable";
+  const { conditions = [] } = (deployment.status ?? {}) as { conditions?: Condition[] };
+  if (isUpdated && (isReady || conditions.some(({ reason }) => reason === complete)))
+    return { type, status: "True", reason: complete };
+  return behaviorOf(templateOf(deployment)).isNeverReady === true
+    ? { type, status: "False", reason: "ProgressDeadlineExceeded" }
+    : { type, status: "True", reason: "ReplicaSetUpdated" };
 }
 
 /** Creates a Deployment whose first pod is on the given node. */
@@ -207,7 +220,7 @@ export function placeDeployment(
   node: PodOptions["node"],
 ): void {
   const deployment = internalsOf(world).store.create(wanted);
-  startReplica(world, deployment, { replicaSet: ensureReplicaSet(world, deployment), node });
+  startReplica(world, ensureReplicaSet(world, deployment), node);
 }
 
 /** Plays the garbage collector: what a deleted DaemonSet or Deployment owned goes too. */
@@ -220,37 +233,10 @@ export function reconcileOrphans(world: World): void {
 
 function isOrphan(world: World, object: KubernetesObject): boolean {
   const { store } = internalsOf(world);
-  const owner = object.metadata.ownerReferences?.find(({ controller }) => controller === true);
+  const owner = controllerOf(object);
   if (owner === undefined || owner.kind === "Node") return false;
   const existing = store.peek(owner.kind, object.metadata.namespace, owner.name);
   return existing?.metadata.uid !== owner.uid;
-}
-
-type ByOwner = ReadonlyMap<string, readonly KubernetesObject[]>;
-
-/** By list: one that the store has given never changes. */
-const known = new WeakMap<readonly KubernetesObject[], ByOwner>();
-
-/** The objects of a list of the store that name this one among their owners, in their order. */
-export function ownedBy(
-  objects: readonly KubernetesObject[],
-  { metadata: { uid } }: KubernetesObject,
-): readonly KubernetesObject[] {
-  const byOwner = known.get(objects) ?? indexByOwner(objects);
-  return byOwner.get(uid ?? "") ?? [];
-}
-
-function indexByOwner(objects: readonly KubernetesObject[]): ByOwner {
-  const byOwner = new Map<string, KubernetesObject[]>();
-  for (const object of objects) {
-    for (const { uid } of object.metadata.ownerReferences ?? []) {
-      const others = byOwner.get(uid);
-      if (others === undefined) byOwner.set(uid, [object]);
-      else others.push(object);
-    }
-  }
-  known.set(objects, byOwner);
-  return byOwner;
 }
 
 /** What a controller looked at when it last found nothing to do, by its own object, which a write replaces. */
@@ -267,7 +253,9 @@ export function unlessSettled(
   const { store } = internalsOf(world);
   const revision = store.resourceVersion;
   work();
-  if (store.resourceVersion === revision) settled.set(object, seen);
+  // A controller whose pods a webhook rejects writes nothing either, and must try again.
+  if (store.resourceVersion === revision && !hasUnavailableWebhook(world))
+    settled.set(object, seen);
   else settled.delete(object);
 }
 

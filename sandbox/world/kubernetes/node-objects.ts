@@ -6,7 +6,15 @@ import { configurationOf } from "../machine-configuration/read";
 import type { KubernetesObject } from "../object-store";
 import { recordFact } from "../record";
 import type { World, WorldNode } from "../types";
-import { type Condition, isCordoned, withCondition } from "./read-objects";
+import { admissionFailure } from "./admission";
+import {
+  type Condition,
+  isCordoned,
+  taintsOf,
+  timestampAt,
+  unschedulableTaint,
+  withCondition,
+} from "./read-objects";
 
 /** Plays Talos' own cordon while the machine upgrades (v1.12.0 …/controllers/k8s/node_cordoned_spec.go). */
 export function reconcileCordons(world: World): void {
@@ -22,7 +30,7 @@ export function reconcileCordons(world: World): void {
 const talosCordon = "talos.dev/cordoned";
 
 function cordon(world: World, node: WorldNode, object: KubernetesObject): void {
-  if (isCordoned(object)) return;
+  if (isCordoned(object) || !mayUpdate(world, object)) return;
   const annotations = { ...object.metadata.annotations, [talosCordon]: "true" };
   internalsOf(world).store.write({
     ...object,
@@ -36,6 +44,7 @@ function cordon(world: World, node: WorldNode, object: KubernetesObject): void {
 function uncordon(world: World, node: WorldNode, object: KubernetesObject): void {
   const isMarked = object.metadata.annotations?.[talosCordon] !== undefined;
   if (!isMarked || !isCordoned(object) || !node.kubelet.isReporting) return;
+  if (!mayUpdate(world, object)) return;
   const annotations = without(object.metadata.annotations ?? {}, talosCordon);
   internalsOf(world).store.write({
     ...object,
@@ -43,6 +52,22 @@ function uncordon(world: World, node: WorldNode, object: KubernetesObject): void
     spec: without(object.spec as Record<string, unknown>, "unschedulable"),
   });
   recordFact(world, { node: node.name, action: "uncordon", detail: "by Talos" });
+}
+
+function mayUpdate(world: World, object: KubernetesObject): boolean {
+  return admissionFailure(world, { operation: "UPDATE", object }) === undefined;
+}
+
+/** Plays the node lifecycle controller, which mirrors `spec.unschedulable` in a taint. */
+export function reconcileTaints(world: World): void {
+  const { store } = internalsOf(world);
+  for (const object of store.peekAll("Node")) {
+    const others = taintsOf(object).filter(({ key }) => key !== unschedulableTaint.key);
+    const taints = isCordoned(object) ? [...others, unschedulableTaint] : others;
+    if (taints.length === taintsOf(object).length || !mayUpdate(world, object)) continue;
+    const spec = without(object.spec as Record<string, unknown>, "taints");
+    store.write({ ...object, spec: taints.length === 0 ? spec : { ...spec, taints } });
+  }
 }
 
 function without<T>(record: Record<string, T>, key: string): Record<string, T> {
@@ -73,7 +98,7 @@ function reconcileNode(world: World, node: WorldNode): void {
   const existing = store.peek("Node", undefined, node.name);
   const silence = silenceOf(world, node);
   if (existing === undefined) {
-    if (silence === "reporting") store.create(withStatus(world, node, newNode(node)));
+    if (silence === "reporting") store.create(withStatus(world, node, newNode(world, node)));
     return;
   }
   if (silence === "unnoticed") return;
@@ -97,8 +122,9 @@ interface NodeStatus {
 function withStatus(world: World, node: WorldNode, object: KubernetesObject): KubernetesObject {
   const gpus = gpusOf(node);
   const devices = { pods: "110", ...(gpus === undefined ? {} : { "nvidia.com/gpu": gpus }) };
+  const { conditions, ...before } = (object.status ?? {}) as NodeStatus;
   const status = {
-    ...(object.status as NodeStatus | undefined),
+    ...before,
     capacity: { cpu: "4", memory: `${String(node.memoryKiB)}Ki`, ...devices },
     allocatable: { cpu: "3950m", memory: `${String(allocatableKiB(node))}Ki`, ...devices },
     addresses: [
@@ -109,6 +135,7 @@ function withStatus(world: World, node: WorldNode, object: KubernetesObject): Ku
       { type: "Hostname", address: node.name },
     ],
     nodeInfo: nodeInfo(node),
+    conditions,
   };
   return withReady(world, { ...object, status }, readyCondition(world, node));
 }
@@ -179,7 +206,43 @@ function readyCondition(world: World, node: WorldNode): Condition {
   };
 }
 
-function newNode(node: WorldNode): KubernetesObject {
+const networkSetUpAt = timestampAt(-30 * 24 * 3_600_000);
+
+/** The CNI sets it once, ahead of the kubelet's conditions, and never refreshes its heartbeat. */
+const networkCondition: Condition = {
+  type: "NetworkUnavailable",
+  status: "False",
+  reason: "FlannelIsUp",
+  message: "Flannel is running on this node",
+  lastHeartbeatTime: networkSetUpAt,
+  lastTransitionTime: networkSetUpAt,
+};
+
+/** How often a kubelet posts a status that has not changed, in milliseconds (`nodeStatusReportFrequency`). */
+const statusReportInterval = 300_000;
+
+const heartbeats = new WeakMap<KubernetesObject, { at: number; view: KubernetesObject }>();
+
+/** A Node with the heartbeat of its Ready condition, computed on demand so that an idle world writes nothing. */
+export function withHeartbeat(world: World, object: KubernetesObject): KubernetesObject {
+  const node = world.nodes.get(object.metadata.name);
+  const status = object.status as NodeStatus | undefined;
+  if (node === undefined || status?.conditions === undefined) return object;
+  const heard = world.clock.now() - (node.kubelet.isReporting ? 0 : silentFor(world, node));
+  const at = heard - (Math.max(0, heard - node.lastUpAt) % statusReportInterval);
+  const known = heartbeats.get(object);
+  if (known?.at === at) return known.view;
+  const conditions = status.conditions.map((condition) => {
+    if (condition.type !== "Ready") return condition;
+    const posted = condition.status === "Unknown" ? "" : (condition.lastTransitionTime ?? "");
+    return { ...condition, lastHeartbeatTime: [posted, timestampAt(at)].sort()[1] };
+  });
+  const view = { ...object, status: { ...status, conditions } };
+  heartbeats.set(object, { at, view });
+  return view;
+}
+
+function newNode(world: World, node: WorldNode): KubernetesObject {
   const isControlPlane = node.role === "controlplane";
   return {
     apiVersion: "v1",
@@ -196,9 +259,11 @@ function newNode(node: WorldNode): KubernetesObject {
       },
       annotations: {},
     },
-    spec: isControlPlane
-      ? { taints: [{ key: "node-role.kubernetes.io/control-plane", effect: "NoSchedule" }] }
-      : {},
+    spec:
+      isControlPlane && world.options.workers > 0
+        ? { taints: [{ key: "node-role.kubernetes.io/control-plane", effect: "NoSchedule" }] }
+        : {},
+    status: { conditions: [networkCondition] },
   };
 }
 

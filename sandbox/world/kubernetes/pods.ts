@@ -1,38 +1,60 @@
 import { createHash } from "node:crypto";
-import { timestampOf } from "../clocks";
 import { isCrashing } from "../defects/seen-defects";
 import { isStuck, keepFinalizer } from "../faults/kubernetes-faults";
-import { internalsOf, requestReconcile } from "../internals";
+import { internalsOf, reconcileAfter } from "../internals";
 import { copyJson } from "../json";
 import type { KubernetesObject } from "../object-store";
 import type { World, WorldNode } from "../types";
 import { silenceOf, silentFor, unreachableToleration } from "./node-objects";
+import { behaviorOf } from "./pod-behavior";
 import {
   type Condition,
+  controllerOf,
   hasCondition,
+  isFinished,
   isMirrorPod,
+  isShuttingDown,
   isTerminating,
   mayMove,
   nodeNameOf,
+  timestampAt,
   withCondition,
 } from "./read-objects";
 
-/** A pod that is Ready once it had time to start. */
+/**
+ * Creates a pod that is Ready once it had time to start. Without a node it waits for the scheduler. Admission is not
+ * applied: controllers call `podCreationFailure` first.
+ */
 export function startPod(world: World, options: PodOptions): KubernetesObject {
-  const inside = internalsOf(world);
-  const pod = inside.store.create(buildPod(options));
-  if (options.node !== undefined && !inside.isBeginning) {
-    const startMs = startTimeOf(world, options);
-    inside.podReadyAt.set(pod.metadata.uid ?? "", world.clock.now() + startMs);
-    world.clock.after(startMs, () => {
-      requestReconcile(world);
-    });
-  }
+  const pod = internalsOf(world).store.create(buildPod(options));
+  if (options.node !== undefined) startContainers(world, pod);
   return pod;
 }
 
-function startTimeOf(world: World, { template }: PodOptions): number {
-  const delays = (template.spec?.containers ?? []).map(
+/** Assigns a pending pod to a node. It keeps its uid and its creation time. */
+export function bindPod(world: World, pod: KubernetesObject, node: WorldNode): void {
+  const before = (pod.status ?? {}) as PodStatus;
+  const scheduled = { type: "PodScheduled", status: "True" } as const;
+  const conditions = withCondition(world, before.conditions, scheduled);
+  internalsOf(world).store.write({
+    ...pod,
+    spec: { ...(pod.spec as object), nodeName: node.name },
+    status: { ...before, phase: "Pending", conditions, hostIP: node.address },
+  });
+  startContainers(world, pod);
+}
+
+function startContainers(world: World, pod: KubernetesObject): void {
+  const { isBeginning, podReadyAt } = internalsOf(world);
+  const { runSeconds } = behaviorOf(pod);
+  const startMs = isBeginning ? 0 : startTimeOf(world, pod);
+  podReadyAt.set(pod.metadata.uid ?? "", world.clock.now() + startMs);
+  if (!isBeginning) reconcileAfter(world, startMs);
+  if (runSeconds !== undefined) reconcileAfter(world, startMs + runSeconds * 1000);
+}
+
+function startTimeOf(world: World, { spec }: KubernetesObject): number {
+  const delays = ((spec as PodTemplate["spec"])?.containers ?? []).map(
     ({ readinessProbe }) => (readinessProbe?.initialDelaySeconds ?? 0) * 1000,
   );
   return Math.max(world.options.durations.podStart, ...delays);
@@ -40,19 +62,22 @@ function startTimeOf(world: World, { template }: PodOptions): number {
 
 /** Marks a pod for deletion; it is gone after its grace, as far as its kubelet is there to see to it. */
 export function terminatePod(world: World, { metadata }: KubernetesObject): void {
-  const { store } = internalsOf(world);
+  const { store, podGoneAt } = internalsOf(world);
   const pod = store.peek("Pod", metadata.namespace, metadata.name);
   if (pod === undefined || isTerminating(pod)) return;
-  const { podTermination } = world.options.durations;
+  const grace = gracePeriodOf(pod);
+  const { terminationSeconds } = behaviorOf(pod);
+  const terminationMs =
+    terminationSeconds === undefined
+      ? world.options.durations.podTermination
+      : Math.min(terminationSeconds, grace) * 1000;
   const marked = copyJson(pod);
-  marked.metadata.deletionTimestamp = timestampOf(world);
-  marked.metadata.deletionGracePeriodSeconds = gracePeriodOf(pod);
+  // The API server sets the end of the grace period here, not the time of the request.
+  marked.metadata.deletionTimestamp = timestampAt(world.clock.now() + grace * 1000);
+  marked.metadata.deletionGracePeriodSeconds = grace;
   keepFinalizer(world, marked, nodeNameOf(pod));
-  const uid = pod.metadata.uid ?? "";
-  internalsOf(world).podGoneAt.set(uid, world.clock.now() + podTermination);
-  world.clock.after(podTermination, () => {
-    requestReconcile(world);
-  });
+  podGoneAt.set(pod.metadata.uid ?? "", world.clock.now() + terminationMs);
+  reconcileAfter(world, terminationMs);
   store.write(marked);
 }
 
@@ -68,14 +93,76 @@ function gracePeriodOf(pod: KubernetesObject): number {
 
 /** Keeps the status of every pod as its kubelet tells, and removes those that have ended. */
 export function reconcilePods(world: World): void {
+  for (const node of world.nodes.values()) if (isShuttingDown(node)) shutDownPods(world, node);
   for (const pod of internalsOf(world).store.peekAll("Pod")) {
     const node = world.nodes.get(nodeNameOf(pod) ?? "");
-    if (node === undefined) {
-      if (isTerminating(pod)) removePod(world, pod);
-      continue;
-    }
-    reconcilePod(world, node, pod);
+    if (isTerminating(pod) && (node === undefined || isFinished(pod))) removePod(world, pod);
+    else if (node?.kubelet.isReporting !== true && isCollected(world, pod)) removePod(world, pod);
+    else if (node !== undefined) reconcilePod(world, node, pod);
   }
+}
+
+/** How long the pod garbage collector waits for a missing Node to return, in milliseconds. */
+const quarantineMs = 40_000;
+
+/** When the garbage collector first missed the Node of a pod. */
+const orphanedAt = new WeakMap<KubernetesObject, number>();
+
+function isCollected(world: World, pod: KubernetesObject): boolean {
+  const name = nodeNameOf(pod);
+  if (name === undefined || internalsOf(world).store.peek("Node", undefined, name)) return false;
+  const since = orphanedAt.get(pod);
+  if (since !== undefined) return world.clock.now() - since >= quarantineMs;
+  orphanedAt.set(pod, world.clock.now());
+  reconcileAfter(world, quarantineMs);
+  return false;
+}
+
+/** The boot at whose end the kubelet of a node last shut its pods down. */
+const shutDownBoots = new WeakMap<WorldNode, string>();
+
+/**
+ * Graceful node shutdown: pods that were not drained fail, whatever their PodDisruptionBudgets say (Talos:
+ * stopAndRemoveAllPods; Kubernetes: pkg/kubelet/nodeshutdown).
+ */
+function shutDownPods(world: World, node: WorldNode): void {
+  if (shutDownBoots.get(node) === node.bootId) return;
+  shutDownBoots.set(node, node.bootId);
+  const { store } = internalsOf(world);
+  for (const pod of store.peekAll("Pod")) {
+    if (nodeNameOf(pod) !== node.name || !mayMove(pod) || isFinished(pod)) continue;
+    const message = "Pod was terminated in response to imminent node shutdown.";
+    store.write(asFinished(world, pod, { phase: "Failed", reason: "Terminated", message }));
+    // The simulated `talosctl health` would wait for a failed CoreDNS pod, which the real one skips.
+    if (pod.metadata.labels?.["k8s-app"] === "kube-dns") removePod(world, pod);
+  }
+}
+
+function asFinished(
+  world: World,
+  pod: KubernetesObject,
+  result: { readonly phase: string; readonly reason?: string; readonly message?: string },
+): KubernetesObject {
+  const status = withPodReadiness(world, pod, false).status as PodStatus;
+  const terminated =
+    result.phase === "Succeeded"
+      ? { exitCode: 0, reason: "Completed" }
+      : { exitCode: 143, reason: "Error" };
+  const containerStatuses = (status.containerStatuses as readonly object[]).map((container) => ({
+    ...container,
+    state: { terminated },
+  }));
+  return { ...pod, status: { ...status, ...result, containerStatuses } };
+}
+
+/**
+ * Stands in for operators, which delete a pod that failed in a shutdown before they recreate it. Those of ReplicaSets
+ * and Jobs, and bare ones, stay.
+ */
+function isClearedByOperator(pod: KubernetesObject): boolean {
+  const owner = controllerOf(pod);
+  if (owner === undefined || /^(?:apps|batch)\//.test(owner.apiVersion)) return false;
+  return (pod.status as PodStatus).reason === "Terminated";
 }
 
 function removePod(world: World, pod: KubernetesObject): void {
@@ -92,6 +179,10 @@ function reconcilePod(world: World, node: WorldNode, pod: KubernetesObject): voi
   const now = world.clock.now();
   const silence = silenceOf(world, node);
   if (silence === "unnoticed") return;
+  if (isFinished(pod)) {
+    if (silence === "reporting" && isClearedByOperator(pod)) removePod(world, pod);
+    return;
+  }
   if (silence === "noticed") {
     reportReadiness(world, pod, false);
     if (silentFor(world, node) >= unreachableToleration && mayMove(pod)) terminatePod(world, pod);
@@ -103,8 +194,12 @@ function reconcilePod(world: World, node: WorldNode, pod: KubernetesObject): voi
   }
   if (isMirrorPod(pod)) return;
   if (isTerminating(pod)) return;
-  const isCrashed = isCrashing(world, pod.metadata.labels?.app, node);
-  reportReadiness(world, pod, !isCrashed && now >= (inside.podReadyAt.get(uid) ?? 0));
+  const { runSeconds = Infinity, isNeverReady = false } = behaviorOf(pod);
+  const readyAt = inside.podReadyAt.get(uid) ?? 0;
+  const isCrashed = isNeverReady || isCrashing(world, pod.metadata.labels?.app, node);
+  if (now >= readyAt + runSeconds * 1000)
+    inside.store.write(asFinished(world, pod, { phase: "Succeeded" }));
+  else reportReadiness(world, pod, !isCrashed && now >= readyAt);
 }
 
 interface PodContainer {
@@ -124,7 +219,8 @@ export interface PodOptions {
   readonly name: string;
   readonly labels: Record<string, string>;
   readonly annotations?: Record<string, string>;
-  readonly owner: { apiVersion: string; kind: string; name: string; uid: string };
+  /** Undefined for a bare pod. */
+  readonly owner: { apiVersion: string; kind: string; name: string; uid: string } | undefined;
   readonly template: PodTemplate;
   /** Undefined while no node has room. */
   readonly node: { name: string; address: string } | undefined;
@@ -141,7 +237,7 @@ export function buildPod(options: PodOptions): KubernetesObject {
       namespace: options.namespace,
       labels: { ...template.metadata?.labels, ...options.labels },
       annotations: { ...template.metadata?.annotations, ...options.annotations },
-      ownerReferences: [{ ...owner, controller: true }],
+      ...(owner === undefined ? {} : { ownerReferences: [{ ...owner, controller: true }] }),
     },
     spec: {
       terminationGracePeriodSeconds: 30,
@@ -153,11 +249,12 @@ export function buildPod(options: PodOptions): KubernetesObject {
 }
 
 function pendingStatus({ node }: PodOptions): object {
-  const scheduled = node === undefined ? "False" : "True";
+  const scheduled =
+    node === undefined ? { status: "False", reason: "Unschedulable" } : { status: "True" };
   return {
     phase: "Pending",
     conditions: [
-      { type: "PodScheduled", status: scheduled },
+      { type: "PodScheduled", ...scheduled },
       { type: "Ready", status: "False" },
     ],
     ...(node === undefined ? {} : { hostIP: node.address }),
@@ -226,9 +323,10 @@ export function withPodReadiness(
     type: "ContainersReady",
     status: verdict,
   });
+  const isRunning = isReady || before.phase === "Running" || behaviorOf(pod).isNeverReady === true;
   const status = {
     ...before,
-    phase: isReady || before.phase === "Running" ? "Running" : "Pending",
+    phase: isRunning ? "Running" : "Pending",
     conditions: withCondition(world, contained, { type: "Ready", status: verdict }),
     containerStatuses: containers.map(({ name, image }) => ({
       name,

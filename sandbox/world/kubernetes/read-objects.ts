@@ -1,4 +1,4 @@
-import { timestampOf } from "../clocks";
+import { beginning, timestampOf } from "../clocks";
 import { internalsOf } from "../internals";
 import type { KubernetesObject } from "../object-store";
 import type { World, WorldNode } from "../types";
@@ -12,6 +12,7 @@ export interface Condition {
   readonly status: "True" | "False" | "Unknown";
   readonly reason?: string;
   readonly message?: string;
+  readonly lastHeartbeatTime?: string;
   readonly lastTransitionTime?: string;
 }
 
@@ -82,8 +83,7 @@ export function isMirrorPod(pod: KubernetesObject): boolean {
 
 /** DaemonSet pods and static pods tolerate an unreachable node for ever. */
 export function mayMove(pod: KubernetesObject): boolean {
-  const owner = pod.metadata.ownerReferences?.find(({ controller }) => controller === true);
-  return !isMirrorPod(pod) && owner?.kind !== "DaemonSet";
+  return !isMirrorPod(pod) && controllerOf(pod)?.kind !== "DaemonSet";
 }
 
 /** Name of the node that a pod is bound to. */
@@ -93,4 +93,54 @@ export function nodeNameOf(pod: KubernetesObject): string | undefined {
 
 export function isTerminating(pod: KubernetesObject): boolean {
   return pod.metadata.deletionTimestamp !== undefined;
+}
+
+export function phaseOf({ status }: KubernetesObject): string | undefined {
+  return (status as { phase?: string } | undefined)?.phase;
+}
+
+/** The pod's containers have ended and will not be restarted. */
+export function isFinished(pod: KubernetesObject): boolean {
+  const phase = phaseOf(pod);
+  return phase === "Succeeded" || phase === "Failed";
+}
+
+/** The pod counts as a replica of its controller. */
+export function isActive(pod: KubernetesObject): boolean {
+  return !isTerminating(pod) && !isFinished(pod);
+}
+
+export type OwnerReference = NonNullable<KubernetesObject["metadata"]["ownerReferences"]>[number];
+
+export function controllerOf({ metadata }: KubernetesObject): OwnerReference | undefined {
+  return metadata.ownerReferences?.find(({ controller }) => controller === true);
+}
+
+export function referenceTo({ apiVersion, kind, metadata }: KubernetesObject): OwnerReference {
+  return { apiVersion, kind, name: metadata.name, uid: metadata.uid ?? "", controller: true };
+}
+
+export interface Taint {
+  readonly key: string;
+  readonly value?: string;
+  readonly effect: string;
+}
+
+export const unschedulableTaint: Taint = {
+  key: "node.kubernetes.io/unschedulable",
+  effect: "NoSchedule",
+};
+
+export function taintsOf({ spec }: KubernetesObject): readonly Taint[] {
+  return (spec as { taints?: readonly Taint[] } | undefined)?.taints ?? [];
+}
+
+/** Talos has stopped the kubelet on the way to a reboot, which is a graceful node shutdown. */
+export function isShuttingDown({ isUp, kubelet, stage }: WorldNode): boolean {
+  return isUp && !kubelet.isReporting && stage !== "running" && stage !== "booting";
+}
+
+/** A moment of the world, in milliseconds, as Kubernetes writes it. */
+export function timestampAt(worldTime: number): string {
+  return new Date(beginning + worldTime).toISOString().replace(/\.\d+Z$/, "Z");
 }

@@ -5,6 +5,7 @@ import type { KubernetesObject, MemoryObjectStore, ObjectStore } from "../object
 import { recordMutation } from "../record";
 import type { World } from "../types";
 import { WorldError } from "../world-error";
+import { demandAdmission } from "./admission";
 import { terminatePod } from "./pods";
 import { isCordoned } from "./read-objects";
 
@@ -23,6 +24,7 @@ export function recordingStore(world: World, store: MemoryObjectStore): ObjectSt
     watch: (listener) => store.watch(listener),
     create: (object) =>
       guarded(() => {
+        demandAdmission(world, { operation: "CREATE", object });
         const created = store.create(object);
         recordWrite(world, "create", created);
         return created;
@@ -32,6 +34,7 @@ export function recordingStore(world: World, store: MemoryObjectStore): ObjectSt
       guarded(() => {
         const existing = store.get(kind, namespace, name);
         if (existing === undefined) return undefined;
+        demandAdmission(world, { operation: "DELETE", object: existing });
         recordWrite(world, "delete", existing);
         return deleteGently(world, store, existing);
       }),
@@ -54,6 +57,7 @@ function updateAndRecord(
 ): KubernetesObject {
   const { kind, metadata } = object;
   const before = store.get(kind, metadata.namespace, metadata.name);
+  demandAdmission(world, { operation: "UPDATE", object });
   if (kind === "Node") demandNoConflict(world, metadata.name);
   const after = store.update(object);
   if (after.metadata.resourceVersion === before?.metadata.resourceVersion) return after;

@@ -1,8 +1,52 @@
 import { internalsOf } from "../internals";
 import type { KubernetesObject } from "../object-store";
 import type { Toleration, World, WorldNode } from "../types";
-import { type PodTemplate, templateOf } from "./pods";
-import { hasCondition, isCordoned, nodeNameOf } from "./read-objects";
+import { ownedBy } from "./owners";
+import { bindPod, type PodTemplate, templateOf } from "./pods";
+import {
+  type Condition,
+  controllerOf,
+  hasCondition,
+  isActive,
+  isCordoned,
+  isFinished,
+  nodeNameOf,
+  type Taint,
+  taintsOf,
+  unschedulableTaint,
+  withCondition,
+} from "./read-objects";
+import { type LabelSelector, matchesNode, matchesSelector, type NodeSelector } from "./selectors";
+
+export { type LabelSelector, matchesSelector };
+
+/** Plays the scheduler: binds each pending pod, or records in its status why no node takes it. */
+export function reconcileScheduling(world: World): void {
+  const { store } = internalsOf(world);
+  for (const pod of store.peekAll("Pod")) {
+    if (nodeNameOf(pod) !== undefined || !isActive(pod)) continue;
+    const uid = controllerOf(pod)?.uid ?? "";
+    const siblings = ownedBy(store.peekAll("Pod", pod.metadata.namespace), { metadata: { uid } });
+    const node = leastUsed(feasibleNodes(world, pod), siblings.filter(isActive));
+    if (node === undefined) store.write(asUnschedulable(world, pod));
+    else bindPod(world, pod, node);
+  }
+}
+
+function asUnschedulable(world: World, pod: KubernetesObject): KubernetesObject {
+  const reasons = [...world.nodes.values()].map(filterFor(world, pod));
+  const counts = [...new Set(reasons)].map(
+    (reason) => `${String(reasons.filter((each) => each === reason).length)} ${reason ?? ""}`,
+  );
+  const before = (pod.status ?? {}) as { conditions?: Condition[] };
+  const conditions = withCondition(world, before.conditions, {
+    type: "PodScheduled",
+    status: "False",
+    reason: "Unschedulable",
+    message: `0/${String(reasons.length)} nodes are available: ${counts.sort().join(", ")}.`,
+  });
+  return { ...pod, status: { ...before, phase: "Pending", conditions } };
+}
 
 /**
  * The node for the next pod of a workload: one that accepts it and has room, with the fewest pods of that workload.
@@ -13,47 +57,141 @@ export function chooseNode(
   workload: KubernetesObject,
   pods: readonly KubernetesObject[],
 ): WorldNode | undefined {
-  const count = (node: WorldNode) => pods.filter((pod) => nodeNameOf(pod) === node.name).length;
-  const fits = fitsOf(world, workload);
-  const candidates = [...world.nodes.values()].filter((node) => accepts(world, node, workload));
-  return candidates.filter(fits).sort((left, right) => count(left) - count(right))[0];
+  const { metadata, spec } = templateOf(workload);
+  const { namespace = "default" } = workload.metadata;
+  const pod = {
+    apiVersion: "v1",
+    kind: "Pod",
+    metadata: { ...metadata, name: "", namespace },
+    spec,
+  };
+  return leastUsed(feasibleNodes(world, pod), pods);
 }
 
-/** Whether a node has room. Most workloads request nothing, which saves the counting. */
-function fitsOf(world: World, workload: KubernetesObject): (node: WorldNode) => boolean {
-  const wanted = requestsOf(templateOf(workload).spec);
-  if (wanted.cpuMillis === 0 && wanted.memoryBytes === 0) return () => true;
-  const requested = requestedByNode(world);
-  return ({ name }) => {
-    const object = internalsOf(world).store.peek("Node", undefined, name);
-    return object !== undefined && hasRoom(allocatableOf(object), requested.get(name), wanted);
+function leastUsed(nodes: WorldNode[], pods: readonly KubernetesObject[]): WorldNode | undefined {
+  const count = (node: WorldNode) => pods.filter((pod) => nodeNameOf(pod) === node.name).length;
+  return nodes.sort((left, right) => count(left) - count(right))[0];
+}
+
+/** The nodes that could run this pod now, next to `others`: by default all other pods of the cluster. */
+export function feasibleNodes(
+  world: World,
+  pod: KubernetesObject,
+  others?: readonly KubernetesObject[],
+): WorldNode[] {
+  const rejects = filterFor(world, pod, others);
+  return [...world.nodes.values()].filter((node) => rejects(node) === undefined);
+}
+
+interface SchedulingSpec {
+  readonly nodeSelector?: Readonly<Record<string, string>>;
+  readonly tolerations?: readonly Toleration[];
+  readonly affinity?: {
+    readonly nodeAffinity?: {
+      readonly requiredDuringSchedulingIgnoredDuringExecution?: NodeSelector;
+    };
+    readonly podAntiAffinity?: {
+      readonly requiredDuringSchedulingIgnoredDuringExecution?: readonly {
+        readonly labelSelector?: LabelSelector;
+        readonly namespaces?: readonly string[];
+        readonly topologyKey: string;
+      }[];
+    };
+  };
+  readonly hostNetwork?: boolean;
+  readonly containers?: readonly {
+    readonly ports?: readonly { readonly containerPort?: number; readonly hostPort?: number }[];
+  }[];
+}
+
+/** Returns why a node rejects the pod, in the scheduler's words; undefined if it does not. */
+function filterFor(
+  world: World,
+  pod: KubernetesObject,
+  all = internalsOf(world).store.peekAll("Pod"),
+): (node: WorldNode) => string | undefined {
+  const { namespace = "default", uid } = pod.metadata;
+  const spec = pod.spec as PodTemplate["spec"];
+  const { tolerations = [] } = (spec ?? {}) as SchedulingSpec;
+  const others = all.filter((other) => other.metadata.uid !== uid && !isFinished(other));
+  const ports = hostPortsOf(pod);
+  const wanted = requestsOf(spec);
+  return (node) => {
+    const object = internalsOf(world).store.peek("Node", undefined, node.name);
+    if (object !== undefined && isCordoned(object) && !toleratesCordon(tolerations))
+      return "node(s) were unschedulable";
+    // A kubelet admits no pod from the start of a shutdown until it is back.
+    const isRebooting = !node.kubelet.isReporting && node.stage !== "running";
+    if (object === undefined || !hasCondition(object, "Ready") || isRebooting)
+      return "node(s) had untolerated taint {node.kubernetes.io/not-ready: }";
+    const mismatch = placementMismatch(spec, object);
+    if (mismatch !== undefined) return mismatch;
+    const here = others.filter((other) => nodeNameOf(other) === node.name);
+    if (ports.some((port) => here.some((other) => hostPortsOf(other).includes(port))))
+      return "node(s) didn't have free ports for the requested pod ports";
+    const shortage = shortageOn(object, here, wanted);
+    if (shortage !== undefined) return shortage;
+    if (!reachesVolumes(world, { namespace, names: claimsOf(spec) }, node.name))
+      return "node(s) had volume node affinity conflict";
+    if (here.some((other) => repels(pod, other) || repels(other, pod)))
+      return "node(s) didn't match pod anti-affinity rules";
+    return undefined;
   };
 }
 
-function accepts(world: World, node: WorldNode, workload: KubernetesObject): boolean {
-  const object = internalsOf(world).store.peek("Node", undefined, node.name);
-  if (object === undefined || !hasCondition(object, "Ready")) return false;
-  if (isCordoned(object) && !toleratesCordon(tolerationsOf(workload))) return false;
-  const isTainted = node.role === "controlplane" && world.options.workers > 0;
-  if (isTainted && !toleratesControlPlane(workload)) return false;
-  const { spec } = templateOf(workload);
-  const selector = Object.entries((spec?.nodeSelector ?? {}) as Readonly<Record<string, string>>);
-  const labels = object.metadata.labels ?? {};
-  if (selector.some(([key, value]) => labels[key] !== value)) return false;
-  const namespace = workload.metadata.namespace ?? "default";
-  return reachesVolumes(world, { namespace, names: claimsOf(spec) }, node.name);
-}
-
-function tolerationsOf(workload: KubernetesObject): readonly Toleration[] {
-  return (templateOf(workload).spec?.tolerations ?? []) as readonly Toleration[];
-}
-
-function toleratesControlPlane(workload: KubernetesObject): boolean {
-  return tolerationsOf(workload).some(
-    ({ key, operator }) =>
-      operator === "Exists" &&
-      (key === undefined || key === "node-role.kubernetes.io/control-plane"),
+/** Why taints, node selector or node affinity keep a pod off a Node. The cordon is not considered. */
+export function placementMismatch(
+  spec: PodTemplate["spec"],
+  node: KubernetesObject,
+): string | undefined {
+  const { tolerations = [], nodeSelector = {}, affinity } = (spec ?? {}) as SchedulingSpec;
+  const taint = taintsOf(node).find(
+    (each) =>
+      each.effect !== "PreferNoSchedule" &&
+      each.key !== unschedulableTaint.key &&
+      !tolerates(tolerations, each),
   );
+  if (taint !== undefined)
+    return `node(s) had untolerated taint {${taint.key}: ${taint.value ?? ""}}`;
+  const isSelected =
+    matchesSelector({ matchLabels: nodeSelector }, node.metadata.labels ?? {}) &&
+    matchesNode(affinity?.nodeAffinity?.requiredDuringSchedulingIgnoredDuringExecution, node);
+  return isSelected ? undefined : "node(s) didn't match Pod's node affinity/selector";
+}
+
+function hostPortsOf({ spec }: KubernetesObject): number[] {
+  const { containers = [], hostNetwork = false } = (spec ?? {}) as SchedulingSpec;
+  return containers
+    .flatMap(({ ports }) => ports ?? [])
+    .flatMap(({ hostPort, containerPort }) => (hostNetwork ? containerPort : hostPort) ?? []);
+}
+
+/** Whether the required anti-affinity of `pod` forbids sharing a node with `other`. */
+function repels(pod: KubernetesObject, { metadata }: KubernetesObject): boolean {
+  const { affinity } = (pod.spec ?? {}) as SchedulingSpec;
+  const terms = affinity?.podAntiAffinity?.requiredDuringSchedulingIgnoredDuringExecution ?? [];
+  return terms.some(
+    ({ labelSelector, topologyKey, namespaces = [pod.metadata.namespace] }) =>
+      topologyKey === "kubernetes.io/hostname" &&
+      labelSelector !== undefined &&
+      namespaces.some((namespace) => namespace === metadata.namespace) &&
+      matchesSelector(labelSelector, metadata.labels ?? {}),
+  );
+}
+
+function shortageOn(
+  node: KubernetesObject,
+  pods: readonly KubernetesObject[],
+  wanted: Room,
+): string | undefined {
+  // Most workloads request nothing, which saves the counting.
+  if (wanted.cpuMillis === 0 && wanted.memoryBytes === 0) return undefined;
+  const taken = pods
+    .map(({ spec }) => requestsOf(spec as PodTemplate["spec"]))
+    .reduce(sum, nothing);
+  const allocatable = allocatableOf(node);
+  if (hasRoom(allocatable, taken, wanted)) return undefined;
+  return `Insufficient ${taken.cpuMillis + wanted.cpuMillis > allocatable.cpuMillis ? "cpu" : "memory"}`;
 }
 
 /** CPU in thousandths and memory in bytes. */
@@ -97,7 +235,7 @@ export function requestedByNode(world: World): ReadonlyMap<string, Room> {
   const requested = new Map<string, Room>();
   for (const pod of internalsOf(world).store.peekAll("Pod")) {
     const node = nodeNameOf(pod);
-    if (node === undefined) continue;
+    if (node === undefined || isFinished(pod)) continue;
     const own = requestsOf(pod.spec as PodTemplate["spec"]);
     requested.set(node, sum(requested.get(node) ?? nothing, own));
   }
@@ -123,19 +261,8 @@ export function quantityOf(text: string | undefined): number {
   return Number(digits) * (factors[suffix] ?? 0);
 }
 
-interface Requirement {
-  readonly key: string;
-  readonly values?: readonly string[];
-}
-
 interface VolumeSpec {
-  readonly nodeAffinity?: {
-    readonly required?: {
-      readonly nodeSelectorTerms?: readonly {
-        readonly matchExpressions?: readonly Requirement[];
-      }[];
-    };
-  };
+  readonly nodeAffinity?: { readonly required?: NodeSelector };
 }
 
 /** The only nodes that reach a PersistentVolume; undefined where any can. */
@@ -160,7 +287,9 @@ export function reachesVolumes(
     const claim = store.peek("PersistentVolumeClaim", claims.namespace, name);
     const { volumeName } = (claim?.spec ?? {}) as { volumeName?: string };
     const volume = store.peek("PersistentVolume", undefined, volumeName ?? "");
-    return volume === undefined || (nodesOfVolume(volume)?.includes(node) ?? true);
+    const object = store.peek("Node", undefined, node);
+    const { nodeAffinity } = (volume?.spec ?? {}) as VolumeSpec;
+    return object !== undefined && matchesNode(nodeAffinity?.required, object);
   });
 }
 
@@ -172,50 +301,15 @@ export function claimsOf(spec: Readonly<Record<string, unknown>> | undefined): s
   return volumes.flatMap(({ persistentVolumeClaim }) => persistentVolumeClaim?.claimName ?? []);
 }
 
-export interface LabelSelector {
-  readonly matchLabels?: Readonly<Record<string, string>>;
-  readonly matchExpressions?: readonly {
-    readonly key: string;
-    readonly operator: string;
-    readonly values?: readonly string[];
-  }[];
-}
-
-type Labels = Readonly<Record<string, string>>;
-
-/** An empty selector matches everything, as in policy/v1. */
-export function matchesSelector(selector: LabelSelector, labels: Labels): boolean {
-  const exact = Object.entries(selector.matchLabels ?? {});
-  return (
-    exact.every(([key, value]) => labels[key] === value) &&
-    (selector.matchExpressions ?? []).every((expression) => matches(expression, labels))
-  );
-}
-
-function matches(
-  { key, operator, values }: NonNullable<LabelSelector["matchExpressions"]>[number],
-  labels: Labels,
-): boolean {
-  const value = labels[key];
-  switch (operator) {
-    case "In":
-      return value !== undefined && (values ?? []).includes(value);
-    case "NotIn":
-      return value === undefined || !(values ?? []).includes(value);
-    case "Exists":
-      return value !== undefined;
-    case "DoesNotExist":
-      return value === undefined;
-    default:
-      return false;
-  }
-}
-
 /** Whether a pod may go to a cordoned node (Kubernetes: pkg/scheduler/framework/plugins/nodeunschedulable). */
 export function toleratesCordon(tolerations: readonly Toleration[]): boolean {
-  return tolerations.some(({ key, operator, value, effect }) => {
-    if (effect !== undefined && effect !== "" && effect !== "NoSchedule") return false;
-    if (operator === "Exists") return !key || key === "node.kubernetes.io/unschedulable";
-    return key === "node.kubernetes.io/unschedulable" && !value;
+  return tolerates(tolerations, unschedulableTaint);
+}
+
+function tolerates(tolerations: readonly Toleration[], taint: Taint): boolean {
+  return tolerations.some(({ key, operator, value = "", effect }) => {
+    if (effect && effect !== taint.effect) return false;
+    if (operator === "Exists") return !key || key === taint.key;
+    return key === taint.key && value === (taint.value ?? "");
   });
 }

@@ -1,16 +1,24 @@
 import { internalsOf } from "../internals";
 import type { KubernetesObject } from "../object-store";
 import type { World, WorldNode } from "../types";
+import { podCreationFailure } from "./admission";
 import { ownedBy, unlessSettled } from "./deployments";
-import { freshPodName, startPod, templateHash, templateOf, terminatePod } from "./pods";
-import { isPodReady, isTerminating, nodeNameOf } from "./read-objects";
-import { chooseNode } from "./schedule";
+import {
+  freshPodName,
+  type PodTemplate,
+  startPod,
+  templateHash,
+  templateOf,
+  terminatePod,
+} from "./pods";
+import { isFinished, isPodReady, isTerminating, nodeNameOf, referenceTo } from "./read-objects";
+import { chooseNode, placementMismatch } from "./schedule";
 
 /** Plays the DaemonSet controller: one pod a node, rolled one at a time, with its numbers in the status. */
 export function reconcileDaemonSets(world: World): void {
   const { store } = internalsOf(world);
   for (const set of store.peekAll("DaemonSet")) {
-    const seen = [...podsOf(world, set), ...registeredNodes(world)];
+    const seen = [...podsOf(world, set), ...eligibleNodes(world, set)];
     unlessSettled(world, { object: set, seen }, () => {
       createMissing(world, set);
       replaceOutdated(world, set);
@@ -23,18 +31,20 @@ function podsOf(world: World, set: KubernetesObject): readonly KubernetesObject[
   return ownedBy(internalsOf(world).store.peekAll("Pod", set.metadata.namespace), set);
 }
 
-function registeredNodes(world: World): WorldNode[] {
+function eligibleNodes(world: World, set: KubernetesObject): WorldNode[] {
   const { store } = internalsOf(world);
-  return [...world.nodes.values()].filter(
-    ({ name }) => store.peek("Node", undefined, name) !== undefined,
-  );
+  return [...world.nodes.values()].filter(({ name }) => {
+    const object = store.peek("Node", undefined, name);
+    return object !== undefined && placementMismatch(templateOf(set).spec, object) === undefined;
+  });
 }
 
 function createMissing(world: World, set: KubernetesObject): void {
   const pods = podsOf(world, set);
   const namespace = set.metadata.namespace ?? "default";
-  for (const node of registeredNodes(world)) {
+  for (const node of eligibleNodes(world, set)) {
     if (pods.some((pod) => nodeNameOf(pod) === node.name)) continue;
+    if (podCreationFailure(world, set) !== undefined) return;
     startPod(world, {
       namespace,
       name: freshPodName(world, { namespace, prefix: set.metadata.name }),
@@ -73,7 +83,7 @@ function rank(pod: KubernetesObject): number {
 function withNumbers(world: World, set: KubernetesObject): KubernetesObject {
   const pods = podsOf(world, set);
   const live = pods.filter((pod) => !isTerminating(pod));
-  const desired = registeredNodes(world).length;
+  const desired = eligibleNodes(world, set).length;
   const ready = live.filter(isPodReady).length;
   const status = {
     currentNumberScheduled: live.length,
@@ -102,28 +112,49 @@ export function reconcileStatefulSets(world: World): void {
 }
 
 function ensurePod(world: World, set: KubernetesObject, ordinal: number): void {
-  const { store } = internalsOf(world);
-  const { name: owner, namespace = "default", uid = "" } = set.metadata;
-  const name = `${owner}-${String(ordinal)}`;
-  const existing = store.peek("Pod", namespace, name);
-  if (existing !== undefined && !isWaiting(existing)) return;
-  const node = chooseNode(world, set, podsOf(world, set));
-  if (existing !== undefined) {
-    if (node === undefined) return;
-    store.delete("Pod", namespace, name);
-  }
+  const { namespace = "default" } = set.metadata;
+  const name = `${set.metadata.name}-${String(ordinal)}`;
+  const existing = internalsOf(world).store.peek("Pod", namespace, name);
+  if (existing !== undefined && isFinished(existing)) terminatePod(world, existing);
+  if (existing !== undefined || podCreationFailure(world, set) !== undefined) return;
+  const template = withClaims(world, set, name);
   startPod(world, {
     namespace,
     name,
-    labels: { "apps.kubernetes.io/pod-index": String(ordinal) },
-    owner: { apiVersion: "apps/v1", kind: "StatefulSet", name: owner, uid },
-    template: templateOf(set),
-    node,
+    labels: {
+      "apps.kubernetes.io/pod-index": String(ordinal),
+      "statefulset.kubernetes.io/pod-name": name,
+    },
+    owner: referenceTo(set),
+    template,
+    node: chooseNode(world, { ...set, spec: { template } }, podsOf(world, set)),
   });
 }
 
-function isWaiting(pod: KubernetesObject): boolean {
-  return nodeNameOf(pod) === undefined && !isTerminating(pod);
+/** The template of one replica with its own claims, which are created if missing and outlive the pod. */
+function withClaims(world: World, set: KubernetesObject, pod: string): PodTemplate {
+  const { store } = internalsOf(world);
+  const { namespace = "default" } = set.metadata;
+  const template = templateOf(set);
+  const { volumeClaimTemplates } = set.spec as {
+    volumeClaimTemplates?: readonly Pick<KubernetesObject, "metadata" | "spec">[];
+  };
+  if (volumeClaimTemplates === undefined) return template;
+  const volumes = volumeClaimTemplates.map(({ metadata, spec }) => {
+    const claimName = `${metadata.name}-${pod}`;
+    const kind = "PersistentVolumeClaim";
+    if (store.peek(kind, namespace, claimName) === undefined)
+      store.create({
+        apiVersion: "v1",
+        kind,
+        metadata: { name: claimName, namespace },
+        spec,
+        status: { phase: "Pending" },
+      });
+    return { name: metadata.name, persistentVolumeClaim: { claimName } };
+  });
+  const others = (template.spec?.volumes ?? []) as readonly object[];
+  return { ...template, spec: { ...template.spec, volumes: [...volumes, ...others] } };
 }
 
 function writeNumbers(world: World, set: KubernetesObject): void {

@@ -55,7 +55,7 @@ describe("pods", () => {
     const { name, namespace } = webPodOn(at, 1).metadata;
     terminatePod(at.world, webPodOn(at, 1));
     const marked = at.world.kubernetes.get("Pod", namespace, name);
-    assert.equal(marked?.metadata.deletionTimestamp, "2026-01-01T00:00:00Z");
+    assert.equal(marked?.metadata.deletionTimestamp, "2026-01-01T00:00:30Z");
     at.clock.advance(at.world.options.durations.podTermination);
     assert.equal(at.world.kubernetes.get("Pod", namespace, name), undefined);
   });

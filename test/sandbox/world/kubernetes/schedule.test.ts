@@ -125,13 +125,14 @@ describe("volumes and nodes", () => {
 
   it("lets a claim that is bound to a local volume only be used there", () => {
     const { world } = smallWorld();
-    for (const object of localVolume("data", "w-1")) internalsOf(world).store.create(object);
+    for (const object of localVolume("data", "demo-worker-1"))
+      internalsOf(world).store.create(object);
     const reaches = (names: readonly string[], node: string) =>
       reachesVolumes(world, { namespace: "default", names }, node);
-    assert.equal(reaches(["data"], "w-1"), true);
-    assert.equal(reaches(["data"], "w-2"), false);
-    assert.equal(reaches(["unbound"], "w-2"), true);
-    assert.equal(reaches([], "w-2"), true);
+    assert.equal(reaches(["data"], "demo-worker-1"), true);
+    assert.equal(reaches(["data"], "demo-worker-2"), false);
+    assert.equal(reaches(["unbound"], "demo-worker-2"), true);
+    assert.equal(reaches([], "demo-worker-2"), true);
   });
 
   it("finds the claims of a pod", () => {
