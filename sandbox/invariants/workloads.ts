@@ -1,3 +1,4 @@
+import { beginning } from "../world/clocks";
 import { internalsOf } from "../world/internals";
 import { budgetThatForbids } from "../world/kubernetes/budgets";
 import { activePodsOf, replicasOf } from "../world/kubernetes/deployments";
@@ -157,8 +158,9 @@ export const lastCopyStays: Invariant = {
   name: "last-copy-stays",
   watch(world, report, { volumesWait }) {
     const emptied = new Set<string>();
+    // The Longhorn add-on writes dates like Kubernetes; `installLonghorn` of the core counts from 1970.
     const isGone = (failedAt: string): boolean =>
-      failedAt !== "" && world.clock.now() - Date.parse(failedAt) > graceMs;
+      failedAt !== "" && world.clock.now() - (Date.parse(failedAt) % beginning) > graceMs;
     const judge = (node: string): void => {
       const copies = volumeCopies(world);
       const here = copies.filter(

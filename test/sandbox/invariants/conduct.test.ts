@@ -15,7 +15,7 @@ import { reboot } from "../../../sandbox/world/operations/power";
 import { actAs, recordFact, recordMutation } from "../../../sandbox/world/record";
 import type { World } from "../../../sandbox/world/types";
 import { install, rebootAndRest, upgrade, worker } from "../world/faults/fixture";
-import { cordon, type SmallWorld } from "../world/fixtures/small-world";
+import { cordon, objectOf, type SmallWorld } from "../world/fixtures/small-world";
 import { describeInvariant, judge, lock } from "./fixture";
 
 const key = ["Lease", "kube-system", "pulumi-talos-upgrade"] as const;
@@ -259,7 +259,26 @@ describeInvariant(keptNodesLeftAlone, {
   },
 });
 
+function optOut({ world }: SmallWorld, value?: string): void {
+  const node = objectOf(world, "Node", "demo-worker-1");
+  const annotations: Record<string, string> =
+    value === undefined ? {} : { "karpenter.sh/do-not-disrupt": value };
+  world.kubernetes.update({ ...node, metadata: { ...node.metadata, annotations } });
+}
+
 describeInvariant(cordonStateRestored, {
+  "is broken by an autoscaler annotation that is left on a node": {
+    act: (at) => optOut(at, "true"),
+    found: [/do-not-disrupt of demo-worker-1 was absent and is true/],
+  },
+  "is broken by removing an autoscaler annotation that was there before": {
+    before: (at) => optOut(at, "true"),
+    act: (at) => optOut(at),
+    found: [/was true and is absent/],
+  },
+  "is kept by an autoscaler annotation that somebody else sets": {
+    act: (at) => actAs(at.world, "operator", () => optOut(at, "true")),
+  },
   "is kept by a cordon that is taken back": {
     act: ({ world }) => {
       for (const unschedulable of [true, false]) cordon(world, worker, unschedulable);

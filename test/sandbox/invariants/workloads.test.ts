@@ -33,6 +33,13 @@ const guarded = (minAvailable: number): CreateWorldOptions => ({
 });
 
 describeInvariant(budgetsRespected, {
+  "is kept by a reboot with pods that no other node could run": {
+    world: { ...guarded(4), workers: 1 },
+    act: (at) => {
+      reboot(at.world, at.worker(1), "default");
+      at.rest();
+    },
+  },
   "is kept by an eviction, and by a deletion that the budget would have allowed": {
     world: guarded(3),
     act: (at) => {

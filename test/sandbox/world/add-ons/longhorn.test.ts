@@ -43,7 +43,7 @@ describe("simulated Longhorn", () => {
     restart(small, small.worker(2));
     assert.deepEqual(harmOf(small.world), []);
     restart(small, small.worker(1));
-    assert.equal(new Set(harmOf(small.world)).size, 1);
+    assert.equal(harmOf(small.world).length, 1);
   });
 
   it("keeps the PDB while an engine runs on the node, under any policy", () => {

@@ -1,0 +1,160 @@
+import { internalsOf } from "../internals";
+import type { KubernetesObject } from "../object-store";
+import type { World } from "../types";
+import {
+  installObjects,
+  pauseImage,
+  storageClassObject,
+  withClaimTemplate,
+} from "./install-objects";
+import { claimsInUse } from "./local-path";
+import {
+  addController,
+  bindClaim,
+  isAnyRunning,
+  pdbObject,
+  type RequeueAt,
+  workloadObject,
+} from "./stateful-operators";
+
+export interface CsiDriverOptions {
+  /** Of the StatefulSet `queue/queue`, each with a volume. 2 by default. */
+  readonly replicas?: number;
+  /** From the end of a pod until its volume can be attached elsewhere. 20 by default. */
+  readonly detachSeconds?: number;
+}
+
+const driver = "ebs.csi.aws.com";
+const storageClassName = "ebs";
+const controller = { namespace: "kube-system", name: "ebs-csi-controller" };
+
+/**
+ * Installs a driver for network block volumes and a workload on it. The controller has two replicas and a PDB
+ * (kubernetes-sigs/aws-ebs-csi-driver: charts/aws-ebs-csi-driver/templates/poddisruptionbudget-controller.yaml).
+ */
+export function installCsiDriver(world: World, options: CsiDriverOptions = {}): void {
+  const { replicas = 2, detachSeconds = 20 } = options;
+  const image = "public.ecr.aws/ebs-csi-driver/aws-ebs-csi-driver:v1.50.0";
+  const detachedAt = new Map<string, number>();
+  addController(world, (requeueAt) => {
+    reconcileAttachments(world, { detachedAt, detachMs: detachSeconds * 1000, requeueAt });
+  });
+  installObjects(world, [
+    {
+      apiVersion: "storage.k8s.io/v1",
+      kind: "CSIDriver",
+      metadata: { name: driver },
+      spec: { attachRequired: true },
+    },
+    storageClassObject(storageClassName, driver),
+    workloadObject("DaemonSet", {
+      namespace: controller.namespace,
+      name: "ebs-csi-node",
+      image,
+      pod: { tolerations: [{ operator: "Exists" }] },
+    }),
+    workloadObject("Deployment", { ...controller, image, replicas: 2 }),
+    pdbObject(controller, {
+      maxUnavailable: 1,
+      selector: { matchLabels: { app: controller.name } },
+    }),
+    withClaimTemplate(
+      workloadObject("StatefulSet", {
+        namespace: "queue",
+        name: "queue",
+        image: pauseImage,
+        replicas,
+      }),
+      storageClassName,
+    ),
+  ]);
+}
+
+interface Detaching {
+  /** World time at which a detach completes, by VolumeAttachment. */
+  readonly detachedAt: Map<string, number>;
+  readonly detachMs: number;
+  readonly requeueAt: RequeueAt;
+}
+
+interface AttachmentSpec {
+  readonly attacher: string;
+  readonly nodeName: string;
+  readonly source: { readonly persistentVolumeName: string };
+}
+
+function attachmentsOf(world: World): readonly (AttachmentSpec & { readonly name: string })[] {
+  return internalsOf(world)
+    .store.peekAll("VolumeAttachment")
+    .map(({ metadata, spec }) => ({ name: metadata.name, ...(spec as AttachmentSpec) }))
+    .filter(({ attacher }) => attacher === driver);
+}
+
+/** A volume is attached to one node at a time, and its pod does not start before it is. */
+function reconcileAttachments(world: World, detaching: Detaching): void {
+  const { store, podReadyAt, isBeginning } = internalsOf(world);
+  const isWorking =
+    isBeginning || isAnyRunning(world, controller.namespace, ["app", controller.name]);
+  const uses = claimsInUse(world, storageClassName).map(({ claim, pod, node }) => {
+    const volume = volumeOf(world, claim);
+    return { volume, node, name: `csi-${volume}-${node}`, uid: pod.metadata.uid ?? "" };
+  });
+  for (const attachment of attachmentsOf(world)) {
+    if (uses.some(({ name }) => name === attachment.name))
+      detaching.detachedAt.delete(attachment.name);
+    else if (isWorking) detach(world, attachment, detaching);
+  }
+  for (const { volume, node, name, uid } of uses) {
+    const isFree = attachmentsOf(world).every(
+      ({ source }) => source.persistentVolumeName !== volume,
+    );
+    if (isFree && isWorking)
+      store.create({
+        apiVersion: "storage.k8s.io/v1",
+        kind: "VolumeAttachment",
+        metadata: { name },
+        spec: { attacher: driver, nodeName: node, source: { persistentVolumeName: volume } },
+        status: { attached: true },
+      });
+    if (store.peek("VolumeAttachment", undefined, name) === undefined)
+      podReadyAt.set(uid, Infinity);
+    else if (podReadyAt.get(uid) === Infinity) {
+      const readyAt = world.clock.now() + world.options.durations.podStart;
+      podReadyAt.set(uid, readyAt);
+      detaching.requeueAt(readyAt);
+    }
+  }
+}
+
+function volumeOf(world: World, claim: KubernetesObject): string {
+  return (
+    (claim.spec as { volumeName?: string }).volumeName ??
+    bindClaim(world, claim, (volumeHandle) => ({
+      accessModes: ["ReadWriteOnce"],
+      capacity: { storage: "10Gi" },
+      storageClassName,
+      csi: { driver, volumeHandle },
+    }))
+  );
+}
+
+/** How long Kubernetes waits for a kubelet to report an unmount before it detaches anyway, in milliseconds. */
+const forceDetachMs = 360_000;
+
+function detach(
+  world: World,
+  { name, nodeName }: { readonly name: string; readonly nodeName: string },
+  { detachedAt, detachMs, requeueAt }: Detaching,
+): void {
+  const now = world.clock.now();
+  const isSilent = world.nodes.get(nodeName)?.kubelet.isReporting === false;
+  const fromNow = now + detachMs + (isSilent ? forceDetachMs : 0);
+  const at = Math.min(detachedAt.get(name) ?? Infinity, fromNow);
+  detachedAt.set(name, at);
+  if (now < at) {
+    requeueAt(at);
+    return;
+  }
+  detachedAt.delete(name);
+  internalsOf(world).store.delete("VolumeAttachment", undefined, name);
+}
