@@ -12,6 +12,7 @@ const arrows = {
   "provider/ports": core,
   "provider/health-checks": core,
   "provider/storage": core,
+  "provider/disruption": core,
   "provider/inputs": [
     "provider/model",
     "provider/errors",
@@ -22,7 +23,7 @@ const arrows = {
   "provider/record": [...core, "provider/verify/wait-for"],
   "provider/observe": [...core, "provider/record/fallbacks"],
   "provider/verify": core,
-  "provider/rehearse": core,
+  "provider/rehearse": [...core, "provider/disruption"],
   "provider/run": [
     ...core,
     "provider/plan",
@@ -30,6 +31,7 @@ const arrows = {
     "backup",
     "provider/health-checks",
     "provider/storage",
+    "provider/disruption",
     "provider/observe/(?:summary|identity)",
   ],
   "provider/talosctl": [...core, "provider/system/run-child"],

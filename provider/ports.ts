@@ -225,6 +225,12 @@ export interface PodFacts {
   readonly finalizers: readonly string[];
   /** The scheduler may put it on a cordoned node. */
   readonly toleratesCordon: boolean;
+  /** Present if it ends by itself, as pods of Jobs and CI runners do. */
+  readonly runsToCompletion?: true;
+  /** Why it makes no progress towards Ready, such as `Unschedulable` or `CrashLoopBackOff`; absent otherwise. */
+  readonly stalled?: string;
+  /** Present while it terminates: how long it may take. */
+  readonly deletionGraceSeconds?: number;
 }
 
 export interface BudgetFacts {
@@ -243,6 +249,10 @@ export interface BudgetFacts {
   readonly expectedPods: number;
   /** What made it and may take it away; undefined for one that people wrote. */
   readonly controller: PodFacts["controller"];
+  /** Pods that it selects and that are not ready; absent if there are none. */
+  readonly unreadyPods?: readonly PodFacts[];
+  /** Pods that it does not select, of the controllers of those that it does; absent if there are none. */
+  readonly siblingPods?: readonly PodFacts[];
 }
 
 export type EvictionResult =
@@ -274,6 +284,7 @@ export interface KubernetesApi {
   nodes(): Promise<readonly KubernetesNodeFacts[]>;
   systemPods(): Promise<readonly PodFacts[]>;
   podsOnNode(node: string): Promise<readonly PodFacts[]>;
+  podsIn(namespace: string): Promise<readonly PodFacts[]>;
   budgets(): Promise<readonly BudgetFacts[]>;
   /**
    * Of each kind that may be counted, in the order of `countedResources`; one that the credential may not list is

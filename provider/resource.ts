@@ -211,9 +211,20 @@ export interface WorkersArgs {
 
 /** How to drain a node before it goes down. Disruption budgets are respected, unless `allow` has `force-drain`. */
 export interface DrainArgs {
-  /** Longest time to drain one node, in seconds. Default 300. */
+  /**
+   * Time to drain one node, in seconds. It is granted up to twelve times while the remaining pods only wait for an
+   * operator, a starting replica or their grace period. Default 300.
+   */
   timeoutSeconds?: pulumi.Input<number>;
-  /** What to do with pods that no controller recreates. Default `refuse`. */
+  /**
+   * Longest wait before a node is cordoned, in seconds: for storage that is rebuilding, a PodDisruptionBudget that
+   * will reopen, or a pod that is about to finish. Default 3600.
+   */
+  waitSeconds?: pulumi.Input<number>;
+  /**
+   * What to do with pods that no controller recreates. With `refuse`, those that run to completion, such as CI jobs,
+   * are waited for. Default `refuse`.
+   */
   barePods?: pulumi.Input<DrainPolicy>;
   /** What to do with pods that have emptyDir volumes, whose data is lost. Default `evict`. */
   localData?: pulumi.Input<DrainPolicy>;
@@ -400,8 +411,8 @@ export interface TalosClusterVersionArgs {
   /** Kept as a secret. Default: no alert is silenced. */
   silences?: pulumi.Input<SilencesArgs>;
   /**
-   * What to do if a volume of Longhorn or Rook Ceph would lose its last good copy with a node: `warn` (default),
-   * `wait` until it has another one, or `off`.
+   * What to do if a volume of Longhorn or Rook Ceph would lose its last good copy with a node. `warn` (default)
+   * waits only where the storage would block the drain anyway, `wait` always waits for another copy, `off` does not check.
    */
   storage?: pulumi.Input<"warn" | "wait" | "off">;
   /** The lease that prevents two upgrades at once. */

@@ -55,6 +55,7 @@ config:
   # How nodes are emptied; disruption budgets are always respected.
   # pulumi-talos-upgrade:drain:
   #   timeoutSeconds: 300
+  #   waitSeconds: 3600     # before the cordon: for storage rebuilds, PDBs that reopen, CI jobs
   #   barePods: refuse      # pods that nothing would recreate: evict or refuse
   #   localData: evict      # pods with emptyDir volumes: evict or refuse
   #   leave: app=cache      # these pods go down with their node

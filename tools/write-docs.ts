@@ -110,7 +110,9 @@ const settings = `## Settings of the stack
 | the settings have a namespace of their own: \`cluster:talosVersion\` | \`stackSettings({ namespace: "cluster" })\` |
 | your program decides about an argument | \`{ ...stackSettings(), nodes }\` |
 
-To set a list or a part of an object, type \`pulumi config set --path 'maintenanceWindows[0].start' 22:00\`. If your program reads settings one by one, a preview warns of those that it leaves out.`;
+To set a list or a part of an object, type \`pulumi config set --path 'maintenanceWindows[0].start' 22:00\`. An object in the stack replaces the object of the same name in \`Pulumi.yaml\`; they are not merged, so repeat the keys that you want to keep. A list also takes one value (\`pulumi config set allow control-plane-downtime\`) or JSON. Change such a list by setting it whole: \`--path 'allow[1]'\` discards it. Whole numbers and booleans are accepted as text, and the reverse. In every path, \`~/\` is the home directory. A talosconfig or kubeconfig may be base64-encoded.
+
+If your program reads settings one by one, a preview warns of those that it leaves out.`;
 
 /** The page docs/arguments.md: all arguments and outputs, from their doc comments. */
 function argumentsPage(): string {

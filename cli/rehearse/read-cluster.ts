@@ -34,7 +34,7 @@ export async function readCluster(
       inspection.kubernetes.pods(),
       inspection.kubernetes.persistentVolumes(),
       kubernetes.budgets(),
-      tryOutside(request, { cluster: name, now, outside: joints.outside }),
+      tryOutside(request, { cluster: name, now, kubernetes, outside: joints.outside }),
     ]);
     const copy = copyCluster({
       ...{ cluster: name, snapshot, plan: planned.plan, request, given },

@@ -145,6 +145,7 @@ export const argumentsSchema = z.strictObject({
     .strictObject(
       {
         timeoutSeconds: seconds.optional(),
+        waitSeconds: seconds.optional(),
         barePods: drainPolicy.optional(),
         localData: drainPolicy.optional(),
         leave: chosenLabels.optional(),

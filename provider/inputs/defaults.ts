@@ -35,6 +35,7 @@ export const defaultLease: LeaseRequest = {
  */
 export const defaultDrain: DrainRequest = {
   timeoutMs: 5 * minute,
+  waitMs: 60 * minute,
   barePods: "refuse",
   localData: "evict",
 };

@@ -130,6 +130,7 @@ function buildRequest(data: Arguments, urn: unknown, context: InputContext): Req
     canaryRebootMode: data.canaryRebootMode ?? data.rebootMode ?? defaultRebootMode,
     drain: {
       timeoutMs: data.drain?.timeoutSeconds ?? defaultDrain.timeoutMs,
+      waitMs: data.drain?.waitSeconds ?? defaultDrain.waitMs,
       barePods: data.drain?.barePods ?? defaultDrain.barePods,
       localData: data.drain?.localData ?? defaultDrain.localData,
     },

@@ -9,11 +9,12 @@ import type {
 import { claimsOf, isSelected, parseQuantity } from "../model/kubernetes-objects";
 import { parseVersion } from "../model/version";
 import { type BudgetFacts, type KubernetesNodeFacts, type PodFacts, PortError } from "../ports";
-import type {
-  Capacity,
-  NodeCapacityFacts,
-  PersistentVolumeFacts,
-  PlacedPodFacts,
+import {
+  type Capacity,
+  hasFinished,
+  type NodeCapacityFacts,
+  type PersistentVolumeFacts,
+  type PlacedPodFacts,
 } from "../ports/inspection";
 
 const controlPlaneLabel = "node-role.kubernetes.io/control-plane";
@@ -75,7 +76,40 @@ export function podFacts(pod: V1Pod): PodFacts {
     terminating: pod.metadata?.deletionTimestamp !== undefined,
     finalizers: pod.metadata?.finalizers ?? [],
     toleratesCordon: (pod.spec?.tolerations ?? []).some(isForCordon),
+    ...progressOf(pod),
   };
+}
+
+function progressOf(
+  pod: V1Pod,
+): Pick<PodFacts, "runsToCompletion" | "stalled" | "deletionGraceSeconds"> {
+  const stalled = stallReason(pod);
+  const deletionGraceSeconds = pod.metadata?.deletionGracePeriodSeconds;
+  return {
+    ...(runsToCompletion(pod) ? { runsToCompletion: true } : {}),
+    ...(stalled === undefined ? {} : { stalled }),
+    ...(deletionGraceSeconds === undefined ? {} : { deletionGraceSeconds }),
+  };
+}
+
+/** Operators give long-lived pods the same restart policies, and so do `kubectl run` and `kubectl debug`. */
+function runsToCompletion(pod: V1Pod): boolean {
+  const owner = controllerOf(pod)?.kind;
+  if (owner === "Job") return true;
+  if (!["Never", "OnFailure"].includes(pod.spec?.restartPolicy ?? "")) return false;
+  if (owner !== undefined) return !["VirtualMachineInstance", "InstanceManager"].includes(owner);
+  const isInteractive = pod.spec?.containers.some(({ tty }) => tty === true) ?? false;
+  return !isInteractive && pod.metadata?.labels?.["run"] !== pod.metadata?.name;
+}
+
+const failedStart = /BackOff$|^ErrImage|^InvalidImageName$|^CreateContainer(?:Config)?Error$/;
+
+function stallReason({ status }: V1Pod): string | undefined {
+  const scheduled = status?.conditions?.find(({ type }) => type === "PodScheduled");
+  if (scheduled?.status === "False") return scheduled.reason ?? "Unschedulable";
+  return [...(status?.initContainerStatuses ?? []), ...(status?.containerStatuses ?? [])]
+    .map(({ state }) => state?.waiting?.reason ?? "")
+    .find((reason) => failedStart.test(reason));
 }
 
 function controllerOf({ metadata }: V1Pod | V1PodDisruptionBudget): PodFacts["controller"] {
@@ -104,13 +138,23 @@ function hasCondition(
 export function budgetFacts(budget: V1PodDisruptionBudget, pods: readonly PodFacts[]): BudgetFacts {
   const namespace = budget.metadata?.namespace ?? "";
   const { currentHealthy = 0, desiredHealthy = 0 } = budget.status ?? {};
+  const alive = pods.filter(
+    (pod) => pod.namespace === namespace && !pod.terminating && !hasFinished(pod),
+  );
+  const selected = new Set(alive.filter((pod) => isSelected(budget.spec?.selector, pod.labels)));
+  const owners = new Set([...selected].map(ownerKey));
+  const unreadyPods = [...selected].filter(({ ready }) => !ready);
+  const siblingPods = alive.filter(
+    (pod) => pod.controller !== undefined && !selected.has(pod) && owners.has(ownerKey(pod)),
+  );
   return {
     namespace,
     name: budget.metadata?.name ?? "",
-    pods: pods
-      .filter((pod) => pod.namespace === namespace && isGuardable(pod))
-      .filter((pod) => isSelected(budget.spec?.selector, pod.labels))
-      .map(({ name }) => name),
+    // Eviction ignores PDBs for pods that have not started, have finished or are terminating (Kubernetes:
+    // pkg/registry/core/pod/storage/eviction.go, canIgnorePDB).
+    pods: [...selected].filter(({ phase }) => phase !== "Pending").map(({ name }) => name),
+    ...(unreadyPods.length === 0 ? {} : { unreadyPods }),
+    ...(siblingPods.length === 0 ? {} : { siblingPods }),
     disruptionsAllowed: budget.status?.disruptionsAllowed ?? 0,
     currentHealthy,
     desiredHealthy,
@@ -122,12 +166,8 @@ export function budgetFacts(budget: V1PodDisruptionBudget, pods: readonly PodFac
   };
 }
 
-/**
- * Eviction ignores budgets for pods that are over, not begun or on their way out (Kubernetes:
- * pkg/registry/core/pod/storage/eviction.go, canIgnorePDB).
- */
-function isGuardable({ phase, terminating }: PodFacts): boolean {
-  return !terminating && !["Succeeded", "Failed", "Pending"].includes(phase);
+function ownerKey({ controller }: PodFacts): string {
+  return `${controller?.kind ?? ""}/${controller?.name ?? ""}`;
 }
 
 /** What the API server fills in where a pod names none (Kubernetes: pkg/apis/core/v1/defaults.go). */

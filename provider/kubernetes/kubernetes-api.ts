@@ -93,6 +93,7 @@ async function patchNode(client: Client, node: string, body: object): Promise<vo
 function podCalls(client: Client, read: ReadCluster) {
   return {
     systemPods: () => podsOf("kube-system", read),
+    podsIn: (namespace) => podsOf(namespace, read),
     podsOnNode: (node) =>
       read(`list pods of node ${node}`, async (open) => {
         const fieldSelector = `spec.nodeName=${node}`;

@@ -151,6 +151,7 @@ export async function askPermission(
     group,
     resource,
     ...(subresource === undefined ? {} : { subresource }),
+    ...(call.name === undefined ? {} : { name: call.name }),
   };
   const inNamespace = namespace === "" ? {} : { namespace };
   const answer = (await client.ask({

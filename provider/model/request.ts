@@ -18,9 +18,14 @@ export type Parallelism =
 /** What our drain does with pods that nothing would recreate or that hold data on the node. */
 export type DrainPolicy = "evict" | "refuse";
 
+/** How often a drain is granted its timeout while the remaining pods are still on their way. */
+export const drainRounds = 12;
+
 export interface DrainRequest {
   /** Longest time for emptying one node, in milliseconds. */
   readonly timeoutMs: number;
+  /** Longest wait before a cordon for what resolves itself, such as a storage rebuild, in milliseconds. */
+  readonly waitMs: number;
   /** Pods without a controller. */
   readonly barePods: DrainPolicy;
   /** Pods with emptyDir volumes. */

@@ -94,6 +94,8 @@ export interface ApiCall {
   readonly resource: string;
   /** Empty for objects of the whole cluster, and for those of all namespaces. */
   readonly namespace: string;
+  /** Of the one object that the call is about. A rule with `resourceNames` matches only such calls. */
+  readonly name?: string;
 }
 
 /** The pod in which we run ourselves, on whatever cluster that is. */
@@ -174,4 +176,11 @@ export function operatorOf(
 /** A pod that has finished holds no resources and needs no eviction. */
 export function hasFinished({ phase }: Pick<PodFacts, "phase">): boolean {
   return phase === "Succeeded" || phase === "Failed";
+}
+
+/** The Deployment of a ReplicaSet's pod, so that both halves of a rollout count as one workload; else its controller. */
+export function workloadOf({ controller, labels }: PodFacts): PodFacts["controller"] {
+  const suffix = `-${labels["pod-template-hash"] ?? "/"}`;
+  if (controller?.kind !== "ReplicaSet" || !controller.name.endsWith(suffix)) return controller;
+  return { kind: "Deployment", name: controller.name.slice(0, -suffix.length) };
 }

@@ -1,3 +1,4 @@
+import type { FailClosedWebhook } from "../disruption/webhooks";
 import { UpgradeError } from "../errors/upgrade-error";
 import type { Plan, UpgradeKubernetes, UpgradeNode } from "../model/plan";
 import type { Request } from "../model/request";
@@ -27,7 +28,7 @@ import {
   type VolumeFacts,
 } from "../ports/inspection";
 import { isSelected } from "../model/kubernetes-objects";
-import { type Node, takesPods } from "../model/node";
+import type { Node } from "../model/node";
 import { groupBy, nameOf } from "../model/texts";
 import { isAtLeastMinor } from "../model/version";
 
@@ -89,6 +90,7 @@ export interface Facts {
   readonly pods: readonly PlacedPodFacts[] | undefined;
   readonly capacities: readonly NodeCapacityFacts[] | undefined;
   readonly persistentVolumes: readonly PersistentVolumeFacts[] | undefined;
+  readonly webhooks?: readonly FailClosedWebhook[] | undefined;
   readonly leases: LeaseFacts | undefined;
   readonly deprecatedCalls: readonly DeprecatedCalls[] | undefined;
   readonly customResources: readonly string[] | undefined;
@@ -140,41 +142,10 @@ function withoutStop(message: string): string {
   return message.replace(/\.$/, "");
 }
 
-/** A cordon shows as a taint, too (Kubernetes: pkg/controller/nodelifecycle); whether it lasts is another question. */
-const cordonTaint = "node.kubernetes.io/unschedulable";
-
-/**
- * Whether a pod's node selector and tolerations let it run on a node. What it is not known to tolerate it
- * does tolerate where it runs: those taints are `tolerated`.
- */
-export function accepts(
-  { labels, taints }: NodeCapacityFacts,
-  { nodeSelector, tolerations }: PlacedPodFacts,
-  tolerated: readonly string[],
-): boolean {
-  const known = [cordonTaint, ...tolerated, ...(tolerations ?? [])];
-  const isTolerated = (key: string): boolean => known.includes(key) || known.includes("*");
-  return (
-    taints.every(isTolerated) &&
-    Object.entries(nodeSelector).every(([key, value]) => labels[key] === value)
-  );
-}
-
-/**
- * Tells whether any other node would take a pod, room aside. A node that is not Ready counts: it may be back
- * by then. Where capacities could not be read, every pod has a place.
- */
-export function placeFinder({ capacities, snapshot }: Facts): (pod: PlacedPodFacts) => boolean {
-  if (capacities === undefined) return () => true;
-  const marks = new Map(snapshot.nodes.map(({ name, cordonMark }) => [name, cordonMark]));
-  const places = capacities.filter(({ node, unschedulable }) =>
-    takesPods({ unschedulable, cordonMark: marks.get(node) }),
-  );
-  const taints = new Map(capacities.map((capacity) => [capacity.node, capacity.taints]));
-  return (pod) =>
-    places.some(
-      (place) => place.node !== pod.node && accepts(place, pod, taints.get(pod.node) ?? []),
-    );
+/** The only node of a cluster is not drained: its pods shut down with it. */
+export function isSingleNode({ snapshot }: Pick<Facts, "snapshot">): boolean {
+  const { nodes, unreadable, strays = [] } = snapshot;
+  return nodes.length + unreadable.length + strays.length === 1;
 }
 
 /** A node that is drained, with the pods that must leave it, sorted by name. */
@@ -241,7 +212,7 @@ export function reachesKubernetesMinor(plan: Plan, minor: number): boolean {
 /** What a rehearsal asks of the world. It only reads. */
 export interface RehearsalPorts {
   readonly talos: Pick<TalosApi, "machineConfiguration"> & TalosInspection;
-  readonly kubernetes: Pick<KubernetesApi, "budgets"> & KubernetesInspection;
+  readonly kubernetes: Pick<KubernetesApi, "budgets" | "objects"> & KubernetesInspection;
   readonly clock: Pick<Clock, "now">;
 }
 

@@ -1,3 +1,4 @@
+import { readFailClosedWebhooks } from "../disruption/webhooks";
 import { type BudgetFacts, PortError, timeOfDay } from "../ports";
 import type {
   ApiCall,
@@ -11,6 +12,7 @@ import {
   type Attempts,
   attemptsNotedIn,
   type Facts,
+  isSingleNode,
   kubernetesMoves,
   type LeaseFacts,
   rebootedNodes,
@@ -28,6 +30,7 @@ export async function readFacts(input: RehearsalInput): Promise<Facts> {
   const { snapshot, plan, request, ports } = input;
   const unread: Unread[] = [];
   const attempt = attemptsNotedIn(unread);
+  const webhooks = readWebhooks(input, attempt);
   // The calls for every node come last: what stands before them is waited for longest.
   const [rejected, manifests, cluster, denied, unreachedByTalosctl, volumes, staged, access] =
     await Promise.all([
@@ -41,6 +44,7 @@ export async function readFacts(input: RehearsalInput): Promise<Facts> {
       attempt({ what: "the talosconfig's certificate", read: () => ports.talos.access() }),
     ]);
   return {
+    webhooks: await webhooks,
     snapshot,
     plan,
     request,
@@ -96,6 +100,15 @@ async function readCluster(input: RehearsalInput, attempt: Attempts): Promise<Cl
   };
 }
 
+async function readWebhooks(input: RehearsalInput, attempt: Attempts): Promise<Facts["webhooks"]> {
+  if (rebootedNodes(input).length === 0) return undefined;
+  const { ports, request } = input;
+  return attempt({
+    what: "the admission webhooks",
+    read: () => readFailClosedWebhooks(ports.kubernetes, request.lease.namespace),
+  });
+}
+
 async function readDenied(input: RehearsalInput, attempt: Attempts): Promise<readonly ApiCall[]> {
   const { kubernetes } = input.ports;
   const what = "what the kubeconfig's user may do";
@@ -105,7 +118,15 @@ async function readDenied(input: RehearsalInput, attempt: Attempts): Promise<rea
       return isPermitted === false ? [call] : [];
     }),
   );
-  return judged.flat();
+  const denied = judged.flat();
+  const isLeaseCreation = ({ resource, verb }: ApiCall): boolean =>
+    resource === "leases" && verb === "create";
+  if (!denied.some(isLeaseCreation)) return denied;
+  // A Lease that was created beforehand, for example by Helm, is only read and updated.
+  const { namespace, name } = input.request.lease;
+  const reference = { apiVersion: "coordination.k8s.io/v1", kind: "Lease", namespace, name };
+  const lease = await kubernetes.object(reference).catch(() => undefined);
+  return lease === undefined ? denied : denied.filter((call) => !isLeaseCreation(call));
 }
 
 /** Why it does not get there. */
@@ -159,17 +180,18 @@ export function neededCalls(
 ): readonly ApiCall[] {
   const { lease, allow } = input.request;
   const leases = { group: "coordination.k8s.io", resource: "leases", namespace: lease.namespace };
-  const verbs = ["get", "create", "update"];
-  const ofLease = verbs.map((verb) => ({ ...leases, verb }));
+  // RBAC cannot restrict `create` by name.
+  const ofLease = [
+    { ...leases, verb: "get", name: lease.name },
+    { ...leases, verb: "create" },
+    { ...leases, verb: "update", name: lease.name },
+  ];
   if (rebootedNodes(input).length === 0) return ofLease;
+  const ofNodes = { group: "", resource: "nodes", namespace: "", verb: "patch" };
+  if (isSingleNode(input)) return [...ofLease, ofNodes];
   const pods = { group: "", namespace: "" };
   const forced = allow.includes("force-drain")
     ? [{ ...pods, resource: "pods", verb: "delete" }]
     : [];
-  return [
-    ...ofLease,
-    { group: "", resource: "nodes", namespace: "", verb: "patch" },
-    { ...pods, resource: "pods/eviction", verb: "create" },
-    ...forced,
-  ];
+  return [...ofLease, ofNodes, { ...pods, resource: "pods/eviction", verb: "create" }, ...forced];
 }

@@ -33,6 +33,7 @@ import {
   runningJobs,
 } from "./rules/pods";
 import { refusedSettings } from "./rules/refused-settings";
+import { failClosedWebhooks } from "./rules/webhooks";
 
 /**
  * Finds everything that would get in the plan's way, and changes nothing. What could not be read is a finding
@@ -71,6 +72,7 @@ export const rules: readonly Rule[] = [
   stagedConfigurations,
   blockingBudgets,
   manyBudgets,
+  failClosedWebhooks,
   refusedPods,
   localVolumes,
   longGracePeriods,

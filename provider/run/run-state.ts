@@ -49,6 +49,14 @@ export interface Timing {
   readonly ms: number;
 }
 
+/** What was already so before the run, and is therefore not waited for. */
+interface Baseline {
+  /** `namespace/name` of the PodDisruptionBudgets that allowed no disruption. */
+  readonly closedPdbs: ReadonlySet<string>;
+  /** UIDs of the pods that were not ready. */
+  readonly unreadyPods: ReadonlySet<string>;
+}
+
 /** What a run has done so far and cannot be seen on the cluster. */
 interface RunRecord {
   backup: BackupState | undefined;
@@ -73,6 +81,8 @@ interface RunRecord {
   readonly inFlight: Set<string>;
   /** Names of workloads whose second replica did not come in time: it is not waited for again. */
   readonly withoutSecond: Set<string>;
+  /** The cluster before the run's first change; undefined until it has been read. */
+  baseline: Baseline | undefined;
   /** The Kubernetes version that this run has brought about; undefined before, and while it moves on. */
   kubernetesVersion: Version | undefined;
   /** Kubernetes has moved, and the checks have not yet passed on it. */
@@ -117,6 +127,7 @@ export function newRecord(): RunRecord {
     lifted: new Set(),
     inFlight: new Set(),
     withoutSecond: new Set(),
+    baseline: undefined,
     kubernetesVersion: undefined,
     hasUnverifiedKubernetes: false,
     hasUnverifiedTalos: false,

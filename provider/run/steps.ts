@@ -8,6 +8,7 @@ import {
   recordVersions,
 } from "./steps/prepare";
 import { prepareInstallerImages, pullInstallerImages } from "./steps/images";
+import { checkDrains } from "./steps/check-drains";
 import { checkHealth } from "./steps/check-health";
 import { liftFallbacks, restoreCordons } from "./steps/restore";
 import { updateProfile, verifyCluster, verifyKubernetes, verifyTalos } from "./steps/finish";
@@ -19,6 +20,7 @@ export const steps = {
   first: [
     checkHealth,
     askOwnChecks,
+    checkDrains,
     recordVersions,
     backUpEtcd,
     beginHooks,

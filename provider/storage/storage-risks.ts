@@ -1,5 +1,7 @@
 import { groupBy, listed } from "../model/texts";
-import type { Fields } from "../model/fields";
+import { configSetCommand } from "../errors/config-command";
+import { type Fields, fieldsOf, listOf } from "../model/fields";
+import { isSelected } from "../model/kubernetes-objects";
 import type { Finding, Plan } from "../model/plan";
 import type { Request } from "../model/request";
 import { type KubernetesApi, type ObjectSelection, PortError } from "../ports";
@@ -35,7 +37,20 @@ export async function storageRisks(
       return [{ kind: "unclear", reason, command } satisfies StorageRisk];
     }),
   );
-  return risks.flat();
+  const all = risks.flat();
+  if (all.length === 0) return all;
+  const nodes = await kubernetes.objects({ apiVersion: "v1", kind: "Node", namespace: undefined });
+  return nodes?.length === 1 ? all.map(onSingleNode) : all;
+}
+
+/** A single node is not drained, and no copy can be rebuilt on another one. */
+function onSingleNode({ kind, reason, command }: StorageRisk): StorageRisk {
+  return { kind: kind === "last-copy" ? "only-copy" : kind, reason, command };
+}
+
+/** Whether the storage holds the drain until it has rebuilt another copy. */
+export function isRebuilding({ kind, drain }: StorageRisk): boolean {
+  return kind === "last-copy" && drain !== undefined;
 }
 
 /** An API server that has just started lists no custom resources yet, but has their definitions. */
@@ -62,7 +77,7 @@ export function describeRisks(risks: readonly StorageRisk[]): string {
 
 interface Previewed {
   readonly plan: Pick<Plan, "changes">;
-  readonly request: Pick<Request, "storage" | "allow">;
+  readonly request: Pick<Request, "storage" | "allow" | "leftPods">;
   /** The time of day. */
   readonly now: number;
   readonly cluster: { readonly kubernetes: Pick<KubernetesApi, "objects"> };
@@ -84,6 +99,8 @@ export async function previewStorage({
         : [],
     ),
   );
+  const evictsManager = (node: string): Promise<boolean> =>
+    evictsInstanceManager(kubernetes, node, request.leftPods).catch(() => false);
   const findings: Finding[] = [];
   for (const node of nodes) {
     const risks = await storageRisks(kubernetes, { node, away: [], now }).catch(
@@ -93,10 +110,30 @@ export async function previewStorage({
       },
     );
     if (risks instanceof PortError) return unread(risks, request.storage);
-    findings.push(...findingsOf(node, risks, request));
+    const isHeld = risks.some(({ drain }) => drain === "blocked") && (await evictsManager(node));
+    findings.push(...findingsOf(node, risks, { ...request, isHeld }));
   }
   const alike = groupBy(findings, ({ code, message }) => `${code} ${message}`);
   return [...alike.values()].flatMap(together);
+}
+
+/** Longhorn holds a drain through the PDB of its instance manager, unless `drain.leave` leaves that pod alone. */
+async function evictsInstanceManager(
+  kubernetes: StorageReads,
+  node: string,
+  leftPods: Request["leftPods"],
+): Promise<boolean> {
+  const pods = await kubernetes.objects({
+    apiVersion: "v1",
+    kind: "Pod",
+    namespace: undefined,
+    node,
+  });
+  return (pods ?? []).some(({ metadata }) => {
+    const { ownerReferences, labels } = fieldsOf(metadata);
+    const isManager = listOf(ownerReferences).some(({ kind }) => kind === "InstanceManager");
+    return isManager && !isSelected(leftPods, fieldsOf(labels) as Record<string, string>);
+  });
 }
 
 /** What is true of many nodes is told once. */
@@ -127,23 +164,29 @@ function unread({ kind, message }: PortError, storage: Request["storage"]): read
 function findingsOf(
   node: string,
   risks: readonly StorageRisk[],
-  { storage, allow }: Previewed["request"],
+  { storage, allow, isHeld }: Previewed["request"] & { readonly isHeld: boolean },
 ): readonly Finding[] {
   // It deletes what Longhorn's budget guards.
   const isForced = allow.includes("force-drain");
-  const groups = groupBy(risks, ({ kind, drain = "" }) => `${kind} ${drain}`);
+  const groups = groupBy(
+    risks,
+    ({ kind, drain = "", policy = "" }) => `${kind} ${drain} ${policy}`,
+  );
   return [...groups.values()].flatMap((alike) => {
     const [risk] = alike;
     if (risk === undefined) return [];
-    const waits = storage === "wait" && risk.kind !== "only-copy";
+    const waits = isRebuilding(risk) || (storage === "wait" && risk.kind !== "only-copy");
     const outcome = waits ? "" : `: ${outcomeOf(risk)}`;
+    const isBlocked = !waits && !isForced && isHeld && risk.drain === "blocked";
     const remedy = waits
       ? "pulumi up waits until that is over."
-      : remedies[(isForced ? undefined : risk.drain) ?? risk.kind];
+      : isBlocked
+        ? policyRemedy(risk)
+        : remedies[risk.kind];
     return [
       {
         code: codes[risk.kind],
-        severity: "warning",
+        severity: isBlocked ? "blocker" : "warning",
         node,
         message: `${describeRisks(alike)}${outcome}.`,
         remedy: `${remedy} To see more: ${risk.command}.`,
@@ -158,17 +201,22 @@ const codes = {
   unclear: "storage-unclear",
 } as const;
 
+const alwaysWait = configSetCommand("storage", "wait");
+
 const remedies = {
   "only-copy": "Add a copy first if it must not pause.",
-  "last-copy": "Set storage: wait, so that the node waits for another good copy.",
-  unclear: "Repair it first, or set storage: wait, so that the node waits for it.",
-  blocked:
-    'pulumi up will stop there. Add a copy first, or let such nodes go: kubectl patch settings.longhorn.io node-drain-policy -n longhorn-system --type merge -p \'{"value":"allow-if-replica-is-stopped"}\'.',
-  "moves-copy": "Set drain.timeoutSeconds to more than that takes.",
+  "last-copy": `To wait for another good copy: ${alwaysWait}.`,
+  unclear: `Repair it first, or wait for it: ${alwaysWait}.`,
 } as const;
 
+function policyRemedy({ policy = "allow-if-replica-is-stopped" }: StorageRisk): string {
+  return `Add a replica on another node, or accept that the volume is down during the reboot: kubectl patch settings.longhorn.io node-drain-policy -n longhorn-system --type merge -p '{"value":"${policy}"}'.`;
+}
+
 /** Each kind is listed once, however many nodes are looked at. */
-function listingOnce({ objects }: Pick<KubernetesApi, "objects">): Pick<KubernetesApi, "objects"> {
+export function listingOnce({
+  objects,
+}: Pick<KubernetesApi, "objects">): Pick<KubernetesApi, "objects"> {
   const lists = new Map<string, Promise<readonly Fields[] | undefined>>();
   return {
     objects: (selection: ObjectSelection) => {

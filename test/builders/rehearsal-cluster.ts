@@ -202,6 +202,7 @@ export function portsOf(cluster: RehearsalCluster): RehearsalPorts {
     },
     kubernetes: {
       budgets: () => Promise.resolve(cluster.budgets),
+      objects: () => Promise.resolve(undefined),
       pods: () => Promise.resolve(cluster.pods),
       capacities: () => Promise.resolve(cluster.capacities),
       persistentVolumes: () => Promise.resolve(cluster.persistentVolumes),

@@ -31,7 +31,7 @@ export function buildRequest(request: Partial<Request> = {}): Request {
     workerGroups: [],
     rebootMode: "default",
     canaryRebootMode: "default",
-    drain: { timeoutMs: 300_000, barePods: "refuse", localData: "evict" },
+    drain: { timeoutMs: 300_000, waitMs: 3_600_000, barePods: "refuse", localData: "evict" },
     leftPods: undefined,
     brokenPods: undefined,
     varyingResources: [],

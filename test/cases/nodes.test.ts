@@ -25,7 +25,7 @@ function rebootedInto(kind: "maintenance-mode" | "node-stays-down", node: string
 describe("a node that cannot be read", () => {
   it("since its machine is gone for good is forgotten once its Node is deleted", async () => {
     const node = "demo-worker-2";
-    const { preview, world } = rebootedInto("node-stays-down", node);
+    const { preview, world } = rebootedInto("node-stays-down", node, 3);
     const told = await preview();
     assert.match(told, new RegExp(`gone for good, type: kubectl delete node ${node}`));
     world.kubernetes.delete("Node", undefined, node);

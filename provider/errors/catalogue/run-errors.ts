@@ -1,14 +1,13 @@
+import { configSetCommand } from "../config-command";
 import type { ErrorEntry } from "../error-entry";
 
 const again = "run pulumi up again: it skips what is done.";
 
-/** What makes a budget let pods go. An operator writes its own anew. */
-function releaseBy(operator: unknown, budget: string): string {
-  if (operator === "InstanceManager")
-    return "Longhorn keeps this budget while the node has the last copy of a volume: add a copy, or set its node-drain-policy to allow-if-replica-is-stopped";
-  if (typeof operator === "string" && operator !== "")
-    return `See why the operator of ${operator} does not release its pods when their node is cordoned`;
-  return `Add replicas or get them ready, or relax the budget (kubectl edit pdb ${budget.replace(/^(.+)\//, "-n $1 ")})`;
+/** Advice for a request that the API server rejected because an admission webhook is down; else undefined. */
+function webhookAdvice(reason: unknown): string | undefined {
+  const name = /failed calling webhook "([^"]+)"/.exec(String(reason))?.[1];
+  if (name === undefined) return undefined;
+  return `Admission webhook ${name} is down and has failurePolicy: Fail. Make its pods ready, or set failurePolicy: Ignore for the upgrade (find it with: kubectl get validatingwebhookconfigurations,mutatingwebhookconfigurations). Then ${again}`;
 }
 
 export const runErrors = {
@@ -35,7 +34,7 @@ export const runErrors = {
   CLUSTER_CALL_FAILED: {
     title: "A call to the cluster failed.",
     why: ({ reason = "it did not answer" }) => `${reason}.`,
-    next: () => `Make the cluster answer, then ${again}`,
+    next: ({ reason }) => webhookAdvice(reason) ?? `Make the cluster answer, then ${again}`,
     blame: "cluster",
   },
   HEALTH_CHECK_FAILED: {
@@ -55,8 +54,8 @@ export const runErrors = {
     title: "The storage cannot spare a node.",
     why: ({ node = "The node", reason = "it has the last good copy of a volume" }) =>
       `${node} cannot go down: ${reason}.`,
-    next: ({ command = "kubectl get pods -A" }) =>
-      `See more with: ${command}. Repair the storage, or set storage: warn to let such nodes go, then ${again}`,
+    next: ({ command = "kubectl get pods -A", longer = "raise drain.waitSeconds" }) =>
+      `Repair the storage (see: ${command}). If it is still rebuilding, wait longer: ${longer}. Then ${again}`,
     blame: "cluster",
   },
   HOOK_FAILED: {
@@ -108,16 +107,15 @@ export const runErrors = {
   DRAIN_REFUSED: {
     title: "The drain settings do not allow evicting a pod.",
     why: ({ node = "the node", pod = "a pod", reason = "" }) => `${pod} on ${node}: ${reason}.`,
-    next: ({ setting = "the drain setting" }) =>
-      `Move or delete the pod, or set ${setting} to evict, then ${again}`,
+    next: ({ setting = "drain.barePods" }) =>
+      `Move or delete the pod, or allow its eviction: ${configSetCommand(String(setting), "evict")}. Then ${again}`,
     blame: "operator",
   },
   DRAIN_BLOCKED: {
-    title: "A disruption budget blocks the drain of a node.",
-    why: ({ node = "the node", budget = "a budget", pods = "a pod", after = "its time", needs }) =>
-      `Budget ${budget} did not let ${pods} go from ${node} within ${after}${needs === undefined ? "" : `: ${needs}`}.`,
-    next: ({ budget = "", operator }) =>
-      `${releaseBy(operator, String(budget))}. Or raise drain.timeoutSeconds, or add "force-drain" to allow to delete such pods. Then ${again}`,
+    title: "A PodDisruptionBudget blocks the drain of a node.",
+    why: ({ node = "the node", reason = "a PDB blocks an eviction", after = "its time" }) =>
+      `${node}: after ${after}, ${reason}.`,
+    next: ({ remedy = "See why with: kubectl get pdb -A." }) => `${remedy} Then ${again}`,
     blame: "cluster",
   },
   DRAIN_HAS_NO_PLACE: {
@@ -132,8 +130,9 @@ export const runErrors = {
     title: "Pods did not leave a node in time.",
     why: ({ node = "the node", after = "its time", pods = "some pods" }) =>
       `After ${after} these were still on ${node}: ${pods}.`,
-    next: ({ cause }) =>
-      `See ${cause === "refused" ? "what refuses their eviction (kubectl get pdb -A, and admission webhooks)" : "why they do not stop (kubectl describe pod)"}, or raise drain.timeoutSeconds, then ${again}`,
+    next: ({ cause, pods, longer = "raise drain.timeoutSeconds" }) =>
+      webhookAdvice(pods) ??
+      `See ${cause === "refused" ? "what refuses their eviction (kubectl get pdb -A, and admission webhooks)" : "why they do not stop (kubectl describe pod)"}, or wait longer: ${longer}. Then ${again}`,
     blame: "cluster",
   },
   GUARDED_POD_LEFT: {
@@ -146,7 +145,8 @@ export const runErrors = {
   CORDON_NOT_RESTORED: {
     title: "Could not restore the cordon of a node as it was before.",
     why: ({ node = "the node", reason = "Kubernetes did not answer" }) => `${node}: ${reason}.`,
-    next: ({ node = "the node" }) =>
+    next: ({ node = "the node", reason }) =>
+      webhookAdvice(reason) ??
       `Make the Kubernetes API answer, then run pulumi up again, or uncordon it: kubectl uncordon ${node}`,
     blame: "cluster",
   },

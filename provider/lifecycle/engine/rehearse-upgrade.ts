@@ -92,6 +92,7 @@ async function rehearseOnCluster(
       kubernetes: {
         ...inspection.kubernetes,
         budgets: () => kubernetes.budgets(),
+        objects: (selection) => kubernetes.objects(selection),
       },
       clock,
     },

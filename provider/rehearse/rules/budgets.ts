@@ -1,40 +1,48 @@
+import {
+  type BlockingPdb,
+  blockingPdbs,
+  describeBlockingPdb,
+  forceDrainAdvice,
+  isManaged,
+  pdbRemedy,
+} from "../../disruption/pdb-outlook";
 import type { Finding, Severity } from "../../model/plan";
 import { takesPods } from "../../model/node";
 import type { BudgetFacts } from "../../ports";
-import { isGuardedBy, isHeldBy, operatorOf, type PlacedPodFacts } from "../../ports/inspection";
-import { type DrainedNode, drainedNodes, type Facts, placeFinder } from "../facts";
+import { isGuardedBy, isHeldBy, type PlacedPodFacts } from "../../ports/inspection";
+import { type DrainedNode, drainedNodes, type Facts, isSingleNode } from "../facts";
+import { placeFinder } from "../placement";
 import { counted, groupBy, listed, nameOf } from "../../model/texts";
 
 /**
- * A drain waits until its deadline for a disruption budget that lets nobody go (tuppr#575,
- * ionfury/homelab#1647, rancher/system-upgrade-controller#78). A blocker where all the pods that it expects
- * are ready, since nothing will then change by itself, and where no other node is there; a warning where it
- * may still open, where the other nodes keep replacements away by taints or labels, which somebody may change
- * while the run is elsewhere, or where `force-drain` is allowed.
- *
- * What an operator does once the node is cordoned is not known beforehand: Longhorn deletes the budget of its
- * instance-manager (longhorn-manager: controller/instance_manager_controller.go, syncInstanceManagerPDB),
- * CloudNativePG moves its primary. Where no other node is Ready and schedulable the run refuses the drain
- * before it cordons, so that no operator is asked: still a blocker. Rook pins each OSD to its node and
- * replaces their budget when the first is gone (rook: clusterdisruption/osd.go): nothing to tell.
+ * PodDisruptionBudgets that would hold up a drain (tuppr#575, ionfury/homelab#1647,
+ * rancher/system-upgrade-controller#78). A blocker if waiting cannot help and `force-drain` is not allowed; a warning
+ * if the run will wait; nothing if the operator is known to release the pods. Where no other node is Ready and
+ * schedulable, the run refuses the drain before it cordons, so no operator can react.
  */
 export function blockingBudgets(facts: Facts): readonly Finding[] {
-  const { budgets, pods } = facts;
-  if (budgets === undefined || pods === undefined) return [];
+  const { budgets, pods, request } = facts;
+  if (budgets === undefined || pods === undefined || isSingleNode(facts)) return [];
   const byNamespace = groupBy(budgets, ({ namespace }) => namespace);
   const hasPlace = placeFinder(facts);
   return drainedNodes(facts).flatMap((drained) => {
-    const isAlone = !hasAnotherNode(facts, drained.node);
-    return guardsOf(drained, byNamespace).flatMap((guard) => {
-      const { budget, pods: leaving } = guard;
-      const operator = isAlone ? undefined : operatorOf(budget, leaving);
-      const homeless = leaving.filter((pod) => isAlone || !hasPlace(pod));
-      const isStuck = operator === undefined && homeless.length > budget.disruptionsAllowed;
-      if (budget.disruptionsAllowed >= 1 && !isStuck) return [];
-      const isShut = budget.disruptionsAllowed < 1 && isAtRest(budget);
-      const isLasting = isAlone || (operator === undefined && isShut);
-      const held = { budget, pods: isStuck ? homeless : leaving };
-      return [blockingBudgetFinding(held, drained.node, { facts, isStuck, isLasting, operator })];
+    const { node } = drained;
+    const isAlone = !hasAnotherNode(facts, node);
+    return guardsOf(drained, byNamespace).flatMap(({ budget, pods: leaving }) => {
+      const [pdb] = blockingPdbs(leaving, [budget], request.brokenPods);
+      if (pdb?.outlook === "never" && !isAlone) return [blockedFinding(pdb, node, facts)];
+      const lasting = leaving.filter(({ runsToCompletion }) => runsToCompletion !== true);
+      const needPlace = isAlone || !isManaged(budget, leaving) ? lasting : [];
+      const homeless = needPlace.filter((pod) => isAlone || !hasPlace(pod));
+      // A closed PDB may reopen, and then lets as many pods go as it has to spare.
+      const spare = Math.max(
+        budget.disruptionsAllowed,
+        budget.expectedPods - budget.desiredHealthy,
+      );
+      if (homeless.length > (isAlone ? budget.disruptionsAllowed : spare))
+        return [noPlaceFinding({ budget, pods: homeless }, node, facts)];
+      if (pdb === undefined || pdb.outlook === "on-cordon") return [];
+      return [blockedFinding(pdb, node, facts)];
     });
   });
 }
@@ -59,11 +67,6 @@ function guardsOf(
   return [...guards].map(([budget, guarded]) => ({ budget, pods: guarded }));
 }
 
-/** Not while a replica starts or ends: the budget opens by itself when that is over. */
-function isAtRest({ currentHealthy, expectedPods }: BudgetFacts): boolean {
-  return currentHealthy >= expectedPods;
-}
-
 /** The run judges in the same way before it cordons: by what Kubernetes says of every Node, taints aside. */
 function hasAnotherNode({ snapshot }: Facts, node: string): boolean {
   const { nodes, unreadable, strays = [] } = snapshot;
@@ -73,38 +76,40 @@ function hasAnotherNode({ snapshot }: Facts, node: string): boolean {
   );
 }
 
-interface Judgement {
-  readonly facts: Facts;
-  /** More pods find no other node than the budget lets go. */
-  readonly isStuck: boolean;
-  readonly isLasting: boolean;
-  readonly operator: string | undefined;
+function severityUnlessForced({ request }: Facts): Severity {
+  return request.allow.includes("force-drain") ? "warning" : "blocker";
 }
 
-function blockingBudgetFinding(
-  { budget, pods }: Guard,
-  node: string,
-  { facts, isStuck, isLasting, operator }: Judgement,
-): Finding {
-  const isForced = facts.request.allow.includes("force-drain");
-  const severity: Severity = isLasting && !isForced ? "blocker" : "warning";
-  const allowed = counted(budget.disruptionsAllowed, "disruption");
-  const place = isStuck ? ", and no other node can run a replacement" : "";
-  const { namespace, name } = budget;
+const forced = "allow has force-drain, so these pods will be deleted despite the PDB.";
+
+function noPlaceFinding({ budget, pods }: Guard, node: string, facts: Facts): Finding {
+  const severity = severityUnlessForced(facts);
+  const advice = `Add a node that these pods can run on (taints, node selector, volumes, requests), or relax the PDB. ${forceDrainAdvice(facts.request.allow)}`;
   return {
-    code: isStuck ? "drain-has-no-place" : "drain-blocked-by-budget",
+    code: "drain-has-no-place",
     severity,
     node,
-    message: `Budget ${nameOf(budget)} allows ${allowed}, but the drain must evict ${counted(pods.length, "pod")} that it guards: ${listed(pods.map(nameOf))}${place}.`,
-    remedy: `${remedyOf(isStuck, operator)}, or relax the budget. To see what it allows: kubectl get pdb ${name} -n ${namespace}.`,
+    message: `PodDisruptionBudget ${nameOf(budget)} allows ${counted(budget.disruptionsAllowed, "disruption")}, but the drain must evict ${listed(pods.map(nameOf))}, and no other node can run a replacement.`,
+    remedy: severity === "blocker" ? advice : forced,
   };
 }
 
-function remedyOf(isStuck: boolean, operator: string | undefined): string {
-  if (isStuck) return "Add a node that these pods can run on (taints, node selector)";
-  if (operator === undefined)
-    return "Give the workload more ready replicas than the budget requires";
-  return `Make sure that the operator of ${operator} releases its pods when their node is cordoned`;
+function blockedFinding(pdb: BlockingPdb, node: string, facts: Facts): Finding {
+  const finding = {
+    code: "drain-blocked-by-budget",
+    node,
+    message: `${describeBlockingPdb(pdb)}.`,
+  };
+  const advice = pdbRemedy(pdb, facts.request.allow);
+  if (pdb.outlook === "never" || pdb.outlook === "degraded") {
+    const severity = severityUnlessForced(facts);
+    return { ...finding, severity, remedy: severity === "blocker" ? advice : forced };
+  }
+  const remedy =
+    pdb.outlook === "operator"
+      ? "Make sure that the operator releases these pods when their node is cordoned."
+      : "pulumi up waits for that before it changes anything.";
+  return { ...finding, severity: "warning", remedy };
 }
 
 /**
@@ -113,6 +118,7 @@ function remedyOf(isStuck: boolean, operator: string | undefined): string {
  * allowed.
  */
 export function manyBudgets(facts: Facts): readonly Finding[] {
+  if (isSingleNode(facts)) return [];
   const byNamespace = groupBy(facts.budgets ?? [], ({ namespace }) => namespace);
   return drainedNodes(facts).flatMap(({ node, pods }) => {
     const held = pods.flatMap((pod) => {
@@ -138,6 +144,6 @@ function manyBudgetsFinding(
     severity: request.allow.includes("force-drain") ? "warning" : "blocker",
     node,
     message: `Kubernetes never evicts a pod that more than one budget guards. ${budgets} guard ${listed(pods)}.`,
-    remedy: `Narrow the selectors of ${budgets} until only one guards each pod.`,
+    remedy: `Narrow the selectors of ${budgets} until only one guards each pod. ${forceDrainAdvice(request.allow)}`,
   };
 }

@@ -1,24 +1,19 @@
+import { configSetCommand } from "../../errors/config-command";
+import { drainRounds } from "../../model/request";
 import { type Finding, takesLegacyPath } from "../../model/plan";
 import { isSelected } from "../../model/kubernetes-objects";
-import { takesPods } from "../../model/node";
 import type { PodFacts } from "../../ports";
+import { hasFinished, mustLeave, type PlacedPodFacts, workloadOf } from "../../ports/inspection";
 import {
-  type Capacity,
-  hasFinished,
-  mustLeave,
-  type NodeCapacityFacts,
-  type PersistentVolumeFacts,
-  type PlacedPodFacts,
-} from "../../ports/inspection";
-import {
-  accepts,
   type DrainedNode,
   drainedNodes,
   type Facts,
+  isSingleNode,
   nodeMoves,
   rebootedNodes,
 } from "../facts";
-import { counted, groupBy, listed, nameOf } from "../../model/texts";
+import { roomFinder, volumesOnlyOn } from "../placement";
+import { counted, listed, nameOf } from "../../model/texts";
 
 /**
  * Pods that find no other node: their node selector and the taints leave them one with enough CPU and memory,
@@ -27,43 +22,12 @@ import { counted, groupBy, listed, nameOf } from "../../model/texts";
  * look for.
  */
 export function roomElsewhere(facts: Facts): readonly Finding[] {
-  const { capacities, pods } = facts;
-  if (capacities === undefined || pods === undefined || capacities.length < 2) return [];
-  const placed = groupBy(
-    pods.filter((pod) => !hasFinished(pod)),
-    ({ node }) => node,
-  );
-  const places = capacities
-    .filter((capacity) => isOpen(capacity, facts))
-    .map((capacity) => ({ capacity, free: freeOn(capacity, placed) }));
-  const taints = new Map(capacities.map((capacity) => [capacity.node, capacity.taints]));
+  if ((facts.capacities ?? []).length < 2) return [];
+  const withoutRoom = roomFinder(facts);
   return drainedNodes(facts).flatMap((drained) => {
-    const others = places.filter(({ capacity }) => capacity.node !== drained.node);
-    const homeless = placeAll(moversOf(drained, facts), {
-      others,
-      taints: taints.get(drained.node) ?? [],
-    });
+    const homeless = withoutRoom(drained.node, moversOf(drained, facts));
     return homeless.length === 0 ? [] : [roomFinding(drained.node, homeless)];
   });
-}
-
-interface Place {
-  readonly capacity: NodeCapacityFacts;
-  readonly free: Capacity;
-}
-
-function isOpen({ node, unschedulable }: NodeCapacityFacts, { snapshot }: Facts): boolean {
-  const known = snapshot.nodes.find(({ name }) => name === node);
-  return (
-    takesPods({ unschedulable, cordonMark: known?.cordonMark }) && known?.kubernetesReady !== false
-  );
-}
-
-function freeOn(
-  { node, allocatable }: NodeCapacityFacts,
-  placed: ReadonlyMap<string, readonly PlacedPodFacts[]>,
-): Capacity {
-  return (placed.get(node) ?? []).reduce((free, { requests }) => less(free, requests), allocatable);
 }
 
 /** Bare pods are created nowhere again, and those with a local volume wait for their node anyway. */
@@ -74,43 +38,6 @@ function moversOf({ node, pods }: DrainedNode, facts: Facts): readonly PlacedPod
       controller !== undefined &&
       !terminating &&
       !claims.some((name) => bound.has(nameOf({ namespace, name }))),
-  );
-}
-
-/** The pods that are left over. */
-function placeAll(
-  pods: readonly PlacedPodFacts[],
-  { others, taints }: { readonly others: readonly Place[]; readonly taints: readonly string[] },
-): PlacedPodFacts[] {
-  const free = others.map((place) => place.free);
-  return pods.toSorted(greediestFirst).filter((pod) => {
-    const index = others.findIndex(
-      ({ capacity }, at) => fits(pod.requests, free[at]) && accepts(capacity, pod, taints),
-    );
-    const left = free[index];
-    if (left === undefined) return true;
-    free[index] = less(left, pod.requests);
-    return false;
-  });
-}
-
-function fits(requests: Capacity, free: Capacity | undefined): boolean {
-  if (free === undefined) return false;
-  return requests.cpuMillis <= free.cpuMillis && requests.memoryBytes <= free.memoryBytes;
-}
-
-function less(free: Capacity, requests: Capacity): Capacity {
-  return {
-    cpuMillis: free.cpuMillis - requests.cpuMillis,
-    memoryBytes: free.memoryBytes - requests.memoryBytes,
-  };
-}
-
-function greediestFirst(left: PlacedPodFacts, right: PlacedPodFacts): number {
-  return (
-    right.requests.memoryBytes - left.requests.memoryBytes ||
-    right.requests.cpuMillis - left.requests.cpuMillis ||
-    (nameOf(left) < nameOf(right) ? -1 : 1)
   );
 }
 
@@ -150,18 +77,6 @@ export function localVolumes(facts: Facts): readonly Finding[] {
   });
 }
 
-/** Claims, as `namespace/name`, whose volume is nowhere else. */
-export function volumesOnlyOn(
-  node: string,
-  volumes: readonly PersistentVolumeFacts[],
-): ReadonlySet<string> {
-  return new Set(
-    volumes.flatMap(({ claim, nodes }) =>
-      claim !== undefined && nodes?.length === 1 && nodes[0] === node ? [nameOf(claim)] : [],
-    ),
-  );
-}
-
 /**
  * Workloads whose ready replicas are all on one node: the drain stops them until a replacement is ready
  * (blackjid/home-ops#6382). Jobs are left out. On a cluster of one node everything stops, which its hazard
@@ -191,12 +106,18 @@ export function lastReplicas(facts: Facts): readonly Finding[] {
 /** Ready pods by `kind namespace/name` of their controller. */
 function readyByWorkload(pods: readonly PodFacts[]): ReadonlyMap<string, number> {
   const counts = new Map<string, number>();
-  for (const { controller, namespace, ready, terminating } of pods) {
-    if (!ready || terminating || controller === undefined || controller.kind === "Job") continue;
-    const workload = `${controller.kind} ${namespace}/${controller.name}`;
+  for (const pod of pods) {
+    const owner = workloadOf(pod);
+    if (!pod.ready || pod.terminating || owner === undefined || isDisposable(pod)) continue;
+    const workload = `${owner.kind} ${pod.namespace}/${owner.name}`;
     counts.set(workload, (counts.get(workload) ?? 0) + 1);
   }
   return counts;
+}
+
+/** Longhorn runs one instance manager per node, and the storage check covers what it serves. */
+function isDisposable({ controller, runsToCompletion }: PodFacts): boolean {
+  return runsToCompletion === true || ["Job", "InstanceManager"].includes(controller?.kind ?? "");
 }
 
 /** Jobs with work under way on a node that goes down, those that `drain.leave` names among them. */
@@ -227,7 +148,8 @@ export function runningJobs(facts: Facts): readonly Finding[] {
  * talos#12599).
  */
 export function longGracePeriods(facts: Facts): readonly Finding[] {
-  const limitSeconds = facts.request.drain.timeoutMs / 1_000;
+  if (isSingleNode(facts)) return [];
+  const limitSeconds = (facts.request.drain.timeoutMs * drainRounds) / 1_000;
   return drainedNodes(facts).flatMap(({ node, pods }) =>
     pods
       .filter(({ gracePeriodSeconds }) => gracePeriodSeconds > limitSeconds)
@@ -241,7 +163,7 @@ function gracePeriodFinding(pod: PlacedPodFacts, node: string, limitSeconds: num
     severity: "warning",
     node,
     message: `Pod ${nameOf(pod)} may take ${pod.gracePeriodSeconds} s to stop, but the drain waits only ${limitSeconds} s.`,
-    remedy: `Set drain.timeoutSeconds above ${pod.gracePeriodSeconds} s, or shorten the pod's terminationGracePeriodSeconds.`,
+    remedy: `Shorten the pod's terminationGracePeriodSeconds, or wait longer: ${configSetCommand("drain.timeoutSeconds", pod.gracePeriodSeconds)}.`,
   };
 }
 

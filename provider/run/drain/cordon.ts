@@ -1,7 +1,9 @@
 import { UpgradeError, withoutChanges } from "../../errors/upgrade-error";
 import { cordonMark, talosCordonMark } from "../../model/node";
-import type { KubernetesApi, KubernetesNodeFacts, Ports } from "../../ports";
+import { type KubernetesApi, type KubernetesNodeFacts, PortError, type Ports } from "../../ports";
 import { patiently, waitFor } from "../../verify/wait-for";
+import { scaleDownProtection, withoutScaleDownProtection } from "./autoscalers";
+import { isSingleNode } from "./obstacles";
 
 const restoreDeadlineMs = 300_000;
 const intervalMs = 2_000;
@@ -57,31 +59,40 @@ export async function restoreCordon(
 
 /** The same patch may be sent again: one lost answer does not end the run. */
 async function cordon(ports: Ports, node: string): Promise<void> {
-  await patiently(ports, {
+  const isCordoned = await patiently(ports, {
     node,
     what: "it to be cordoned",
     ask: () => cordonOnce(ports, node),
   });
-  ports.reporter.status(`${node}: cordoned`);
+  if (isCordoned) ports.reporter.status(`${node}: cordoned`);
 }
 
-async function cordonOnce(ports: Ports, node: string): Promise<void> {
-  const facts = await readNode(ports.kubernetes, node);
+/** A single node only gets the annotation, from which a later run learns that its upgrade was interrupted. */
+async function cordonOnce(ports: Ports, node: string): Promise<boolean> {
+  const nodes = await ports.kubernetes.nodes();
+  const facts = await readNode({ nodes: () => Promise.resolve(nodes) }, node);
   const wasCordonedByTalos = facts.annotations[talosCordonMark] !== undefined;
   const mark = facts.annotations[cordonMark] ?? String(facts.unschedulable && !wasCordonedByTalos);
+  const unschedulable = facts.unschedulable || !isSingleNode(nodes);
   await ports.kubernetes.patchNode(node, {
-    unschedulable: true,
-    annotations: { [cordonMark]: mark },
+    unschedulable,
+    annotations: { [cordonMark]: mark, ...scaleDownProtection(facts) },
   });
+  return unschedulable;
 }
 
 async function restoreOnce(ports: Ports, node: string): Promise<void> {
   const facts = await findNode(ports.kubernetes, node);
-  const mark = facts?.annotations[cordonMark];
-  if (facts === undefined || mark === undefined) return;
+  if (facts === undefined) return;
+  const mark = facts.annotations[cordonMark];
+  const restored = withoutScaleDownProtection(facts);
+  if (mark === undefined) {
+    if (Object.keys(restored).length > 0) await ports.kubernetes.annotateNode(node, restored);
+    return;
+  }
   // A node that was uncordoned meanwhile stays schedulable.
   const unschedulable = facts.unschedulable && mark === "true";
-  const annotations = { [cordonMark]: null };
+  const annotations = { [cordonMark]: null, ...restored };
   // What stays the same is not written, so that no change between our read and our patch is lost.
   if (unschedulable === facts.unschedulable) await ports.kubernetes.annotateNode(node, annotations);
   else await ports.kubernetes.patchNode(node, { unschedulable, annotations });
@@ -117,4 +128,17 @@ export async function findNode(
   name: string,
 ): Promise<KubernetesNodeFacts | undefined> {
   return (await kubernetes.nodes()).find((node) => node.name === name);
+}
+
+/** Whether the Node is known to be gone: false if the Kubernetes API does not answer. */
+export async function isDeleted(
+  kubernetes: Pick<KubernetesApi, "nodes">,
+  name: string,
+): Promise<boolean> {
+  try {
+    return (await findNode(kubernetes, name)) === undefined;
+  } catch (error) {
+    if (error instanceof PortError) return false;
+    throw error;
+  }
 }

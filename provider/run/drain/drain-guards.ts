@@ -4,6 +4,7 @@ import { UpgradeError } from "../../errors/upgrade-error";
 import {
   guardOf,
   hasAnotherPlace,
+  isSingleNode,
   lastingObstacle,
   manyBudgetsObstacle,
   overruling,
@@ -46,17 +47,21 @@ async function drainRefusal(
 ): Promise<UpgradeError | undefined> {
   const { node } = drain;
   const pods = await evictablePods(kubernetes, node);
-  const policy = policyObstacle(pods, drain.settings);
+  // Pods that run to completion are waited for instead.
+  const lasting = pods.filter(({ runsToCompletion }) => runsToCompletion !== true);
+  const policy = policyObstacle(lasting, drain.settings);
   if (policy !== undefined)
     return new UpgradeError("DRAIN_REFUSED", { values: { node, ...policy } });
   if (isForced(drain) || pods.length === 0) return undefined;
+  const nodes = await kubernetes.nodes();
+  if (isSingleNode(nodes)) return undefined;
   const budgets = await kubernetes.budgets();
   const many = manyBudgetsObstacle(pods, budgets);
   if (many !== undefined)
     return new UpgradeError("DRAIN_HAS_MANY_BUDGETS", { values: { node, ...many } });
   if (othersInFlight(drain) > 0) return undefined;
-  if (hasAnotherPlace(await kubernetes.nodes(), node)) return undefined;
-  const budget = lastingObstacle(pods, budgets);
+  if (hasAnotherPlace(nodes, node)) return undefined;
+  const budget = lastingObstacle(lasting, budgets);
   if (budget === undefined) return undefined;
   return new UpgradeError("DRAIN_HAS_NO_PLACE", { values: { node, ...budget } });
 }
@@ -91,7 +96,14 @@ async function refusalOf(
   kubernetes: KubernetesApi,
   { node, replaced }: Drained,
 ): Promise<UpgradeError | undefined> {
-  const overruled = overruling(await kubernetes.nodes(), node);
+  const nodes = await kubernetes.nodes();
+  // A single node has no cordon that could be overruled, but it can be locked.
+  if (isSingleNode(nodes))
+    return overruling(
+      nodes.map((facts) => ({ ...facts, unschedulable: true })),
+      node,
+    );
+  const overruled = overruling(nodes, node);
   if (overruled !== undefined) return overruled;
   const pods = await evictablePods(kubernetes, node);
   const budgets = await kubernetes.budgets();

@@ -1,3 +1,4 @@
+import { configSetCommand } from "../../errors/config-command";
 import { UpgradeError } from "../../errors/upgrade-error";
 import {
   type BudgetFacts,
@@ -17,7 +18,16 @@ import {
   manyBudgetsObstacle,
   overruling,
 } from "./obstacles";
-import type { DrainRequest, Hazard } from "../../model/request";
+import { type DrainRequest, drainRounds, type Hazard } from "../../model/request";
+import {
+  type BlockingPdb,
+  blockingPdbs,
+  describeBlockingPdb,
+  pdbRemedy,
+  statusLagMs,
+} from "../../disruption/pdb-outlook";
+import { type FailClosedWebhook, servesWebhook } from "../../disruption/webhooks";
+import { evictableNow } from "./webhook-pods";
 
 const intervalMs = 1_000;
 const longestPauseMs = 15_000;
@@ -37,6 +47,8 @@ export interface DrainTask {
   readonly inFlight?: ReadonlySet<string>;
   /** Ends the drain with an error, asked before each look; by default nothing does. */
   readonly interruption?: () => UpgradeError | undefined;
+  /** Their pods are evicted with care; none by default. */
+  readonly webhooks?: readonly FailClosedWebhook[];
   /** Gets the uid of every pod whose eviction was accepted, also when the drain fails later. */
   readonly evicted: Set<string>;
   /** Gets `namespace/name` of every pod that was deleted in spite of a budget. */
@@ -60,25 +72,61 @@ type Pauses = Map<string, Pause>;
  * again, with growing pauses, until the deadline. Then `force-drain`, where it is allowed, deletes what a
  * budget still guards.
  *
- * Pods may find no room until other nodes of ours are back: the deadline begins once more for each of these.
+ * The timeout starts again for each other node of ours that is down, since pods may find no room until it is back, and
+ * while all remaining pods are still on their way. With `force-drain`, a PDB that cannot open is not waited for.
  *
  * @throws UpgradeError DRAIN_BLOCKED, DRAIN_HAS_MANY_BUDGETS, DRAIN_HAS_NO_PLACE, DRAIN_OVERRULED,
- * DRAIN_TIMED_OUT, CLUSTER_CALL_FAILED.
+ * DRAIN_TIMED_OUT, NODE_LEFT_KUBERNETES, CLUSTER_CALL_FAILED.
  */
 export async function drain(ports: Ports, drain: DrainTask): Promise<void> {
   const pauses: Pauses = new Map();
-  for (let more = othersInFlight(drain); ; more -= 1) {
+  const started = ports.clock.now();
+  const terminatingSince = new Map<string, number>();
+  const others = othersInFlight(drain);
+  for (let round = 1; ; round += 1) {
     const hadOthers = othersInFlight(drain) > 0;
-    if (await drainInTime(ports, drain, pauses)) return;
-    if (more <= 0 || !hadOthers) break;
+    const outcome = await drainInTime(ports, drain, pauses);
+    if (outcome === "drained") return;
+    if (outcome === "futile") break;
+    if (hadOthers && round <= others) continue;
+    if (round >= drainRounds) break;
+    const isUnderWay = await patiently(ports, {
+      node: drain.node,
+      what: "Kubernetes to list its remaining pods",
+      ask: () => areUnderWay(ports, drain, terminatingSince),
+    });
+    if (!isUnderWay) break;
   }
+  const elapsedMs = ports.clock.now() - started;
   if (isForced(drain) && (await forceDrain(ports, drain))) return;
   const error = await patiently(ports, {
     node: drain.node,
     what: "Kubernetes to list its remaining pods",
-    ask: () => timeoutError(ports.kubernetes, drain, pauses),
+    ask: () => timeoutError(ports.kubernetes, drain, { pauses, elapsedMs }),
   });
   if (error !== undefined) throw error;
+}
+
+/** Whether every remaining pod is within its grace period, or waits for a PDB that is expected to open. */
+async function areUnderWay(
+  { kubernetes, clock }: Ports,
+  drain: DrainTask,
+  terminatingSince: Map<string, number>,
+): Promise<boolean> {
+  const pods = await podsToGo(kubernetes, drain);
+  if (pods.length === 0) return false;
+  const blocking = isForced(drain) ? [] : blockingPdbs(pods, await kubernetes.budgets());
+  const opening = blocking.filter(({ outlook }) => outlook !== "never" && outlook !== "degraded");
+  const underWay = pods.filter((pod) => {
+    if (!pod.terminating) return opening.some((pdb) => pdb.pods.includes(pod));
+    // It began to terminate during the round in which it was first seen so.
+    const since = terminatingSince.get(pod.uid) ?? clock.now() - drain.settings.timeoutMs / 2;
+    terminatingSince.set(pod.uid, since);
+    return clock.now() - since < (pod.deletionGraceSeconds ?? 0) * 1_000;
+  });
+  const servesOthers = (pod: PodFacts): boolean =>
+    underWay.length > 0 && (drain.webhooks ?? []).some((webhook) => servesWebhook(pod, webhook));
+  return pods.every((pod) => underWay.includes(pod) || servesOthers(pod));
 }
 
 export function isForced({ allow }: Pick<DrainTask, "allow">): boolean {
@@ -89,8 +137,11 @@ export function othersInFlight({ inFlight, node }: Pick<DrainTask, "inFlight" | 
   return [...(inFlight ?? [])].filter((name) => name !== node).length;
 }
 
-async function drainInTime(ports: Ports, drain: DrainTask, pauses: Pauses): Promise<boolean> {
-  const { node, settings, evicted, replaced } = drain;
+/** `futile`: `force-drain` is allowed, and only PDBs that cannot open hold the remaining pods. */
+type Outcome = "drained" | "futile" | "timed-out";
+
+async function drainInTime(ports: Ports, drain: DrainTask, pauses: Pauses): Promise<Outcome> {
+  const { node, settings, evicted, replaced, webhooks = [] } = drain;
   const judgeHeld = createJudge(ports, drain, pauses);
   const tellHold = createHoldTeller(ports, node);
   const result = await waitFor(ports, {
@@ -99,19 +150,21 @@ async function drainInTime(ports: Ports, drain: DrainTask, pauses: Pauses): Prom
     deadlineMs: settings.timeoutMs,
     intervalMs,
     ...(drain.interruption === undefined ? {} : { interruption: drain.interruption }),
-    look: async (): Promise<Look<undefined>> => {
+    look: async (): Promise<Look<Outcome>> => {
       const error = overruling(await ports.kubernetes.nodes(), node);
       if (error !== undefined) return { kind: "hopeless", error };
       const pods = await podsToGo(ports.kubernetes, drain);
-      if (pods.length === 0) return { kind: "passed", value: undefined };
-      for (const pod of pods) await evictOnce(ports, pod, { evicted, pauses, replaced, pods });
+      if (pods.length === 0) return { kind: "passed", value: "drained" };
+      const staying = pods.filter((pod) => !pod.terminating && !evicted.has(pod.uid));
+      for (const pod of await evictableNow(ports.kubernetes, staying, webhooks))
+        await evictOnce(ports, pod, { evicted, pauses, replaced, pods });
       const held = pods.filter(({ uid }) => pauses.has(uid));
       const judged = held.length === 0 ? stillThere(pods) : await judgeHeld(held);
       tellHold(held.length > 0 && judged.kind === "waiting" ? judged.reason : undefined);
       return judged;
     },
   });
-  return result.kind === "passed";
+  return result.kind === "passed" ? result.value : "timed-out";
 }
 
 /** Tells what holds a drain for long in a line of its own, once: the row of a terminal is too short for it. */
@@ -140,7 +193,6 @@ async function evictOnce(
 ): Promise<void> {
   const pause = memory.pauses.get(pod.uid);
   const now = ports.clock.now();
-  if (pod.terminating || memory.evicted.has(pod.uid)) return;
   if (pause !== undefined && now < pause.until) return;
   const answer = await askEviction(ports.kubernetes, pod);
   if (answer.kind !== "refused") {
@@ -174,7 +226,7 @@ async function askEviction(
   }
 }
 
-function stillThere(pods: readonly PodFacts[]): Look<undefined> {
+function stillThere(pods: readonly PodFacts[]): Look<Outcome> {
   return { kind: "waiting", reason: `${pods.length} still there` };
 }
 
@@ -183,13 +235,19 @@ function createJudge(
   ports: Ports,
   drain: DrainTask,
   pauses: Pauses,
-): (held: readonly PodFacts[]) => Promise<Look<undefined>> {
+): (held: readonly PodFacts[]) => Promise<Look<Outcome>> {
   let manySince: number | undefined;
+  let futileSince: number | undefined;
   return async (held) => {
     const budgets = await ports.kubernetes.budgets();
     const many = isForced(drain) ? undefined : manyBudgetsObstacle(held, budgets);
     if (many === undefined) {
       manySince = undefined;
+      const isHeldForGood =
+        isForced(drain) && (await isFutile(ports, drain, blockingPdbs(held, budgets)));
+      futileSince = isHeldForGood ? (futileSince ?? ports.clock.now()) : undefined;
+      if (futileSince !== undefined && ports.clock.now() - futileSince >= statusLagMs)
+        return { kind: "passed", value: "futile" };
       return judgeGuarded(ports, drain, { held, budgets, pauses });
     }
     const now = ports.clock.now();
@@ -209,7 +267,7 @@ async function judgeGuarded(
     budgets,
     pauses,
   }: { held: readonly PodFacts[]; budgets: readonly BudgetFacts[]; pauses: Pauses },
-): Promise<Look<undefined>> {
+): Promise<Look<Outcome>> {
   const { node } = drain;
   const obstacle = budgetObstacle(held, budgets);
   if (obstacle === undefined)
@@ -221,8 +279,23 @@ async function judgeGuarded(
     const values = { node, ...stranded };
     return { kind: "hopeless", error: new UpgradeError("DRAIN_HAS_NO_PLACE", { values }) };
   }
-  const reason = `budget ${obstacle.budget} holds ${obstacle.pods}: ${obstacle.needs}`;
+  const reason = `PodDisruptionBudget ${obstacle.budget} holds ${obstacle.pods}: ${obstacle.needs}`;
   return { kind: "waiting", reason };
+}
+
+/** A replacement that is unschedulable may be waiting for another node of ours, or for an autoscaler's new node. */
+async function isFutile(
+  { kubernetes }: Ports,
+  drain: DrainTask,
+  blocking: readonly BlockingPdb[],
+): Promise<boolean> {
+  if (blocking.length === 0) return false;
+  if (blocking.every(({ outlook }) => outlook === "never")) return true;
+  if (othersInFlight(drain) > 0) return false;
+  if (!blocking.every(({ outlook }) => outlook === "never" || outlook === "degraded")) return false;
+  const nodes = await kubernetes.nodes();
+  const hasWorkers = nodes.some(({ name, role }) => name !== drain.node && role === "worker");
+  return !hasWorkers || !hasAnotherPlace(nodes, drain.node);
 }
 
 /** Nodes of ours that are away come back and take pods again. */
@@ -235,24 +308,28 @@ async function isHopeless({ kubernetes }: Ports, drain: DrainTask): Promise<bool
 async function timeoutError(
   kubernetes: KubernetesApi,
   drain: DrainTask,
-  pauses: Pauses,
+  { pauses, elapsedMs }: { readonly pauses: Pauses; readonly elapsedMs: number },
 ): Promise<UpgradeError | undefined> {
-  const { node, settings } = drain;
+  const { node, settings, allow } = drain;
   const overruled = overruling(await kubernetes.nodes(), node);
   if (overruled !== undefined) return overruled;
   const pods = await podsToGo(kubernetes, drain);
   if (pods.length === 0) return undefined;
-  const after = describeDuration(settings.timeoutMs);
-  const obstacle = budgetObstacle(
-    pods.filter(({ terminating }) => !terminating),
-    await kubernetes.budgets(),
-  );
-  if (obstacle !== undefined) {
-    return new UpgradeError("DRAIN_BLOCKED", { values: { node, after, ...obstacle } });
+  const rounds = Math.max(1, Math.floor(elapsedMs / settings.timeoutMs));
+  const after = describeDuration(rounds * settings.timeoutMs);
+  const longer = configSetCommand("drain.timeoutSeconds", settings.timeoutMs / 500);
+  const [pdb] = blockingPdbs(pods, await kubernetes.budgets());
+  if (pdb !== undefined) {
+    const remedy = `${pdbRemedy(pdb, allow)}${pdb.outlook === "never" ? "" : ` To wait longer: ${longer}.`}`;
+    const held = { budget: nameOf(pdb.budget), pods: listed(pdb.pods.map(nameOf)) };
+    const values = { node, after, ...held, reason: describeBlockingPdb(pdb), remedy };
+    return new UpgradeError("DRAIN_BLOCKED", { values });
   }
   const names = pods.map((pod) => describePod(pod, drain, pauses)).join(", ");
   const cause = pods.some(({ uid }) => pauses.has(uid)) ? "refused" : "";
-  return new UpgradeError("DRAIN_TIMED_OUT", { values: { node, after, pods: names, cause } });
+  return new UpgradeError("DRAIN_TIMED_OUT", {
+    values: { node, after, pods: names, cause, longer },
+  });
 }
 
 /** With what keeps it, as far as that is known. */

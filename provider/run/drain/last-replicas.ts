@@ -1,6 +1,8 @@
 import type { KubernetesApi, PodFacts, WorkloadKind } from "../../ports";
 import { evictablePods } from "./pods";
-import { budgetsOf } from "./obstacles";
+import { budgetsOf, isSingleNode } from "./obstacles";
+import { isStalled } from "../../disruption/pdb-outlook";
+import { hasFinished, workloadOf } from "../../ports/inspection";
 import type { RunState } from "../run-state";
 import { patiently, waitFor } from "../../verify/wait-for";
 import { stopError } from "../stopping";
@@ -9,7 +11,7 @@ const intervalMs = 5_000;
 
 /** What creates pods and keeps so many of them ready. */
 export interface Workload {
-  readonly kind: Extract<WorkloadKind, "ReplicaSet" | "StatefulSet">;
+  readonly kind: Exclude<WorkloadKind, "DaemonSet">;
   readonly namespace: string;
   readonly name: string;
 }
@@ -21,8 +23,8 @@ interface LastReplica extends Workload {
 }
 
 /**
- * The workloads that pause while the node alone is away. One that wants replicas elsewhere gets time until
- * one is ready: the node that came back last may still be starting it.
+ * The workloads that pause while the node alone is away. One with a replica that is starting elsewhere gets
+ * time until that is ready. A replica that is unschedulable, failing, or was not ready before the run gets none.
  *
  * @throws UpgradeError CLUSTER_CALL_FAILED, RUN_STOPPED, LEASE_LOST.
  */
@@ -38,15 +40,38 @@ export async function lastReplicasAlone(run: RunState, node: string): Promise<re
     look: async () => {
       const { kubernetes } = run.ports;
       const last = await findLastReplicas(kubernetes, node, []);
-      missing = last.filter((each) => each.hasMore && !withoutSecond.has(namesOf([each])));
+      const wanting = last.filter((each) => each.hasMore && !withoutSecond.has(namesOf([each])));
+      const starting = await Promise.all(
+        wanting.map((each) => isStartingElsewhere(run, each, node)),
+      );
+      missing = wanting.filter((_, index) => starting[index]);
       if (missing.length === 0) return { kind: "passed", value: undefined };
-      const nodes = await kubernetes.nodes();
-      if (nodes.every(({ name }) => name === node)) return { kind: "passed", value: undefined };
       return { kind: "waiting", reason: `${namesOf(missing)}: no other replica is ready` };
     },
   });
   for (const workload of missing) withoutSecond.add(namesOf([workload]));
   return lastReplicas(run, node, []);
+}
+
+async function isStartingElsewhere(
+  { ports, request, record }: RunState,
+  workload: Workload,
+  node: string,
+): Promise<boolean> {
+  return (await ports.kubernetes.podsIn(workload.namespace)).some(
+    (pod) =>
+      belongsTo(pod, workload) &&
+      pod.node !== node &&
+      !pod.terminating &&
+      !hasFinished(pod) &&
+      !isStalled(pod, request.brokenPods) &&
+      record.baseline?.unreadyPods.has(pod.uid) !== true,
+  );
+}
+
+function belongsTo(pod: PodFacts, { kind, namespace, name }: Workload): boolean {
+  const owner = workloadOf(pod);
+  return pod.namespace === namespace && owner?.kind === kind && owner.name === name;
 }
 
 /**
@@ -103,12 +128,12 @@ interface Counted {
 /** By the name that `namesOf` gives a workload. */
 function countByWorkload(pods: readonly PodFacts[]): ReadonlyMap<string, Counted> {
   const counts = new Map<string, Counted>();
-  for (const { controller, namespace, ready, terminating } of pods) {
-    if (controller === undefined) continue;
-    const { kind, name } = controller;
-    if (kind !== "ReplicaSet" && kind !== "StatefulSet") continue;
+  for (const pod of pods) {
+    const { namespace, ready, terminating } = pod;
+    const { kind, name = "" } = workloadOf(pod) ?? {};
+    if (kind !== "Deployment" && kind !== "ReplicaSet" && kind !== "StatefulSet") continue;
     // What is still Ready while it ends, a StatefulSet counts among its ready replicas; a ReplicaSet does not.
-    if (terminating && kind === "ReplicaSet") continue;
+    if (terminating && kind !== "StatefulSet") continue;
     const workload: Workload = { kind, namespace, name };
     const before = counts.get(namesOf([workload])) ?? { ready: 0, all: 0 };
     const counted = { workload, ready: before.ready + Number(ready), all: before.all + 1 };
@@ -117,7 +142,7 @@ function countByWorkload(pods: readonly PodFacts[]): ReadonlyMap<string, Counted
   return counts;
 }
 
-/** `ReplicaSet default/web-5d, StatefulSet data/db`. */
+/** `Deployment default/web, StatefulSet data/db`. */
 export function namesOf(workloads: readonly Workload[]): string {
   return workloads.map(({ kind, namespace, name }) => `${kind} ${namespace}/${name}`).join(", ");
 }
@@ -141,24 +166,16 @@ export async function pausing(
 
 /** The workloads of which no budget keeps a ready replica while their pods leave the node. Throws PortError. */
 async function withoutBudget(
-  kubernetes: Pick<KubernetesApi, "podsOnNode" | "budgets">,
+  kubernetes: Pick<KubernetesApi, "nodes" | "podsOnNode" | "budgets">,
   node: string,
   workloads: readonly Workload[],
 ): Promise<readonly Workload[]> {
+  if (isSingleNode(await kubernetes.nodes())) return workloads;
   const pods = await evictablePods(kubernetes, node);
   const budgets = await kubernetes.budgets();
   const isKept = (pod: PodFacts): boolean =>
     budgetsOf(pod, budgets).some(
       ({ currentHealthy, disruptionsAllowed }) => currentHealthy > disruptionsAllowed,
     );
-  return workloads.filter(
-    ({ kind, namespace, name }) =>
-      !pods.some(
-        (pod) =>
-          pod.namespace === namespace &&
-          pod.controller?.kind === kind &&
-          pod.controller.name === name &&
-          isKept(pod),
-      ),
-  );
+  return workloads.filter((each) => !pods.some((pod) => belongsTo(pod, each) && isKept(pod)));
 }

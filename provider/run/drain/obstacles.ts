@@ -106,6 +106,11 @@ export function guardOf(pod: PodFacts, budgets: readonly BudgetFacts[]): string 
   return budget && nameOf(budget);
 }
 
+/** The only Node of a cluster is neither cordoned nor drained: its pods have nowhere to go and shut down with it. */
+export function isSingleNode(nodes: readonly KubernetesNodeFacts[]): boolean {
+  return nodes.length === 1;
+}
+
 /** Whether any other node could take a pod; taints are not looked at. */
 export function hasAnotherPlace(nodes: readonly KubernetesNodeFacts[], node: string): boolean {
   return nodes.some(({ name, ready, unschedulable }) => name !== node && ready && !unschedulable);
@@ -117,7 +122,7 @@ export function budgetsOf(pod: PodFacts, budgets: readonly BudgetFacts[]): reado
 }
 
 /**
- * Why the drain must end: the node was uncordoned or locked by hand, or another machine has taken its name. A
+ * Why the drain must end: the Node was deleted, it was uncordoned or locked by hand, or another machine has taken its name. A
  * second cordon on top of ours cannot be seen; to keep a node cordoned, set our mark to `true` or remove it.
  */
 export function overruling(
@@ -125,7 +130,7 @@ export function overruling(
   node: string,
 ): UpgradeError | undefined {
   const facts = nodes.find(({ name }) => name === node);
-  if (facts === undefined) return undefined;
+  if (facts === undefined) return new UpgradeError("NODE_LEFT_KUBERNETES", { values: { node } });
   const lock = facts.annotations[lockMark];
   if (lock !== undefined) return overruled(node, `someone locked it: ${lock || "no reason given"}`);
   if (facts.unschedulable) return undefined;

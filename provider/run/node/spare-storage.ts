@@ -1,54 +1,92 @@
 import { attachedVolumes, type StorageRisk, unlessForbidden } from "../../storage/attached-volumes";
 import type { RunState } from "../run-state";
-import { describeRisks, outcomeOf, storageRisks } from "../../storage/storage-risks";
+import {
+  describeRisks,
+  isRebuilding,
+  listingOnce,
+  outcomeOf,
+  storageRisks,
+} from "../../storage/storage-risks";
 import { PortError, timeOfDay } from "../../ports";
 import { UpgradeError } from "../../errors/upgrade-error";
 import { patiently, reasonOf, waitFor } from "../../verify/wait-for";
 import { stopError } from "../stopping";
-import { groupBy } from "../../model/texts";
+import { configSetCommand } from "../../errors/config-command";
+import { describeDuration, groupBy } from "../../model/texts";
 
 const storageIntervalMs = 10_000;
-// A volume that is rebuilt moves gigabytes.
-const rebuildMs = 3_600_000;
 // Kubernetes itself detaches by force after 6 min (kube-controller-manager: maxWaitForUnmountDuration).
 const detachMs = 120_000;
 
 /**
- * Asks whether a volume would lose its last good copy with the node, or Ceph a monitor that it needs. With
- * `storage: wait` the node waits until the storage can spare it; otherwise the risk is only reported, as is a
- * volume with one copy by design.
+ * Checks whether a volume would lose its last good copy with the node, or Ceph a monitor that it needs. The node waits
+ * for a rebuild that would block its drain anyway, and with `storage: wait` for every risk that may pass. All other
+ * risks are reported.
  *
  * @throws UpgradeError STORAGE_NOT_READY, RUN_STOPPED, CLUSTER_CALL_FAILED where nobody may read what is to
  * be waited for.
  */
 export async function spareLastCopies(run: RunState, node: string): Promise<void> {
-  const { ports, request, record } = run;
-  if (request.storage === "off") return;
-  // A volume that is rebuilt gets an hour, a question that is refused does not.
-  let risks = await askForRisks(run, node, [...record.inFlight]);
-  if (request.storage === "wait") {
-    const result = await waitFor(ports, {
-      node,
-      what: "the storage to spare it",
-      deadlineMs: rebuildMs,
-      intervalMs: storageIntervalMs,
-      interruption: () => stopError(run, `before ${node} went down`),
-      look: async () => {
-        risks = await lookForRisks(run, node, [...record.inFlight]);
-        const passing = risks.filter(isPassing);
-        return passing.length === 0
-          ? { kind: "passed", value: undefined }
-          : { kind: "waiting", reason: describeRisks(passing) };
-      },
-    });
-    if (result.kind === "timed-out") {
-      const command = risks.find(isPassing)?.command ?? "kubectl get pods -A";
-      const values = { node, reason: result.lastAnswer, command };
-      throw new UpgradeError("STORAGE_NOT_READY", { values });
-    }
-  }
+  if (run.request.storage === "off") return;
+  // A rebuild gets a long wait, a request that is refused does not.
+  const found = await askForRisks(run, node, [...run.record.inFlight]);
+  const risks = await awaitStorage(run, { node, found, where: `before ${node} went down` });
   for (const [outcome, alike] of groupBy(risks, outcomeOf))
-    ports.reporter.warn(`${node}: ${describeRisks(alike)}: ${outcome}`);
+    run.ports.reporter.warn(`${node}: ${describeRisks(alike)}: ${outcome}`);
+}
+
+/**
+ * Before the run's first change: waits for the rebuilds that would block the drain of any of the nodes.
+ *
+ * @throws UpgradeError as `spareLastCopies`.
+ */
+export async function awaitRebuilds(run: RunState, nodes: readonly string[]): Promise<void> {
+  if (run.request.storage === "off") return;
+  const once = listingOnce(run.ports.kubernetes);
+  const now = timeOfDay(run.ports.clock);
+  for (const node of nodes) {
+    // What cannot be read is reported, or waited for, when it is the node's turn.
+    const found = await storageRisks(once, { node, away: [], now }).catch((error: unknown) => {
+      if (error instanceof PortError) return [];
+      throw error;
+    });
+    if (found.some(isRebuilding))
+      await awaitStorage(run, { node, found, where: "before it changed anything" });
+  }
+}
+
+/** Returns the risks that are left. */
+async function awaitStorage(
+  run: RunState,
+  { node, found, where }: { node: string; found: readonly StorageRisk[]; where: string },
+): Promise<readonly StorageRisk[]> {
+  const { ports, request, record } = run;
+  const { waitMs } = request.drain;
+  const isAwaited = request.storage === "wait" ? isPassing : isRebuilding;
+  let risks = found;
+  if (!risks.some(isAwaited)) return risks;
+  const reason = describeRisks(risks.filter(isAwaited));
+  ports.reporter.info(`${node}: waiting up to ${describeDuration(waitMs)} for storage: ${reason}`);
+  const result = await waitFor(ports, {
+    node,
+    what: "the storage to spare it",
+    deadlineMs: waitMs,
+    intervalMs: storageIntervalMs,
+    interruption: () => stopError(run, where),
+    look: async () => {
+      risks = await lookForRisks(run, node, [...record.inFlight]);
+      // A rebuild is not over just because its status has become unclear.
+      const passing = risks.filter((risk) => isAwaited(risk) || risk.kind === "unclear");
+      return passing.length === 0
+        ? { kind: "passed", value: undefined }
+        : { kind: "waiting", reason: describeRisks(passing) };
+    },
+  });
+  if (result.kind === "passed") return risks;
+  const command = risks.find(isPassing)?.command ?? "kubectl get pods -A";
+  const longer = configSetCommand("drain.waitSeconds", waitMs / 500);
+  const values = { node, reason: result.lastAnswer, command, longer };
+  throw new UpgradeError("STORAGE_NOT_READY", { values });
 }
 
 /** What the storage would lack, or does not tell, while these nodes are away; undefined for nothing. */

@@ -1,6 +1,12 @@
 import { UpgradeError } from "../../errors/upgrade-error";
 import type { Node } from "../../model/node";
 import type { UpgradeNode } from "../../model/plan";
+import { readFailClosedWebhooks } from "../../disruption/webhooks";
+import type { KubernetesApi } from "../../ports";
+import { unlessForbidden } from "../../storage/attached-volumes";
+import { patiently } from "../../verify/wait-for";
+import { awaitDrainable } from "../drain/await-drainable";
+import { isSingleNode } from "../drain/obstacles";
 import { withCordon } from "../drain/cordon";
 import { drain } from "../drain/drain";
 import { requireDrainAllowed, requireNoGuardedPod } from "../drain/drain-guards";
@@ -73,6 +79,7 @@ export async function upgradeNode(
   run.ports.reporter.begins?.({ of: "node", name: node.name, does: "waits" });
   await requireImage(run, change, deadlineMs);
   await spareLastCopies(run, node.name);
+  await awaitDrainable(run, [node.name], "node");
   await requireOwnChecks(run, beforeDown(node.name), node.name);
   await requireSafety(run, node);
   const { inFlight } = run.record;
@@ -124,10 +131,7 @@ async function bringDownAndUp(
 ): Promise<UpgradeNode> {
   const { ports } = run;
   const node = findNode(run, change.node);
-  ports.reporter.begins?.({ of: "node", name: node.name, does: "drains" });
-  const replaced = await emptyNode(run, change.node);
-  ports.reporter.status(`${change.node}: drained`);
-  await awaitDetached(run, change.node);
+  const replaced = await drainUnlessSingle(run, node.name);
   // Draining took its time: the other nodes must still be healthy, and no new pods may have come.
   await requireSafety(run, node);
   await requireNoGuardedPod(ports, { node: change.node, replaced });
@@ -140,18 +144,41 @@ async function bringDownAndUp(
   return withAttempt(run, { change, expected }, boot);
 }
 
-async function emptyNode(run: RunState, node: string): Promise<ReplacedPods> {
+async function drainUnlessSingle(run: RunState, node: string): Promise<ReplacedPods> {
+  const { ports } = run;
+  const ask = (): ReturnType<KubernetesApi["nodes"]> => ports.kubernetes.nodes();
+  if (isSingleNode(await patiently(ports, { node, what: "the nodes to be listed", ask }))) {
+    ports.reporter.info(`${node}: is the only node, so its pods shut down with it`);
+    return new Map();
+  }
+  ports.reporter.begins?.({ of: "node", name: node, does: "drains" });
+  await awaitDrainable(run, [node], "cordoned");
+  const replaced = await drainNode(run, node);
+  ports.reporter.status(`${node}: drained`);
+  await awaitDetached(run, node);
+  return replaced;
+}
+
+async function drainNode(run: RunState, node: string): Promise<ReplacedPods> {
   const { ports, request, record } = run;
   const evicted = new Set<string>();
   const deleted = new Set<string>();
   const replaced: ReplacedPods = new Map();
   const { drain: settings, allow } = request;
+  // The preview warns if they cannot be read. The drain then goes without their order.
+  const webhooks = await patiently(ports, {
+    node,
+    what: "the admission webhooks to be listed",
+    ask: () =>
+      readFailClosedWebhooks(ports.kubernetes, request.lease.namespace).catch(unlessForbidden),
+  });
   try {
     await drain(ports, {
       node,
       settings,
       allow,
       inFlight: record.inFlight,
+      webhooks: webhooks ?? [],
       interruption: () => stopError(run, beforeDown(node)),
       evicted,
       deleted,

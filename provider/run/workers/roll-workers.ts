@@ -5,7 +5,8 @@ import { noteAdded, planAnew } from "../plan-anew";
 import { upgradeWithLast } from "../node/upgrade-node";
 import { pendingNodes, requireAllowed } from "../progress";
 import type { RunState } from "../run-state";
-import { requireGoingOn } from "../stopping";
+import { isDeleted } from "../drain/cordon";
+import { isStop, requireGoingOn } from "../stopping";
 import { groupReader } from "../../plan/requested";
 import { askForTurn, nextWorker, soak, workerLimit } from "./worker-turns";
 
@@ -28,8 +29,10 @@ interface Roll {
   readonly booted: Set<string>;
   /** System UUIDs by name of the machines that are done. */
   readonly done: Map<string, string>;
-  /** Names of workers whose Node was gone when their turn had come. */
+  /** Names of workers whose Node was deleted before or during their upgrade. */
   readonly gone: Set<string>;
+  /** Images with which a worker was deleted before it came back. */
+  readonly lost: Set<string>;
   /** Why a worker waits for its turn, by name, as it was told. */
   readonly told: Map<string, string>;
   pauseMs: number;
@@ -54,6 +57,7 @@ export async function rollWorkers(
     booted: new Set(),
     done: new Map(),
     gone: new Set(),
+    lost: new Set(),
     told: new Map(),
     pauseMs: shortestPauseMs,
     soaked: new Set(),
@@ -173,7 +177,14 @@ function start(
   const { run, deadlineMs } = roll;
   const lane = startLane(change, {
     isLast: last.length > 0,
-    upgrade: () => upgradeWithLast(run, change, { last, deadlineMs }),
+    upgrade: () =>
+      upgradeWithLast(run, change, { last, deadlineMs }).catch(async (error: unknown) => {
+        if (isStop(error) || !(await isDeleted(run.ports.kubernetes, change.node))) throw error;
+        throw new UpgradeError("NODE_LEFT_KUBERNETES", {
+          values: { node: change.node },
+          cause: error,
+        });
+      }),
   });
   roll.lanes = [...roll.lanes, lane];
   roll.pauseMs = shortestPauseMs;
@@ -196,7 +207,7 @@ function takeEnded(roll: Roll): boolean {
   if (ended.length > 0) roll.pauseMs = shortestPauseMs;
   for (const { change, failure } of ended) {
     const found = failure();
-    if (isGone(found)) {
+    if (isGone(found) && !isImageSuspect(roll, change)) {
       roll.gone.add(change.node);
       continue;
     }
@@ -210,7 +221,20 @@ function takeEnded(roll: Roll): boolean {
   return ended.length > 0;
 }
 
-/** Its Node left before anything was done to it. The next plan tells whether the machine has gone as well. */
+/**
+ * Autoscalers also delete a worker because it does not come back. If that happens twice with an image that no worker
+ * has booted, the roll stops before it costs every worker.
+ */
+function isImageSuspect({ run, booted, lost }: Roll, change: UpgradeNode): boolean {
+  const { begun, upgraded } = run.record;
+  const hasBooted = booted.has(change.image) || upgraded.get(change.node) === change.to;
+  if (hasBooted || !begun.includes(change)) return false;
+  const isSecond = lost.has(change.image);
+  lost.add(change.image);
+  return isSecond;
+}
+
+/** Its Node was deleted. The next plan shows whether the machine has gone as well. */
 function isGone(failure: RollFailure | undefined): boolean {
   const { error } = failure ?? {};
   return error instanceof UpgradeError && error.code === "NODE_LEFT_KUBERNETES";

@@ -87,7 +87,7 @@ const rows = rowsOf(`
   SCHEMATIC_NOT_KEPT       | node image schematic
   QUORUM_AT_RISK           | node obstacles remedy
   DRAIN_REFUSED            | node pod reason setting
-  DRAIN_BLOCKED            | node budget pods after needs operator
+  DRAIN_BLOCKED            | node after reason remedy
   DRAIN_HAS_NO_PLACE       | node budget pods
   DRAIN_TIMED_OUT          | node after pods
   GUARDED_POD_LEFT         | node pod budget
@@ -191,10 +191,9 @@ const remedies = rowsOf(`
   CONTROL_PLANE_DOWNTIME | | allow: ."control-plane-downtime".
   CONTROL_PLANE_DOWNTIME | voters=1; quorum=1 | one control-plane node
   CONTROL_PLANE_DOWNTIME | voters=2; quorum=2 | 2 voting members and needs 2
-  DRAIN_BLOCKED | budget=shop/web; operator= | kubectl edit pdb -n shop web
-  DRAIN_BLOCKED | budget=shop/web; operator=InstanceManager | node-drain-policy to allow-if-replica-is-stopped
-  DRAIN_BLOCKED | budget=shop/web; operator=Cluster | operator of Cluster does not release its pods
-  DRAIN_REFUSED | node=w-1; pod=default/a; reason=r; setting=drain.barePods | set drain.barePods to evict
+  DRAIN_REFUSED | node=w-1; pod=default/a; reason=r; setting=drain.barePods | pulumi config set --path drain.barePods evict
+  CLUSTER_CALL_FAILED | reason=failed calling webhook "a.example.org": no endpoints | a.example.org is down and has failurePolicy: Fail
+  CORDON_NOT_RESTORED | reason=failed calling webhook "a.example.org": no endpoints | set failurePolicy: Ignore
   NODE_FELL_BACK | node=w-1; runs=1.12.0 | w-1 has rebooted and runs Talos 1.12.0
   NODE_FELL_BACK | node=w-1 | "retry-fallback:w-1" to allow
   NODE_CAME_BACK_DIFFERENT | node=w-1 | "retry-fallback:w-1" to allow

@@ -71,7 +71,7 @@ describe("parse request", () => {
           backupDirectory: "/mnt/backups",
           backupProof: "checksum",
           workersParallel: { kind: "percent", percent: 25 },
-          drain: { timeoutMs: 60_000, barePods: "refuse", localData: "refuse" },
+          drain: { timeoutMs: 60_000, waitMs: 3_600_000, barePods: "refuse", localData: "refuse" },
           timeouts: {
             healthMs: 1000,
             backupMs: 2000,

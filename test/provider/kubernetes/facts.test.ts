@@ -175,6 +175,7 @@ describe("budgetFacts", () => {
       namespace: "default",
       name: "web",
       pods: ["web-1"],
+      unreadyPods: [pod("web-1"), pod("pending", { phase: "Pending" })],
       ...status,
       letsUnreadyGo: true,
       controller: undefined,

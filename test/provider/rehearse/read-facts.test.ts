@@ -45,6 +45,7 @@ describe("reading the facts", () => {
         manifests: 1,
         // The inventory and the one object.
         object: 2,
+        objects: 2,
       });
     }
   });

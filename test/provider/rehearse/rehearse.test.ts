@@ -267,7 +267,7 @@ const cases: readonly (readonly [Defect, ...string[]])[] = [
   [{ kind: "bare-pod", node: worker }, `blocker bare-pod ${worker}`],
   [{ kind: "local-volume", node: worker }, `warning local-volume ${worker}`],
   [
-    { kind: "long-grace-period", node: worker, seconds: 600 },
+    { kind: "long-grace-period", node: worker, seconds: 7_200 },
     `warning grace-period-too-long ${worker}`,
   ],
   [
@@ -319,7 +319,7 @@ describe("the rehearsal of a simulated cluster", () => {
 
   it("finds a budget whose pods only the tainted control-plane nodes could take", async () => {
     const findings = await rehearseIn([], { workers: 1, workloads: [web] });
-    assertFound(findings, [`warning drain-has-no-place ${worker}`]);
+    assertFound(findings, [`blocker drain-has-no-place ${worker}`]);
   });
 
   for (const [defect, ...expected] of cases) {

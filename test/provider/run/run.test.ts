@@ -204,7 +204,7 @@ describe("runUpgrade", () => {
       "it is asked to stop before its first hop",
       stopAt("record-versions"),
       /before it changed anything[^]*RUN_STOPPED$/,
-      2,
+      3,
     ],
   ] as const) {
     it(`changes nothing where ${title}`, async () => {
@@ -366,7 +366,23 @@ describe("a run where a volume has one good copy", () => {
       0,
       30,
     ],
-    ["only warns by default", Infinity, "warn", /^done$/, 0, 60],
+    [
+      "waits by default, since Longhorn would block the drain",
+      40 * minute,
+      "warn",
+      /^done$/,
+      40,
+      120,
+    ],
+    [
+      "ends before any change by default if there is none in an hour",
+      Infinity,
+      "warn",
+      /so far: nothing[^]*STORAGE_NOT_READY$/,
+      60,
+      62,
+    ],
+    ["does not wait with storage: off", Infinity, "off", /^done$/, 0, 30],
   ] as const) {
     it(title, async () => {
       const simulation = simulateSmall({ storage });
@@ -458,7 +474,12 @@ describe("a run that soaks", () => {
 describe("a run with other wishes", () => {
   it("takes pods down with their node that are to be left, whatever guards them", async () => {
     const cache = { namespace: "default", name: "cache", replicas: 1, minAvailable: 1 };
-    const drain = { timeoutMs: minute, barePods: "refuse", localData: "evict" } as const;
+    const drain = {
+      timeoutMs: minute,
+      waitMs: minute,
+      barePods: "refuse",
+      localData: "evict",
+    } as const;
     const runOf = (request: Partial<Request>) =>
       simulateSmall({ drain, ...request }, { workloads: [cache] })
         .start()

@@ -14,6 +14,7 @@ describe("steps", () => {
     assert.deepEqual(names(steps.first), [
       "check-health",
       "ask-own-checks",
+      "check-drains",
       "record-versions",
       "back-up-etcd",
       "begin-hooks",
@@ -62,6 +63,7 @@ describe("steps", () => {
     assert.deepEqual(steps.first.map(wanted), [
       ["check-health", "NODE_UNREADABLE", ""],
       ["ask-own-checks", "", ""],
+      ["check-drains", "", ""],
       ["record-versions", "", ""],
       ["back-up-etcd", "NODE_UNREADABLE", ""],
       ["begin-hooks", "BACKUP_MISSING", "BACKUP_MISSING"],
@@ -71,13 +73,13 @@ describe("steps", () => {
     ]);
     for (const step of steps.eachHop) assert.equal(codeOf(step, run), "BACKUP_MISSING", step.name);
     run.record.backup = { path: "/srv/a.snapshot", size: 1, sha256: "00", etcdRevision: 1 };
-    for (const step of [...steps.first.slice(3), ...steps.eachHop])
+    for (const step of [...steps.first.slice(4), ...steps.eachHop])
       assert.equal(codeOf(step, run), "", step.name);
   });
 
   it("take a backup for taken only where it is on record", async () => {
     const run = await simulate().start().begin();
-    const { proof } = steps.first[3];
+    const { proof } = steps.first[4];
     await assert.rejects(async () => proof(run, 0), /BACKUP_MISSING/);
   });
 });

@@ -296,9 +296,16 @@ interface Asked {
 function preview({ storage = "warn", allow = [], policy, objects }: Asked = {}) {
   const setting = { metadata: { name: "node-drain-policy" }, value: policy };
   const all: Objects = policy === undefined ? lists : { ...lists, Setting: [setting] };
-  const answer = ({ kind }: ObjectSelection) => Promise.resolve(all[kind]);
+  const answer = ({ kind }: ObjectSelection) =>
+    Promise.resolve(kind === "Pod" ? [manager] : all[kind]);
+  const manager = { metadata: { ownerReferences: [{ kind: "InstanceManager" }] } };
   const cluster = { kubernetes: { objects: objects ?? answer } };
-  return previewStorage({ plan: { changes }, request: { storage, allow }, now: 0, cluster });
+  return previewStorage({
+    plan: { changes },
+    request: { storage, allow, leftPods: undefined },
+    now: 0,
+    cluster,
+  });
 }
 
 describe("previewStorage", () => {
@@ -320,19 +327,20 @@ describe("previewStorage", () => {
   const blocked = "Longhorn's node-drain-policy lets no such node be drained";
   const pauses = "what uses it pauses until the node is back";
   const moves = "Longhorn moves it to another node before the drain can end";
-  const toStop = /^pulumi up will stop there\. Add a copy first, or .*allow-if-replica-is-stopped/;
+  const toStop = /kubectl patch settings.longhorn.io node-drain-policy .*"value":"[a-z-]+"/;
   const toPause = /^Add a copy first if it must not pause\./;
   for (const [policy, outcome, remedy] of [
     [undefined, blocked, toStop],
     ["block-if-contains-last-replica", blocked, toStop],
     ["allow-if-replica-is-stopped", pauses, toPause],
     ["always-allow", pauses, toPause],
-    ["block-for-eviction-if-contains-last-replica", moves, /^Set drain\.timeoutSeconds/],
+    ["block-for-eviction-if-contains-last-replica", moves, toPause],
   ] as const) {
     it(`says what becomes of the drain with ${policy ?? "Longhorn's default policy"}`, async () => {
       const [found] = await preview({ policy });
       assert.equal(found?.message, `Longhorn volume alone has its only copy there: ${outcome}.`);
       assert.match(found.remedy, remedy);
+      assert.equal(found.severity, outcome === blocked ? "blocker" : "warning");
     });
   }
 
@@ -362,7 +370,7 @@ describe("previewStorage", () => {
     assert.equal(last?.message, "Longhorn volume rebuilt has its last good copy there.");
     assert.match(last.remedy, /^pulumi up waits until that is over\./);
     const [, told] = await preview({ policy: "always-allow" });
-    assert.match(told?.remedy ?? "", /^Set storage: wait/);
+    assert.match(told?.remedy ?? "", /pulumi config set storage wait/);
   });
 
   it("asks nothing where storage is off", async () => {

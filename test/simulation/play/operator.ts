@@ -30,8 +30,8 @@ export function withoutDeadline(request: Properties): Properties {
 
 function followOne(request: Properties, { text }: Reason): Properties {
   const allowed = namesIn(/allow: \[([^\]…]+)\]/.exec(text)?.[1]);
-  const drainSetting = /set drain\.(barePods|localData) to evict/.exec(text)?.[1];
-  const forced = /add "force-drain" to allow/.test(text) ? ["force-drain"] : [];
+  const drainSetting = /drain\.(barePods|localData) (?:to )?evict/.exec(text)?.[1];
+  const forced = text.includes('"force-drain"') ? ["force-drain"] : [];
   const retried = [...text.matchAll(/retry-fallback:[\w.-]*\w/g)].map(([name]) => name);
   const allow = [...new Set([...listOf(request["allow"]), ...allowed, ...forced, ...retried])];
   return {

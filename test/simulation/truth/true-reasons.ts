@@ -138,6 +138,7 @@ export const truthsOfFindings: Readonly<Record<string, Truth>> = {
     hasBudget(seen) &&
     (placesFor(seen.world) < 2 || placesBeside(seen.world, namedNodes(reason)) === 0),
   "drain-has-many-budgets": (seen) => seen.deeds.has("budget"),
+  "manifest-unverified": wasUnwellOrCaused,
   "image-missing": ({ fired }) => fired.has("image-missing"),
 };
 

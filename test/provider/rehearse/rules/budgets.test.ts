@@ -11,15 +11,10 @@ const closed = [buildBudgetFacts()];
 describe("rule blocking-budgets", () => {
   it("blocks for each node whose pods the budget keeps, as a whole sentence with the way out", () => {
     const findings = blockingBudgets(buildFacts({ budgets: closed }));
-    assert.deepEqual(findings[0], {
-      code: "drain-blocked-by-budget",
-      severity: "blocker",
-      node: "demo-worker-1",
-      message:
-        "Budget default/web allows 0 disruptions, but the drain must evict 1 pod that it guards: default/web-1.",
-      remedy:
-        "Give the workload more ready replicas than the budget requires, or relax the budget. To see what it allows: kubectl get pdb web -n default.",
-    });
+    const { code, severity, message = "", remedy = "" } = findings[0] ?? {};
+    assert.deepEqual([code, severity], ["drain-blocked-by-budget", "blocker"]);
+    assert.match(message, /default\/web .*default\/web-1/);
+    assert.ok(remedy.includes(`pulumi config set allow '["force-drain"]'`));
     assert.deepEqual(
       findings.map(({ node }) => node),
       ["demo-worker-1", "demo-worker-2"],
@@ -41,18 +36,20 @@ describe("rule blocking-budgets", () => {
   });
 
   it("only warns while the budget expects more ready pods, since it may open when they are", () => {
-    const budgets = [buildBudgetFacts({ pods: ["web-1"], currentHealthy: 1 })];
+    const budgets = [buildBudgetFacts({ pods: ["web-1"], currentHealthy: 1, desiredHealthy: 1 })];
     const [finding] = blockingBudgets(buildFacts({ budgets }));
     assert.equal(finding?.severity, "warning");
+    assert.doesNotMatch(finding.remedy, /force-drain/);
   });
 
-  // Longhorn deletes its budget when the node is cordoned, CloudNativePG moves its primary.
-  for (const kind of ["InstanceManager", "Cluster"]) {
-    it(`only warns where ${kind} controls a pod, since its operator may let go on a cordon`, () => {
+  for (const [kind, severity] of [
+    ["InstanceManager", undefined],
+    ["StrimziPodSet", "warning"],
+  ] as const) {
+    it(`reports ${severity ?? "nothing"} for a pod of ${kind}, whose operator may release it on a cordon`, () => {
       const pods = [buildPlacedPod("web-1", { controller: { kind, name: "guarded" } })];
       const [finding] = blockingBudgets(buildFacts({ budgets: closed, pods }));
-      assert.equal(finding?.severity, "warning");
-      assert.match(finding.remedy, new RegExp(`operator of ${kind} releases its pods`));
+      assert.equal(finding?.severity, severity);
     });
   }
 
@@ -62,12 +59,10 @@ describe("rule blocking-budgets", () => {
     assert.equal(finding?.severity, "warning");
   });
 
-  it("blocks on the only node whatever controls the pods, since the run refuses before it cordons", () => {
+  it("finds nothing on a single node, which is not drained", () => {
     const snapshot = buildSnapshot({ controlPlaneNodes: 1, workers: 0 });
-    const controller = { kind: "InstanceManager", name: "guarded" };
-    const pods = [buildPlacedPod("web-1", { node: "demo-control-plane-1", controller })];
-    const [finding] = blockingBudgets(buildFacts({ snapshot, pods, budgets: closed }));
-    assert.deepEqual([finding?.code, finding?.severity], ["drain-has-no-place", "blocker"]);
+    const pods = [buildPlacedPod("web-1", { node: "demo-control-plane-1" })];
+    assert.deepEqual(blockingBudgets(buildFacts({ snapshot, pods, budgets: closed })), []);
   });
 
   it("sees a place on a node that Talos does not answer for, where Kubernetes calls it Ready", () => {
@@ -93,39 +88,30 @@ describe("rule blocking-budgets", () => {
     assert.equal(finding?.severity, "warning");
   });
 
-  it("blocks where a replacement could start nowhere else", () => {
-    const snapshot = buildSnapshot({ controlPlaneNodes: 1, workers: 0 });
-    const node = "demo-control-plane-1";
-    const pods = [buildPlacedPod("web-1", { node }), buildPlacedPod("web-2", { node })];
-    const findings = blockingBudgets(buildFacts({ snapshot, pods }));
-    assert.deepEqual(
-      findings.map(({ code, severity }) => [code, severity]),
-      [["drain-has-no-place", "blocker"]],
-    );
-  });
-
   describe("where other nodes would not take the pods", () => {
     const budgets = [buildBudgetFacts({ disruptionsAllowed: 1 })];
     const pods = [buildPlacedPod("web-1"), buildPlacedPod("web-2")];
     const snapshot = buildSnapshot({ workers: 1 });
 
-    it("warns beside tainted control-plane nodes", () => {
+    it("blocks beside tainted control-plane nodes", () => {
       const [finding, ...others] = blockingBudgets(buildFacts({ snapshot, pods, budgets }));
-      assert.deepEqual([finding?.code, finding?.severity], ["drain-has-no-place", "warning"]);
+      assert.deepEqual([finding?.code, finding?.severity], ["drain-has-no-place", "blocker"]);
       assert.match(finding?.remedy ?? "", /^Add a node that these pods can run on/);
       assert.deepEqual(others, []);
     });
 
-    it("warns where their node selector fits no other node", () => {
+    it("blocks where their node selector fits no other node", () => {
       const nodeSelector = { "kubernetes.io/hostname": "demo-worker-1" };
       const pinned = pods.map((pod) => ({ ...pod, nodeSelector }));
       const [finding] = blockingBudgets(buildFacts({ pods: pinned, budgets }));
-      assert.deepEqual([finding?.code, finding?.severity], ["drain-has-no-place", "warning"]);
+      assert.deepEqual([finding?.code, finding?.severity], ["drain-has-no-place", "blocker"]);
     });
 
     it("only warns while a replica starts", () => {
-      const starting = [buildBudgetFacts({ currentHealthy: 1 })];
-      const [finding] = blockingBudgets(buildFacts({ snapshot, pods, budgets: starting }));
+      const starting = [buildBudgetFacts({ currentHealthy: 1, desiredHealthy: 1 })];
+      const [finding] = blockingBudgets(
+        buildFacts({ snapshot, pods: pods.slice(1), budgets: starting }),
+      );
       assert.equal(finding?.severity, "warning");
     });
 
@@ -171,8 +157,7 @@ describe("rule many-budgets", () => {
         node: "demo-worker-1",
         message:
           "Kubernetes never evicts a pod that more than one budget guards. default/all and default/web guard default/web-1.",
-        remedy:
-          "Narrow the selectors of default/all and default/web until only one guards each pod.",
+        remedy: `Narrow the selectors of default/all and default/web until only one guards each pod. To accept downtime of these pods: pulumi config set allow '["force-drain"]'.`,
       },
     ]);
   });

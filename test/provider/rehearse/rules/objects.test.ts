@@ -104,7 +104,12 @@ const pods = [
 
 describe("rule refused-pods", () => {
   it("names what each setting refuses", () => {
-    const drain = { timeoutMs: 300_000, barePods: "refuse", localData: "refuse" } as const;
+    const drain = {
+      timeoutMs: 300_000,
+      waitMs: 3_600_000,
+      barePods: "refuse",
+      localData: "refuse",
+    } as const;
     const findings = refusedPods(buildFacts({ pods, request: buildRequest({ drain }) }));
     assert.deepEqual(
       findings.map(({ code, message }) => [code, message]),
@@ -116,7 +121,12 @@ describe("rule refused-pods", () => {
   });
 
   it("says nothing where both may be evicted", () => {
-    const drain = { timeoutMs: 300_000, barePods: "evict", localData: "evict" } as const;
+    const drain = {
+      timeoutMs: 300_000,
+      waitMs: 3_600_000,
+      barePods: "evict",
+      localData: "evict",
+    } as const;
     assert.deepEqual(refusedPods(buildFacts({ pods, request: buildRequest({ drain }) })), []);
   });
 

@@ -8,8 +8,8 @@ import {
   longGracePeriods,
   roomElsewhere,
   runningJobs,
-  volumesOnlyOn,
 } from "../../../../provider/rehearse/rules/pods";
+import { volumesOnlyOn } from "../../../../provider/rehearse/placement";
 import { buildFacts } from "../../../builders/facts-builder";
 import {
   buildCapacity,
@@ -213,10 +213,10 @@ describe("rule long-grace-periods", () => {
   }
 
   it("warns from the first second beyond the drain's deadline", () => {
-    assert.deepEqual(found(300), []);
+    assert.deepEqual(found(3_600), []);
     assert.deepEqual(
-      found(301).map(({ message }) => message),
-      ["Pod default/slow may take 301 s to stop, but the drain waits only 300 s."],
+      found(3_601).map(({ message }) => message),
+      ["Pod default/slow may take 3601 s to stop, but the drain waits only 3600 s."],
     );
   });
 });

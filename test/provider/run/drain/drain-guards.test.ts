@@ -66,21 +66,14 @@ describe("requireNoGuardedPod", () => {
 });
 
 describe("requireDrainAllowed", () => {
-  for (const [minAvailable, error] of [
-    [1, /Budget default\/web guards default\/web-[^]*drain\.timeout[^]*Code: DRAIN_HAS_NO_PLACE$/],
-    [undefined, undefined],
-  ] as const) {
-    it(`${error === undefined ? "allows" : "refuses at once"} the drain of the only node with ${error === undefined ? "no" : "a"} budget`, async () => {
-      const web = { namespace: "default", name: "web", replicas: 2, minAvailable };
-      const { start, settle, world } = simulate({
-        world: { controlPlanes: 1, workers: 0, workloads: [web] },
-      });
-      const task = newTask({ node: "demo-control-plane-1" });
-      const asked = settle(requireDrainAllowed(start().ports, task));
-      await (error === undefined ? asked : assert.rejects(asked, error));
-      assert.deepEqual(world.log, []);
+  it("allows a single node whatever its PDBs say, since it is not drained", async () => {
+    const web = { namespace: "default", name: "web", replicas: 2, minAvailable: 2 };
+    const { start, settle, world } = simulate({
+      world: { controlPlanes: 1, workers: 0, workloads: [web] },
     });
-  }
+    await settle(requireDrainAllowed(start().ports, newTask({ node: "demo-control-plane-1" })));
+    assert.deepEqual(world.log, []);
+  });
 
   it("refuses a budget without another place, unless another node of ours will be back", async () => {
     const { ports, settle, world } = stageOf();

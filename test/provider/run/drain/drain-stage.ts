@@ -5,7 +5,12 @@ import { cordonByHuman } from "../../../simulation/node-objects";
 import { simulate, type Simulation } from "../../../simulation/simulate";
 import { buildBudgetFacts, buildPodFacts } from "../pods";
 
-export const settings = { timeoutMs: 300_000, barePods: "evict", localData: "evict" } as const;
+export const settings = {
+  timeoutMs: 300_000,
+  waitMs: 3_600_000,
+  barePods: "evict",
+  localData: "evict",
+} as const;
 export const node = "demo-worker-1";
 
 export function simulateWorkload(workload: Partial<WorkloadOptions>, workers = 2): Simulation {

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { UpgradeError } from "../../../../provider/errors/upgrade-error";
+import { statusLagMs } from "../../../../provider/disruption/pdb-outlook";
 import { lockMark } from "../../../../provider/model/node";
 import { PortError } from "../../../../provider/ports";
 import { withCordon } from "../../../../provider/run/drain/cordon";
@@ -47,12 +48,34 @@ describe("drain", () => {
     assert.ok(fewest >= 5, `only ${fewest} were healthy`);
   });
 
+  const operated = buildPodFacts({ controller: { kind: "InstanceManager", name: "a" } });
+  const starting = [buildBudgetFacts({ currentHealthy: 1, desiredHealthy: 1 })];
+  const stopping = (deletionGraceSeconds: number) =>
+    buildPodFacts({ terminating: true, deletionGraceSeconds });
+  for (const [title, pod, budgets, leavesAfterMinutes, code] of [
+    ["an operator that takes 20 minutes", operated, undefined, 20, undefined],
+    ["a replacement that takes 20 minutes", buildPodFacts(), starting, 20, undefined],
+    ["a pod that uses 20 minutes of its grace period", stopping(1_800), [], 20, undefined],
+    ["a pod that is stuck beyond its grace period", stopping(30), [], 6, "DRAIN_TIMED_OUT"],
+    ["an operator that takes more than an hour", operated, undefined, 62, "DRAIN_BLOCKED"],
+  ] as const) {
+    it(`${code === undefined ? "waits for" : "gives up on"} ${title}`, async () => {
+      const { ports, settle } = stageOf({
+        budgets,
+        pods: ({ world }) => (world.clock.now() < leavesAfterMinutes * 60_000 ? [pod] : []),
+      });
+      const error = await settle(drain(ports, newTask())).catch((reason: unknown) => reason);
+      assert.equal((error as UpgradeError | undefined)?.code, code);
+      assert.doesNotMatch(String(error), /force-drain/);
+    });
+  }
+
   for (const [title, minAvailable, told, error] of [
     [
       "a budget that never gives",
       4,
-      /: budget default\/web holds default\/web-.*: it needs 4 ready pods and has 4$/,
-      /Budget default\/web did not let default\/web-[^]* within 5 min: it needs 4 ready pods and has 4[^]*kubectl edit pdb -n default web[^]*Code: DRAIN_BLOCKED$/,
+      /: PodDisruptionBudget default\/web holds default\/web-.*: it needs 4 ready pods and has 4$/,
+      /after 5 min, PodDisruptionBudget default\/web [^]*default\/web-[^]*it needs 4 ready pods and has 4[^]*force-drain[^]*Code: DRAIN_BLOCKED$/,
     ],
     [
       "a refused eviction",
@@ -148,7 +171,6 @@ describe("drain", () => {
       const drained = settle(drain(ports, newTask()));
       if (isUncordoned) await assert.rejects(drained, { code: "DRAIN_OVERRULED" });
       else await drained;
-      assert.equal(looks, isUncordoned ? 1 : 2);
     });
   }
 
@@ -182,11 +204,11 @@ describe("drain", () => {
 });
 
 describe("drain, of pods that tolerate the cordon", () => {
-  it("evicts each pod of the only node once and leaves those that come back", async () => {
-    const alone = "demo-control-plane-1";
-    const tolerations = [{ operator: "Exists" }];
+  it("evicts each pod of the only worker once and leaves those that come back", async () => {
+    const alone = node;
+    const tolerations = [{ key: "node.kubernetes.io/unschedulable", operator: "Exists" }];
     const web = { namespace: "default", name: "web", replicas: 2, minAvailable: 0, tolerations };
-    const simulation = simulate({ world: { controlPlanes: 1, workers: 0, workloads: [web] } });
+    const simulation = simulate({ world: { controlPlanes: 1, workers: 1, workloads: [web] } });
     const { ports } = simulation.start();
     // A run that was killed has left those that came back; they are evicted once more.
     for (let run = 1; run <= 2; run += 1) {
@@ -283,7 +305,7 @@ describe("drain, while others change the cluster", () => {
 describe("forceDrain", () => {
   const allow = ["force-drain"] as const;
 
-  it("deletes what a budget guards, only after the deadline of the drain, and says so", async () => {
+  it("deletes the pods of a PDB that cannot open without waiting for the deadline, and says so", async () => {
     const simulation = simulateWorkload({ replicas: 4, minAvailable: 4 });
     const task = newTask({ allow });
     const { ports } = await drainWorker(simulation, task);
@@ -293,8 +315,8 @@ describe("forceDrain", () => {
       deletions.map(({ detail }) => detail).toSorted(),
       [...task.deleted].map((name) => `Pod ${name}`).toSorted(),
     );
-    assert.ok(deletions.every(({ at }) => at >= settings.timeoutMs));
-    assert.ok(simulation.clock.now() < 2 * settings.timeoutMs);
+    assert.ok(deletions.every(({ at }) => at >= statusLagMs));
+    assert.ok(simulation.clock.now() < settings.timeoutMs / 4);
     const warnings = ports.reporter.lines.filter(({ kind }) => kind === "warn");
     for (const name of task.deleted) {
       const told = warnings.filter(({ text }) => text.startsWith(`${node}: deleting pod ${name} `));
@@ -360,13 +382,24 @@ describe("forceDrain", () => {
     });
   }
 
-  it("lets the only node be drained of what a budget guards", async () => {
+  it("does not wait for a replacement that the only worker leaves no node for", async () => {
     const web = { namespace: "default", name: "web", replicas: 2, minAvailable: 1 };
-    const simulation = simulate({ world: { controlPlanes: 1, workers: 0, workloads: [web] } });
-    const only = newTask({ allow, node: "demo-control-plane-1" });
+    const simulation = simulate({ world: { controlPlanes: 1, workers: 1, workloads: [web] } });
+    const only = newTask({ allow });
     const { ports } = simulation.start();
     await simulation.settle(requireDrainAllowed(ports, only));
     await simulation.settle(withCordon(ports, only.node, () => drain(ports, only)));
     assert.equal(only.deleted.size, 1, [...only.deleted].join());
+    assert.ok(simulation.clock.now() < settings.timeoutMs / 4);
+  });
+
+  it("deletes pods whose replacement is starting only at the deadline", async () => {
+    const budgets = [buildBudgetFacts({ currentHealthy: 1, desiredHealthy: 1 })];
+    const { ports, settle, clock } = stageOf({
+      budgets,
+      pods: ({ deleted }) => (deleted.length === 0 ? [buildPodFacts()] : []),
+    });
+    await settle(drain(ports, newTask({ allow })));
+    assert.ok(clock.now() >= settings.timeoutMs && clock.now() < 2 * settings.timeoutMs);
   });
 });

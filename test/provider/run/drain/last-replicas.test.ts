@@ -97,14 +97,17 @@ describe("lastReplicasAlone", () => {
   const pod = buildPodFacts({ node, name: "db-1", controller });
 
   /** A run on a cluster whose database has its second replica on the node, and its first one ready from then on. */
-  async function begin(firstReadyAtMs: number, desired = 2, hasOthers = true) {
+  async function begin(firstReadyAtMs: number, desired = 2, other: Partial<PodFacts> = {}) {
     const simulation = simulate();
     const { clock } = simulation;
     const run = await simulation.start().begin();
     const kubernetes: KubernetesApi = {
       ...run.ports.kubernetes,
-      nodes: async () =>
-        (await run.ports.kubernetes.nodes()).filter(({ name }) => hasOthers || name === node),
+      podsIn: () =>
+        Promise.resolve([
+          pod,
+          { ...pod, uid: "first", node: "demo-worker-1", ready: false, ...other },
+        ]),
       podsOnNode: (name) => Promise.resolve(name === node ? [pod] : []),
       workload: () => Promise.resolve({ desired, ready: clock.now() < firstReadyAtMs ? 1 : 2 }),
     };
@@ -138,8 +141,26 @@ describe("lastReplicasAlone", () => {
     assert.ok(clock.now() < 1_000);
   });
 
-  it("does not wait on the only node, where a second replica would have no place", async () => {
-    const { clock, ask } = await begin(Infinity, 2, false);
+  for (const [title, other, change] of [
+    ["is unschedulable", { node: "", stalled: "Unschedulable" }, {}],
+    ["is crash-looping", { stalled: "CrashLoopBackOff" }, {}],
+    ["is on the same node", { node }, {}],
+    [
+      "brokenPods names",
+      { labels: { app: "big" } },
+      { brokenPods: { matchLabels: { app: "big" } } },
+    ],
+  ] as const)
+    it(`does not wait for a replica that ${title}`, async () => {
+      const { run, clock, ask } = await begin(Infinity, 2, other);
+      Object.assign(run.request, change);
+      assert.deepEqual(await ask(), ["db"]);
+      assert.ok(clock.now() < 1_000);
+    });
+
+  it("does not wait for a replica that was not ready before the run", async () => {
+    const { run, clock, ask } = await begin(Infinity);
+    run.record.baseline = { closedPdbs: new Set(), unreadyPods: new Set(["first"]) };
     assert.deepEqual(await ask(), ["db"]);
     assert.ok(clock.now() < 1_000);
   });

@@ -11,7 +11,7 @@ import {
 import { cordonMark, lockMark } from "../../../../provider/model/node";
 import { buildBudgetFacts, buildPodFacts } from "../pods";
 
-const evict = { timeoutMs: 1, barePods: "evict", localData: "evict" } as const;
+const evict = { timeoutMs: 1, waitMs: 3_600_000, barePods: "evict", localData: "evict" } as const;
 
 describe("policyObstacle", () => {
   const bare = buildPodFacts({ name: "bare", controller: undefined });
@@ -134,7 +134,10 @@ describe("overruling", () => {
   it("is none while our cordon stands, whatever it remembers", () => {
     assert.equal(reasonOf({}), undefined);
     assert.equal(reasonOf({ annotations: { [cordonMark]: "true" } }), undefined);
-    assert.equal(overruling([], "w-1"), undefined);
+  });
+
+  it("ends the drain of a Node that was deleted", () => {
+    assert.equal(overruling([], "w-1")?.code, "NODE_LEFT_KUBERNETES");
   });
 
   it("is somebody who uncordons or locks the node that we empty, or a machine that takes its name", () => {

@@ -28,7 +28,7 @@ describe("upgradeInTurn", () => {
     const warnings = engine.ports.reporter.lines.filter(({ kind }) => kind === "warn");
     assert.match(
       warnings.map(({ text }) => text).join(),
-      /^demo-worker-1: runs the last ready replica of ReplicaSet default\/solo-\w+, which pauses/,
+      /^demo-worker-1: runs the last ready replica of Deployment default\/solo, which pauses/,
     );
     const [deployment] = world.kubernetes.list("Deployment", "default");
     assert.equal((deployment?.status as { readyReplicas: number }).readyReplicas, 1);
@@ -241,7 +241,9 @@ describe("upgradeNode", () => {
   it("does not touch a node whose pods the settings keep", async () => {
     const simulation = simulate({
       world: onlyTalos,
-      request: { drain: { timeoutMs: 300_000, barePods: "refuse", localData: "evict" } },
+      request: {
+        drain: { timeoutMs: 300_000, waitMs: 3_600_000, barePods: "refuse", localData: "evict" },
+      },
     });
     const run = await simulation.start().begin();
     const bare = [buildPodFacts({ controller: undefined })];

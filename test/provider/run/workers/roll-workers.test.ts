@@ -155,7 +155,12 @@ describe("rollWorkers", () => {
       { namespace: "default", name: "web", replicas: 5, minAvailable: 4 },
       { namespace: "shop", name: "cart", replicas: 5, minAvailable: 4 },
     ];
-    const drain = { timeoutMs: 90_000, barePods: "refuse", localData: "evict" } as const;
+    const drain = {
+      timeoutMs: 90_000,
+      waitMs: 3_600_000,
+      barePods: "refuse",
+      localData: "evict",
+    } as const;
     const simulation = simulateWorkers({ workloads, request: { drain } });
     const { reasons, downs } = await roll(simulation);
     assert.deepEqual(reasons, []);

@@ -200,7 +200,7 @@ describe("askForTurn", () => {
     const simulation = simulate({ world: { workers: 1, workloads: [solo] } });
     const turn = await ask(simulation, []);
     assert.equal(turn.kind, "go");
-    assert.match(turn.last.map(({ name }) => name).join(), /^solo-/);
+    assert.match(turn.last.map(({ name }) => name).join(), /^solo$/);
   });
 
   it("lets a node wait whose pods a budget does not let go beside another", async () => {
@@ -239,7 +239,7 @@ describe("askForTurn", () => {
     const simulation = simulate({ world: { workers: 2, controlPlanes: 1, workloads: [web] } });
     const turn = await ask(simulation, [second]);
     assert.ok(
-      turn.kind === "wait" && /last ready replica of ReplicaSet default\/web/.test(turn.reason),
+      turn.kind === "wait" && /last ready replica of Deployment default\/web/.test(turn.reason),
     );
     assert.deepEqual(await ask(simulation, []), { kind: "go", last: [] });
   });

@@ -1,0 +1,155 @@
+import { allowCommand } from "../errors/config-command";
+import { isSelected } from "../model/kubernetes-objects";
+import type { Request } from "../model/request";
+import { counted, listed, nameOf } from "../model/texts";
+import type { BudgetFacts, PodFacts } from "../ports";
+import { isHeldBy, operatorOf } from "../ports/inspection";
+
+/** What it takes for a PodDisruptionBudget that allows no disruption to let its pods on a node go. */
+export type Outlook =
+  /** The pods run to completion. */
+  | "finishing"
+  /** Other replicas are starting, or the operator is waiting for a recovery. */
+  | "recovering"
+  /** Other replicas are unschedulable or failing. That may pass, but nothing indicates that it will. */
+  | "degraded"
+  /** The operator is known to release the pods once their node is cordoned. */
+  | "on-cordon"
+  /** An unknown operator manages the pods or the PDB. */
+  | "operator"
+  /** All replicas are ready and the PDB still allows nothing. */
+  | "never";
+
+/** Right after an eviction, the status of a PDB can look like `never`. Only an outlook that lasts this long is acted on. */
+export const statusLagMs = 20_000;
+
+/** A PodDisruptionBudget that allows no disruption, with the pods that it holds on one node. */
+export interface BlockingPdb {
+  readonly budget: BudgetFacts;
+  readonly pods: readonly PodFacts[];
+  readonly outlook: Outlook;
+}
+
+/** The PDBs that block the eviction of any of the pods of one node right now. */
+export function blockingPdbs(
+  pods: readonly PodFacts[],
+  budgets: readonly BudgetFacts[],
+  brokenPods?: Request["brokenPods"],
+): readonly BlockingPdb[] {
+  return budgets.flatMap((budget) => {
+    if (budget.disruptionsAllowed >= 1) return [];
+    const held = pods.filter((pod) => !pod.terminating && isHeldBy(pod, budget));
+    if (held.length === 0) return [];
+    return [{ budget, pods: held, outlook: outlookOf(budget, held, brokenPods) }];
+  });
+}
+
+function outlookOf(
+  budget: BudgetFacts,
+  held: readonly PodFacts[],
+  brokenPods: Request["brokenPods"],
+): Outlook {
+  if (held.every(({ runsToCompletion }) => runsToCompletion === true)) return "finishing";
+  const isFailing = (pod: PodFacts): boolean => isStalled(pod, brokenPods);
+  if (held.some(isDatabasePrimary)) return switchoverOutlook(budget, held, isFailing);
+  const operator = operatorOf(budget, held);
+  if (releaseOnCordon.includes(operator ?? "") || isLonghornSidecar(budget)) return "on-cordon";
+  const { expectedPods, currentHealthy, desiredHealthy, unreadyPods = [] } = budget;
+  const failing = unreadyPods.filter(isFailing).length;
+  if (currentHealthy < expectedPods && expectedPods > desiredHealthy)
+    return expectedPods - failing > desiredHealthy ? "recovering" : "degraded";
+  // Rook closes its PDBs until all placement groups are clean and all monitors are in quorum (rook:
+  // pkg/operator/ceph/disruption/clusterdisruption/osd.go, pkg/operator/ceph/cluster/mon/drain.go).
+  if (isRook(budget)) return "recovering";
+  return operator === undefined ? "never" : "operator";
+}
+
+/**
+ * Longhorn deletes the PDB of an instance manager on a cordoned node (longhorn-manager:
+ * controller/instance_manager_controller.go). KubeVirt migrates a virtual machine when its eviction is requested.
+ */
+const releaseOnCordon = ["InstanceManager", "VirtualMachineInstance"];
+
+/** Longhorn deletes these PDBs once no volume is in use (longhorn-manager: controller/kubernetes_pdb_controller.go). */
+function isLonghornSidecar({ namespace, name }: BudgetFacts): boolean {
+  return namespace.includes("longhorn") && ["csi-attacher", "csi-provisioner"].includes(name);
+}
+
+/** Whether an operator may replace or remove the PDB during the drain, so that its pods need no other node. */
+export function isManaged(budget: BudgetFacts, pods: readonly PodFacts[]): boolean {
+  const [first] = pods;
+  if (pods.some(isDatabasePrimary))
+    return (budget.siblingPods ?? []).some(({ node }) => node !== first?.node);
+  // CloudNativePG leaves the PDB of the replicas as it is.
+  if (first?.labels["cnpg.io/cluster"] !== undefined) return false;
+  return isLonghornSidecar(budget) || isRook(budget) || operatorOf(budget, pods) !== undefined;
+}
+
+/** The monitors' PDB has no owner reference. */
+function isRook({ name, controller }: BudgetFacts): boolean {
+  return controller?.kind === "CephCluster" || /^rook-ceph-(?:mon-pdb$|osd)/.test(name);
+}
+
+/** Whether a pod that is not ready gives no reason to wait for it. */
+export function isStalled(pod: PodFacts, brokenPods: Request["brokenPods"]): boolean {
+  return pod.stalled !== undefined || isSelected(brokenPods, pod.labels);
+}
+
+/** CloudNativePG and Zalando's postgres-operator switch over to a replica when the primary's node is cordoned. */
+function isDatabasePrimary({ labels }: PodFacts): boolean {
+  const role = labels["cnpg.io/instanceRole"] ?? labels["role"];
+  const isCloudNativePg = labels["cnpg.io/cluster"] !== undefined && role === "primary";
+  return isCloudNativePg || ["master", "primary"].includes(labels["spilo-role"] ?? "");
+}
+
+function switchoverOutlook(
+  { siblingPods = [] }: BudgetFacts,
+  [primary]: readonly PodFacts[],
+  isFailing: (pod: PodFacts) => boolean,
+): Outlook {
+  if (siblingPods.length === 0) return "never";
+  // A replica on the same node is evicted first and then takes over from another node.
+  if (siblingPods.some(({ ready }) => ready)) return "on-cordon";
+  const isStarting = siblingPods.some((pod) => !isFailing(pod) && pod.node !== primary?.node);
+  return isStarting ? "recovering" : "degraded";
+}
+
+/** Why the PDB blocks, as a clause. */
+export function describeBlockingPdb({ budget, pods, outlook }: BlockingPdb): string {
+  const blocks = `PodDisruptionBudget ${nameOf(budget)} blocks the eviction of ${listed(pods.map(nameOf))}`;
+  if (outlook === "finishing") return `${blocks} until it has finished`;
+  const unready = unreadyReplicas(budget).map(({ name, stalled }) =>
+    stalled === undefined ? name : `${name} (${stalled})`,
+  );
+  const needs = `it needs ${counted(budget.desiredHealthy, "ready pod")} and has ${budget.currentHealthy}`;
+  return `${blocks}: ${needs}${unready.length === 0 ? "" : `; not ready: ${listed(unready)}`}`;
+}
+
+function unreadyReplicas({ unreadyPods = [], siblingPods = [] }: BudgetFacts): readonly PodFacts[] {
+  return [...unreadyPods, ...siblingPods.filter(({ ready }) => !ready)];
+}
+
+/** What to do about it, in whole sentences. `force-drain` is offered only where waiting cannot help. */
+export function pdbRemedy({ budget, pods, outlook }: BlockingPdb, allow: Request["allow"]): string {
+  const { namespace, name } = budget;
+  const inspect = `kubectl describe pdb ${name} --namespace ${namespace}`;
+  const database = pods.find(isDatabasePrimary)?.labels["cnpg.io/cluster"];
+  switch (outlook) {
+    case "finishing":
+      return `Wait until the pods have finished, or delete them (see: ${inspect}).`;
+    case "recovering":
+    case "degraded":
+      return `Make the other replicas ready (see: kubectl get pods --namespace ${namespace} -o wide, and ${inspect}).`;
+    case "on-cordon":
+    case "operator":
+      return `Check why the operator does not release the pods when their node is cordoned (see: ${inspect}).`;
+    case "never":
+      return database === undefined
+        ? `Run more replicas than the PDB requires, or relax it. ${forceDrainAdvice(allow)}`
+        : `Add a database instance, or accept downtime of the database: kubectl patch clusters.postgresql.cnpg.io ${database} --namespace ${namespace} --type merge -p '{"spec":{"enablePDB":false}}'.`;
+  }
+}
+
+export function forceDrainAdvice(allow: Request["allow"]): string {
+  return `To accept downtime of these pods: ${allowCommand(allow, "force-drain")}.`;
+}

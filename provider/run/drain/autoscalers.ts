@@ -1,0 +1,44 @@
+import { fieldsOf, parseJson } from "../../model/fields";
+import type { KubernetesNodeFacts } from "../../ports";
+
+type Annotations = Readonly<Record<string, string | null>>;
+type AnnotatedNode = Pick<KubernetesNodeFacts, "role" | "annotations">;
+
+/**
+ * A drained node is empty, which makes it an autoscaler's next choice for removal. A cordon does not protect it; these
+ * annotations do (kubernetes/autoscaler: cluster-autoscaler/FAQ.md; karpenter: pkg/controllers/state/statenode.go).
+ */
+const optOuts = [
+  "cluster-autoscaler.kubernetes.io/scale-down-disabled",
+  "karpenter.sh/do-not-disrupt",
+];
+
+/** Holds the previous values of the annotations that we changed, as JSON, so that any later run can restore them. */
+const savedAnnotation = "talos-upgrade.pulumi.com/autoscaler-annotations";
+
+/** The annotations that keep autoscalers from removing a worker. */
+export function scaleDownProtection({ role, annotations }: AnnotatedNode): Annotations {
+  const changed = optOuts.filter((key) => annotations[key] !== "true");
+  if (role !== "worker" || changed.length === 0) return {};
+  const previous = Object.fromEntries(changed.map((key) => [key, annotations[key] ?? null]));
+  return {
+    ...Object.fromEntries(changed.map((key) => [key, "true"])),
+    [savedAnnotation]: JSON.stringify({ ...savedIn(annotations), ...previous }),
+  };
+}
+
+/** The annotations that undo `scaleDownProtection`. A value that someone has changed since is kept. */
+export function withoutScaleDownProtection({ annotations }: AnnotatedNode): Annotations {
+  if (annotations[savedAnnotation] === undefined) return {};
+  const ours = Object.entries(savedIn(annotations)).filter(([key]) => annotations[key] === "true");
+  return { ...Object.fromEntries(ours), [savedAnnotation]: null };
+}
+
+function savedIn(annotations: AnnotatedNode["annotations"]): Annotations {
+  const saved = fieldsOf(parseJson(annotations[savedAnnotation] ?? ""));
+  const entries = optOuts.flatMap((key) => {
+    const value = saved[key];
+    return value === null || typeof value === "string" ? [[key, value] as const] : [];
+  });
+  return Object.fromEntries(entries);
+}

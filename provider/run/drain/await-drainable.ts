@@ -1,0 +1,180 @@
+import {
+  type BlockingPdb,
+  blockingPdbs,
+  describeBlockingPdb,
+  pdbRemedy,
+  statusLagMs,
+} from "../../disruption/pdb-outlook";
+import { configSetCommand } from "../../errors/config-command";
+import { UpgradeError } from "../../errors/upgrade-error";
+import { describeDuration, listed, nameOf } from "../../model/texts";
+import type { BudgetFacts, PodFacts } from "../../ports";
+import { patiently, waitFor } from "../../verify/wait-for";
+import type { RunState } from "../run-state";
+import { stopError } from "../stopping";
+import { isForced } from "./drain";
+import { isSingleNode, policyObstacle } from "./obstacles";
+import { evictablePods } from "./pods";
+
+const intervalMs = 10_000;
+
+/**
+ * - `start`: before the run's first change, for all nodes. What does not resolve now is refused without harm.
+ * - `node`: before one node is cordoned.
+ * - `cordoned`: after the cordon, for pods that were scheduled during the previous wait and must finish too.
+ */
+export type Phase = "start" | "node" | "cordoned";
+
+/** Something that would block the drain of a node and is expected to resolve itself. */
+interface Delay {
+  readonly node: string;
+  readonly reason: string;
+  readonly limitMs: number;
+  /** Ends the run at the limit. Without it the drain is attempted. */
+  readonly error: UpgradeError | undefined;
+}
+
+/**
+ * Waits until nothing that resolves itself would block the drain of the nodes: pods that are about to finish, and
+ * PodDisruptionBudgets that reopen.
+ *
+ * @throws UpgradeError DRAIN_BLOCKED or DRAIN_REFUSED at the deadline, RUN_STOPPED, CLUSTER_CALL_FAILED.
+ */
+export async function awaitDrainable(
+  run: RunState,
+  nodes: readonly string[],
+  phase: Phase,
+): Promise<void> {
+  const { ports } = run;
+  const subject = phase === "start" ? "cluster" : listed(nodes);
+  const started = ports.clock.now();
+  const poll = delayPoller(run, nodes, phase);
+  let delays = await patiently(ports, { node: subject, what: "its pods to be listed", ask: poll });
+  if (delays.length === 0) return;
+  const what = phase === "start" ? "the nodes to be drainable" : "it to be drainable";
+  const limit = describeDuration(Math.max(...delays.map(({ limitMs }) => limitMs)));
+  ports.reporter.info(`${subject}: waiting up to ${limit} for ${what}: ${describe(delays)}`);
+  const result = await waitFor(ports, {
+    node: subject,
+    what,
+    deadlineMs: Math.max(run.request.drain.waitMs, run.request.timeouts.recoveryMs),
+    intervalMs,
+    interruption: () =>
+      stopError(
+        run,
+        phase === "start" ? "before it changed anything" : `before ${subject} went down`,
+      ),
+    look: async () => {
+      const all = await poll();
+      const isOverdue = ({ limitMs }: Delay): boolean => ports.clock.now() - started >= limitMs;
+      const error = all.find((delay) => isOverdue(delay) && delay.error !== undefined)?.error;
+      if (error !== undefined) return { kind: "hopeless", error };
+      delays = all.filter((delay) => !isOverdue(delay));
+      if (delays.length === 0) return { kind: "passed", value: undefined };
+      return { kind: "waiting", reason: describe(delays) };
+    },
+  });
+  if (result.kind === "passed") return;
+  const reason = `${subject}: waited for ${what}: ${result.lastAnswer}`;
+  throw new UpgradeError("CLUSTER_CALL_FAILED", { values: { reason } });
+}
+
+function describe(delays: readonly Delay[]): string {
+  return listed([...new Set(delays.map(({ reason }) => reason))]);
+}
+
+/** Each poll reads only the nodes that still had a delay in the one before. */
+function delayPoller(
+  run: RunState,
+  nodes: readonly string[],
+  phase: Phase,
+): () => Promise<readonly Delay[]> {
+  const { kubernetes } = run.ports;
+  let remaining = nodes;
+  let firstPods: ReadonlySet<string> | undefined;
+  return async () => {
+    const isDrained = !isSingleNode(await kubernetes.nodes());
+    const budgets = isDrained ? await kubernetes.budgets() : [];
+    const listings = await Promise.all(
+      remaining.map(async (node) => ({ node, pods: await evictablePods(kubernetes, node) })),
+    );
+    // A busy node gets new short-lived pods all the time. Only the cordon ends that.
+    const first = (firstPods ??= new Set(
+      listings.flatMap(({ pods }) => pods.map(({ uid }) => uid)),
+    ));
+    const delays = listings.flatMap(({ node, pods }) => {
+      const awaited = pods.filter((pod) => pod.runsToCompletion !== true || first.has(pod.uid));
+      return delaysOn(run, { node, pods: awaited, budgets, phase });
+    });
+    remaining = [...new Set(delays.map(({ node }) => node))];
+    return delays;
+  };
+}
+
+interface NodeState {
+  readonly node: string;
+  readonly pods: readonly PodFacts[];
+  readonly budgets: readonly BudgetFacts[];
+  readonly phase: Phase;
+}
+
+function delaysOn(run: RunState, state: NodeState): readonly Delay[] {
+  const { node, pods, budgets } = state;
+  const { drain, brokenPods } = run.request;
+  const finishing = pods.flatMap((pod) => {
+    const policy = pod.runsToCompletion === true ? policyObstacle([pod], drain) : undefined;
+    if (policy === undefined) return [];
+    const reason = `it did not finish within ${describeDuration(drain.waitMs)}, and ${policy.reason}`;
+    const error = new UpgradeError("DRAIN_REFUSED", { values: { node, ...policy, reason } });
+    return [{ node, reason: `pod ${nameOf(pod)} has not finished`, limitMs: drain.waitMs, error }];
+  });
+  const blocked = blockingPdbs(pods, budgets, brokenPods).flatMap((pdb) => {
+    const limitMs = limitOf(run, pdb, state.phase);
+    if (limitMs === undefined) return [];
+    const isTried = isForced(run.request) || pdb.outlook === "operator";
+    const error = isTried ? undefined : blockedError(run, { node, pdb, limitMs });
+    return [{ node, reason: describeBlockingPdb(pdb), limitMs, error }];
+  });
+  return [...finishing, ...blocked];
+}
+
+/** How long to wait for the PDB to open; undefined if it does not delay the node in this phase. */
+function limitOf(
+  { request, record }: RunState,
+  pdb: BlockingPdb,
+  phase: Phase,
+): number | undefined {
+  const { waitMs } = request.drain;
+  if (pdb.outlook === "finishing") return waitMs;
+  if (phase === "cordoned" || pdb.outlook === "on-cordon") return undefined;
+  const isLasting = pdb.outlook === "never" || pdb.outlook === "degraded";
+  if (isLasting && isForced(request)) return undefined;
+  if (phase === "start") {
+    if (pdb.outlook === "operator") return undefined;
+    if (pdb.outlook === "never") return statusLagMs;
+    return pdb.budget.controller === undefined ? request.timeouts.recoveryMs : waitMs;
+  }
+  if (pdb.outlook === "recovering" || pdb.outlook === "degraded") return waitMs;
+  // Whoever closed the PDB during the run is likely to reopen it. One that was always closed needs the cordon.
+  return record.baseline?.closedPdbs.has(nameOf(pdb.budget)) === false ? waitMs : undefined;
+}
+
+function blockedError(
+  { request }: RunState,
+  { node, pdb, limitMs }: { node: string; pdb: BlockingPdb; limitMs: number },
+): UpgradeError {
+  const setting =
+    limitMs === request.drain.waitMs ? "drain.waitSeconds" : "timeouts.recoverySeconds";
+  const longer =
+    pdb.outlook === "never" ? "" : ` To wait longer: ${configSetCommand(setting, limitMs / 500)}.`;
+  return new UpgradeError("DRAIN_BLOCKED", {
+    values: {
+      node,
+      budget: nameOf(pdb.budget),
+      pods: listed(pdb.pods.map(nameOf)),
+      after: describeDuration(limitMs),
+      reason: describeBlockingPdb(pdb),
+      remedy: `${pdbRemedy(pdb, request.allow)}${longer}`,
+    },
+  });
+}

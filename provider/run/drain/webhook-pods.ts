@@ -1,0 +1,37 @@
+import { type FailClosedWebhook, servesWebhook } from "../../disruption/webhooks";
+import type { KubernetesApi, PodFacts } from "../../ports";
+
+/**
+ * The pods of a node that may be evicted now without taking a fail-closed webhook down early. Its pods go one at
+ * a time, and the last ready one stays while a replacement is starting. If it admits evictions, they go after all other
+ * pods. Throws PortError.
+ */
+export async function evictableNow(
+  kubernetes: Pick<KubernetesApi, "podsIn">,
+  pods: readonly PodFacts[],
+  webhooks: readonly FailClosedWebhook[],
+): Promise<readonly PodFacts[]> {
+  const servedBy = (pod: PodFacts): readonly FailClosedWebhook[] =>
+    pod.ready ? webhooks.filter((webhook) => servesWebhook(pod, webhook)) : [];
+  const others = pods.filter((pod) => servedBy(pod).length === 0);
+  const serving = pods.filter((pod) => !others.includes(pod));
+  const evictable = [...others];
+  for (const pod of serving.toSorted((a, b) => rank(servedBy(a)) - rank(servedBy(b)))) {
+    const own = servedBy(pod);
+    const isPeer = (peer: PodFacts): boolean =>
+      peer.uid !== pod.uid && own.some((webhook) => servesWebhook(peer, webhook));
+    if (evictable.some(isPeer)) continue;
+    if (rank(own) > 0 && evictable.length > 0) continue;
+    const peers = (await kubernetes.podsIn(pod.namespace)).filter(
+      (peer) => isPeer(peer) && !peer.terminating,
+    );
+    const isStarting = (peer: PodFacts): boolean =>
+      peer.stalled === undefined && ["Pending", "Running"].includes(peer.phase);
+    if (peers.some(({ ready }) => ready) || !peers.some(isStarting)) evictable.push(pod);
+  }
+  return evictable;
+}
+
+function rank(webhooks: readonly FailClosedWebhook[]): number {
+  return Number(webhooks.some(({ intercepts }) => intercepts.includes("evictions")));
+}

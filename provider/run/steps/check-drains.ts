@@ -1,0 +1,52 @@
+import { fieldsOf, isReady } from "../../model/fields";
+import { nameOf } from "../../model/texts";
+import { patiently } from "../../verify/wait-for";
+import { awaitDrainable } from "../drain/await-drainable";
+import { awaitRebuilds } from "../node/spare-storage";
+import { requireNothing, type RunState, type Step } from "../run-state";
+
+/** Before the backup, so that a cluster that cannot be drained is refused unchanged and the backup is recent. */
+export const checkDrains: Step = {
+  name: "check-drains",
+  title: "Check that the nodes can be drained",
+  repeats: "once",
+  changesCluster: false,
+  isDue: (run) => rebootedNodes(run).length > 0,
+  precondition: requireNothing,
+  deadlineMs: ({ drain }) => drain.waitMs,
+  action: checkAll,
+  proof: () => Promise.resolve(),
+};
+
+function rebootedNodes({ planned }: RunState): readonly string[] {
+  const nodes = planned.plan.changes.flatMap((change) =>
+    change.kind === "upgrade-control-plane-node" || change.kind === "upgrade-worker"
+      ? [change.node]
+      : [],
+  );
+  return [...new Set(nodes)];
+}
+
+async function checkAll(run: RunState): Promise<void> {
+  // Pods may be waiting for a node that an interrupted run left cordoned. That is undone after the backup.
+  const isCordonLeft = run.planned.plan.changes.some(({ kind }) => kind === "restore-cordon");
+  if (!isCordonLeft) {
+    await awaitRebuilds(run, rebootedNodes(run));
+    await awaitDrainable(run, rebootedNodes(run), "start");
+  }
+  run.record.baseline = await patiently(run.ports, {
+    node: "cluster",
+    what: "its pods to be listed",
+    ask: async () => {
+      const { kubernetes } = run.ports;
+      const closed = (await kubernetes.budgets()).filter((pdb) => pdb.disruptionsAllowed < 1);
+      const all = { apiVersion: "v1", kind: "Pod", namespace: undefined };
+      const pods = isCordonLeft ? [] : ((await kubernetes.objects(all)) ?? []);
+      const unready = pods.filter((pod) => !isReady(pod));
+      return {
+        closedPdbs: new Set(closed.map(nameOf)),
+        unreadyPods: new Set(unready.map(({ metadata }) => String(fieldsOf(metadata)["uid"]))),
+      };
+    },
+  });
+}
