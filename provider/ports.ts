@@ -1,7 +1,7 @@
 import { redact } from "./errors/redact";
 import type { Fields } from "./model/fields";
 import type { EtcdMember } from "./model/snapshot";
-import type { KubernetesImages, MachineStage, Node, Role } from "./model/node";
+import type { KubernetesImages, MachineStage, Node, PendingService, Role } from "./model/node";
 import type { RebootMode } from "./model/request";
 import type { Beginning } from "./model/timeline";
 import type { Version } from "./model/version";
@@ -28,7 +28,10 @@ export class PortError extends Error {
 }
 
 export interface TalosVersionFacts {
+  /** The upstream release, also for a custom build. */
   readonly talosVersion: Version;
+  /** What a custom build appends to its version; absent for an official build. */
+  readonly buildSuffix?: string;
   readonly platform: string;
   /** `metal`, `cloud`, `container`, … */
   readonly mode: string;
@@ -38,6 +41,8 @@ export interface DiscoveredMember {
   readonly name: string;
   readonly addresses: readonly string[];
   readonly role: Role;
+  /** Absent if discovery does not report it. */
+  readonly nodeId?: string;
 }
 
 export interface MachineStatusFacts {
@@ -60,8 +65,7 @@ export interface EtcdStatusFacts {
 
 export type SecurityFacts = Pick<Node, "secureBoot" | "bootedWithUki" | "bootedSigned">;
 
-export interface ServiceFacts {
-  readonly id: string;
+export interface ServiceFacts extends PendingService {
   readonly running: boolean;
   readonly healthy: boolean;
 }
@@ -89,6 +93,8 @@ export interface TalosApi {
   nodename(node: string): Promise<string>;
   /** As kubelet reads it; empty text where the platform tells none. */
   systemUuid(node: string): Promise<string>;
+  /** Generated at installation and stored in the STATE partition. */
+  nodeId(node: string): Promise<string>;
   securityState(node: string): Promise<SecurityFacts>;
   diagnostics(node: string): Promise<readonly string[]>;
   /** Names of the images in containerd's namespace of the system, where installers are looked for. */

@@ -1,6 +1,6 @@
-import type { ConfiguredComponent, KubernetesImages, Node } from "./node";
+import { type ConfiguredComponent, disables, type KubernetesImages, type Node } from "./node";
 import { remembered } from "./remembered";
-import { parseVersion, type Version } from "./version";
+import { parseBuildVersion, type Version } from "./version";
 import { groupBy } from "./texts";
 
 /** The parts of a container image reference, as written. */
@@ -120,14 +120,11 @@ interface InstallerContents {
 /** Version and schematic in `…/<schematic id>:v1.13.0`, without a vendor's suffix such as `-rk3588`. */
 export function installerContents(image: string): InstallerContents {
   const reference = parseImageReference(image);
-  const release = releasePattern.exec(reference?.tag ?? "")?.[1];
   return {
-    version: release === undefined ? undefined : parseVersion(release),
+    version: parseBuildVersion(reference?.tag ?? "")?.release,
     schematic: reference && parseInstallerPath(reference).schematic,
   };
 }
-
-const releasePattern = /^v?(\d+\.\d+\.\d+(?:-(?:alpha|beta|rc)\.\d+)?)(?:-[\w.-]+)?$/;
 
 /** Whether the node runs what the image holds. False where the reference does not tell its version. */
 export function runsImage(node: Pick<Node, "talosVersion" | "schematic">, image: string): boolean {
@@ -198,6 +195,7 @@ export function imageSources(
   nodes: readonly Pick<Node, "name" | "role" | "configuration">[],
 ): readonly ImageSource[] {
   return (Object.keys(stockRepositories) as ConfiguredComponent[]).flatMap((component) => {
+    if (component === "kube-proxy" && nodes.some((node) => disables(node, component))) return [];
     const runs = nodes.filter(({ role }) => component === "kubelet" || role === "controlplane");
     const repositories = groupBy(runs, ({ configuration }) =>
       repositoryOf(component, configuration?.images[component]),

@@ -48,6 +48,10 @@ export interface InstallConfiguration {
 /** A part of Kubernetes that a machine configuration can give settings. */
 export type ConfiguredComponent = ControlPlaneComponent["name"] | "kubelet" | "kube-proxy";
 
+/** A part of Kubernetes that a machine configuration can disable. */
+export type OptionalComponent =
+  "kube-controller-manager" | "kube-scheduler" | "kube-proxy" | "coredns";
+
 /** An image, or the repository of one, for each part of Kubernetes that has its own. */
 export type KubernetesImages = Readonly<Partial<Record<ConfiguredComponent, string>>>;
 
@@ -76,8 +80,22 @@ export interface ConfigurationFacts {
   readonly installsExtensions: boolean;
   /** `.machine.kubelet.skipNodeRegistration`; absent where it is not set. */
   readonly skipsRegistration?: true;
+  /** Components that Talos neither deploys nor upgrades; absent if there are none. */
+  readonly disabled?: readonly OptionalComponent[];
   /** Hash of the keys, without values: nodes with the same shape are accepted or refused alike. */
   readonly shape: string;
+}
+
+/** A Talos service that a booting node is waiting for. */
+export interface PendingService {
+  /** Extension services have the prefix `ext-`. */
+  readonly id: string;
+  /** As `talosctl services` shows it, such as `Waiting`. */
+  readonly state: string;
+  /** Message of its most recent event; empty if it has none. */
+  readonly lastEvent: string;
+  /** By the node's clock, in milliseconds since 1970; undefined if it has no event. */
+  readonly lastEventAt: number | undefined;
 }
 
 /** One member of the cluster: its Talos and its Kubernetes facts together. */
@@ -89,7 +107,12 @@ export interface Node {
   readonly role: Role;
   /** SMBIOS UUID of the machine, or its machine id where the firmware has none; empty where the platform tells none. */
   readonly systemUuid: string;
+  /** Talos' node ID, which is stored on disk and survives upgrades. Only runs read it. */
+  readonly nodeId?: string;
+  /** The upstream release, also for a custom build. */
   readonly talosVersion: Version;
+  /** What a custom build appends to its version, such as `-1-g0123abc-dirty`; absent for an official build. */
+  readonly buildSuffix?: string;
   /** Changes with every boot. */
   readonly bootId: string;
   /** As kubelet told it last, so that of the boot before until it reports; absent or empty where it tells none. */
@@ -98,6 +121,8 @@ export interface Node {
   /** Talos' own verdict: time, network, services, static pods and Node are ready. */
   readonly machineReady: boolean;
   readonly unmetConditions: readonly string[];
+  /** Present only in stage `booting`. */
+  readonly pendingServices?: readonly PendingService[];
   /** `metal`, `aws`, … */
   readonly platform: string;
   /** The firmware starts nothing unsigned. False in its setup mode and with Secure Boot off. */
@@ -175,11 +200,25 @@ export interface StrayNode {
   readonly takesPods: boolean;
 }
 
-/** Whether two nodes of one name are the same machine, as far as the platform tells. */
-export function isSameMachine(
-  left: Pick<Node, "systemUuid">,
-  right: Pick<Node, "systemUuid">,
+/** Whether a control-plane node's machine configuration disables the component. Talos ignores the setting on workers. */
+export function disables(
+  { role, configuration }: Pick<Node, "role" | "configuration">,
+  component: OptionalComponent | ConfiguredComponent,
 ): boolean {
+  return (
+    role === "controlplane" && configuration?.disabled?.some((name) => name === component) === true
+  );
+}
+
+/**
+ * Whether two nodes of one name are the same machine, as far as can be determined. A board's bootloader provides
+ * its UUID and is replaced by an upgrade, so an unchanged node ID also counts.
+ */
+export function isSameMachine(
+  left: Pick<Node, "systemUuid" | "nodeId">,
+  right: Pick<Node, "systemUuid" | "nodeId">,
+): boolean {
+  if (left.nodeId !== undefined && left.nodeId === right.nodeId) return true;
   if (left.systemUuid === "" || right.systemUuid === "") return true;
   return left.systemUuid === right.systemUuid;
 }

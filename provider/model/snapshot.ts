@@ -44,6 +44,12 @@ export interface ComponentPod {
   readonly ready: boolean;
 }
 
+/** A pod that is left over from a disabled component, or that the user deployed. */
+export interface UnmanagedPod extends ComponentPod {
+  /** Name of the DaemonSet that owns it; undefined if none does. */
+  readonly daemonSet: string | undefined;
+}
+
 /** The observed cluster, one value. Nothing in it is secret. */
 export interface ClusterSnapshot {
   /** UID of the `kube-system` namespace: the cluster's identity. */
@@ -57,8 +63,10 @@ export interface ClusterSnapshot {
   readonly leftOut?: readonly string[];
   /** One for each control-plane node that answered. */
   readonly etcd: readonly EtcdView[];
-  /** kube-proxy pods; empty where the cluster runs none. */
+  /** kube-proxy pods that Talos manages; empty where the cluster runs none. */
   readonly kubeProxy: readonly ComponentPod[];
+  /** kube-proxy pods that `upgrade-k8s` does not update, so their version is ignored; absent if there are none. */
+  readonly unmanagedKubeProxy?: readonly UnmanagedPod[];
 }
 
 /** The nodes of a cluster, read or not. */

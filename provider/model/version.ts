@@ -13,6 +13,25 @@ export const parseVersion = remembered(versionsKept, (text): Version | undefined
   return match?.[1] !== undefined && semver.valid(match[1]) !== null ? match[1] : undefined;
 });
 
+/** A version as a build reports it or an image tag names it. */
+export interface BuildVersion {
+  /** The upstream release or pre-release that it is built from. */
+  readonly release: Version;
+  /** What a custom build appends, such as `-1-g0123abc-dirty` or `-rpi5`; empty for an upstream build. */
+  readonly suffix: string;
+}
+
+/**
+ * Splits `v1.14.0-rc.1-3-g0123abc` into release and suffix. Talos takes its version from `git describe` (v1.13.0
+ * Makefile, TAG), and semver would sort such a build before its release. Only alpha, beta and rc are pre-releases.
+ */
+export const parseBuildVersion = remembered(versionsKept, (text): BuildVersion | undefined => {
+  const pattern = /^(v?\d+\.\d+\.\d+(?:-(?:alpha|beta|rc)\.\d+)?)([-+_][\w.+-]+)?$/;
+  const [, name = "", suffix = ""] = pattern.exec(text.trim()) ?? [];
+  const release = parseVersion(name);
+  return release === undefined ? undefined : { release, suffix };
+});
+
 const partsOf = remembered(versionsKept, (version) => new SemVer(version));
 
 /** Negative when `left` is the older one, zero when equal, positive when it is the newer one. */

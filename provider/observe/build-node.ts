@@ -2,14 +2,15 @@ import { parseImageReference } from "../model/images";
 import {
   type ControlPlaneComponent,
   cordonMark,
+  disables,
   type Extension,
   lockMark,
   type Node,
   type Schematic,
   talosCordonMark,
 } from "../model/node";
-import type { ComponentPod } from "../model/snapshot";
-import { parseVersion, type Version } from "../model/version";
+import type { ClusterSnapshot, ComponentPod } from "../model/snapshot";
+import { parseBuildVersion, type Version } from "../model/version";
 import type { ExtensionFacts, KubernetesNodeFacts, PodFacts } from "../ports";
 import type { Candidate } from "./find-candidates";
 import type { NodeIdentity, TalosNodeFacts } from "./read-node";
@@ -30,27 +31,33 @@ export function buildNode(sides: NodeSides): Node {
   const { candidate, facts, identity, kubernetes, systemPods } = sides;
   const schematic = readSchematic(facts.extensions);
   const { bootId } = identity;
-  const { talosVersion } = facts.version;
+  const { talosVersion, buildSuffix } = facts.version;
+  const { pendingServices, configuration } = facts;
+  const role = facts.role ?? candidate.role ?? kubernetes.role;
   const { name, annotations } = kubernetes;
   const node = {
     name,
     address: candidate.address,
-    role: facts.role ?? candidate.role ?? kubernetes.role,
+    role,
     systemUuid: identity.systemUuid,
     talosVersion,
+    ...(buildSuffix === undefined ? {} : { buildSuffix }),
     bootId,
     kubeletBootId: kubernetes.bootId,
     stage: facts.status.stage,
     machineReady: facts.status.ready,
     unmetConditions: facts.status.unmetConditions,
+    ...(pendingServices === undefined ? {} : { pendingServices }),
     platform: facts.version.platform,
     ...facts.security,
     schematic,
     extensions: readExtensions(facts.extensions),
     install: facts.install,
-    configuration: facts.configuration,
+    configuration,
     kubeletVersion: kubernetes.kubeletVersion,
-    components: controlPlaneComponents(systemPods, kubernetes.name),
+    components: controlPlaneComponents(systemPods, name).filter(
+      (component) => !disables({ role, configuration }, component.name),
+    ),
     kubernetesReady: kubernetes.ready,
     unschedulable: kubernetes.unschedulable,
     cordonMark: annotations[cordonMark],
@@ -107,6 +114,29 @@ export function kubeProxyPods(systemPods: readonly PodFacts[]): readonly Compone
   return podsOf(systemPods, "kube-proxy").sort((left, right) => (left.node < right.node ? -1 : 1));
 }
 
+/**
+ * The kube-proxy pods, split by whether `upgrade-k8s` updates them. It only applies Talos' DaemonSet `kube-proxy`,
+ * and a configuration that disables the proxy has no such manifest (v1.13.0 controllers/k8s/manifest.go).
+ */
+export function splitKubeProxy(
+  systemPods: readonly PodFacts[],
+  nodes: readonly Pick<Node, "role" | "configuration">[],
+): Pick<ClusterSnapshot, "kubeProxy" | "unmanagedKubeProxy"> {
+  const isDisabled = nodes.some((node) => disables(node, "kube-proxy"));
+  const isManaged = ({ controller }: PodFacts): boolean =>
+    !isDisabled && (controller === undefined || controller.name === "kube-proxy");
+  const unmanaged = systemPods
+    .filter((pod) => !isManaged(pod))
+    .flatMap((pod) => {
+      const daemonSet = pod.controller?.kind === "DaemonSet" ? pod.controller.name : undefined;
+      return podsOf([pod], "kube-proxy").map((found) => ({ ...found, daemonSet }));
+    });
+  return {
+    kubeProxy: kubeProxyPods(systemPods.filter(isManaged)),
+    ...(unmanaged.length === 0 ? {} : { unmanagedKubeProxy: unmanaged }),
+  };
+}
+
 /** By the label `k8s-app`, as `talosctl upgrade-k8s` finds them (v1.14 pkg/cluster/kubernetes/detect.go). */
 function podsOf(systemPods: readonly PodFacts[], component: string): ComponentPod[] {
   return systemPods
@@ -124,6 +154,6 @@ function versionOf(images: readonly string[], component: string): Version | unde
   return images
     .map(parseImageReference)
     .filter((reference) => reference?.repository.split("/").at(-1)?.startsWith(component) === true)
-    .map((reference) => parseVersion(reference?.tag ?? ""))
+    .map((reference) => parseBuildVersion(reference?.tag ?? "")?.release)
     .find((version) => version !== undefined);
 }

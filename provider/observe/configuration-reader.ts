@@ -4,6 +4,7 @@ import type {
   ConfigurationFacts,
   ConfiguredComponent,
   InstallConfiguration,
+  OptionalComponent,
   Role,
 } from "../model/node";
 import { remembered } from "../model/remembered";
@@ -57,6 +58,7 @@ function readConfigurationFacts(documents: readonly Fields[]): ConfigurationFact
   const machine = mainSection(documents, "machine");
   const extensions = objectIn(machine, "install")?.["extensions"];
   const etcdImage = textIn(objectIn(mainSection(documents, "cluster"), "etcd"), "image");
+  const disabled = readDisabledComponents(documents);
   return {
     images: Object.fromEntries(
       componentKinds.flatMap((component) => {
@@ -66,11 +68,46 @@ function readConfigurationFacts(documents: readonly Fields[]): ConfigurationFact
     ),
     ...(etcdImage === undefined ? {} : { etcdImage }),
     documentKinds: documents.flatMap((document) => textIn(document, "kind") ?? []),
-    settings: readComponentSettings(documents),
+    settings: readComponentSettings(documents).filter(
+      ({ component }) => !disabled.some((name) => name === component),
+    ),
+    ...(disabled.length === 0 ? {} : { disabled }),
     installsExtensions: Array.isArray(extensions) && extensions.length > 0,
     ...(skipsRegistration(documents) ? { skipsRegistration: true } : {}),
     shape: createHash("sha256").update(shapeOf(documents)).digest("hex"),
   };
+}
+
+/**
+ * `disabled: true` in the main document (v1.13.0 pkg/machinery/config/types/v1alpha1/v1alpha1_types.go), or
+ * `enabled: false` in the component's own from Talos 1.14 on (pkg/machinery/config/types/k8s).
+ */
+function readDisabledComponents(documents: readonly Fields[]): readonly OptionalComponent[] {
+  const cluster = mainSection(documents, "cluster");
+  const controlPlane = objectIn(mainSection(documents, "machine"), "controlPlane");
+  const switches = [
+    [
+      "kube-controller-manager",
+      objectIn(controlPlane, "controllerManager"),
+      "KubeControllerManagerConfig",
+    ],
+    ["kube-scheduler", objectIn(controlPlane, "scheduler"), "KubeSchedulerConfig"],
+    ["kube-proxy", objectIn(cluster, "proxy"), "KubeProxyConfig"],
+    ["coredns", objectIn(cluster, "coreDNS"), "KubeCoreDNSConfig"],
+  ] as const;
+  return switches.flatMap(([component, section, kind]) => {
+    const own = documents.find((document) => document["kind"] === kind);
+    return isTrue(section?.["disabled"]) || isFalse(own?.["enabled"]) ? [component] : [];
+  });
+}
+
+/** Go's YAML decoder also accepts the YAML 1.1 spellings for a boolean field. */
+function isTrue(value: unknown): boolean {
+  return value === true || (typeof value === "string" && /^(?:y|yes|on)$/i.test(value));
+}
+
+function isFalse(value: unknown): boolean {
+  return value === false || (typeof value === "string" && /^(?:n|no|off)$/i.test(value));
 }
 
 /** In a document of its own from Talos 1.14 on (v1.14.0-rc.1 pkg/machinery/config/types/k8s/node.go). */

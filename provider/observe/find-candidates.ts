@@ -7,7 +7,7 @@ import {
   takesPods,
   type UnreadableNode,
 } from "../model/node";
-import { parseVersion, type Version } from "../model/version";
+import { parseBuildVersion, type Version } from "../model/version";
 import type { DiscoveredMember, KubernetesNodeFacts } from "../ports";
 
 /** A node that should be there, and the address under which to ask it. */
@@ -140,7 +140,7 @@ function namedAddress(
 const talosName = /^Talos\b/;
 
 export function talosVersionIn(osImage: string): Version | undefined {
-  return parseVersion(/\((v[^()]+)\)/.exec(osImage)?.[1] ?? "");
+  return parseBuildVersion(/\((v[^()]+)\)/.exec(osImage)?.[1] ?? "")?.release;
 }
 
 /**

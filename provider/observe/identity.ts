@@ -62,12 +62,15 @@ async function assertSameMachines({ snapshot, talos, inUse }: ClusterSides): Pro
   const kubernetesNodes = await inUse.nodes();
   const compared = await Promise.all(
     snapshot.nodes.map(async ({ name, address }) => {
-      const seen = kubernetesNodes.find((node) => node.name === name)?.systemUuid;
-      const isSame = seen !== undefined && isSameUuid(await talos.systemUuid(address), seen);
-      return { name, isSame };
+      const seen = kubernetesNodes.find((node) => node.name === name);
+      const isSame =
+        seen !== undefined && isSameUuid(await talos.systemUuid(address), seen.systemUuid);
+      return { name, isSame, isStale: seen?.ready === false };
     }),
   );
-  const differing = compared.filter(({ isSame }) => !isSame);
+  // A Node that is not Ready shows the UUID of an earlier boot, which a new bootloader may have changed.
+  const hasMatch = compared.some(({ isSame }) => isSame);
+  const differing = compared.filter(({ isSame, isStale }) => !isSame && !(isStale && hasMatch));
   if (differing.length === 0) return;
   const names = differing.map(({ name }) => name).join(", ");
   throw new UpgradeError("CLUSTER_MISMATCH", {

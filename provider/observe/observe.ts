@@ -13,7 +13,7 @@ import {
   readTalosNodeFacts,
   type TalosNodeFacts,
 } from "./read-node";
-import { buildNode, kubeProxyPods } from "./build-node";
+import { buildNode, splitKubeProxy } from "./build-node";
 import { configurationReader, keepConfiguration } from "./configuration-reader";
 import {
   type Candidate,
@@ -58,8 +58,8 @@ type Reading =
  * The live cluster as one value. Every node that Talos discovery, Kubernetes or `nodes` knows is in it, read or
  * with the reason why not. Throws CLUSTER_UNREACHABLE, NODE_UNKNOWN, and if no node could be read CLUSTER_EMPTY or
  * its cause. Changes nothing. Calls: four for the cluster, five for each node, two more for each member of etcd,
- * one for its alarms, and three for a node that its Node does not identify beyond doubt. The ports limit how many
- * are in flight.
+ * one for its alarms, one for a booting node, and three for a node that its Node does not identify beyond doubt.
+ * The ports limit how many are in flight.
  */
 export async function observe(
   ports: ObservePorts,
@@ -97,7 +97,10 @@ export async function observe(
     ...(strays.length + spared.length === 0 ? {} : { strays: [...strays, ...spared].sort(byName) }),
     ...(outside.length === 0 ? {} : { leftOut: outside }),
     etcd,
-    kubeProxy: kubeProxyPods(systemPods).filter(({ node }) => !isSpared(node)),
+    ...splitKubeProxy(
+      systemPods.filter(({ node }) => !isSpared(node)),
+      nodes,
+    ),
   };
 }
 

@@ -1,3 +1,4 @@
+import type { PendingService } from "../model/node";
 import type {
   ExtensionFacts,
   KubernetesNodeFacts,
@@ -8,6 +9,7 @@ import type {
 } from "../ports";
 import { type Candidate, talosVersionIn } from "./find-candidates";
 import { isSameUuid } from "./identity";
+import { readPendingServices } from "./pending-services";
 import type { ConfigurationReading, ReadConfiguration } from "./configuration-reader";
 
 /** Which machine a node is. */
@@ -70,11 +72,13 @@ export interface TalosNodeFacts extends ConfigurationReading {
   readonly status: MachineStatusFacts;
   readonly extensions: readonly ExtensionFacts[];
   readonly security: SecurityFacts;
+  /** Present only in stage `booting`. */
+  readonly pendingServices?: readonly PendingService[];
 }
 
 type NodeReads = Pick<
   TalosApi,
-  "version" | "machineStatus" | "extensions" | "machineConfiguration" | "securityState"
+  "version" | "machineStatus" | "extensions" | "machineConfiguration" | "securityState" | "services"
 >;
 
 /** Asks one node, in five calls, for what only it can tell. Throws PortError when it does not answer one of them. */
@@ -90,5 +94,7 @@ export async function readTalosNodeFacts(
     talos.machineConfiguration(address).then(readConfiguration),
     talos.securityState(address),
   ]);
-  return { version, status, extensions, ...reading, security };
+  const facts = { version, status, extensions, ...reading, security };
+  if (status.stage !== "booting") return facts;
+  return { ...facts, pendingServices: await readPendingServices(talos, address) };
 }

@@ -113,15 +113,19 @@ function hopHazards(
   ]);
 }
 
-/** Its image lacks what it runs, or nothing tells what the image holds; one that the user names may hold it. */
+/**
+ * Its image lacks extensions that it runs, or the image's contents are unknown. An image that the user names and the
+ * installer of a custom build are trusted to contain them.
+ */
 function mayLoseExtensions(
   { image }: UpgradeNode,
   node: Node | undefined,
   request: Request,
 ): boolean {
   if (node === undefined || node.extensions.length === 0) return false;
-  const isUntold = request.installerImage === undefined && readImage(image).schematic === undefined;
-  return isUntold || lostExtensions(node, image, request).length > 0;
+  const isNamed = request.installerImage !== undefined || node.buildSuffix !== undefined;
+  const isUnknown = !isNamed && readImage(image).schematic === undefined;
+  return isUnknown || lostExtensions(node, image, request).length > 0;
 }
 
 /** A move of Talos, as far as it decides which nodes take part. */

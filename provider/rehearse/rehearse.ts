@@ -12,9 +12,11 @@ import {
 } from "./rules/access";
 import { blockingBudgets, manyBudgets } from "./rules/budgets";
 import { changedObjects, otherManagers } from "./rules/changed-objects";
+import { disabledStaticPods, unmanagedKubeProxy } from "./rules/disabled-components";
 import { etcdHealth, pinnedEtcd } from "./rules/etcd";
 import { bootPartition, otherPlatform, overriddenImages, unsignedImage } from "./rules/images";
 import {
+  bootingNodes,
   clockSkew,
   closedWindows,
   humanCordons,
@@ -67,6 +69,9 @@ export const rules: readonly Rule[] = [
   pinnedEtcd,
   clockSkew,
   nodesAhead,
+  bootingNodes,
+  disabledStaticPods,
+  unmanagedKubeProxy,
   humanCordons,
   sparedNodes,
   stagedConfigurations,

@@ -11,7 +11,7 @@ import {
   yamlValue,
 } from "../model/parse-yaml";
 import type { EtcdMember } from "../model/snapshot";
-import { parseVersion } from "../model/version";
+import { parseBuildVersion } from "../model/version";
 import {
   type DiscoveredMember,
   type EtcdStatusFacts,
@@ -30,12 +30,13 @@ import type { EtcdAlarms, EtcdMembers, EtcdStatus, ServiceList, Version } from "
 /** Throws PortError where the node tells no full version. */
 export function versionFacts(message: Version): TalosVersionFacts {
   const tag = message.version?.tag ?? "";
-  const talosVersion = parseVersion(tag);
-  if (talosVersion === undefined) {
+  const build = parseBuildVersion(tag);
+  if (build === undefined) {
     throw new PortError({ kind: "other", message: `"${tag}" is no Talos version` });
   }
   return {
-    talosVersion,
+    talosVersion: build.release,
+    ...(build.suffix === "" ? {} : { buildSuffix: build.suffix }),
     platform: message.platform?.name ?? "",
     mode: message.platform?.mode ?? "",
   };
@@ -47,8 +48,12 @@ export function versionFacts(message: Version): TalosVersionFacts {
  */
 export function serviceFacts(service: ServiceList["services"][number]): ServiceFacts {
   const health = service.health;
+  const event = service.events?.events.at(-1);
   return {
     id: service.id,
+    state: service.state,
+    lastEvent: event?.msg ?? "",
+    lastEventAt: event?.ts === undefined ? undefined : Number(event.ts.seconds) * 1_000,
     running: service.state === "Running",
     healthy: health !== undefined && (health.healthy || health.unknown),
   };
@@ -157,6 +162,7 @@ export interface ResourceKind {
 
 export const resourceKinds = {
   members: { type: "Members.cluster.talos.dev", namespace: "cluster" },
+  identities: { type: "Identities.cluster.talos.dev", namespace: "cluster" },
   machineStatuses: { type: "MachineStatuses.runtime.talos.dev", namespace: "runtime" },
   extensions: { type: "ExtensionStatuses.runtime.talos.dev", namespace: "runtime" },
   diagnostics: { type: "Diagnostics.runtime.talos.dev", namespace: "runtime" },
@@ -170,10 +176,12 @@ export const resourceKinds = {
 
 /** A member found by discovery. `id` is the resource's: the name of its Kubernetes node. */
 export function memberFacts(id: string, spec: SpecValue): DiscoveredMember {
+  const nodeId = textAt(spec, "nodeId");
   return {
     name: id,
     addresses: listAt(spec, "addresses").map((address) => textAt({ address }, "address")),
     role: roleOf(textAt(spec, "machineType")),
+    ...(nodeId === "" ? {} : { nodeId }),
   };
 }
 

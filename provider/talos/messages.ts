@@ -25,6 +25,9 @@ export const serviceList = {
     message(2, {
       id: text(1),
       state: text(2),
+      events: message(3, {
+        events: each(message(1, { msg: text(1), ts: message(3, { seconds: integer(1) }) })),
+      }),
       health: message(4, { unknown: flag(1), healthy: flag(2) }),
     }),
   ),

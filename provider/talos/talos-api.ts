@@ -138,6 +138,8 @@ function nodeReads(resources: Resources) {
   const { spec, text } = resources;
   return {
     nodename: (node) => nodenameOf(resources, { node }),
+    nodeId: async (node) =>
+      textAt(await spec({ node }, resourceKinds.identities, "local"), "nodeId"),
     machineStatus: async (node) =>
       machineStatusFacts(await spec({ node }, resourceKinds.machineStatuses, "machine")),
     machineConfiguration: async (node) =>

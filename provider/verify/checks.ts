@@ -1,7 +1,8 @@
 import { type EtcdProblem, judgeEtcd, summed } from "../model/etcd-health";
-import type { ControlPlaneComponent, Node } from "../model/node";
+import { type ControlPlaneComponent, disables, type Node } from "../model/node";
 import type { Version } from "../model/version";
 import { extensionsWithout } from "../model/images";
+import { bootRemedy, describeStage } from "../observe/pending-services";
 import { PortError, type ServiceFacts } from "../ports";
 import {
   type Check,
@@ -81,7 +82,7 @@ const names: readonly ControlPlaneComponent["name"][] = [
 
 export const controlPlaneComponents: Check = {
   name: "control-plane-components",
-  title: "Each control-plane node runs its three components, ready and at the expected version",
+  title: "Each control-plane node runs its enabled components, ready and at the expected version",
   run: (subject) =>
     failedBy(
       nodesAtRest(subject)
@@ -92,6 +93,7 @@ export const controlPlaneComponents: Check = {
 
 function componentComplaints(node: Node, wanted: Version | undefined): readonly string[] {
   return names.flatMap((name) => {
+    if (disables(node, name)) return [];
     const pods = node.components.filter((component) => component.name === name);
     if (pods.length === 0) return [`${node.name} runs no ${name}`];
     return pods.flatMap(({ version, ready }) => {
@@ -106,7 +108,14 @@ export const kubeProxy: Check = {
   name: "kube-proxy",
   title: "Every kube-proxy pod is ready and runs the expected Kubernetes version",
   run: ({ snapshot, expected }) => {
-    if (snapshot.kubeProxy.length === 0) return skipped("the cluster runs no kube-proxy");
+    if (snapshot.kubeProxy.length === 0) {
+      const isUnmanaged = snapshot.unmanagedKubeProxy !== undefined;
+      return skipped(
+        isUnmanaged
+          ? "Talos does not manage the cluster's kube-proxy"
+          : "the cluster runs no kube-proxy",
+      );
+    }
     const wanted = expected.kubernetesVersion;
     return failedBy(
       snapshot.kubeProxy
@@ -123,7 +132,10 @@ export const kubeProxy: Check = {
 export const coredns: Check = {
   name: "coredns",
   title: "All desired replicas of CoreDNS are ready",
-  run: async ({ kubernetes }) => {
+  run: async ({ kubernetes, snapshot }) => {
+    if (snapshot.nodes.some((node) => disables(node, "coredns"))) {
+      return skipped("the machine configuration disables CoreDNS");
+    }
     const workload = await kubernetes.workload("Deployment", "kube-system", "coredns");
     if (workload === undefined) return skipped("the cluster has no deployment coredns");
     const { desired, ready } = workload;
@@ -150,14 +162,18 @@ function cordonComplaints(node: Node): readonly string[] {
 export const machinesRunning: Check = {
   name: "machines-running",
   title: "Every machine is in stage running and Talos reports it ready",
-  run: (subject) =>
-    failedBy(
-      nodesAtRest(subject).flatMap(({ name, stage, machineReady, unmetConditions }) => {
-        if (stage !== "running") return [`${name} is ${stage}`];
-        if (machineReady) return [];
-        return [`${name} lacks ${unmetConditions.join(", ") || "readiness"}`];
+  run: (subject) => {
+    const nodes = nodesAtRest(subject);
+    const result = failedBy(
+      nodes.flatMap((node) => {
+        if (node.stage !== "running") return [describeStage(node)];
+        if (node.machineReady) return [];
+        return [`${node.name} lacks ${node.unmetConditions.join(", ") || "readiness"}`];
       }),
-    ),
+    );
+    const remedy = bootRemedy(nodes);
+    return result.kind === "failed" && remedy !== "" ? { ...result, remedy } : result;
+  },
 };
 
 export const talosVersions: Check = {

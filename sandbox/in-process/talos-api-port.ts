@@ -83,6 +83,7 @@ function machineReads(
     version: (node) =>
       ask(node, ({ running }) => ({
         talosVersion: running.talosVersion,
+        ...(running.versionSuffix === undefined ? {} : { buildSuffix: running.versionSuffix }),
         platform: platformOf(world, { running }),
         mode: "metal",
       })),
@@ -95,8 +96,11 @@ function machineReads(
       })),
     services: (node) =>
       ask(node, ({ services }) =>
-        [...services.values()].map(({ id, state, healthy }) => ({
+        [...services.values()].map(({ id, state, healthy, lastMessage, lastChange }) => ({
           id,
+          state,
+          lastEvent: lastMessage,
+          lastEventAt: beginning + lastChange,
           running: state === "Running",
           healthy,
         })),
@@ -108,6 +112,7 @@ function machineReads(
         return machineConfig;
       }),
     nodename: (node) => ask(node, ({ name }) => name),
+    nodeId: (node) => ask(node, ({ nodeId }) => nodeId),
     systemUuid: (node) => ask(node, ({ uuid }) => uuid),
     securityState: (node) =>
       ask(node, (found) => {

@@ -58,6 +58,8 @@ function talosOf(snapshot: ClusterSnapshot): TalosApi {
     extensions: (address) => at(address, extensionsOf),
     machineConfiguration: (address) => at(address, configurationOf),
     nodename: (address) => at(address, ({ name }) => name),
+    nodeId: (address) => at(address, ({ nodeId = "" }) => nodeId),
+    services: (address) => at(address, () => []),
     systemUuid: (address) => at(address, ({ systemUuid }) => systemUuid),
     securityState: (address) =>
       at(address, ({ secureBoot, bootedWithUki, bootedSigned }) => ({

@@ -43,6 +43,19 @@ export const observeErrors = {
       `Waiting does not help. ${remedyOf(String(reason), api === "Kubernetes API")} Then run pulumi up again.`,
     blame: "operator",
   },
+  INSTALLER_CUSTOM_BUILD: {
+    title: "A node runs a custom build of Talos and would get an official image.",
+    why: ({ node = "A node", runs = "a version with a suffix" }) =>
+      `${node} runs ${runs}. An official image may lack the kernel or overlay that it needs to boot.`,
+    next: ({
+      custom = "pulumi config set installerImage '<registry>/<repository>'",
+      patch = "",
+      official = "set installerImage to the official image",
+      skip = "leave it out of nodes",
+    }) =>
+      `If all nodes run this build, name its installer: ${custom}.${patch === "" ? "" : ` To name it for this node only: ${patch}.`} To upgrade only Talos on the other nodes: ${skip}. If the official image supports all your machines: ${official}`,
+    blame: "operator",
+  },
   ETCD_WITHOUT_LEADER: {
     title: "etcd has no leader, so Kubernetes does not answer.",
     why: ({ states = "no member knows a leader", run = "" }) =>

@@ -5,7 +5,7 @@ import type { Finding, Planned } from "../../model/plan";
 import type { Request } from "../../model/request";
 import type { ClusterSnapshot } from "../../model/snapshot";
 import type { MatrixAdditions } from "../../model/version";
-import type { Candidate } from "../../observe/find-candidates";
+import { type Candidate, talosVersionIn } from "../../observe/find-candidates";
 import { makePlan, type PlanContext } from "../../plan/make-plan";
 import type { Clock, Files, KubernetesNodeFacts } from "../../ports";
 import type { TalosInspection, VolumeFacts } from "../../ports/inspection";
@@ -87,7 +87,7 @@ function isToBeRebooted({ kubernetes: node, problem }: Candidate, request: Reque
 }
 
 function runsOtherTalos({ osImage }: KubernetesNodeFacts, { talosVersion }: Request): boolean {
-  return talosVersion !== undefined && !osImage.includes(`(v${talosVersion})`);
+  return talosVersion !== undefined && talosVersionIn(osImage) !== talosVersion;
 }
 
 /** What earlier runs have left in state and records. */

@@ -27,6 +27,7 @@ import { readDurations, writeDurations } from "../connect/durations-file";
 import { writeProfileVersions } from "../connect/profile-file";
 import { neededBackups } from "../../record/earlier-runs";
 import { standingFallbacks } from "../../record/fallbacks";
+import { nodeIdReader } from "../../observe/node-ids";
 import { withLastBackup } from "./explain-silence";
 import { withLease } from "./with-lease";
 import type { Joints, OpenCluster, Progress } from "../joints";
@@ -69,7 +70,7 @@ export async function upgrade(call: UpgradeCall, joints: Joints): Promise<Upgrad
   try {
     const cluster = await joints.openCluster(request);
     try {
-      const open = { ...call, inputs, request, cluster, progress, stopping };
+      const open = { ...call, inputs, request, cluster: withNodeIds(cluster), progress, stopping };
       return await upgradeCluster(open, joints);
     } finally {
       cluster.close();
@@ -81,6 +82,15 @@ export async function upgrade(call: UpgradeCall, joints: Joints): Promise<Upgrad
     await progress.end();
     stopping.end();
   }
+}
+
+/** A preview compares no snapshots, so only a run pays for these calls. */
+function withNodeIds(cluster: OpenCluster): OpenCluster {
+  const addNodeIds = nodeIdReader(cluster.talos);
+  return {
+    ...cluster,
+    observe: async (...options) => addNodeIds(await cluster.observe(...options)),
+  };
 }
 
 function readRequest(inputs: Properties, joints: Joints): Request {

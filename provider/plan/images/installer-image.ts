@@ -1,3 +1,4 @@
+import { configSetCommand, shellQuote } from "../../errors/config-command";
 import {
   formatImageReference,
   formatInstallerName,
@@ -9,10 +10,10 @@ import {
   schematicIn,
   vanillaSchematic,
 } from "../../model/images";
-import type { Node } from "../../model/node";
+import { lockMark, type Node } from "../../model/node";
 import type { Refusal } from "../../model/plan";
 import type { Request } from "../../model/request";
-import { isAtLeastMinor, type Version } from "../../model/version";
+import { isAtLeastMinor, parseBuildVersion, type Version } from "../../model/version";
 import { owedSchematic } from "../fallbacks";
 import { refuse } from "../refusal";
 
@@ -36,7 +37,8 @@ export function requestedSchematic(
 /**
  * The image that brings a node to a Talos version. Unless the request says otherwise it keeps the schematic
  * (extensions, kernel arguments, a board's overlay), platform, Secure Boot and registry. A refusal if the node
- * would lose extensions without `generic-image` in `allow`, or would not boot.
+ * would lose extensions without `generic-image` in `allow`, or would not boot. A custom build is replaced by an
+ * official one only through `installerImage`.
  */
 export function installerImage(node: Node, request: Request, to: Version): string | Refusal {
   const image = chooseImage(node, request, to);
@@ -48,6 +50,7 @@ function chooseImage(node: Node, request: Request, to: Version): string | Refusa
     const image = givenImage(request.installerImage, request, to);
     return typeof image === "string" ? bootingImage(node, image) : image;
   }
+  if (node.buildSuffix !== undefined) return customBuildImage(node, request, to);
   const schematic = request.schematicId ?? owedSchematic(node) ?? node.schematic?.id;
   if (schematic !== undefined) {
     return factoryImage({ family: factoryFamily(node, request.factory, to), schematic, to });
@@ -57,6 +60,62 @@ function chooseImage(node: Node, request: Request, to: Version): string | Refusa
   const isRisky = node.extensions.length > 0 && !request.allow.includes("generic-image");
   if (!isRisky || typeof image !== "string") return image;
   return extensionsLost({ node, image, held: [], request });
+}
+
+/**
+ * The next image of a custom build: from the factory that built it, or from the repository in the machine
+ * configuration. An official image may lack the kernel or overlay that the machine needs to boot.
+ */
+function customBuildImage(node: Node, request: Request, to: Version): string | Refusal {
+  const schematic = request.schematicId ?? owedSchematic(node) ?? node.schematic?.id;
+  const family = factoryFamily(node, request.factory, to);
+  const hasOwnFactory = [node.schematic?.factory ?? publicFactory, family.registry].every(
+    (host) => host !== publicFactory,
+  );
+  if (schematic !== undefined && hasOwnFactory) return factoryImage({ family, schematic, to });
+  const own = ownInstaller(node);
+  // A mirror keeps the path of the official image.
+  const isCustom = own !== undefined && !own.repository.endsWith(publicInstaller.repository);
+  if (isCustom && request.schematicId === undefined) return formatImageReference(retag(own, to));
+  const official = `${family.registry ?? publicFactory}/${family.path}/${schematic ?? vanillaSchematic}`;
+  return refuseCustomBuild(node, request, { own: isCustom ? own : undefined, official });
+}
+
+function refuseCustomBuild(
+  node: Node,
+  request: Request,
+  { own, official }: { readonly own: ImageReference | undefined; readonly official: string },
+): Refusal {
+  const image =
+    own === undefined
+      ? "<registry>/<repository>"
+      : formatImageReference({ ...own, tag: undefined, digest: undefined });
+  // These arguments cannot be combined with installerImage.
+  const conflicts = [
+    ...(request.schematicId === undefined
+      ? []
+      : [request.schematic === undefined ? "schematicId" : "schematic"]),
+    ...(request.factory === undefined ? [] : ["factory"]),
+  ];
+  const setImage = (value: string): string =>
+    [
+      ...conflicts.map((name) => `pulumi config rm ${name}`),
+      configSetCommand("installerImage", value),
+    ].join(" && ");
+  const patch = shellQuote(JSON.stringify({ machine: { install: { image } } }));
+  const values = {
+    node: node.name,
+    runs: `v${node.talosVersion}${node.buildSuffix ?? ""}`,
+    custom: setImage(image),
+    // A requested schematic overrides what the machine configuration names.
+    patch:
+      request.schematicId === undefined
+        ? `talosctl patch machineconfig -n ${node.address} -p ${patch}`
+        : "",
+    official: setImage(official),
+    skip: `kubectl annotate node ${node.name} ${lockMark}=custom-build && ${configSetCommand("upgradeType", "os")}`,
+  };
+  return refuse({ code: "INSTALLER_CUSTOM_BUILD", values });
 }
 
 /** With its own tag, else the version's. Hops before the last get their version's tag, without the digest. */
@@ -145,17 +204,18 @@ function isPublic(reference: ImageReference): boolean {
   );
 }
 
-/** A version with what a vendor hangs on it: `v1.9.5-rk3588`. */
-const tagPattern =
-  /^(?<prefix>v?)(?<release>\d+\.\d+\.\d+(?:-(?:alpha|beta|rc)\.\d+)?)(?<suffix>-[\w.-]+)?$/;
+/** What `git describe` appends. It names one commit, so no other release has it. */
+const commitSuffix = /-\d+-g[0-9a-f]+\b|-dirty\b/g;
 
 /**
  * The same image of another version. The tag keeps its form, with or without `v` and with a vendor's suffix. The
  * digest goes, since it names one version.
  */
 export function retag(reference: ImageReference, to: Version): ImageReference {
-  const parts = tagPattern.exec(reference.tag ?? "")?.groups;
-  const tag = `${parts?.prefix ?? "v"}${to}${parts?.suffix ?? ""}`;
+  const { tag: written = "" } = reference;
+  const { release, suffix = "" } = parseBuildVersion(written) ?? {};
+  const prefix = release === undefined || written.startsWith("v") ? "v" : "";
+  const tag = `${prefix}${to}${release === to ? suffix : suffix.replace(commitSuffix, "")}`;
   return { ...reference, tag, digest: undefined };
 }
 
@@ -164,9 +224,7 @@ export function tagProblem({ tag, digest }: ImageReference, version: Version): s
   if (tag === undefined) {
     return digest === undefined ? undefined : "a digest alone does not show the version";
   }
-  return tagPattern.exec(tag)?.groups?.release === version
-    ? undefined
-    : `its tag is not v${version}`;
+  return parseBuildVersion(tag)?.release === version ? undefined : `its tag is not v${version}`;
 }
 
 /** v1.14.0-rc.1 pkg/images/images.go. */

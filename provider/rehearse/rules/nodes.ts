@@ -2,6 +2,7 @@ import type { Finding } from "../../model/plan";
 import { closedUntil } from "../../model/maintenance-window";
 import type { Node } from "../../model/node";
 import { isOlder } from "../../model/version";
+import { bootRemedy, describeStage, isExtensionService } from "../../observe/pending-services";
 import type { Facts, LeaseFacts, Unread } from "../facts";
 import { groupBy, listed } from "../../model/texts";
 
@@ -97,6 +98,34 @@ export function nodesAhead({ request, snapshot }: Facts): readonly Finding[] {
         ? "To keep its version, remove downgrade from allow."
         : `Write talosVersion: "${talosVersion}" or newer, so that all nodes run the same version.`,
     }));
+}
+
+/** A service without a new event for this long is stuck rather than slow. */
+const stuckAfterMs = 300_000;
+
+/**
+ * Nodes that have not finished booting, which fail the run's first health check. A boot in progress is only a
+ * warning, since the run waits for it.
+ */
+export function bootingNodes({ snapshot, now }: Facts): readonly Finding[] {
+  return snapshot.nodes
+    .filter(({ stage }) => stage === "booting")
+    .map((node) => ({
+      code: "node-booting",
+      severity: isStuck(node, now) ? "blocker" : "warning",
+      node: node.name,
+      message: `${describeStage(node)}. The upgrade starts only when every node is running.`,
+      remedy: bootRemedy([node]) || `Check with: talosctl services -n ${node.address}.`,
+    }));
+}
+
+/** After an interrupted run, the node that it rebooted gets the usual time for its extension services too. */
+function isStuck({ pendingServices = [], attempt }: Node, now: number): boolean {
+  if (pendingServices.some(({ lastEventAt = now }) => now - lastEventAt >= stuckAfterMs))
+    return true;
+  return (
+    attempt === undefined && pendingServices.length > 0 && pendingServices.every(isExtensionService)
+  );
 }
 
 /** Nodes that were cordoned by hand stay so (siderolabs/talos-controller-manager#31). */

@@ -1,6 +1,7 @@
 import { UpgradeError } from "../../errors/upgrade-error";
 import type { Node } from "../../model/node";
 import type { UpgradeNode } from "../../model/plan";
+import { bootRemedy, describeStage, readPendingServices } from "../../observe/pending-services";
 import type { Ports } from "../../ports";
 import { checks, etcdAlarms, etcdMembers, machinesRunning, nodesReady } from "../../verify/checks";
 import { type Look, waitFor } from "../../verify/wait-for";
@@ -51,7 +52,7 @@ export async function requireWhole(run: RunState, change: UpgradeNode): Promise<
     look: () => judgeReady(run.ports, change, run.record.leftBoots.get(change.node)),
   });
   if (result.kind === "timed-out") {
-    const values = { what, node: change.node, reasons: result.lastAnswer };
+    const values = { what, node: change.node, reasons: result.lastAnswer, remedy: result.remedy };
     throw new UpgradeError("CHECKS_FAILED", { values });
   }
   const deadlineMs = Math.max(0, verifyMs - (clock.now() - started));
@@ -65,7 +66,11 @@ async function judgeReady(
   leftBoot: string | undefined,
 ): Promise<Look<undefined>> {
   const { stage, ready, unmetConditions } = await talos.machineStatus(address);
-  if (stage !== "running") return { kind: "waiting", reason: `${node} is ${stage}` };
+  if (stage !== "running") {
+    const pendingServices = stage === "booting" ? await readPendingServices(talos, address) : [];
+    const seen = { name: node, address, stage, pendingServices };
+    return { kind: "waiting", reason: describeStage(seen), remedy: bootRemedy([seen]) };
+  }
   if (!ready) {
     return {
       kind: "waiting",

@@ -1,6 +1,7 @@
 import { UpgradeError } from "../../errors/upgrade-error";
-import type { Node, Role } from "../../model/node";
+import { disables, type Node, type Role } from "../../model/node";
 import type { ClusterSnapshot } from "../../model/snapshot";
+import { bootRemedy, describeStage } from "../../observe/pending-services";
 import { type CommandResult, type HealthOptions, PortError } from "../../ports";
 import type { Check } from "../../verify/check";
 import {
@@ -73,7 +74,7 @@ function waitUntilHealthy(
 /** Undefined for a healthy cluster, else why it cannot say. Throws HEALTH_CHECK_FAILED for a sick one. */
 async function askTalosctl(run: RunState, deadlineMs: number): Promise<string | undefined> {
   const nodes = await atListedAddresses(run);
-  const unable = whyUnable({ ...run.snapshot, nodes });
+  const unable = whyUnable({ ...run.snapshot, nodes }) ?? (await describeUnmanaged(run));
   if (unable !== undefined) return unable;
   const cordoned = run.snapshot.nodes.filter(({ unschedulable }) => unschedulable);
   const { address } = requireControlPlaneNode(run);
@@ -98,7 +99,40 @@ async function askTalosctl(run: RunState, deadlineMs: number): Promise<string | 
     );
     return undefined;
   }
-  throw new UpgradeError("HEALTH_CHECK_FAILED", { values: { reason: reasonOf(result, failing) } });
+  const reason = `${reasonOf(result, failing)}${await describeBooting(run)}`;
+  throw new UpgradeError("HEALTH_CHECK_FAILED", { values: { reason } });
+}
+
+/** What talosctl omits about nodes that are still booting, as the continuation of a sentence; empty if none is. */
+async function describeBooting(run: RunState): Promise<string> {
+  const { nodes } = await run.observe().catch(() => run.snapshot);
+  const booting = nodes.filter(({ pendingServices = [] }) => pendingServices.length > 0);
+  if (booting.length === 0) return "";
+  return `; ${booting.map(describeStage).join("; ")}. ${bootRemedy(booting).replace(/\.$/, "")}`;
+}
+
+/**
+ * talosctl ignores the machine configuration: it requires all three static pods, and at least one pod, all of them
+ * ready, of any kube-proxy or CoreDNS that it finds (v1.13.0 pkg/cluster/check/kubernetes.go).
+ */
+async function describeUnmanaged({ snapshot, ports }: RunState): Promise<string | undefined> {
+  const disabled = (
+    ["kube-controller-manager", "kube-scheduler", "kube-proxy", "coredns"] as const
+  ).filter((component) => snapshot.nodes.some((node) => disables(node, component)));
+  for (const component of disabled) {
+    const reason = `it requires ${component}, which the machine configuration disables`;
+    if (component !== "kube-proxy" && component !== "coredns") return reason;
+    const kind = component === "coredns" ? "Deployment" : "DaemonSet";
+    const workload = await ports.kubernetes
+      .workload(kind, "kube-system", component)
+      .catch((error: unknown) => {
+        if (error instanceof PortError) return undefined;
+        throw error;
+      });
+    if (workload !== undefined && workload.ready < Math.max(1, workload.desired)) return reason;
+  }
+  const hasUnmanagedProxy = snapshot.unmanagedKubeProxy !== undefined;
+  return hasUnmanagedProxy ? "it checks kube-proxy pods that Talos does not manage" : undefined;
 }
 
 /**

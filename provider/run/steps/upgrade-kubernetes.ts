@@ -168,7 +168,16 @@ export function warnOfLeftManifests(run: RunState): void {
 
 function warnOfManifests(run: RunState, to: Version, advice: string): void {
   const { address } = requireControlPlaneNode(run);
-  const again = ["--to", to, ...imageFlags(ownRepositories(run.snapshot.nodes)), "-n", address];
+  // Without --from, talosctl starts from the oldest kube-proxy pod (v1.13.0 pkg/cluster/kubernetes/detect.go).
+  const from = run.snapshot.unmanagedKubeProxy === undefined ? [] : ["--from", to];
+  const again = [
+    ...from,
+    "--to",
+    to,
+    ...imageFlags(ownRepositories(run.snapshot.nodes)),
+    "-n",
+    address,
+  ];
   run.ports.reporter.warn(
     `Kubernetes runs ${to}, but some of its manifests, such as CoreDNS, may be old or missing: ${advice} (before talosctl 1.13 without the last flag): talosctl upgrade-k8s ${again.join(" ")} --manifests-no-prune`,
   );

@@ -12,7 +12,12 @@ import {
   parseLabelSelector,
   parseQuantity,
 } from "../../../provider/model/kubernetes-objects";
-import { compareVersions, minorOf, parseVersion } from "../../../provider/model/version";
+import {
+  compareVersions,
+  minorOf,
+  parseBuildVersion,
+  parseVersion,
+} from "../../../provider/model/version";
 import { retag, tagProblem } from "../../../provider/plan/images/installer-image";
 import { readIdentity } from "../../../provider/observe/read-node";
 import { readImage } from "../../../provider/plan/images/lost-extensions";
@@ -67,6 +72,7 @@ export const modelParsers = (): readonly Parser[] => [
       return [version, minorOf(version), compareVersions(version, "1.13.0")];
     },
   ),
+  readsText("parseBuildVersion", ["v1.13.0-1-gabc-dirty", "v1.14.0-rc.1+build"], parseBuildVersion),
   readsText("parseImageReference", images, (text) => {
     const parsed = parseImageReference(text);
     return parsed && [parsed, formatImageReference(parsed)];

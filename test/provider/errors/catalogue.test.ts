@@ -31,6 +31,7 @@ const rows = rowsOf(`
   PROFILE_UNUSABLE         | path problem
   CLUSTER_UNREACHABLE      | api reason run remedy
   ACCESS_REJECTED          | api reason
+  INSTALLER_CUSTOM_BUILD   | node runs custom patch official skip
   ETCD_WITHOUT_LEADER      | states run backup
   CLUSTER_EMPTY            | reasons run
   NODE_UNKNOWN             | strangers known

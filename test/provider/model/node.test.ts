@@ -13,6 +13,13 @@ describe("isSameMachine", () => {
     assert.equal(isSameMachine({ systemUuid: "a" }, { systemUuid: "b" }), false);
     assert.equal(isSameMachine({ systemUuid: "" }, { systemUuid: "b" }), true);
   });
+
+  it("accepts another UUID only with the same node ID", () => {
+    const board = { systemUuid: "a", nodeId: "1" };
+    assert.equal(isSameMachine(board, { systemUuid: "b", nodeId: "1" }), true);
+    assert.equal(isSameMachine(board, { systemUuid: "b", nodeId: "2" }), false);
+    assert.equal(isSameMachine(board, { systemUuid: "b" }), false);
+  });
 });
 
 describe("lockMark", () => {

@@ -8,6 +8,7 @@ import {
   lowestVersion,
   minorDistance,
   minorOf,
+  parseBuildVersion,
   parseVersion,
 } from "../../../provider/model/version";
 
@@ -43,6 +44,30 @@ describe("parseVersion", () => {
         if (version !== undefined) assert.equal(parseVersion(version), version);
       }),
     );
+  });
+});
+
+describe("parseBuildVersion", () => {
+  for (const release of ["1.13.0", "1.14.0-rc.1"]) {
+    it(`splits every form of suffix from ${release}`, () => {
+      for (const suffix of [
+        "",
+        "-dirty",
+        "-3-gabc",
+        "-1-g0123abc-dirty",
+        "+build.5",
+        "-rpi5",
+        "-k7.1.13",
+        "-01",
+        "_arm64",
+      ])
+        assert.deepEqual(parseBuildVersion(`v${release}${suffix}`), { release, suffix });
+    });
+  }
+
+  it("rejects text that does not start with a full version", () => {
+    for (const text of ["", "latest", "v1.13-rpi5", "1.13.0.1", "01.2.3-dirty"])
+      assert.equal(parseBuildVersion(text), undefined, text);
   });
 });
 

@@ -27,6 +27,21 @@ describe("configuration reader", () => {
       assert.notEqual(configurationReader({ machineConfiguration })(text("one")), first);
     });
 
+    for (const [yaml, disabled] of [
+      ["cluster: { proxy: { disabled: false } }", undefined],
+      [
+        "cluster: { proxy: { disabled: true }, coreDNS: { disabled: yes } }",
+        ["kube-proxy", "coredns"],
+      ],
+      ["machine: { controlPlane: { scheduler: { disabled: true } } }", ["kube-scheduler"]],
+      ["cluster: {}\n---\n{ kind: KubeProxyConfig, enabled: false }", ["kube-proxy"]],
+      ["cluster: {}\n---\n{ kind: KubeCoreDNSConfig }", undefined],
+    ] as const) {
+      it(`reads the disabled components of ${JSON.stringify(yaml)}`, () => {
+        assert.deepEqual(configurationReader(connection())(yaml).configuration.disabled, disabled);
+      });
+    }
+
     it("refuses what is no YAML", () => {
       assert.throws(() => configurationReader(connection())("a: [secret"), PortError);
     });

@@ -68,6 +68,20 @@ describe("assertSameCluster", () => {
       mismatch,
     ],
     [
+      "accepts the outdated UUID of one Node that is not Ready",
+      {
+        throughTalos: away,
+        inUse: inUseWith(({ name }) =>
+          name === "demo-worker-1" ? { systemUuid: another, ready: false } : {},
+        ),
+      },
+    ],
+    [
+      "refuses other UUIDs if no Node is Ready",
+      { throughTalos: away, inUse: inUseWith(() => ({ systemUuid: another, ready: false })) },
+      mismatch,
+    ],
+    [
       "refuses unknown UUIDs of the Nodes",
       { throughTalos: away, inUse: inUseWith(() => ({ systemUuid: "" })) },
       mismatch,

@@ -32,7 +32,8 @@ import {
 import { currentValidity, talosAuthority } from "./fake-apid";
 
 const health = (state: string, healthy: boolean, unknown = false) =>
-  serviceFacts({ id: "etcd", state, health: { healthy, unknown } });
+  serviceFacts({ id: "etcd", state, events: undefined, health: { healthy, unknown } });
+const noEvent = { lastEvent: "", lastEventAt: undefined };
 const member = (type: string) =>
   memberFacts(
     "cp-1",
@@ -68,14 +69,37 @@ const cases: readonly (readonly [title: string, facts: unknown, expected: unknow
     versionFacts({ version: { tag: "v1.14.0-rc.1" }, platform: { name: "metal", mode: "cloud" } }),
     { talosVersion: "1.14.0-rc.1", platform: "metal", mode: "cloud" },
   ],
-  ["a sick service", health("Running", false), { id: "etcd", running: true, healthy: false }],
-  ["a waiting service", health("Waiting", true), { id: "etcd", running: false, healthy: true }],
+  [
+    "a sick service",
+    health("Running", false),
+    { id: "etcd", state: "Running", running: true, healthy: false, ...noEvent },
+  ],
+  [
+    "a waiting service",
+    health("Waiting", true),
+    { id: "etcd", state: "Waiting", running: false, healthy: true, ...noEvent },
+  ],
+  [
+    "the release and the suffix of a custom build",
+    versionFacts({ version: { tag: "v1.13.0-1-gabc-dirty" }, platform: undefined }),
+    { talosVersion: "1.13.0", buildSuffix: "-1-gabc-dirty", platform: "", mode: "" },
+  ],
   // Talos v1.13 controllers/runtime/machine_status.go.
   ["health that is not checked as good", health("Running", false, true).healthy, true],
   [
-    "no health as bad",
-    serviceFacts({ id: "x", state: "", health: undefined }),
-    { id: "x", running: false, healthy: false },
+    "no health as bad, and the last event",
+    serviceFacts({
+      id: "x",
+      state: "",
+      health: undefined,
+      events: {
+        events: [
+          { msg: "first", ts: { seconds: 1n } },
+          { msg: "last", ts: { seconds: 2n } },
+        ],
+      },
+    }),
+    { id: "x", state: "", running: false, healthy: false, lastEvent: "last", lastEventAt: 2_000 },
   ],
   [
     "etcd's status with exact ids, and errors that no other field tells",

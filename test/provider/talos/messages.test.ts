@@ -52,7 +52,7 @@ const cases: readonly { name: string; fields: Fields; bytes: Buffer; expected: o
             {
               id: "etcd",
               state: "Running",
-              events: {},
+              events: { events: [{ msg: "Started", ts: { seconds: 7n } }] },
               health: { healthy: true, lastMessage: "a" },
             },
             { id: "udevd", state: "Waiting", health: { unknown: true } },
@@ -65,9 +65,19 @@ const cases: readonly { name: string; fields: Fields; bytes: Buffer; expected: o
       messages: [
         {
           services: [
-            { id: "etcd", state: "Running", health: { unknown: false, healthy: true } },
-            { id: "udevd", state: "Waiting", health: { unknown: true, healthy: false } },
-            { id: "größe", state: "", health: undefined },
+            {
+              id: "etcd",
+              state: "Running",
+              events: { events: [{ msg: "Started", ts: { seconds: 7n } }] },
+              health: { unknown: false, healthy: true },
+            },
+            {
+              id: "udevd",
+              state: "Waiting",
+              events: undefined,
+              health: { unknown: true, healthy: false },
+            },
+            { id: "größe", state: "", events: undefined, health: undefined },
           ],
         },
       ],

@@ -164,7 +164,14 @@ describe("talos api", () => {
       assert.equal((await api.version("10.5.0.2")).talosVersion, "1.13.0");
       assert.equal(await api.bootId("10.5.0.2"), "boot-1");
       assert.deepEqual(await api.services("10.5.0.2"), [
-        { id: "etcd", running: true, healthy: true },
+        {
+          id: "etcd",
+          state: "Running",
+          running: true,
+          healthy: true,
+          lastEvent: "",
+          lastEventAt: undefined,
+        },
       ]);
       assert.equal((await api.machineStatus("10.5.0.2")).stage, "running");
       assert.equal(await api.nodename("10.5.0.3"), "cp-2");

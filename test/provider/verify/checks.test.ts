@@ -6,7 +6,7 @@ import * as everyCheck from "../../../provider/verify/checks";
 import { rowsOf } from "../../builders/rows-of";
 import { buildComponents, buildSnapshot, withNode } from "../../builders/snapshot-builder";
 import { memberId, vanillaSchematicId as vanilla } from "../../builders/snapshot-builder";
-import { expectationFor, healthyTalos, reasonOf, subjectFor } from "./fixtures";
+import { buildService, expectationFor, healthyTalos, reasonOf, subjectFor } from "./fixtures";
 
 const { askEach, checks, etcdAlarms } = everyCheck;
 
@@ -37,7 +37,7 @@ const onWorker =
   (address: string) =>
     Promise.resolve(address === away.address ? answer : []);
 const services = (ids: readonly string[], running: boolean) =>
-  talos({ services: onWorker(ids.map((id) => ({ id, running, healthy: !running }))) });
+  talos({ services: onWorker(ids.map((id) => buildService({ id, running, healthy: !running }))) });
 const forbidden = () => Promise.reject(new PortError({ kind: "not-permitted", message: "no" }));
 const needed = ["apid", "containerd", "cri", "etcd", "kubelet", "machined", "trustd"];
 const eachNeeded = (does: string) => needed.map((id) => `${id} on ${worker} ${does}`).join("; ");

@@ -1,4 +1,5 @@
 import type { ClusterSnapshot } from "../../../provider/model/snapshot";
+import type { ServiceFacts } from "../../../provider/ports";
 import type { Check, CheckResult, CheckSubject, Expectation } from "../../../provider/verify/check";
 
 /** What is expected of a cluster on which nothing has been changed. */
@@ -18,10 +19,23 @@ export function expectationFor(
   };
 }
 
+/** A healthy, running service by default. */
+export function buildService(facts: Partial<ServiceFacts>): ServiceFacts {
+  return {
+    id: "apid",
+    state: "Running",
+    running: true,
+    healthy: true,
+    lastEvent: "",
+    lastEventAt: undefined,
+    ...facts,
+  };
+}
+
 /** Machines without a problem of their own. */
 export const healthyTalos: CheckSubject["talos"] = {
   diagnostics: () => Promise.resolve([]),
-  services: () => Promise.resolve([{ id: "kubelet", running: true, healthy: true }]),
+  services: () => Promise.resolve([buildService({ id: "kubelet" })]),
 };
 
 export function subjectFor(

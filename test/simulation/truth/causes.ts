@@ -214,6 +214,7 @@ export const neverInSimulation: Readonly<Partial<Record<ErrorCode, string>>> = {
   INSTALLER_IMAGE_WRONG: "an installerImage of a wrong form",
   SCHEMATIC_NOT_KEPT: "an installerImage without the schematic",
   INSTALLER_UNKNOWN: "Secure Boot without a schematic",
+  INSTALLER_CUSTOM_BUILD: "a custom build whose installer is not named",
   INSTALLER_UNSIGNED: "an installerImage that does not boot with Secure Boot",
   TALOS_UNKNOWN: "a version that the support matrix does not know",
   KUBERNETES_UNKNOWN: "a version that the support matrix does not know",

@@ -58,6 +58,7 @@ function talosReads(cluster: () => WireCluster, api: () => TalosApi): void {
         name: metadata.id,
         addresses: spec.addresses,
         role: spec.machineType,
+        nodeId: (spec as { nodeId?: string }).nodeId,
       })),
     );
     assert.equal(members.length, 5);
@@ -99,7 +100,9 @@ function talosReads(cluster: () => WireCluster, api: () => TalosApi): void {
     }
     const services = await cluster().get<Service>("services", node);
     assert.deepEqual(
-      byId(await api().services(node)),
+      byId(
+        (await api().services(node)).map(({ id, running, healthy }) => ({ id, running, healthy })),
+      ),
       byId(
         services.map(({ metadata, spec }) => ({
           id: String(metadata.id),
@@ -241,11 +244,15 @@ function kubernetesCalls(cluster: () => WireCluster, api: () => TalosApi): void 
     const members = await api().members();
     assert.deepEqual(
       nodes.map(({ name, addresses, role }) => ({ name, addresses, role })).toSorted(byName),
-      members.toSorted(byName),
+      members.map(({ name, addresses, role }) => ({ name, addresses, role })).toSorted(byName),
     );
     for (const { name, addresses, systemUuid, ready } of nodes) {
       assert.equal(systemUuid, await api().systemUuid(addresses[0] ?? ""), name);
       assert.equal(ready, true, name);
+      assert.equal(
+        await api().nodeId(addresses[0] ?? ""),
+        members.find((member) => member.name === name)?.nodeId,
+      );
     }
     const { kubernetes: objects } = cluster().sandbox.world;
     const identity = objects.get("Namespace", undefined, "kube-system")?.metadata.uid;

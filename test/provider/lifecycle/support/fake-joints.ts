@@ -81,7 +81,9 @@ export async function fakeWorld(): Promise<FakeWorld> {
       if (world.openingError !== undefined) return Promise.reject(world.openingError);
       return Promise.resolve({
         name: "demo",
-        talos: untouched(),
+        talos: Object.create(untouched(), {
+          nodeId: { value: () => Promise.resolve("") },
+        }) as never,
         kubernetes: untouched(),
         leases: world.leases,
         journals: world.journals,

@@ -294,3 +294,36 @@ describe("tagProblem", () => {
     assert.match(tagProblem(reference(`a@${digest}`), "1.13.0") ?? "", /^a digest alone/);
   });
 });
+
+describe("the installer image of a custom build", () => {
+  const refused = "INSTALLER_CUSTOM_BUILD";
+  const build = "ghcr.io/talos-rpi5/installer";
+  const official = "ghcr.io/siderolabs/installer";
+  const builtBy = (factory: string) => ({ schematic: { id: own, factory } });
+  const cases: readonly (readonly [title: string, given: Case, expected: string])[] = [
+    ["no configured image", {}, refused],
+    ["the official image", { image: `${official}:v1.12.0` }, refused],
+    ["a mirror of it", { image: "mirror.test/siderolabs/installer:v1.12.0" }, refused],
+    ["a schematic of the public factory", { node: builtBy("factory.talos.dev") }, refused],
+    ["a requested factory", { request: { factory: "mirror.test" } }, refused],
+    [
+      "a requested schematic",
+      { image: `${build}:v1.12.0`, request: { schematicId: own } },
+      refused,
+    ],
+    [
+      "its own factory",
+      { node: builtBy("factory.test") },
+      `factory.test/metal-installer/${own}:v1.13.0`,
+    ],
+    ["its own repository", { image: `${build}:v1.12.0-rpi5` }, `${build}:v1.13.0-rpi5`],
+    ["a tag that names a commit", { image: `${build}:v1.12.0-1-g0abc-dirty` }, `${build}:v1.13.0`],
+    ["installerImage", { request: { installerImage: official } }, `${official}:v1.13.0`],
+  ];
+  for (const [title, given, expected] of cases) {
+    it(`with ${title} is ${expected}`, () => {
+      const node = { buildSuffix: "-dirty", schematic: undefined, extensions: [], ...given.node };
+      assert.equal(imageOf({ ...given, node }), expected);
+    });
+  }
+});

@@ -3,6 +3,7 @@ import type { Node } from "../../../../provider/model/node";
 import type { Plan } from "../../../../provider/model/plan";
 import type { Request } from "../../../../provider/model/request";
 import {
+  bootingNodes,
   clockSkew,
   closedWindows,
   humanCordons,
@@ -175,4 +176,40 @@ describe("rule unread-facts", () => {
       ],
     );
   });
+});
+
+describe("bootingNodes", () => {
+  const attempt = { image: "installer:v1.13.0", bootId: "1" };
+  const cases = [
+    ["only an extension service", ["ext-nut-client"], 0, {}, "blocker"],
+    ["the kubelet too", ["ext-nut-client", "kubelet"], 10_000, {}, "warning"],
+    ["the kubelet since five minutes", ["kubelet"], 300_000, {}, "blocker"],
+    [
+      "an extension service right after our reboot",
+      ["ext-nut-client"],
+      10_000,
+      { attempt },
+      "warning",
+    ],
+    ["no known service", [], 0, {}, "warning"],
+  ] as const;
+  for (const [title, ids, agoMs, facts, severity] of cases) {
+    it(`reports a ${severity} for a node that waits for ${title}`, () => {
+      const pendingServices = ids.map((id) => ({
+        id,
+        state: "Waiting",
+        lastEvent: "",
+        lastEventAt: now - agoMs,
+      }));
+      const snapshot = withNode(buildSnapshot(), "demo-worker-1", {
+        ...facts,
+        stage: "booting",
+        pendingServices,
+      });
+      assert.deepEqual(
+        bootingNodes({ ...buildFacts(), snapshot, now }).map((finding) => finding.severity),
+        [severity],
+      );
+    });
+  }
 });
