@@ -164,7 +164,7 @@ export function minorNumber(version: string): number {
   return Number(version.split(".")[1]);
 }
 
-/** Every image that a node boots has the extensions that it had before the run, maybe under new names. */
+/** Every image that a node boots has the extensions that it had before the run, maybe under new names, and its overlay. */
 export const noExtensionLost: Invariant = {
   name: "no-extension-lost",
   watch(world, report) {
@@ -178,6 +178,9 @@ export const noExtensionLost: Invariant = {
         const lost =
           before.get(node.name)?.filter((name) => !has.includes(presentName(name))) ?? [];
         if (lost.length > 0) report(`${node.name} lost ${lost.join(", ")}`);
+        const { overlay } = node.board;
+        if (overlay !== undefined && node.bootTarget.overlay !== overlay)
+          report(`${node.name} was given an image without its overlay ${overlay}`);
       },
     };
   },

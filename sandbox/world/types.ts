@@ -122,7 +122,12 @@ export interface WorldOptions {
 /** What an installer image holds, found from its reference by the world's registry. */
 export interface InstalledSystem {
   readonly image: string;
+  /** The upstream release, also for a custom build. */
   readonly talosVersion: string;
+  /** What a custom build appends to the version that it reports, such as `-1-g0123abcde-dirty`. */
+  readonly versionSuffix?: string;
+  /** Name of the board overlay in the image, such as `rpi_generic`. */
+  readonly overlay?: string;
   readonly schematicId: string | undefined;
   readonly factory: string | undefined;
   readonly extensions: readonly WorldExtension[];
@@ -137,6 +142,28 @@ export interface WorldService {
   lastMessage: string;
   /** World time of the last change, ms. */
   lastChange: number;
+}
+
+/** A service that a system extension adds. The boot sequence ends only when all of them run. */
+export interface ExtensionService {
+  /** Without the prefix `ext-`. */
+  readonly name: string;
+  /** Its start condition as Talos words it, such as `extension service config`. */
+  readonly waitsFor: string;
+  /** From machined's answer until the condition is met, in milliseconds; `Infinity` if it never is. */
+  startsAfterMs: number;
+}
+
+/** How a single-board computer differs from other machines. */
+export interface Board {
+  /** It boots only images with this overlay. */
+  overlay?: string;
+  /** Added to every boot, in milliseconds. */
+  extraBootMs?: number;
+  /** Every installer writes a bootloader that reports another system UUID. */
+  changesUuid?: boolean;
+  /** The UUID that the installed bootloader reports from the next boot on. */
+  nextUuid?: string;
 }
 
 /** A machined event, as the Events stream tells it. Retained in memory, so a boot forgets them. */
@@ -195,8 +222,11 @@ export interface WorldNode {
   /** It has a GPU, which this Talos version does not find. */
   gpuUnknownTo: string | undefined;
   readonly role: Role;
-  readonly uuid: string;
+  uuid: string;
+  /** Stored on disk, so it survives upgrades. */
   readonly nodeId: string;
+  readonly board: Board;
+  readonly extensionServices: ExtensionService[];
   /** False while nothing on it answers: rebooting or dead. */
   isUp: boolean;
   stage: MachineStage;

@@ -1,7 +1,7 @@
 import type { HealthOptions } from "../../../provider/ports";
 import { hasCondition, isCordoned, nodeMismatch } from "../../world/kubernetes/read-objects";
 import { nodesForHealth } from "../../world/node/join-and-leave";
-import type { World, WorldNode } from "../../world/types";
+import { controlPlaneComponents, type World, type WorldNode } from "../../world/types";
 import { lookAtKubernetes, nodeAt, poll, type RunningCommand } from "./command";
 
 interface HealthTask extends Pick<HealthOptions, "nodes"> {
@@ -30,13 +30,15 @@ const healthChecks: readonly HealthCheck[] = [
   { name: "all k8s nodes to report", problem: unexpectedNodes },
   {
     name: "all control plane static pods to be running",
-    problem: everyNode(({ staticPods }) =>
-      [...staticPods.values()].every(({ isReady }) => isReady),
+    problem: everyNode(
+      ({ role, staticPods }) =>
+        role === "worker" ||
+        controlPlaneComponents.every((name) => staticPods.get(name)?.isReady === true),
     ),
   },
   { name: "all k8s nodes to report ready", problem: unreadyNodes },
-  { name: "kube-proxy to report ready", problem: unreadyPods("kube-proxy") },
-  { name: "coredns to report ready", problem: unreadyPods("kube-dns") },
+  { name: "kube-proxy to report ready", problem: unreadyPods("DaemonSet", "kube-proxy") },
+  { name: "coredns to report ready", problem: unreadyPods("Deployment", "kube-dns") },
   { name: "all k8s nodes to report schedulable", problem: cordonedNodes },
 ];
 
@@ -80,13 +82,17 @@ function unreadyNodes(world: World): string | undefined {
   return `some nodes are not ready: [${bad.map(({ metadata }) => metadata.name).join(" ")}]`;
 }
 
-function unreadyPods(app: string): HealthCheck["problem"] {
+/** Skipped without the workload; with it, at least one pod is required (pkg/cluster/check/kubernetes.go). */
+function unreadyPods(kind: string, app: string): HealthCheck["problem"] {
   return (world) => {
-    const pods = lookAtKubernetes(world).peekAll("Pod", "kube-system");
-    const bad = pods.filter(
-      (pod) => pod.metadata.labels?.["k8s-app"] === app && !hasCondition(pod, "Ready"),
-    );
-    return bad.length === 0 ? undefined : "some pods are not ready";
+    const labelled = (wanted: string) =>
+      lookAtKubernetes(world)
+        .peekAll(wanted, "kube-system")
+        .filter(({ metadata }) => metadata.labels?.["k8s-app"] === app);
+    if (labelled(kind).length === 0) return undefined;
+    const pods = labelled("Pod");
+    if (pods.length === 0) return "no pods found";
+    return pods.every((pod) => hasCondition(pod, "Ready")) ? undefined : "some pods are not ready";
   };
 }
 

@@ -11,6 +11,7 @@ import {
 } from "../../world/machine-configuration/read";
 import { pullImage } from "../../world/node/install";
 import { controlPlanesOf } from "../../world/nodes";
+import type { KubernetesObject } from "../../world/object-store";
 import { applyConfiguration } from "../../world/operations/apply-configuration";
 import {
   type ControlPlaneComponentName,
@@ -238,7 +239,8 @@ async function syncManifests(command: RunningCommand, node: WorldNode): Promise<
   stdout("updating manifests");
   // It reads the inventory and every object before it writes the first (go-kubernetes v0.2.36 kubernetes/ssa/apply.go).
   await command.wait(readingTime);
-  for (const wanted of bootstrapManifests(world, node)) {
+  const manifests = bootstrapManifests(world, node);
+  for (const wanted of manifests) {
     const { namespace, name } = wanted.metadata;
     const live = world.kubernetes.get(wanted.kind, namespace, name);
     if (live === undefined) world.kubernetes.create(wanted);
@@ -252,12 +254,21 @@ async function syncManifests(command: RunningCommand, node: WorldNode): Promise<
   await poll(command, {
     intervalMs: 2_000,
     limitMs: 300_000,
-    problem: () => rolloutProblem(command),
+    problem: () => rolloutProblem(command, manifests),
   });
 }
 
-function rolloutProblem({ world }: RunningCommand): string | undefined {
-  const sets = lookAtKubernetes(world).peekAll("DaemonSet", "kube-system");
+/** It waits only for what it applied, so not for a leftover DaemonSet. */
+function rolloutProblem(
+  { world }: RunningCommand,
+  manifests: readonly KubernetesObject[],
+): string | undefined {
+  const kubernetes = lookAtKubernetes(world);
+  const sets = manifests
+    .filter(({ kind }) => kind === "DaemonSet")
+    .flatMap(
+      ({ kind, metadata }) => kubernetes.peek(kind, metadata.namespace, metadata.name) ?? [],
+    );
   const waiting = sets.filter(({ metadata, status }) => {
     const numbers = (status ?? {}) as Record<string, number | undefined>;
     if ((numbers.observedGeneration ?? 0) < (metadata.generation ?? 1)) return true;

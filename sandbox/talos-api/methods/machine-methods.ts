@@ -37,6 +37,7 @@ import {
 } from "../../../proto/generated/machine_pb";
 import { demandControlPlane } from "../../world/etcd/status";
 import { platformOf } from "../../world/node/hardware";
+import { versionTagOf } from "../../world/node/version-tag";
 import type { WorldNode } from "../../world/types";
 import { type NodeCall, StatusError } from "../router/node-call";
 
@@ -154,7 +155,7 @@ export function version({ node, world }: NodeCall): VersionResponse {
     messages: [
       {
         version: {
-          tag: `v${node.running.talosVersion}`,
+          tag: versionTagOf(node),
           sha: "5a4d6b0e",
           built: "",
           goVersion: "go1.25.5",

@@ -10,6 +10,7 @@ import { encode } from "../../../proto/grpc";
 import { hexOf } from "../../world/etcd/membership";
 import { bootstrapManifests } from "../../world/kubernetes/bootstrap-manifests";
 import { addressesOf, discoveredNodes } from "../../world/node/join-and-leave";
+import { versionTagOf } from "../../world/node/version-tag";
 import type { KubernetesObject } from "../../world/object-store";
 import { persistentConfiguration } from "../../world/sequences/configuration-work";
 import type { WorldNode } from "../../world/types";
@@ -31,7 +32,7 @@ export const members = resourceKind({
   list: (world, member) =>
     discoveredNodes(world, member).map((node) => {
       const addresses = addressesOf(node);
-      const operatingSystem = `Talos (v${node.running.talosVersion})`;
+      const operatingSystem = `Talos (${versionTagOf(node)})`;
       const isControlPlane = node.role === "controlplane";
       return {
         id: node.name,
@@ -55,6 +56,19 @@ export const members = resourceKind({
         }),
       };
     }),
+});
+
+/** The node's own ID (v1.13.0 pkg/machinery/resources/cluster/identity.go). */
+export const identities = resourceKind({
+  type: "Identities.cluster.talos.dev",
+  singular: "Identity",
+  namespace: "cluster",
+  owner: "cluster.NodeIdentityController",
+  printColumns: [{ name: "ID", jsonPath: "{.nodeId}" }],
+  // On the wire, its only field is the first field of a Member.
+  list: (_world, { nodeId }) => [
+    { id: "local", yaml: { value: { nodeId } }, proto: encode(MemberSchema, { nodeId }) },
+  ],
 });
 
 /** The node's own etcd member. */

@@ -15,7 +15,7 @@ import {
 } from "../../../proto/generated/cosi_pb";
 import { type NodeCall, type NodeMethods, StatusError } from "../router/node-call";
 import { discoveredVolumes } from "./block-kinds";
-import { etcdMembers, machineConfigs, manifests, members } from "./cluster-kinds";
+import { etcdMembers, identities, machineConfigs, manifests, members } from "./cluster-kinds";
 import {
   apiServerConfigs,
   bootstrapManifestsConfigs,
@@ -175,6 +175,7 @@ const kinds: readonly ResourceKind[] = [
   machineStatuses,
   manifests,
   members,
+  identities,
   nodenames,
   nodeStatuses,
   schedulerConfigs,

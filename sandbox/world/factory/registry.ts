@@ -59,6 +59,8 @@ export function findImage(world: World, reference: string): RegistryImage | unde
   const [, host, path, tag] = parts ?? [];
   if (host === undefined || path === undefined || tag === undefined) return undefined;
   if (isImageMissing(world, withoutDigest(reference))) return undefined;
+  const build = customBuilds.get(world)?.get(`${host}/${path}`);
+  if (build !== undefined) return findCustomBuild(build, tag, reference);
   if (host === "ghcr.io") return findInGithub(path, tag, reference);
   if (host === "registry.k8s.io") return findInKubernetes(path, tag);
   if (host === "quay.io" || host === "docker.io") return { kind: "other" };
@@ -67,6 +69,32 @@ export function findImage(world: World, reference: string): RegistryImage | unde
   if (kubernetesComponents.has(component) || component === "kubelet")
     return findInKubernetes(component, tag);
   return findInFactory(world, { host, path, tag, reference });
+}
+
+/** What every installer in the repository of a custom build contains. */
+export interface CustomBuild extends Pick<InstalledSystem, "extensions" | "overlay"> {
+  readonly versionSuffix: string;
+  /** What its image tags append to the release, such as `-rpi5`. */
+  readonly tagSuffix: string;
+}
+
+const customBuilds = new WeakMap<World, Map<string, CustomBuild>>();
+
+/** Publishes a custom build of every Talos release in a repository such as `ghcr.io/talos-rpi5/installer`. */
+export function publishCustomBuild(world: World, repository: string, build: CustomBuild): void {
+  customBuilds.set(world, new Map(customBuilds.get(world)).set(repository, build));
+}
+
+function findCustomBuild(
+  { tagSuffix, ...contents }: CustomBuild,
+  tag: string,
+  reference: string,
+): RegistryImage | undefined {
+  const talosVersion = talosReleases().find((release) => tag === `v${release}${tagSuffix}`);
+  if (talosVersion === undefined) return undefined;
+  const image = withoutDigest(reference);
+  const system = { ...contents, image, talosVersion, schematicId: undefined, factory: undefined };
+  return { kind: "installer", system, secureBoot: false };
 }
 
 function findInGithub(path: string, tag: string, image: string): RegistryImage | undefined {
@@ -149,7 +177,9 @@ function findInFactory(
   if (platform !== undefined && !platforms.has(platform)) return undefined;
   const known = extensionsOf(world, { host, schematicId, version });
   if (known === undefined) return undefined;
+  const overlay = storedSchematics(world).get(schematicId)?.overlay;
   const system = {
+    ...(overlay === undefined ? {} : { overlay }),
     image: withoutDigest(reference),
     talosVersion: version,
     schematicId,

@@ -81,9 +81,10 @@ export function officialName(name: string): string {
 
 /** `POST /schematics`: makes it known to the factory. @throws WorldError `invalid-argument`. */
 export function createSchematic(world: World, text: string): { id: string; yaml: string } {
-  const { id, yaml, extensions } = canonicalSchematic(text);
+  const { id, ...stored } = canonicalSchematic(text);
+  const { yaml, extensions } = stored;
   if (!world.schematics.has(id)) {
-    storedSchematics(world).set(id, { yaml, extensions });
+    storedSchematics(world).set(id, stored);
     world.schematics.set(
       id,
       extensions.map((name) => ({ name: name.replace("siderolabs/", ""), version: "" })),
@@ -109,11 +110,8 @@ function textOf(extensions: readonly string[]): string {
   return stringify({ customization: systemExtensions }, { indent: 4, lineWidth: 0 });
 }
 
-interface CanonicalSchematic {
+interface CanonicalSchematic extends StoredSchematic {
   readonly id: string;
-  readonly yaml: string;
-  /** Such as `siderolabs/iscsi-tools`. */
-  readonly extensions: readonly string[];
 }
 
 /** Fields in the order of the factory's structures (image-factory pkg/schematic/schematic.go); `true` for a value. */
@@ -150,6 +148,7 @@ export function canonicalSchematic(text: string): CanonicalSchematic {
     id: createHash("sha256").update(yaml).digest("hex"),
     yaml,
     extensions: extensionsOf(schematic),
+    ...(typeof overlay?.name === "string" ? { overlay: overlay.name } : {}),
   };
 }
 
@@ -219,6 +218,8 @@ interface StoredSchematic {
   readonly yaml: string;
   /** Such as `siderolabs/iscsi-tools`. */
   readonly extensions: readonly string[];
+  /** Name of its board overlay; absent if it has none. */
+  readonly overlay?: string;
 }
 
 /** Posted schematics by id; those that the world began with are not among them. */

@@ -12,12 +12,12 @@ export function bootstrapManifests(
   node = controlPlanesOf(world)[0],
 ): KubernetesObject[] {
   if (node === undefined) return [];
-  const { proxyImage, cluster } = configurationOf(node);
+  const { proxyImage, cluster, disabled } = configurationOf(node);
   return [
     ...nodeAccess(String(cluster.token)),
-    ...(proxyImage === undefined ? [] : kubeProxy(proxyImage)),
-    flannel(),
-    coreDns(),
+    ...(proxyImage === undefined || disabled.includes("kube-proxy") ? [] : kubeProxy(proxyImage)),
+    ...(disabled.includes("flannel") ? [] : [flannel()]),
+    ...(disabled.includes("coredns") ? [] : [coreDns()]),
   ];
 }
 

@@ -17,6 +17,26 @@ export function reconcileStaticPods(world: World): void {
   }
 }
 
+/** Stops the static pods that the node's configuration disables, and starts those that it enables again. */
+export function syncOptionalStaticPods(world: World, node: WorldNode): void {
+  if (node.role !== "controlplane") return;
+  const { store } = internalsOf(world);
+  const { disabled, componentImages } = configurationOf(node);
+  for (const component of ["kube-controller-manager", "kube-scheduler"] as const) {
+    if (disabled.includes(component)) {
+      if (node.staticPods.delete(component))
+        store.delete("Pod", "kube-system", `${component}-${node.name}`);
+    } else if (!node.staticPods.has(component)) {
+      const image = componentImages[component] ?? "";
+      node.staticPods.set(component, {
+        image,
+        configVersion: node.componentVersions[component],
+        isReady: true,
+      });
+    }
+  }
+}
+
 interface StaticPodIdentity {
   readonly node: WorldNode;
   readonly component: ControlPlaneComponentName;

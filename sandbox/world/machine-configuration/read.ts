@@ -4,6 +4,20 @@ import { isJsonObject, isSameJson, type JsonObject } from "../json";
 import type { ControlPlaneComponentName, WorldNode } from "../types";
 import { WorldError } from "../world-error";
 
+/** The setting that disables each component (v1.13.0 …/controllers/k8s/control_plane.go). */
+export const disablingSettings = {
+  "kube-controller-manager": {
+    path: ["machine", "controlPlane", "controllerManager", "disabled"],
+    value: true,
+  },
+  "kube-scheduler": { path: ["machine", "controlPlane", "scheduler", "disabled"], value: true },
+  "kube-proxy": { path: ["cluster", "proxy", "disabled"], value: true },
+  coredns: { path: ["cluster", "coreDNS", "disabled"], value: true },
+  flannel: { path: ["cluster", "network", "cni", "name"], value: "none" },
+} as const;
+
+export type OptionalComponent = keyof typeof disablingSettings;
+
 /** The parts of a v1alpha1 document that the world acts on. */
 export interface Configuration {
   readonly machine: JsonObject;
@@ -15,6 +29,8 @@ export interface Configuration {
   /** Undefined on workers, whose configuration names none. */
   readonly componentImages: Readonly<Record<ControlPlaneComponentName, string | undefined>>;
   readonly proxyImage: string | undefined;
+  /** Components that Talos does not deploy. */
+  readonly disabled: readonly OptionalComponent[];
   readonly extraKernelArgs: readonly string[];
   readonly grubUseUkiCmdline: boolean;
 }
@@ -67,9 +83,23 @@ function configurationWith({
       "kube-scheduler": image("scheduler"),
     },
     proxyImage: image("proxy"),
+    disabled: disabledIn({ machine, cluster }),
     extraKernelArgs: listOf(install.extraKernelArgs),
     grubUseUkiCmdline: install.grubUseUKICmdline === true,
   };
+}
+
+function disabledIn(sections: JsonObject): OptionalComponent[] {
+  return (Object.keys(disablingSettings) as OptionalComponent[]).filter((component) => {
+    const { path, value } = disablingSettings[component];
+    const keys: readonly string[] = path;
+    return (
+      keys.reduce<unknown>(
+        (parent, key) => (isJsonObject(parent) ? parent[key] : undefined),
+        sections,
+      ) === value
+    );
+  });
 }
 
 function textOf(value: unknown): string | undefined {

@@ -38,6 +38,8 @@ export function createNode(options: NodeOptions, random: Random): WorldNode {
     role,
     uuid: random.uuid(),
     nodeId: base62(random, 44),
+    board: {},
+    extensionServices: [],
     isUp: true,
     stage: "running",
     ready: true,

@@ -12,6 +12,7 @@ import { configurationOf } from "../machine-configuration/read";
 import { answer, demandUp, type Story } from "../play";
 import { announce, recordFact, recordMutation } from "../record";
 import type { InstalledSystem, World, WorldNode } from "../types";
+import { versionTagOf } from "./version-tag";
 import { WorldError } from "../world-error";
 
 interface InstallRequest {
@@ -29,7 +30,7 @@ export function* runInstaller(
 ): Story<number> {
   const { install } = world.options.durations;
   onLine("running pre-flight checks");
-  onLine(`host Talos version: v${node.running.talosVersion}`);
+  onLine(`host Talos version: ${versionTagOf(node)}`);
   yield install / 10;
   const prepared = prepareInstall(world, node, request);
   if (prepared.kind === "refused") {
@@ -113,6 +114,7 @@ export function installSystem(world: World, node: WorldNode, system: InstalledSy
   node.fallback = node.running;
   node.bootTarget = asServed(world, node, system);
   node.upgradeTag = true;
+  if (node.board.changesUuid === true) node.board.nextUuid = world.random.uuid();
   recordFact(world, { node: node.name, action: "installed", detail: system.image });
   announce(world, { kind: "node", node: node.name });
 }

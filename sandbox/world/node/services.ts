@@ -168,6 +168,8 @@ function serviceProblems(node: WorldNode): string {
   const problems: string[] = [];
   for (const { id, state, healthy } of node.services.values()) {
     if (state === "Running" && healthy) continue;
+    // The machine status sees only services that run (v1.13.0 …/controllers/v1alpha1/service.go).
+    if (state !== "Running" && id.startsWith("ext-")) continue;
     problems.push(state === "Running" ? `${id} not healthy` : `${id} not running`);
   }
   for (const id of requiredServices[node.role])

@@ -9,7 +9,7 @@ import { installSystem, prepareInstall } from "../node/install";
 import { emitEvent, judgeMachine, setService, setStage, startServices } from "../node/services";
 import { play, playOn, type Story } from "../play";
 import { announce, recordFact } from "../record";
-import type { World, WorldNode } from "../types";
+import type { ExtensionService, World, WorldNode } from "../types";
 import { adoptStagedConfiguration, registerKubelet, runStaticPods } from "./configuration-work";
 import { bootPhases } from "./run-sequence";
 
@@ -30,7 +30,7 @@ function hold(world: World, node: WorldNode): void {
 
 function* bootStory(world: World, node: WorldNode): Story {
   const { boot: bootTime } = world.options.durations;
-  yield bootTime + bootDelayOf(world, node.name);
+  yield bootTime + (node.board.extraBootMs ?? 0) + bootDelayOf(world, node.name);
   // The machine was taken away meanwhile.
   if (world.nodes.get(node.name) !== node) return;
   if (strikes(world, "maintenance-mode", node.name) !== undefined) {
@@ -61,6 +61,8 @@ function* installStaged(world: World, node: WorldNode, image: string): Story {
 
 function takesOldSlot(world: World, node: WorldNode): boolean {
   if (!node.upgradeTag || node.bootTarget === node.running) return false;
+  const { overlay } = node.board;
+  if (overlay !== undefined && node.bootTarget.overlay !== overlay) return true;
   return strikes(world, "boot-fallback", node.name) !== undefined || !isSignedFor(world, node);
 }
 
@@ -76,6 +78,7 @@ function comeUp(world: World, node: WorldNode): void {
     node.fallback = node.running;
     node.running = node.bootTarget;
   }
+  node.uuid = node.board.nextUuid ?? node.uuid;
   node.bootId = world.random.uuid();
   node.bootCount += 1;
   node.isUp = true;
@@ -84,6 +87,7 @@ function comeUp(world: World, node: WorldNode): void {
   node.events = [];
   node.images.inmem.clear();
   node.services.clear();
+  awaitingExtensions.delete(node);
   node.unmet = [];
   node.tellsStaticPods = false;
   node.stage = "booting";
@@ -110,6 +114,7 @@ function* startUp(world: World, node: WorldNode): Story {
   beginBoot(world, node);
   // etcd and kubelet run but are not healthy yet; the others have nothing to wait for.
   startServices(world, node, { slow: ["etcd", "kubelet"], waiting: waitingServices(world, node) });
+  for (const service of node.extensionServices) startExtensionService(world, node, service);
   const running = Math.max(kubeletReady, etcdRejoin);
   const stages = [
     { at: etcdRejoin, happen: rejoinEtcd },
@@ -180,7 +185,47 @@ function startKubelet(world: World, node: WorldNode): void {
   registerKubelet(world, node, image ?? node.kubelet.image);
 }
 
+/** Lets the service wait for its condition and then run (v1.13.0 …/system/service_runner.go, waitFor). */
+export function startExtensionService(
+  world: World,
+  node: WorldNode,
+  service: ExtensionService,
+): void {
+  const message = `Waiting for ${service.waitsFor}`;
+  setService(world, node, { id: `ext-${service.name}`, state: "Waiting", message });
+  if (Number.isFinite(service.startsAfterMs))
+    playOn(world, node, runExtensionService(world, node, service));
+}
+
+function* runExtensionService(world: World, node: WorldNode, service: ExtensionService): Story {
+  yield service.startsAfterMs;
+  setService(world, node, {
+    id: `ext-${service.name}`,
+    state: "Running",
+    healthy: true,
+    message: "Started task",
+  });
+  if (awaitingExtensions.has(node) && node.stage === "booting") endBoot(world, node);
+}
+
+/** Nodes whose boot sequence waits only for extension services. */
+const awaitingExtensions = new WeakSet<WorldNode>();
+
+/** Puts a running node back into the last task of its boot sequence, until its extension services run. */
+export function holdBoot(world: World, node: WorldNode): void {
+  node.sequence = "boot";
+  setStage(world, node, "booting");
+  endBoot(world, node);
+}
+
+/** The last task waits for every service (v1.13.0 …/v1alpha1_sequencer_tasks.go, StartAllServices). */
 function endBoot(world: World, node: WorldNode): void {
+  awaitingExtensions.add(node);
+  if (
+    node.extensionServices.some(({ name }) => node.services.get(`ext-${name}`)?.state !== "Running")
+  )
+    return;
+  awaitingExtensions.delete(node);
   emitEvent(world, node, { kind: "task", task: "startAllServices", action: "STOP" });
   emitEvent(world, node, { kind: "phase", phase: "startEverything", action: "STOP" });
   emitEvent(world, node, { kind: "sequence", sequence: "boot", action: "STOP", error: undefined });

@@ -3,11 +3,17 @@ import { findImage } from "../factory/registry";
 import { startedKubeletImage } from "../faults/kubernetes-faults";
 import { internalsOf } from "../internals";
 import { silenceKubelet } from "../kubernetes/node-objects";
+import { syncOptionalStaticPods } from "../kubernetes/static-pods";
 import { configurationOf, readConfiguration } from "../machine-configuration/read";
 import { judgeMachine, setService, stopService } from "../node/services";
 import { playOn, type Story } from "../play";
 import { announce } from "../record";
-import type { ControlPlaneComponentName, World, WorldNode } from "../types";
+import {
+  type ControlPlaneComponentName,
+  controlPlaneComponents,
+  type World,
+  type WorldNode,
+} from "../types";
 
 /** What a new configuration changes. */
 interface ConfigurationChange {
@@ -25,10 +31,11 @@ export function adoptConfiguration(
   const after = readConfiguration(yaml);
   node.machineConfig = yaml;
   node.machineConfigVersion += 1;
-  const components = [...node.staticPods.keys()].filter(
+  const components = (node.role === "controlplane" ? controlPlaneComponents : []).filter(
     (component) => before.componentImages[component] !== after.componentImages[component],
   );
   for (const component of components) node.componentVersions[component] += 1;
+  if (before.disabled.join() !== after.disabled.join()) syncOptionalStaticPods(world, node);
   const kubelet = before.kubeletImage !== after.kubeletImage;
   if (kubelet) node.kubeletSpecVersion += 1;
   announce(world, { kind: "node", node: node.name });

@@ -1,0 +1,88 @@
+import { internalsOf } from "../internals";
+import { bootstrapManifests, inventoryKey } from "../kubernetes/bootstrap-manifests";
+import { syncOptionalStaticPods } from "../kubernetes/static-pods";
+import { disablingSettings, type OptionalComponent } from "../machine-configuration/read";
+import { setConfigurationValue } from "../machine-configuration/set-value";
+import { controlPlanesOf } from "../nodes";
+import { changeAtOnce } from "../reconcile";
+import type { World, WorldNode } from "../types";
+
+export interface DisableOptions {
+  /** Keeps the objects that Talos deployed before the component was disabled. By default they are deleted. */
+  readonly leftover?: boolean;
+  /** Whose machine configuration changes; by default that of every control-plane node. */
+  readonly nodes?: readonly WorldNode[];
+}
+
+/**
+ * Disables a component in the machine configuration; `flannel` stands for CNI `none`. Talos then renders no manifest
+ * or static pod for it (siderolabs/talos v1.13.0 internal/app/machined/pkg/controllers/k8s/manifest.go and
+ * control_plane.go).
+ */
+export function disableComponent(
+  world: World,
+  component: OptionalComponent,
+  { leftover = false, nodes = controlPlanesOf(world) }: DisableOptions = {},
+): void {
+  const { store } = internalsOf(world);
+  const { path, value } = disablingSettings[component];
+  const before = bootstrapManifests(world);
+  changeAtOnce(world, () => {
+    for (const node of nodes) {
+      setConfigurationValue(node, path, value);
+      syncOptionalStaticPods(world, node);
+    }
+    if (leftover) return;
+    const kept = new Set(bootstrapManifests(world).map(inventoryKey));
+    for (const { kind, metadata } of before.filter((object) => !kept.has(inventoryKey(object)))) {
+      const uid = store.peek(kind, metadata.namespace, metadata.name)?.metadata.uid;
+      if (uid !== undefined) deleteWithDependents(world, { kind, ...metadata, uid });
+    }
+  });
+}
+
+interface Owner {
+  readonly kind: string;
+  readonly namespace?: string | undefined;
+  readonly name: string;
+  readonly uid?: string | undefined;
+}
+
+function deleteWithDependents(world: World, { kind, namespace, name, uid }: Owner): void {
+  const { store } = internalsOf(world);
+  store.delete(kind, namespace, name);
+  for (const dependent of ["ReplicaSet", "Pod"].flatMap((each) => store.peekAll(each, namespace))) {
+    if (dependent.metadata.ownerReferences?.some((owner) => owner.uid === uid) === true)
+      deleteWithDependents(world, { kind: dependent.kind, ...dependent.metadata });
+  }
+}
+
+export interface KubeProxyOptions {
+  /** Keeps the DaemonSet running: `true` at the cluster's version, or at a version such as `1.31.4`. */
+  readonly leftover?: boolean | string;
+}
+
+/** Sets `cluster.proxy.disabled`, as in a cluster whose CNI replaces kube-proxy. */
+export function disableKubeProxy(world: World, { leftover = false }: KubeProxyOptions = {}): void {
+  if (typeof leftover === "string") deployKubeProxy(world, leftover);
+  disableComponent(world, "kube-proxy", { leftover: leftover !== false });
+}
+
+function deployKubeProxy(world: World, version: string): void {
+  for (const node of controlPlanesOf(world))
+    setConfigurationValue(
+      node,
+      ["cluster", "proxy", "image"],
+      `registry.k8s.io/kube-proxy:v${version}`,
+    );
+  const { store } = internalsOf(world);
+  const wanted = bootstrapManifests(world).find(
+    ({ kind, metadata }) => kind === "DaemonSet" && metadata.name === "kube-proxy",
+  );
+  const live = store.peek("DaemonSet", "kube-system", "kube-proxy");
+  if (wanted === undefined || live === undefined) return;
+  changeAtOnce(world, () => {
+    deleteWithDependents(world, { kind: live.kind, ...live.metadata });
+    store.create(wanted);
+  });
+}
