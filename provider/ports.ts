@@ -251,7 +251,7 @@ export interface BudgetFacts {
   readonly desiredHealthy: number;
   /** Whether a pod that runs and is not Ready may go even if no disruption is allowed. */
   readonly letsUnreadyGo: boolean;
-  /** Pods that the workloads want, or that there are, by the budget's status. */
+  /** Pods that the workloads want, or that there are, by the budget's status and without finished pods. */
   readonly expectedPods: number;
   /** What made it and may take it away; undefined for one that people wrote. */
   readonly controller: PodFacts["controller"];

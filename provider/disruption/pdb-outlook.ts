@@ -15,7 +15,7 @@ export type Outlook =
   | "degraded"
   /** The operator is known to release the pods once their node is cordoned. */
   | "on-cordon"
-  /** An unknown operator manages the pods or the PDB. */
+  /** An operator manages the pods or the PDB, and may or may not release them. */
   | "operator"
   /** All replicas are ready and the PDB still allows nothing. */
   | "never";
@@ -109,7 +109,9 @@ function switchoverOutlook(
 ): Outlook {
   if (siblingPods.length === 0) return "never";
   // A replica on the same node is evicted first and then takes over from another node.
-  if (siblingPods.some(({ ready }) => ready)) return "on-cordon";
+  // Older releases of Zalando's operator switch over only if `node_readiness_label` is set (pkg/controller/node.go).
+  if (siblingPods.some(({ ready }) => ready))
+    return primary?.labels["spilo-role"] === undefined ? "on-cordon" : "operator";
   const isStarting = siblingPods.some((pod) => !isFailing(pod) && pod.node !== primary?.node);
   return isStarting ? "recovering" : "degraded";
 }
@@ -133,13 +135,15 @@ function unreadyReplicas({ unreadyPods = [], siblingPods = [] }: BudgetFacts): r
 export function pdbRemedy({ budget, pods, outlook }: BlockingPdb, allow: Request["allow"]): string {
   const { namespace, name } = budget;
   const inspect = `kubectl describe pdb ${name} --namespace ${namespace}`;
+  const repair = `Make the other replicas ready (see: kubectl get pods --namespace ${namespace} -o wide).`;
   const database = pods.find(isDatabasePrimary)?.labels["cnpg.io/cluster"];
   switch (outlook) {
     case "finishing":
       return `Wait until the pods have finished, or delete them (see: ${inspect}).`;
     case "recovering":
+      return repair;
     case "degraded":
-      return `Make the other replicas ready (see: kubectl get pods --namespace ${namespace} -o wide, and ${inspect}).`;
+      return `${repair} ${forceDrainAdvice(allow)}`;
     case "on-cordon":
     case "operator":
       return `Check why the operator does not release the pods when their node is cordoned (see: ${inspect}).`;

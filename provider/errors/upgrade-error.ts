@@ -1,4 +1,5 @@
 import { catalogue, type ErrorCode } from "./catalogue";
+import { withAllowCommand } from "./config-command";
 import type { ErrorEntry, ErrorValues } from "./error-entry";
 import { redact, redactJson } from "./redact";
 
@@ -34,6 +35,12 @@ export class UpgradeError extends Error {
     this.changed = changed;
   }
 
+  /** The same failure. If its advice names a hazard, it prints the command that adds it to these. */
+  withAllowed(allow: readonly string[]): UpgradeError {
+    const values = { ...this.values, allowed: allow.join(" ") };
+    return new UpgradeError(this.code, { values, changed: this.changed, cause: this.cause });
+  }
+
   /** The same failure, told together with what the run had changed before it. */
   withChanged(changed: readonly string[], nodes: readonly NodeAddress[] = []): UpgradeError {
     return new UpgradeError(this.code, { values: this.values, changed, nodes, cause: this.cause });
@@ -47,11 +54,13 @@ export function renderError(
   changed: readonly string[],
 ): string {
   const entry: ErrorEntry = catalogue[code];
+  const { allowed } = values;
+  const next = entry.next(values);
   return [
     entry.title,
     `Why: ${withSingleStops(entry.why(values))}`,
     `Changed so far: ${changed.length === 0 ? "nothing." : changed.join("; ") + "."}`,
-    `Do next: ${entry.next(values)}`,
+    `Do next: ${allowed === undefined ? next : withAllowCommand(next, String(allowed).match(/\S+/g) ?? [])}`,
     `Code: ${code}`,
   ].join("\n");
 }

@@ -1,3 +1,4 @@
+import { configSetCommand } from "../errors/config-command";
 import type { Finding } from "../model/plan";
 import { parseImageReference } from "../model/images";
 import { highestVersion, minorOf, type Version } from "../model/version";
@@ -33,7 +34,7 @@ export function versionMissing(
     remedy:
       newest === undefined
         ? `Request a Talos version that https://${factory}/versions lists.`
-        : `Write talosVersion: "${newest}", the newest ${minorOf(version)} that it has.`,
+        : `Write talosVersion: "${newest}", the newest ${minorOf(version)} that it has: ${configSetCommand("talosVersion", newest)}.`,
   };
 }
 
@@ -48,7 +49,7 @@ export function patchNewer(version: Version, newest: Version): Finding {
     severity: "note",
     node: undefined,
     message: `Talos ${minorOf(version)} has a newer patch than ${version}: ${newest}.`,
-    remedy: `Write talosVersion: "${newest}" to get its fixes.`,
+    remedy: `Write talosVersion: "${newest}" to get its fixes: ${configSetCommand("talosVersion", newest)}.`,
   };
 }
 

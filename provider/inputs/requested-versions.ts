@@ -1,6 +1,6 @@
 import { configSetCommand } from "../errors/config-command";
 import type { UpgradeType } from "../model/request";
-import { isOlder, parseVersion, type Version } from "../model/version";
+import { isOlder, parseBuildVersion, parseVersion, type Version } from "../model/version";
 import type { Mistake } from "./mistake";
 import type { Known } from "./unknown-values";
 import { defaultUpgradeType } from "./defaults";
@@ -86,6 +86,10 @@ function rangeProblem(name: VersionName, version: Version): string | undefined {
   }
   if (isOlder(version, oldest)) {
     return `"${version}" is older than ${product} ${oldest}, the oldest supported: write a newer version such as "${examples[name]}"`;
+  }
+  const release = parseBuildVersion(version)?.release ?? version;
+  if (release !== version) {
+    return `"${version}" has a build suffix, which no published release has: write "${release}"${name === "talosVersion" ? ", and name a custom build's image in installerImage" : ""}`;
   }
   if (version.includes("-")) {
     return `"${version}" is a pre-release, and later releases do not promise an upgrade from it: write a released version such as "${examples[name]}"`;

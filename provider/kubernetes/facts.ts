@@ -161,9 +161,19 @@ export function budgetFacts(budget: V1PodDisruptionBudget, pods: readonly PodFac
     letsUnreadyGo:
       budget.spec?.unhealthyPodEvictionPolicy === "AlwaysAllow" ||
       (desiredHealthy > 0 && currentHealthy >= desiredHealthy),
-    expectedPods: budget.status?.expectedPods ?? 0,
+    expectedPods: (budget.status?.expectedPods ?? 0) - finishedIn(budget, pods),
     controller: controllerOf(budget),
   };
+}
+
+/**
+ * For a whole-number minAvailable the controller expects every matching pod, even one that has finished and will never
+ * be ready again (Kubernetes: pkg/controller/disruption/disruption.go, getExpectedPodCount).
+ */
+function finishedIn({ metadata, spec }: V1PodDisruptionBudget, pods: readonly PodFacts[]): number {
+  if (typeof spec?.minAvailable !== "number") return 0;
+  const finished = pods.filter((pod) => pod.namespace === metadata?.namespace && hasFinished(pod));
+  return finished.filter(({ labels }) => isSelected(spec.selector, labels)).length;
 }
 
 function ownerKey({ controller }: PodFacts): string {

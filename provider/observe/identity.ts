@@ -44,7 +44,9 @@ export function assertKnownCluster(known: {
   const { storedUid, liveUid, allow } = known;
   if (storedUid === undefined || storedUid === "" || storedUid === liveUid) return;
   if (allow.includes("cluster-changed")) return;
-  throw new UpgradeError("CLUSTER_CHANGED", { values: { stored: storedUid, live: liveUid } });
+  throw new UpgradeError("CLUSTER_CHANGED", {
+    values: { stored: storedUid, live: liveUid },
+  }).withAllowed(allow);
 }
 
 async function uidWhereReachable(

@@ -9,7 +9,7 @@ import type {
 } from "../ports";
 import { type Candidate, talosVersionIn } from "./find-candidates";
 import { isSameUuid } from "./identity";
-import { readPendingServices } from "./pending-services";
+import { readPendingServices } from "../ports/pending-services";
 import type { ConfigurationReading, ReadConfiguration } from "./configuration-reader";
 
 /** Which machine a node is. */

@@ -10,7 +10,7 @@ import { fieldsOf, parseJson, textIn } from "../model/fields";
 import { extensionsWithout, installerContents, runsImage } from "../model/images";
 import type { Node } from "../model/node";
 import { type NodesOf, unreadNodes } from "../model/snapshot";
-import { parseVersion } from "../model/version";
+import { parseBuildVersion } from "../model/version";
 import type { MarkedNode } from "./lease-record";
 
 /** A fallback that the node has not overcome. */
@@ -242,7 +242,7 @@ export function readFallback(node: string, mark: string | undefined): Fallback |
 const unknownKind: FallbackKind = "old-slot";
 
 function versionBefore(value: unknown): Pick<Fallback, "from"> {
-  const from = parseVersion(textIn(value) ?? "");
+  const from = parseBuildVersion(textIn(value) ?? "")?.release;
   return from === undefined ? {} : { from };
 }
 

@@ -10,8 +10,6 @@ import { sendRequest } from "../ports/services";
 import type { RunState } from "./run-state";
 import { requireGoingOn } from "./stopping";
 
-export { keepSilence } from "./silence";
-
 /** What a hook is told. */
 interface HookFacts {
   readonly moment: HookMoment;

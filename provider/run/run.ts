@@ -8,7 +8,7 @@ import {
   toUpgradeError,
 } from "./run-result";
 import { withoutLeftPods } from "./drain/pods";
-import { factsOfEnd, flushWebhooks, keepSilence, runHooks, tellWebhooks } from "./hooks";
+import { factsOfEnd, flushWebhooks, runHooks, tellWebhooks } from "./hooks";
 import { planAnew } from "./plan-anew";
 import {
   changeKey,
@@ -17,6 +17,7 @@ import {
   requireAllowed,
   requireProgress,
 } from "./progress";
+import { keepSilence } from "./silence";
 import { requireGoingOn } from "./stopping";
 import { oneAtATime } from "./checks";
 import { newRecord, type RunState, type Step, type UpgradeRun } from "./run-state";
@@ -155,7 +156,8 @@ async function failed(run: RunState, error: UpgradeError, started: number): Prom
   await lookOnceMore(run);
   const facts = factsOf(run, started);
   const nodes = [...facts.before.nodes, ...facts.snapshot.nodes];
-  return { kind: "failed", error: error.withChanged(facts.changed, nodes), ...facts };
+  const described = error.withAllowed(run.request.allow).withChanged(facts.changed, nodes);
+  return { kind: "failed", error: described, ...facts };
 }
 
 // The last look is for the state that is stored; where nothing answers, the look before stays the last truth.

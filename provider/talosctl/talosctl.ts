@@ -2,7 +2,7 @@ import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { rememberSecrets } from "../errors/redact";
 import { UpgradeError } from "../errors/upgrade-error";
-import { parseVersion, type Version } from "../model/version";
+import { parseBuildVersion, type Version } from "../model/version";
 import type { CommandResult, Talosctl } from "../ports";
 import { FileError, unusableFile } from "../ports/file-error";
 import type { ChildOptions, Supervision } from "../system/run-child";
@@ -135,7 +135,9 @@ export async function readVersion(
 export function parseClientVersion(stdout: string): Version | undefined {
   // Within a line: what goes over line ends reads a long run of them again from each.
   const match = /^(?:Talos |[ \t]*Tag:[ \t]+)(?<tag>v\S{1,200})[ \t\r]*$/m.exec(stdout);
-  return match?.groups?.tag === undefined ? undefined : parseVersion(match.groups.tag);
+  return match?.groups?.tag === undefined
+    ? undefined
+    : parseBuildVersion(match.groups.tag)?.release;
 }
 
 /**

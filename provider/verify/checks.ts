@@ -2,7 +2,7 @@ import { type EtcdProblem, judgeEtcd, summed } from "../model/etcd-health";
 import { type ControlPlaneComponent, disables, type Node } from "../model/node";
 import type { Version } from "../model/version";
 import { extensionsWithout } from "../model/images";
-import { bootRemedy, describeStage } from "../observe/pending-services";
+import { bootRemedy, describeStage } from "../ports/pending-services";
 import { PortError, type ServiceFacts } from "../ports";
 import {
   type Check,

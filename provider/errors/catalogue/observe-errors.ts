@@ -91,7 +91,7 @@ export const observeErrors = {
     why: ({ stored = "another", live = "this one" }) =>
       `The cluster in the state has kube-system UID ${stored}; the live cluster has ${live}.`,
     next: () =>
-      'Set the talosconfig of the cluster in the state. If you rebuilt the cluster on purpose, write: allow: ["cluster-changed"]',
+      'Set the talosconfig of the cluster in the state. If you rebuilt the cluster on purpose, add "cluster-changed" to allow.',
     blame: "operator",
   },
 } as const satisfies Record<string, ErrorEntry>;

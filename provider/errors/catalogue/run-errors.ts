@@ -51,7 +51,7 @@ export const runErrors = {
     blame: "cluster",
   },
   STORAGE_NOT_READY: {
-    title: "The storage cannot spare a node.",
+    title: "The storage did not recover in time.",
     why: ({ node = "The node", reason = "it has the last good copy of a volume" }) =>
       `${node} cannot go down: ${reason}.`,
     next: ({ command = "kubectl get pods -A", longer = "raise drain.waitSeconds" }) =>

@@ -1,4 +1,5 @@
 import { catalogue } from "../../errors/catalogue";
+import { withAllowCommand } from "../../errors/config-command";
 import type { ErrorEntry } from "../../errors/error-entry";
 import { UpgradeError } from "../../errors/upgrade-error";
 import { previewChecks, previewPrograms } from "../../health-checks/preview-checks";
@@ -44,7 +45,11 @@ export async function rehearseUpgrade(
     previewPrograms(request, outside),
     previewStorage({ ...rehearsal, now: timeOfDay(means.clock) }),
   ]);
-  return sortFindings([...onCluster, ...releases, ...ownChecks, ...programs, ...storage]);
+  const findings = sortFindings([...onCluster, ...releases, ...ownChecks, ...programs, ...storage]);
+  return findings.map((each) => ({
+    ...each,
+    remedy: withAllowCommand(each.remedy, request.allow),
+  }));
 }
 
 /** The talosctl is looked for while the cluster is read: only the validation waits for it. */

@@ -1,8 +1,9 @@
+import { configSetCommand } from "../../errors/config-command";
 import type { Finding } from "../../model/plan";
 import { closedUntil } from "../../model/maintenance-window";
 import type { Node } from "../../model/node";
 import { isOlder } from "../../model/version";
-import { bootRemedy, describeStage, isExtensionService } from "../../observe/pending-services";
+import { bootRemedy, describeStage, isExtensionService } from "../../ports/pending-services";
 import type { Facts, LeaseFacts, Unread } from "../facts";
 import { groupBy, listed } from "../../model/texts";
 
@@ -96,7 +97,7 @@ export function nodesAhead({ request, snapshot }: Facts): readonly Finding[] {
       message: `It runs Talos ${talosVersion}, which is newer than the requested ${target}.`,
       remedy: isDowngrade
         ? "To keep its version, remove downgrade from allow."
-        : `Write talosVersion: "${talosVersion}" or newer, so that all nodes run the same version.`,
+        : `Write talosVersion: "${talosVersion}" or newer, so that all nodes run the same version: ${configSetCommand("talosVersion", talosVersion)}.`,
     }));
 }
 

@@ -1,5 +1,7 @@
 import { fieldsOf, parseJson } from "../../model/fields";
-import type { KubernetesNodeFacts } from "../../ports";
+import { cordonMark } from "../../model/node";
+import type { KubernetesNodeFacts, Ports } from "../../ports";
+import { patiently } from "../../verify/wait-for";
 
 type Annotations = Readonly<Record<string, string | null>>;
 type AnnotatedNode = Pick<KubernetesNodeFacts, "role" | "annotations">;
@@ -32,6 +34,27 @@ export function withoutScaleDownProtection({ annotations }: AnnotatedNode): Anno
   if (annotations[savedAnnotation] === undefined) return {};
   const ours = Object.entries(savedIn(annotations)).filter(([key]) => annotations[key] === "true");
   return { ...Object.fromEntries(ours), [savedAnnotation]: null };
+}
+
+/**
+ * Ends the protection of the workers that are no longer cordoned by a run. An upgraded worker is empty until the next
+ * drain fills it. Were it removed before that, the autoscaler would replace it with a node of the old version, again
+ * and again.
+ *
+ * @throws UpgradeError CLUSTER_CALL_FAILED, LEASE_LOST.
+ */
+export async function releaseWorkers(ports: Ports): Promise<void> {
+  await patiently(ports, {
+    node: "cluster",
+    what: "the autoscaler annotations of upgraded workers to be restored",
+    ask: async () => {
+      for (const node of await ports.kubernetes.nodes()) {
+        const { [savedAnnotation]: saved, [cordonMark]: cordon } = node.annotations;
+        if (saved !== undefined && cordon === undefined)
+          await ports.kubernetes.annotateNode(node.name, withoutScaleDownProtection(node));
+      }
+    },
+  });
 }
 
 function savedIn(annotations: AnnotatedNode["annotations"]): Annotations {

@@ -147,16 +147,15 @@ function limitOf(
   const { waitMs } = request.drain;
   if (pdb.outlook === "finishing") return waitMs;
   if (phase === "cordoned" || pdb.outlook === "on-cordon") return undefined;
-  const isLasting = pdb.outlook === "never" || pdb.outlook === "degraded";
-  if (isLasting && isForced(request)) return undefined;
-  if (phase === "start") {
-    if (pdb.outlook === "operator") return undefined;
-    if (pdb.outlook === "never") return statusLagMs;
-    return pdb.budget.controller === undefined ? request.timeouts.recoveryMs : waitMs;
-  }
-  if (pdb.outlook === "recovering" || pdb.outlook === "degraded") return waitMs;
-  // Whoever closed the PDB during the run is likely to reopen it. One that was always closed needs the cordon.
-  return record.baseline?.closedPdbs.has(nameOf(pdb.budget)) === false ? waitMs : undefined;
+  // Whoever closed the PDB during the run is likely to reopen it.
+  if (record.baseline?.closedPdbs.has(nameOf(pdb.budget)) === false) return waitMs;
+  if (pdb.outlook === "operator") return undefined;
+  if (pdb.outlook !== "recovering" && isForced(request)) return undefined;
+  if (pdb.outlook === "never") return phase === "start" ? statusLagMs : undefined;
+  // Giving up is harmless before the first change, so ordinary replicas get only their usual time to start.
+  return phase === "start" && pdb.budget.controller === undefined
+    ? request.timeouts.recoveryMs
+    : waitMs;
 }
 
 function blockedError(

@@ -1,5 +1,6 @@
 import { UpgradeError, withoutChanges } from "../../errors/upgrade-error";
 import { cordonMark, talosCordonMark } from "../../model/node";
+import type { UpgradeNode } from "../../model/plan";
 import { type KubernetesApi, type KubernetesNodeFacts, PortError, type Ports } from "../../ports";
 import { patiently, waitFor } from "../../verify/wait-for";
 import { scaleDownProtection, withoutScaleDownProtection } from "./autoscalers";
@@ -8,16 +9,23 @@ import { isSingleNode } from "./obstacles";
 const restoreDeadlineMs = 300_000;
 const intervalMs = 2_000;
 
+interface AfterSuccess {
+  /** How long Kubernetes has to answer, if that is more than usual: it may have rebooted with the node. */
+  readonly patienceMs?: number;
+  /** Whether the protection from autoscalers outlasts the cordon, until `releaseWorkers`. */
+  readonly staysProtected?: () => boolean;
+}
+
 /**
  * Cordons the node for as long as the body runs. However the body ends, the node is left as unschedulable as a
  * human left it: a mark on the Node says how that was, so that a later run can restore it when this one is killed.
- * After a good end Kubernetes has `patienceMs` to answer, if that is more than usual: it may have rebooted with the node.
+ * A worker is protected from autoscalers meanwhile.
  */
 export async function withCordon<T>(
   ports: Ports,
   node: string,
   body: () => Promise<T>,
-  patienceMs = 0,
+  { patienceMs = 0, staysProtected }: AfterSuccess = {},
 ): Promise<T> {
   let result: T;
   try {
@@ -27,7 +35,7 @@ export async function withCordon<T>(
     await restoreAfterFailure(ports, node);
     throw error;
   }
-  await restoreCordon(ports, node, Math.max(restoreDeadlineMs, patienceMs));
+  await restoreCordon(ports, node, Math.max(restoreDeadlineMs, patienceMs), staysProtected?.());
   return result;
 }
 
@@ -42,6 +50,7 @@ export async function restoreCordon(
   ports: Ports,
   node: string,
   deadlineMs = restoreDeadlineMs,
+  staysProtected = false,
 ): Promise<void> {
   const result = await waitFor(ports, {
     node,
@@ -49,7 +58,7 @@ export async function restoreCordon(
     deadlineMs,
     intervalMs,
     look: async () => {
-      await restoreOnce(ports, node);
+      await restoreOnce(ports, node, staysProtected);
       return { kind: "passed", value: undefined };
     },
   });
@@ -81,11 +90,11 @@ async function cordonOnce(ports: Ports, node: string): Promise<boolean> {
   return unschedulable;
 }
 
-async function restoreOnce(ports: Ports, node: string): Promise<void> {
+async function restoreOnce(ports: Ports, node: string, staysProtected: boolean): Promise<void> {
   const facts = await findNode(ports.kubernetes, node);
   if (facts === undefined) return;
   const mark = facts.annotations[cordonMark];
-  const restored = withoutScaleDownProtection(facts);
+  const restored = staysProtected ? {} : withoutScaleDownProtection(facts);
   if (mark === undefined) {
     if (Object.keys(restored).length > 0) await ports.kubernetes.annotateNode(node, restored);
     return;
@@ -141,4 +150,17 @@ export async function isDeleted(
     if (error instanceof PortError) return false;
     throw error;
   }
+}
+
+/**
+ * For a node that does not answer: a worker that has no Node either was removed, for example by an autoscaler.
+ *
+ * @throws UpgradeError NODE_LEFT_KUBERNETES.
+ */
+export async function throwIfDeleted(
+  kubernetes: Pick<KubernetesApi, "nodes">,
+  { kind, node }: Pick<UpgradeNode, "kind" | "node">,
+): Promise<void> {
+  if (kind === "upgrade-worker" && (await isDeleted(kubernetes, node)))
+    throw new UpgradeError("NODE_LEFT_KUBERNETES", { values: { node } });
 }

@@ -9,7 +9,7 @@ import {
   type UpgradeAttempt,
 } from "../../model/fallback";
 import type { UpgradeNode } from "../../model/plan";
-import type { Ports } from "../../ports";
+import { PortError, type Ports } from "../../ports";
 import { waitFor } from "../../verify/wait-for";
 import type { RunState } from "../run-state";
 import { stopError } from "../stopping";
@@ -155,7 +155,14 @@ export async function annotate(
       deadlineMs: patienceMs,
       intervalMs,
       look: async () => {
-        await ports.kubernetes.annotateNode(node, annotations);
+        await ports.kubernetes.annotateNode(node, annotations).catch((error: unknown) => {
+          if (!(error instanceof PortError) || error.kind !== "not-found") throw error;
+          // A Node that was deleted has no annotations left to remove.
+          if (Object.values(annotations).some((value) => value !== null))
+            throw new UpgradeError("NODE_LEFT_KUBERNETES", {
+              values: { node, reason: error.message },
+            });
+        });
         return { kind: "passed", value: undefined };
       },
     });

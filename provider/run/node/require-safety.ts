@@ -1,11 +1,12 @@
 import { UpgradeError } from "../../errors/upgrade-error";
 import type { Node } from "../../model/node";
 import type { UpgradeNode } from "../../model/plan";
-import { bootRemedy, describeStage, readPendingServices } from "../../observe/pending-services";
+import { bootRemedy, describeStage, readPendingServices } from "../../ports/pending-services";
 import type { Ports } from "../../ports";
 import { checks, etcdAlarms, etcdMembers, machinesRunning, nodesReady } from "../../verify/checks";
 import { type Look, waitFor } from "../../verify/wait-for";
 import { waitForChecks } from "../checks";
+import { throwIfDeleted } from "../drain/cordon";
 import { guardQuorum } from "../etcd/quorum";
 import type { RunState } from "../run-state";
 import { stopError } from "../stopping";
@@ -62,10 +63,16 @@ export async function requireWhole(run: RunState, change: UpgradeNode): Promise<
 
 async function judgeReady(
   { talos, kubernetes }: Ports,
-  { node, address }: UpgradeNode,
+  change: UpgradeNode,
   leftBoot: string | undefined,
 ): Promise<Look<undefined>> {
-  const { stage, ready, unmetConditions } = await talos.machineStatus(address);
+  const { node, address } = change;
+  const { stage, ready, unmetConditions } = await talos
+    .machineStatus(address)
+    .catch(async (error: unknown) => {
+      await throwIfDeleted(kubernetes, change);
+      throw error;
+    });
   if (stage !== "running") {
     const pendingServices = stage === "booting" ? await readPendingServices(talos, address) : [];
     const seen = { name: node, address, stage, pendingServices };

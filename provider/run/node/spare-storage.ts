@@ -69,7 +69,7 @@ async function awaitStorage(
   ports.reporter.info(`${node}: waiting up to ${describeDuration(waitMs)} for storage: ${reason}`);
   const result = await waitFor(ports, {
     node,
-    what: "the storage to spare it",
+    what: "the storage to recover",
     deadlineMs: waitMs,
     intervalMs: storageIntervalMs,
     interruption: () => stopError(run, where),

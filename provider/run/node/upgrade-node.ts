@@ -5,6 +5,8 @@ import { readFailClosedWebhooks } from "../../disruption/webhooks";
 import type { KubernetesApi } from "../../ports";
 import { unlessForbidden } from "../../storage/attached-volumes";
 import { patiently } from "../../verify/wait-for";
+import { pendingNodes } from "../progress";
+import { releaseWorkers } from "../drain/autoscalers";
 import { awaitDrainable } from "../drain/await-drainable";
 import { isSingleNode } from "../drain/obstacles";
 import { withCordon } from "../drain/cordon";
@@ -93,7 +95,14 @@ export async function upgradeNode(
     let booted: UpgradeNode;
     try {
       const bringOver = () => bringDownAndUp(run, change, deadlineMs);
-      booted = await withCordon(run.ports, node.name, bringOver, run.request.timeouts.verifyMs);
+      booted = await withCordon(run.ports, node.name, bringOver, {
+        patienceMs: run.request.timeouts.verifyMs,
+        // Only while another worker is pending, so that after a kill the next run has a reason to release it.
+        staysProtected: () =>
+          pendingNodes(run, "upgrade-worker").some(
+            (each) => !inFlight.has(each.node) && run.record.upgraded.get(each.node) !== each.to,
+          ),
+      });
     } finally {
       run.record.inFlight.delete(node.name);
     }
@@ -156,6 +165,7 @@ async function drainUnlessSingle(run: RunState, node: string): Promise<ReplacedP
   const replaced = await drainNode(run, node);
   ports.reporter.status(`${node}: drained`);
   await awaitDetached(run, node);
+  await releaseWorkers(ports);
   return replaced;
 }
 

@@ -5,7 +5,7 @@ import type { MachineStage } from "../../model/node";
 import type { UpgradeNode } from "../../model/plan";
 import { PortError, type Ports } from "../../ports";
 import { type Look, reasonOf, waitFor } from "../../verify/wait-for";
-import { isDeleted } from "../drain/cordon";
+import { throwIfDeleted } from "../drain/cordon";
 import { describeOutcome, isBusy, type StartedCommand } from "../talosctl-command";
 import {
   type ExpectedSystem,
@@ -116,7 +116,7 @@ function createLook(ports: Ports, awaited: AwaitedReboot): () => Promise<Look<Re
     if (current.kind === "waiting") {
       awaySince ??= now;
       tell("reboots");
-      await throwIfDeleted(ports, change);
+      await throwIfDeleted(ports.kubernetes, change);
       return current;
     }
     if (current.bootId === bootId) {
@@ -133,12 +133,6 @@ function createLook(ports: Ports, awaited: AwaitedReboot): () => Promise<Look<Re
     const value: Reboot = { kind: "booted", address: change.address };
     return unlessStranger(ports, change, { kind: "passed", value });
   };
-}
-
-/** A worker that neither answers nor has a Node was removed, for example by an autoscaler. */
-async function throwIfDeleted({ kubernetes }: Ports, { kind, node }: UpgradeNode): Promise<void> {
-  if (kind === "upgrade-worker" && (await isDeleted(kubernetes, node)))
-    throw new UpgradeError("NODE_LEFT_KUBERNETES", { values: { node } });
 }
 
 /** What another node tells is no verdict on this one, whether good or bad. */

@@ -1,7 +1,7 @@
 import { UpgradeError } from "../../errors/upgrade-error";
 import { disables, type Node, type Role } from "../../model/node";
 import type { ClusterSnapshot } from "../../model/snapshot";
-import { bootRemedy, describeStage } from "../../observe/pending-services";
+import { bootRemedy, describeStage } from "../../ports/pending-services";
 import { type CommandResult, type HealthOptions, PortError } from "../../ports";
 import type { Check } from "../../verify/check";
 import {

@@ -5,6 +5,7 @@ import { noteAdded, planAnew } from "../plan-anew";
 import { upgradeWithLast } from "../node/upgrade-node";
 import { pendingNodes, requireAllowed } from "../progress";
 import type { RunState } from "../run-state";
+import { releaseWorkers } from "../drain/autoscalers";
 import { isDeleted } from "../drain/cordon";
 import { isStop, requireGoingOn } from "../stopping";
 import { groupReader } from "../../plan/requested";
@@ -64,7 +65,7 @@ export async function rollWorkers(
   };
   for (;;) {
     const isBlocked = await unlessFailed(roll, () => startAll(roll));
-    if (roll.lanes.length === 0) return roll.failures;
+    if (roll.lanes.length === 0) return finish(roll);
     await somethingHappens(roll, isBlocked === true);
     if (takeEnded(roll))
       await unlessFailed(roll, async () => {
@@ -73,6 +74,19 @@ export async function rollWorkers(
       });
     await unlessFailed(roll, () => soakWhereDue(roll));
   }
+}
+
+/** However the roll has ended, no worker stays protected from autoscalers. */
+async function finish({ run, failures }: Roll): Promise<readonly RollFailure[]> {
+  try {
+    await releaseWorkers(run.ports);
+  } catch (error) {
+    if (failures.length === 0) return [{ node: undefined, error }];
+    run.ports.reporter.warn(
+      "An upgraded worker may still be protected from autoscalers. The next pulumi up restores its annotations.",
+    );
+  }
+  return failures;
 }
 
 /** A failure of what is done between the lanes counts like that of a lane, so that none is left alone. */

@@ -1,6 +1,10 @@
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
-import { allowCommand, configSetCommand } from "../../../provider/errors/config-command";
+import {
+  allowCommand,
+  configSetCommand,
+  withAllowCommand,
+} from "../../../provider/errors/config-command";
 
 /** The arguments that a shell passes to `pulumi config set` when the command is pasted. */
 function pastedArguments(command: string): readonly string[] {
@@ -28,5 +32,13 @@ describe("configSetCommand", () => {
 describe("allowCommand", () => {
   it("keeps the hazards that are already allowed, without duplicates", () => {
     assert.equal(allowCommand(["a", "b"], "b", "c"), `pulumi config set allow '["a","b","c"]'`);
+  });
+});
+
+describe("withAllowCommand", () => {
+  it("adds the command to advice that names a hazard, and to no other", () => {
+    const advice = withAllowCommand('Or add "downgrade" to allow.', ["force-drain"]);
+    assert.ok(advice.endsWith(`pulumi config set allow '["force-drain","downgrade"]'`));
+    assert.equal(withAllowCommand("Repair etcd.", []), "Repair etcd.");
   });
 });

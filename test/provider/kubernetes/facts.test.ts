@@ -85,6 +85,37 @@ describe("nodeFacts", () => {
 });
 
 describe("podFacts", () => {
+  const owner = (kind: string) => `ownerReferences: [{ kind: ${kind}, name: a, controller: true }]`;
+  for (const [title, metadata, restartPolicy, expected] of [
+    ["a pod of a Job", owner("Job"), "OnFailure", true],
+    ["a CI job without an owner", "", "Never", true],
+    ["a pod of a pipeline", owner("TaskRun"), "Never", true],
+    ["a virtual machine", owner("VirtualMachineInstance"), "Never", undefined],
+    ["a pod of kubectl run", "labels: { run: a }", "Never", undefined],
+    ["a server without an owner", "", "Always", undefined],
+  ] as const)
+    it(`${expected ? "expects" : "does not expect"} ${title} to run to completion`, () => {
+      const spec = `restartPolicy: ${restartPolicy}, containers: [{}]`;
+      const pod = read(`{ metadata: { name: a, ${metadata} }, spec: { ${spec} } }`);
+      assert.equal(podFacts(pod).runsToCompletion, expected);
+    });
+
+  for (const [status, expected] of [
+    [
+      'conditions: [{ type: PodScheduled, status: "False", reason: Unschedulable }]',
+      "Unschedulable",
+    ],
+    [
+      "containerStatuses: [{ state: { waiting: { reason: CrashLoopBackOff } } }]",
+      "CrashLoopBackOff",
+    ],
+    ["initContainerStatuses: [{ state: { waiting: { reason: ErrImagePull } } }]", "ErrImagePull"],
+    ["containerStatuses: [{ state: { waiting: { reason: ContainerCreating } } }]", undefined],
+  ] as const)
+    it(`reports ${expected ?? "no reason"} as why a pod is stalled`, () => {
+      assert.equal(podFacts(read(`status: { ${status} }`)).stalled, expected);
+    });
+
   it("reads a pod of a ReplicaSet with local data on its way out", () => {
     const pod = read(`
       metadata:
@@ -154,6 +185,18 @@ describe("budgetFacts", () => {
     name,
     phase: "Running",
     ...change,
+  });
+
+  it("does not expect finished pods, which the controller counts for a whole-number minAvailable", () => {
+    const pods = [pod("web-1"), pod("failed", { phase: "Failed" })];
+    const expected = (minAvailable: string) =>
+      budgetFacts(
+        read(
+          `{ ${metadata}, spec: { ${selector}, minAvailable: ${minAvailable} }, status: { expectedPods: 2 } }`,
+        ),
+        pods,
+      ).expectedPods;
+    assert.deepEqual([expected("1"), expected("50%")], [1, 2]);
   });
 
   it("names the pods of its namespace that it guards", () => {

@@ -272,6 +272,13 @@ describe("askPermission", () => {
     ]);
   });
 
+  it("names the object, which a rule with resourceNames requires", async () => {
+    const { asked, client } = server('{"status":{"allowed":true}}');
+    await askPermission(client, { ...call, name: "upgrade" });
+    const resourceAttributes = { ...call, name: "upgrade" };
+    assert.deepEqual((asked[0] as { spec: unknown }).spec, { resourceAttributes });
+  });
+
   it("asks for subresources, and for all namespaces", async () => {
     const { asked, client } = server('{"status":{"allowed":true}}');
     await askPermission(client, { ...call, group: "", resource: "pods/eviction", namespace: "" });

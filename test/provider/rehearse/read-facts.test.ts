@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { PortError } from "../../../provider/ports";
 import type { RehearsalPorts } from "../../../provider/rehearse/facts";
+import type { ApiCall } from "../../../provider/ports/inspection";
 import { neededCalls, readFacts } from "../../../provider/rehearse/read-facts";
 import { healthyCluster, inputOf, now, portsOf } from "../../builders/rehearsal-cluster";
 import { buildRequest } from "../../builders/request-builder";
@@ -97,6 +98,28 @@ function told(changes: Parameters<typeof healthyCluster>[0] = {}): string[] {
 
 const ofLease = ["get", "create", "update"].map((verb) => `${verb} leases in upgrades`);
 const request = buildRequest({ lease: { ...lease, namespace: "upgrades" } });
+
+describe("a Role that is restricted to the one Lease", () => {
+  for (const [exists, denied] of [
+    [true, []],
+    [false, ["create"]],
+  ] as const)
+    it(`${exists ? "is enough if the Lease exists" : "needs create as well if the Lease is missing"}`, async () => {
+      const objects = exists ? { [`Lease ${lease.namespace}/${lease.name}`]: {} } : {};
+      const cluster = healthyCluster({ objects });
+      const ports = portsOf(cluster);
+      const permits = ({ resource, name }: ApiCall) =>
+        Promise.resolve(resource !== "leases" || name === lease.name);
+      const facts = await readFacts({
+        ...inputOf(cluster),
+        ports: { ...ports, kubernetes: { ...ports.kubernetes, permits } },
+      });
+      assert.deepEqual(
+        facts.denied.map(({ verb }) => verb),
+        denied,
+      );
+    });
+});
 
 describe("neededCalls", () => {
   it("are those of the lease, in its namespace, and of a drain", () => {

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { keepSilence } from "../../../provider/run/hooks";
+import { keepSilence } from "../../../provider/run/silence";
 import type { RunState } from "../../../provider/run/run-state";
 import { systemClock } from "../../../provider/system/clock";
 import { outside } from "../../../provider/system/outside";

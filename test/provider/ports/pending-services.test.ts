@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { readPendingServices } from "../../../provider/observe/pending-services";
+import { readPendingServices } from "../../../provider/ports/pending-services";
 import { PortError } from "../../../provider/ports";
 import { buildService } from "../verify/fixtures";
 
