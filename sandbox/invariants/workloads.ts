@@ -11,7 +11,6 @@ import {
   mayMove,
   nodeNameOf,
 } from "../world/kubernetes/read-objects";
-import { feasibleNodes } from "../world/kubernetes/schedule";
 import type { KubernetesObject } from "../world/object-store";
 import type { LogEntry, World, WorldChange } from "../world/types";
 import { followSickness } from "./ills";
@@ -27,8 +26,8 @@ import {
 } from "./invariant";
 
 /**
- * No pod is deleted, or dies with its node, against a PodDisruptionBudget, unless budgets may break. A pod that no
- * other node could run may shut down with its node.
+ * No pod is deleted, or dies with its node, against a PodDisruptionBudget, unless budgets may break. The pods of a
+ * single node shut down with it.
  */
 export const budgetsRespected: Invariant = {
   name: "budgets-respected",
@@ -72,10 +71,10 @@ function deletedPods(world: World, { detail }: LogEntry): readonly KubernetesObj
 
 /** DaemonSet pods and static pods go down and up with their node. */
 function breachesOn(world: World, node: string): readonly string[] {
+  if (world.nodes.size === 1) return [];
   const pods = internalsOf(world)
     .store.peekAll("Pod")
-    .filter((pod) => nodeNameOf(pod) === node && !isTerminating(pod) && mayMove(pod))
-    .filter((pod) => feasibleNodes(world, pod).some(({ name }) => name !== node));
+    .filter((pod) => nodeNameOf(pod) === node && !isTerminating(pod) && mayMove(pod));
   return breaches(world, pods);
 }
 

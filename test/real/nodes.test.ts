@@ -1,10 +1,12 @@
 import assert from "node:assert/strict";
 import { readFile, writeFile } from "node:fs/promises";
-import { join } from "node:path";
-import { spawnSync } from "node:child_process";
+import { dirname, join } from "node:path";
+import { isDeepStrictEqual } from "node:util";
+import { execSync, spawnSync } from "node:child_process";
 import { setTimeout } from "node:timers/promises";
 import type { Versions } from "../../accept/judge";
 import { type Access, type Answer, askKubernetes, askTalos } from "../../accept/ask";
+import { pdbScenarios, pdbStatusOf } from "../contract/pdb-scenarios";
 import { askAll, requireRecorded, unknown } from "../contract/talos-answers";
 import { fail, succeed } from "../engine/support/engine";
 import { findTalosctl } from "../../tools/find-tools";
@@ -12,6 +14,7 @@ import { endLanguageHostsOf, signalProvider, whenNobodyWorks } from "../engine/s
 import { program } from "../cli/run-program";
 import { type JudgedUpgrades, openUpgrades, tellOutcome } from "./judged-upgrades";
 import { longestMs, type RealCluster, startRealNodes } from "./real-cluster";
+import { failClosedWebhook, shop } from "./workloads";
 
 const nextMinor = { talos: "1.13.0", kubernetes: "1.35.0" };
 const nextPatches = { talos: "1.13.4", kubernetes: "1.35.1" };
@@ -144,6 +147,83 @@ describe("pulumi up on real Talos nodes", function () {
       assert.match(await interruptUpAt(/talos:node .* reboots,/), /Code: RUN_STOPPED/);
       succeed(await upgrades.up().ended);
     });
+  });
+
+  /** Runs kubectl in a new namespace. */
+  const inNamespace = async (namespace: string) => {
+    const kubectl = async (command: string, objects?: readonly object[]): Promise<string> => {
+      const input = JSON.stringify({ apiVersion: "v1", kind: "List", items: objects });
+      const words = ["--namespace", namespace, ...command.split(" ")];
+      const answer = await askKubernetes(upgrades.access, words, { input, seconds: 600 });
+      assert.ok(answer.isGood, answer.complaint);
+      return answer.text;
+    };
+    await kubectl(`create namespace ${namespace}`);
+    return kubectl;
+  };
+
+  it("has a disruption controller that computes what the simulator's does", async () => {
+    const kubectl = await inNamespace("pdb");
+    await kubectl(
+      "apply -f -",
+      pdbScenarios.flatMap(({ objects }) => objects),
+    );
+    const rollouts = pdbScenarios.flatMap(({ updates }) => updates);
+    for (const { metadata } of rollouts)
+      await kubectl(`rollout status deployment ${metadata.name}`);
+    await kubectl("apply -f -", [
+      ...rollouts,
+      ...pdbScenarios.map((each) => each.podDisruptionBudget),
+    ]);
+    const read = async () => {
+      const { items } = JSON.parse(await kubectl("get pdb --output=json")) as {
+        items: { metadata: { name: string }; status: unknown }[];
+      };
+      return Object.fromEntries(items.map((pdb) => [pdb.metadata.name, pdbStatusOf(pdb.status)]));
+    };
+    const expected = Object.fromEntries(
+      pdbScenarios.map((each) => [each.podDisruptionBudget.metadata.name, each.expected]),
+    );
+    for (let polls = 0; polls < 100 && !isDeepStrictEqual(await read(), expected); polls += 1)
+      await setTimeout(3_000);
+    const found = await read();
+    await kubectl("delete namespace pdb");
+    assert.deepEqual(found, expected);
+  });
+
+  it("upgrades Talos with a rollout in progress, a PDB and a fail-closed webhook", async () => {
+    const { access, engine, request, up } = upgrades;
+    const kubectl = await inNamespace("shop");
+    const kubelet = await kubectl(
+      "get node worker-1 --output=jsonpath={.status.nodeInfo.kubeletVersion}",
+    );
+    const wanted = { talos: nextPatches.talos, kubernetes: kubelet.slice(1) };
+    const { server, configuration } = failClosedWebhook("shop", wanted.kubernetes);
+    await kubectl("apply -f -", [...server(false), ...shop(1)]);
+    for (const name of ["guard", "shop"]) await kubectl(`rollout status deployment ${name}`);
+    await kubectl("apply -f -", [configuration, ...shop(2)]);
+    request(wanted);
+
+    const refusal = fail(await engine.run("dev", "preview"));
+    assert.match(refusal, /webhook-blocks-upgrade/);
+    const [remedy = ""] = /kubectl patch \S+ guard -p '[^']+'/.exec(refusal) ?? [];
+    const env = { PATH: dirname(access.kubectl), KUBECONFIG: access.kubeconfig };
+    execSync(remedy, { env });
+    succeed(await engine.run("dev", "preview"));
+
+    await kubectl("apply -f -", server(true));
+    await kubectl("rollout status deployment guard");
+    await kubectl("apply -f -", [configuration]);
+    await judged(wanted, async () => succeed(await up().ended));
+    const status = "--output=jsonpath={.status.updatedReplicas}/{.status.readyReplicas}";
+    assert.equal(
+      await kubectl(`get deployment shop ${status}`),
+      "1/4",
+      "the rollout is still in progress",
+    );
+    const policy =
+      "validatingwebhookconfiguration guard --output=jsonpath={.webhooks[0].failurePolicy}";
+    assert.equal(await kubectl(`get ${policy}`), "Fail");
   });
 });
 

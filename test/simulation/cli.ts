@@ -1,4 +1,5 @@
 import { parseArgs } from "node:util";
+import { tallySeeds } from "../reference-clusters/tally";
 import { commandFor, shrink } from "./hunt/shrink";
 import { type Found, hunt } from "./hunt/hunt";
 import { histogram, tallyOf } from "./hunt/tally";
@@ -17,6 +18,7 @@ const usage = `Upgrades of simulated clusters, told from seeds.
   npm run simulate -- --story '<json>'         replays a story that is given as data
   npm run simulate -- --runs N [--from N]      tells so many stories on every core, and stops at the first that fails
   npm run simulate -- --minutes M [--from N]   the same for so long
+  npm run simulate -- --reference N [--from N] upgrades so many reference clusters without faults, and counts the outcomes
 
   npm run simulate -- --interrupt "3+2 legacy both one hop" --by "kill -9" [--event N]
                                                interrupts this run at each of its events, or tells what follows from one
@@ -29,6 +31,7 @@ function say(text: string): void {
 const options = {
   seed: { type: "string" },
   story: { type: "string" },
+  reference: { type: "string" },
   runs: { type: "string" },
   minutes: { type: "string" },
   from: { type: "string", default: "1" },
@@ -56,6 +59,8 @@ async function main(): Promise<number> {
     return 0;
   }
   if (values?.interrupt !== undefined) return interrupt(values.interrupt, values.by, values.event);
+  if (values?.reference !== undefined)
+    return reference(Number(values.from), Number(values.reference));
   if (values?.story !== undefined) return replay(JSON.parse(values.story) as Story);
   if (values?.seed !== undefined) return replaySeed(Number(values.seed), values.shrink);
   if (values?.runs === undefined && values?.minutes === undefined) {
@@ -125,6 +130,12 @@ async function search({ first, runs, minutes }: Search): Promise<number> {
   say(`npm run simulate -- --seed ${bad.seed}`);
   await sayShrunk(drawStory(bad.seed));
   return 1;
+}
+
+async function reference(first: number, count: number): Promise<number> {
+  const tally = await tallySeeds(first, count);
+  say(JSON.stringify(tally, undefined, 2));
+  return tally.stoppedHalfWay.length + tally.otherFailures.length === 0 ? 0 : 1;
 }
 
 async function interrupt(name: string, by: string, event?: string): Promise<number> {

@@ -1,5 +1,10 @@
 import type { HealthOptions } from "../../../provider/ports";
-import { hasCondition, isCordoned, nodeMismatch } from "../../world/kubernetes/read-objects";
+import {
+  hasCondition,
+  isCordoned,
+  isFinished,
+  nodeMismatch,
+} from "../../world/kubernetes/read-objects";
 import { nodesForHealth } from "../../world/node/join-and-leave";
 import { controlPlaneComponents, type World, type WorldNode } from "../../world/types";
 import { lookAtKubernetes, nodeAt, poll, type RunningCommand } from "./command";
@@ -90,7 +95,7 @@ function unreadyPods(kind: string, app: string): HealthCheck["problem"] {
         .peekAll(wanted, "kube-system")
         .filter(({ metadata }) => metadata.labels?.["k8s-app"] === app);
     if (labelled(kind).length === 0) return undefined;
-    const pods = labelled("Pod");
+    const pods = labelled("Pod").filter((pod) => !isFinished(pod));
     if (pods.length === 0) return "no pods found";
     return pods.every((pod) => hasCondition(pod, "Ready")) ? undefined : "some pods are not ready";
   };

@@ -1,4 +1,9 @@
-import { hasCondition, isCordoned, nodeMismatch } from "../../world/kubernetes/read-objects";
+import {
+  hasCondition,
+  isCordoned,
+  isFinished,
+  nodeMismatch,
+} from "../../world/kubernetes/read-objects";
 import type { KubernetesObject } from "../../world/object-store";
 import type { World, WorldNode } from "../../world/types";
 
@@ -120,7 +125,9 @@ function podsReady({ world }: CheckedCluster, app: string, replicas: number): Fi
   const pods = podsOf(world.kubernetes.list("Pod", "kube-system"), app);
   const selector = `namespace "kube-system" and label selector "k8s-app=${app}"`;
   if (pods.length === 0) return wrong(`no pods found for ${selector}`);
-  const living = pods.filter(({ metadata }) => metadata.deletionTimestamp === undefined);
+  const living = pods.filter(
+    (pod) => pod.metadata.deletionTimestamp === undefined && !isFinished(pod),
+  );
   const waiting = namesOf(living.filter((pod) => !hasCondition(pod, "Ready")));
   const ready = living.length - waiting.length;
   if (ready === 0) return wrong(`no ready pods found for ${selector}`);

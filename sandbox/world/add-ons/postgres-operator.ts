@@ -19,7 +19,7 @@ export interface PostgresOperatorOptions {
   readonly instances?: number;
   /** From the cordon until a replica is the leader. 15 by default. */
   readonly switchoverSeconds?: number;
-  /** True by default. Upstream moves the leader only off a cordoned node that lacks `node_readiness_label`. */
+  /** True by default. Older releases move the leader only if `node_readiness_label` is set. */
   readonly movesLeader?: boolean;
 }
 

@@ -1,3 +1,4 @@
+import { inlineObjects } from "./inline-manifests";
 import { configurationOf } from "../machine-configuration/read";
 import { controlPlanesOf } from "../nodes";
 import type { KubernetesObject } from "../object-store";
@@ -18,6 +19,7 @@ export function bootstrapManifests(
     ...(proxyImage === undefined || disabled.includes("kube-proxy") ? [] : kubeProxy(proxyImage)),
     ...(disabled.includes("flannel") ? [] : [flannel()]),
     ...(disabled.includes("coredns") ? [] : [coreDns()]),
+    ...inlineObjects(cluster),
   ];
 }
 

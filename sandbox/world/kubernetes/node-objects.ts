@@ -1,3 +1,4 @@
+import { versionTagOf } from "../node/version-tag";
 import semver from "semver";
 import { imageVersion } from "../compatibility";
 import { armedOn, noteFiredOnce } from "../faults/armed";
@@ -176,7 +177,7 @@ function nodeInfo(node: WorldNode): object {
     kubeletVersion: `v${imageVersion(node.kubelet.image) ?? "0.0.0"}`,
     machineID: node.uuid.replaceAll("-", ""),
     operatingSystem: "linux",
-    osImage: `Talos (v${node.running.talosVersion})`,
+    osImage: `Talos (${versionTagOf(node)})`,
     systemUUID: node.uuid,
   };
 }

@@ -133,8 +133,6 @@ function shutDownPods(world: World, node: WorldNode): void {
     if (nodeNameOf(pod) !== node.name || !mayMove(pod) || isFinished(pod)) continue;
     const message = "Pod was terminated in response to imminent node shutdown.";
     store.write(asFinished(world, pod, { phase: "Failed", reason: "Terminated", message }));
-    // The simulated `talosctl health` would wait for a failed CoreDNS pod, which the real one skips.
-    if (pod.metadata.labels?.["k8s-app"] === "kube-dns") removePod(world, pod);
   }
 }
 

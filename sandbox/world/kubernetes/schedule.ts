@@ -74,7 +74,7 @@ function leastUsed(nodes: WorldNode[], pods: readonly KubernetesObject[]): World
 }
 
 /** The nodes that could run this pod now, next to `others`: by default all other pods of the cluster. */
-export function feasibleNodes(
+function feasibleNodes(
   world: World,
   pod: KubernetesObject,
   others?: readonly KubernetesObject[],

@@ -12,6 +12,7 @@ import { ourActOf, type Invariant } from "../../../sandbox/invariants/invariant"
 import { createCertificateAuthority } from "../../../sandbox/pki/certificate-authority";
 import { renderTalosconfig } from "../../../sandbox/pki/access";
 import { type Chronicle, keepChronicle } from "../truth/chronicle";
+import { addOns } from "../story/add-ons";
 import type { Story } from "../story/story";
 import { programDirectory } from "./engine-process";
 import { type FaultSchedule, scheduleFaults } from "./fault-schedule";
@@ -73,6 +74,7 @@ export async function openStage(
     const lift = plantDefect(world, defect);
     return defect.kind === "human-cordon" ? [] : [lift];
   });
+  for (const name of story.addOns ?? []) addOns[name](world);
   if (story.care !== undefined) installLonghorn(world, story.care);
   const tell: Tell = (subject, text, node) => {
     onTold({ at: clock.now(), subject, text, node });

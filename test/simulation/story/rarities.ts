@@ -2,6 +2,7 @@ import { createWorld } from "../../../sandbox/world/create-world";
 import { type Random, seededRandom } from "../../../sandbox/world/seeded-random";
 import { virtualClock } from "../../../sandbox/world/clocks";
 import type { World } from "../../../sandbox/world/types";
+import { drawAddOns } from "./add-ons";
 import { choose, happens, logarithmic, oneOf } from "./choose";
 import type { Deed, Occasion, PlannedFault, Story } from "./story";
 import { drawFaults } from "./draw-troubles";
@@ -13,12 +14,13 @@ const deadlinePercent = 1;
 const moreFaultsPercent = 15;
 const windowPercent = 2;
 const carePercent = 5;
+const addOnPercent = 12;
 // Keeps these random numbers apart from those of every other story.
 const streamOffset = 7_000_003;
 
 /**
  * Adds rare events to some stories: a rarity, interference with our process, a deadline, more faults, a
- * maintenance window or hooks. They have their own random numbers, so that all other stories stay as they are.
+ * maintenance window, hooks or add-ons. They have their own random numbers, so that all other stories stay as they are.
  */
 export function withRarity(story: Story, move: Move): Story {
   const random = seededRandom(story.seed + streamOffset);
@@ -32,7 +34,10 @@ export function withRarity(story: Story, move: Move): Story {
     ? withMoreFaults(random, limited, move)
     : limited;
   const opened = happens(random, windowPercent) ? withWindow(random, tried) : tried;
-  return happens(random, carePercent) ? withCare(random, opened) : opened;
+  if (happens(random, carePercent)) return withCare(random, opened);
+  return happens(random, addOnPercent)
+    ? { ...opened, addOns: drawAddOns(random, story.world.workers) }
+    : opened;
 }
 
 /**

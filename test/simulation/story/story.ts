@@ -2,6 +2,7 @@ import type { Properties } from "../../../provider/lifecycle/engine/outputs";
 import type { Defect } from "../../../sandbox/world/defects/defect";
 import type { Fault } from "../../../sandbox/world/fault";
 import type { CreateWorldOptions } from "../../../sandbox/world/create-world";
+import type { AddOn } from "./add-ons";
 
 export interface PlannedFault {
   readonly fault: Fault;
@@ -41,6 +42,8 @@ export interface Story {
   readonly refreshes: readonly number[];
   /** The user's own health check and Longhorn. Left out: the cluster has neither. */
   readonly care?: Care;
+  /** Left out: none. */
+  readonly addOns?: readonly AddOn[];
   /** Whether the story ends with `pulumi destroy`. */
   readonly destroys: boolean;
 }

@@ -310,7 +310,10 @@ function isEtcdAtFault(seen: Seen): boolean {
 function isRefusedBySetting({ request }: Seen, { text }: Reason): boolean {
   const [, setting = ""] = /drain\.(barePods|localData)/.exec(text) ?? [];
   const drain = { barePods: "refuse", ...((request["drain"] ?? {}) as Properties) } as Properties;
-  return drain[setting] === "refuse" && /default\/(?:bare|by-hand|sticky|local-data)-/.test(text);
+  return (
+    drain[setting] === "refuse" &&
+    /default\/(?:bare|by-hand|sticky|local-data)-|(?:monitoring|flux-system)\//.test(text)
+  );
 }
 
 /** Number of schedulable nodes for workloads. */

@@ -1,0 +1,27 @@
+import assert from "node:assert/strict";
+import { type Pick, referenceClusters } from "./clusters";
+import { scenarioOf, upgrades, upgradeUnattended } from "./upgrade-cluster";
+
+/** Takes the last choice, which is the least common one and includes every blocker. */
+const unusual: Pick = (...choices) => (choices.at(-1) ?? assert.fail())[1];
+
+const blockersOf: Readonly<Record<string, readonly string[]>> = {
+  "single node": ["webhook-blocks-upgrade"],
+  "three control planes": ["drain-blocked-by-budget", "manifest-downgrade"],
+  boards: ["INSTALLER_CUSTOM_BUILD"],
+};
+
+for (const reference of referenceClusters)
+  describe(`the reference cluster "${reference.name}"`, () => {
+    for (const api of ["legacy", "lifecycle"] as const)
+      it(`is upgraded unattended through the ${api} API`, async () => {
+        const scenario = scenarioOf(reference, upgrades[api]);
+        assert.match(await scenario.cluster.preview(scenario.request), /^hop 1 of/m);
+        assert.deepEqual(await upgradeUnattended(scenario), []);
+      });
+
+    it("is upgraded in its least common form, after the printed remedy of each blocker", async () => {
+      const blockers = await upgradeUnattended(scenarioOf(reference, upgrades.legacy, unusual));
+      assert.deepEqual(blockers.toSorted(), blockersOf[reference.name] ?? []);
+    });
+  });

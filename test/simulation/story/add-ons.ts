@@ -1,0 +1,34 @@
+import { installAdmissionWebhook } from "../../../sandbox/world/add-ons/admission-webhook";
+import { installCiRunners } from "../../../sandbox/world/add-ons/ci-runners";
+import { installCloudNativePg } from "../../../sandbox/world/add-ons/cloudnative-pg";
+import { installCronJobs } from "../../../sandbox/world/add-ons/cron-jobs";
+import { installCsiDriver } from "../../../sandbox/world/add-ons/csi-driver";
+import { installFlux } from "../../../sandbox/world/add-ons/flux";
+import { installKubePrometheusStack } from "../../../sandbox/world/add-ons/kube-prometheus-stack";
+import { installLonghorn } from "../../../sandbox/world/add-ons/longhorn";
+import { installRollout } from "../../../sandbox/world/add-ons/rollout";
+import type { Random } from "../../../sandbox/world/seeded-random";
+import type { World } from "../../../sandbox/world/types";
+import { oneOf } from "./choose";
+
+/** The add-ons of the reference clusters that keep the set of nodes as it is and survive the loss of a worker. */
+export const addOns = {
+  webhook: installAdmissionWebhook,
+  "ci-runners": installCiRunners,
+  "cloudnative-pg": (world: World) => void installCloudNativePg(world, { storage: "network" }),
+  "cron-jobs": installCronJobs,
+  csi: installCsiDriver,
+  flux: installFlux,
+  longhorn: installLonghorn,
+  monitoring: installKubePrometheusStack,
+  rollout: installRollout,
+} satisfies Record<string, (world: World) => unknown>;
+
+export type AddOn = keyof typeof addOns;
+
+/** Up to three add-ons. With a single worker, the remedy for a database or a volume would be a `kubectl patch`. */
+export function drawAddOns(random: Random, workers: number | undefined): readonly AddOn[] {
+  const names = Object.keys(addOns) as AddOn[];
+  const drawn = [...new Set([1, 2, 3].map(() => oneOf(random, names)))];
+  return drawn.filter((name) => workers !== 1 || !["longhorn", "cloudnative-pg"].includes(name));
+}
