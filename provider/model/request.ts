@@ -207,6 +207,11 @@ export type Hook =
 
 export type Hooks = Readonly<Record<HookMoment, readonly Hook[]>>;
 
+/** Whether a command runs before the drains. It may remove an obstacle that the preview sees, such as a PDB. */
+export function hasPreparingHook({ hooks }: Pick<Request, "hooks">): boolean {
+  return [...hooks.beforeRun, ...hooks.beforeNode].some(({ kind }) => kind === "command");
+}
+
 /** Alerts that are expected while a cluster is upgraded, at an Alertmanager. */
 interface Silences {
   /** May hold a password. */

@@ -1,4 +1,5 @@
 import { takesPods } from "../model/node";
+import { remembered } from "../model/remembered";
 import { groupBy, nameOf } from "../model/texts";
 import {
   type Capacity,
@@ -41,10 +42,11 @@ export function placeFinder(facts: Facts): (pod: PlacedPodFacts) => boolean {
     takesPods({ unschedulable, cordonMark: marks.get(node) }),
   );
   const taints = new Map(capacities.map((capacity) => [capacity.node, capacity.taints]));
+  const localClaims = remembered(Infinity, (node) => volumesOnlyOn(node, persistentVolumes));
   const isElastic = hasAutoscaler(facts);
   return (pod) => {
-    const local = pod.claims.length === 0 ? undefined : volumesOnlyOn(pod.node, persistentVolumes);
-    if (pod.claims.some((name) => local?.has(nameOf({ ...pod, name })))) return false;
+    if (pod.claims.some((name) => localClaims(pod.node).has(nameOf({ ...pod, name }))))
+      return false;
     return (
       isElastic ||
       places.some(

@@ -3,7 +3,7 @@ import { configSetCommand } from "../errors/config-command";
 import { type Fields, fieldsOf, listOf } from "../model/fields";
 import { isSelected } from "../model/kubernetes-objects";
 import type { Finding, Plan } from "../model/plan";
-import type { Request } from "../model/request";
+import { hasPreparingHook, type Request } from "../model/request";
 import { type KubernetesApi, type ObjectSelection, PortError } from "../ports";
 import {
   type Leaving,
@@ -77,7 +77,7 @@ export function describeRisks(risks: readonly StorageRisk[]): string {
 
 interface Previewed {
   readonly plan: Pick<Plan, "changes">;
-  readonly request: Pick<Request, "storage" | "allow" | "leftPods">;
+  readonly request: Pick<Request, "storage" | "allow" | "leftPods" | "hooks">;
   /** The time of day. */
   readonly now: number;
   readonly cluster: { readonly kubernetes: Pick<KubernetesApi, "objects"> };
@@ -164,7 +164,7 @@ function unread({ kind, message }: PortError, storage: Request["storage"]): read
 function findingsOf(
   node: string,
   risks: readonly StorageRisk[],
-  { storage, allow, isHeld }: Previewed["request"] & { readonly isHeld: boolean },
+  { storage, allow, hooks, isHeld }: Previewed["request"] & { readonly isHeld: boolean },
 ): readonly Finding[] {
   // It deletes what Longhorn's budget guards.
   const isForced = allow.includes("force-drain");
@@ -186,7 +186,7 @@ function findingsOf(
     return [
       {
         code: codes[risk.kind],
-        severity: isBlocked ? "blocker" : "warning",
+        severity: isBlocked && !hasPreparingHook({ hooks }) ? "blocker" : "warning",
         node,
         message: `${describeRisks(alike)}${outcome}.`,
         remedy: `${remedy} To see more: ${risk.command}.`,

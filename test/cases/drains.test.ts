@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import type { Properties } from "../../provider/lifecycle/engine/outputs";
+import { installAdmissionWebhook } from "../../sandbox/world/add-ons/admission-webhook";
 import { installCiRunners } from "../../sandbox/world/add-ons/ci-runners";
 import { installCloudNativePg } from "../../sandbox/world/add-ons/cloudnative-pg";
 import { installObjects, pauseImage } from "../../sandbox/world/add-ons/install-objects";
@@ -208,6 +209,19 @@ describe("what cannot change", () => {
       const cluster = clusterWith({ workers }, install);
       assert.deepEqual(await upgradeUnattended({ cluster, request }), codes);
     });
+
+  it("is no blocker if a hook may remove it", async () => {
+    const { check } = clusterWith({ workers: 2 }, (world) => {
+      installCloudNativePg(world, { instances: 1 });
+      installLonghorn(world, { replicas: 1 });
+      installAdmissionWebhook(world, { kind: "capsule", node: "demo-worker-1" });
+    });
+    assert.ok((await check(request)).length >= 3);
+    assert.deepEqual(
+      await check({ ...request, hooks: { beforeRun: [{ command: ["prepare"] }] } }),
+      [],
+    );
+  });
 
   it("is not waited for: a replica that was unschedulable before the run", async () => {
     const big = { namespace: "default", name: "big", image: pauseImage, replicas: 2, pod: large };

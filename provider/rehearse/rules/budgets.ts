@@ -6,11 +6,12 @@ import {
   isManaged,
   pdbRemedy,
 } from "../../disruption/pdb-outlook";
-import type { Finding, Severity } from "../../model/plan";
+import { type Finding, takesLegacyPath } from "../../model/plan";
+import { hasPreparingHook } from "../../model/request";
 import { takesPods } from "../../model/node";
 import type { BudgetFacts } from "../../ports";
-import { isGuardedBy, isHeldBy, type PlacedPodFacts } from "../../ports/inspection";
-import { type DrainedNode, drainedNodes, type Facts, isSingleNode } from "../facts";
+import { isGuardedBy, isHeldBy, operatorOf, type PlacedPodFacts } from "../../ports/inspection";
+import { type DrainedNode, drainedNodes, type Facts, isSingleNode, nodeMoves } from "../facts";
 import { placeFinder } from "../placement";
 import { counted, groupBy, listed, nameOf } from "../../model/texts";
 
@@ -22,7 +23,9 @@ import { counted, groupBy, listed, nameOf } from "../../model/texts";
  */
 export function blockingBudgets(facts: Facts): readonly Finding[] {
   const { budgets, pods, request } = facts;
-  if (budgets === undefined || pods === undefined || isSingleNode(facts)) return [];
+  if (budgets === undefined || pods === undefined) return [];
+  if (isSingleNode(facts))
+    return drainedNodes(facts).flatMap((node) => talosDrainDelay(node, facts));
   const byNamespace = groupBy(budgets, ({ namespace }) => namespace);
   const hasPlace = placeFinder(facts);
   return drainedNodes(facts).flatMap((drained) => {
@@ -45,6 +48,21 @@ export function blockingBudgets(facts: Facts): readonly Finding[] {
       return [blockedFinding(pdb, node, facts)];
     });
   });
+}
+
+/** We do not drain a single node, but Talos up to 1.12 does (v1.12.0 pkg/kubernetes/kubernetes.go, Drain). */
+function talosDrainDelay({ node, pods }: DrainedNode, facts: Facts): readonly Finding[] {
+  const names = blockingPdbs(pods, facts.budgets ?? []).map(({ budget }) => nameOf(budget));
+  if (names.length === 0 || !nodeMoves(facts.plan).some(takesLegacyPath)) return [];
+  return [
+    {
+      code: "talos-drain-delayed",
+      severity: "note",
+      node,
+      message: `Talos 1.12 and older drain the node themselves, and wait up to five minutes for these PodDisruptionBudgets: ${listed(names)}.`,
+      remedy: "Expect the outage to be that much longer.",
+    },
+  ];
 }
 
 /** A budget with the pods of one node that it guards. */
@@ -76,21 +94,29 @@ function hasAnotherNode({ snapshot }: Facts, node: string): boolean {
   );
 }
 
-function severityUnlessForced({ request }: Facts): Severity {
-  return request.allow.includes("force-drain") ? "warning" : "blocker";
+/** `isCertain` is for a PDB that no hook is expected to remove. */
+function verdict(
+  { request }: Facts,
+  advice: string,
+  isCertain: boolean,
+): Pick<Finding, "severity" | "remedy"> {
+  if (request.allow.includes("force-drain")) {
+    const remedy = "allow has force-drain, so these pods will be deleted despite the PDB.";
+    return { severity: "warning", remedy };
+  }
+  return {
+    severity: isCertain || !hasPreparingHook(request) ? "blocker" : "warning",
+    remedy: advice,
+  };
 }
 
-const forced = "allow has force-drain, so these pods will be deleted despite the PDB.";
-
 function noPlaceFinding({ budget, pods }: Guard, node: string, facts: Facts): Finding {
-  const severity = severityUnlessForced(facts);
   const advice = `Add a node that these pods can run on (taints, node selector, volumes, requests), or relax the PDB. ${forceDrainAdvice(facts.request.allow)}`;
   return {
     code: "drain-has-no-place",
-    severity,
     node,
     message: `PodDisruptionBudget ${nameOf(budget)} allows ${counted(budget.disruptionsAllowed, "disruption")}, but the drain must evict ${listed(pods.map(nameOf))}, and no other node can run a replacement.`,
-    remedy: severity === "blocker" ? advice : forced,
+    ...verdict(facts, advice, !hasAnotherNode(facts, node)),
   };
 }
 
@@ -102,8 +128,8 @@ function blockedFinding(pdb: BlockingPdb, node: string, facts: Facts): Finding {
   };
   const advice = pdbRemedy(pdb, facts.request.allow);
   if (pdb.outlook === "never" || pdb.outlook === "degraded") {
-    const severity = severityUnlessForced(facts);
-    return { ...finding, severity, remedy: severity === "blocker" ? advice : forced };
+    const isCertain = pdb.outlook === "never" && operatorOf(pdb.budget, pdb.pods) === undefined;
+    return { ...finding, ...verdict(facts, advice, isCertain) };
   }
   const remedy =
     pdb.outlook === "operator"

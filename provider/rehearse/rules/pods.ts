@@ -195,7 +195,7 @@ export function evictedLeftPods({ plan, pods = [], request }: Facts): readonly F
       node: undefined,
       message: `drain.leave does not keep ${listed(names)} on ${listed(places)}: up to 1.12 Talos evicts such pods itself when it upgrades a node.`,
       remedy:
-        "Expect them to start elsewhere. Talos asks their disruption budgets for five minutes, then takes the node down with what is left.",
+        "Expect them to be evicted. Talos asks their disruption budgets for five minutes, then takes the node down with what is left.",
     },
   ];
 }

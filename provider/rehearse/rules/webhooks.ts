@@ -1,6 +1,7 @@
 import { type FailClosedWebhook, failOpenCommand, servesWebhook } from "../../disruption/webhooks";
 import type { Node } from "../../model/node";
 import { type Finding, takesLegacyPath } from "../../model/plan";
+import { hasPreparingHook } from "../../model/request";
 import { listed, nameOf } from "../../model/texts";
 import { mustLeave, type PlacedPodFacts } from "../../ports/inspection";
 import { type Facts, isSingleNode, nodeMoves, rebootedNodes } from "../facts";
@@ -20,7 +21,7 @@ export function failClosedWebhooks(facts: Facts): readonly Finding[] {
     );
     for (const node of rebootedNodes(facts)) {
       const problem = problemOn(node, { webhook, ready, facts });
-      if (problem !== undefined) return [findingOf(webhook, problem)];
+      if (problem !== undefined) return [findingOf(webhook, problem, facts)];
     }
     return [];
   });
@@ -73,12 +74,12 @@ function waitsForUncordon(node: Node, ready: readonly PlacedPodFacts[], facts: F
   return !isSingleNode(facts);
 }
 
-function findingOf(webhook: FailClosedWebhook, problem: Problem): Finding {
+function findingOf(webhook: FailClosedWebhook, problem: Problem, { request }: Facts): Finding {
   const { node, consequence, alternative } = problem;
   const unless = webhook.isConditional ? ", unless its matchConditions exempt these requests" : "";
   return {
     code: "webhook-blocks-upgrade",
-    severity: webhook.isConditional ? "warning" : "blocker",
+    severity: webhook.isConditional || hasPreparingHook(request) ? "warning" : "blocker",
     node,
     message: `Admission webhook ${webhook.name} has failurePolicy: Fail. ${consequence}${unless}.`,
     remedy: `${alternative}, or set failurePolicy: Ignore for the upgrade: ${failOpenCommand(webhook)}.`,

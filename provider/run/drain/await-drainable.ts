@@ -7,6 +7,7 @@ import {
 } from "../../disruption/pdb-outlook";
 import { configSetCommand } from "../../errors/config-command";
 import { UpgradeError } from "../../errors/upgrade-error";
+import { hasPreparingHook } from "../../model/request";
 import { describeDuration, listed, nameOf } from "../../model/texts";
 import type { BudgetFacts, PodFacts } from "../../ports";
 import { patiently, waitFor } from "../../verify/wait-for";
@@ -150,7 +151,8 @@ function limitOf(
   // Whoever closed the PDB during the run is likely to reopen it.
   if (record.baseline?.closedPdbs.has(nameOf(pdb.budget)) === false) return waitMs;
   if (pdb.outlook === "operator") return undefined;
-  if (pdb.outlook !== "recovering" && isForced(request)) return undefined;
+  const mayBeRemoved = isForced(request) || hasPreparingHook(request);
+  if (pdb.outlook !== "recovering" && mayBeRemoved) return undefined;
   if (pdb.outlook === "never") return phase === "start" ? statusLagMs : undefined;
   // Giving up is harmless before the first change, so ordinary replicas get only their usual time to start.
   return phase === "start" && pdb.budget.controller === undefined

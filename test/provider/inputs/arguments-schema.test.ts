@@ -101,7 +101,13 @@ describe("a schematic", () => {
 describe("argumentNames", () => {
   it("lists the arguments of each group", () => {
     assert.deepEqual(argumentNames["workers"], ["parallel", "groups", "soakSeconds"]);
-    assert.deepEqual(argumentNames["drain"], ["timeoutSeconds", "barePods", "localData", "leave"]);
+    assert.deepEqual(argumentNames["drain"], [
+      "timeoutSeconds",
+      "waitSeconds",
+      "barePods",
+      "localData",
+      "leave",
+    ]);
     for (const group of ["backup", "workers", "drain", "timeouts"])
       assert.ok(argumentNames[""]?.includes(group), group);
   });

@@ -107,7 +107,8 @@ describe("kubernetesApi", () => {
       return failed(400, path);
     };
     const facts = { name: "web", ...status, letsUnreadyGo: true, controller: undefined };
-    assert.deepEqual(await api.budgets(), [
+    const budgets = (await api.budgets()).map(({ unreadyPods: _unready, ...others }) => others);
+    assert.deepEqual(budgets, [
       { namespace: "a", pods: ["a-1"], ...facts },
       { namespace: "b", pods: ["b-1", "b-2"], ...facts },
     ]);

@@ -133,7 +133,8 @@ describe("assertKnownCluster", () => {
         assertKnownCluster({ ...changed, allow: ["prune-manifests"] });
       },
       (error: unknown) =>
-        hasCode("CLUSTER_CHANGED")(error) && String(error).includes('allow: ["cluster-changed"]'),
+        hasCode("CLUSTER_CHANGED")(error) &&
+        String(error).includes(`pulumi config set allow '["prune-manifests","cluster-changed"]'`),
     );
     assertKnownCluster({ ...changed, allow: ["cluster-changed"] });
   });

@@ -5,6 +5,7 @@ import type { Hazard } from "../../../provider/model/request";
 import { type ObjectSelection, PortError } from "../../../provider/ports";
 import { previewStorage, storageRisks } from "../../../provider/storage/storage-risks";
 import { rowsOf } from "../../builders/rows-of";
+import { buildRequest } from "../../builders/request-builder";
 
 type Objects = Readonly<Record<string, readonly Fields[]>>;
 
@@ -302,7 +303,7 @@ function preview({ storage = "warn", allow = [], policy, objects }: Asked = {}) 
   const cluster = { kubernetes: { objects: objects ?? answer } };
   return previewStorage({
     plan: { changes },
-    request: { storage, allow, leftPods: undefined },
+    request: buildRequest({ storage, allow }),
     now: 0,
     cluster,
   });

@@ -33,10 +33,10 @@ const guarded = (minAvailable: number): CreateWorldOptions => ({
 });
 
 describeInvariant(budgetsRespected, {
-  "is kept by a reboot with pods that no other node could run": {
-    world: { ...guarded(4), workers: 1 },
+  "is kept by a reboot of a single node": {
+    world: { ...guarded(4), controlPlanes: 1, workers: 0 },
     act: (at) => {
-      reboot(at.world, at.worker(1), "default");
+      reboot(at.world, at.controlPlane(1), "default");
       at.rest();
     },
   },

@@ -59,10 +59,21 @@ describe("rule blocking-budgets", () => {
     assert.equal(finding?.severity, "warning");
   });
 
-  it("finds nothing on a single node, which is not drained", () => {
+  it("notes that Talos 1.12 waits for the PDBs of a single node", () => {
     const snapshot = buildSnapshot({ controlPlaneNodes: 1, workers: 0 });
     const pods = [buildPlacedPod("web-1", { node: "demo-control-plane-1" })];
-    assert.deepEqual(blockingBudgets(buildFacts({ snapshot, pods, budgets: closed })), []);
+    const facts = buildFacts({ snapshot, pods, budgets: closed });
+    const codes = (legacy: boolean) => {
+      const changes = facts.plan.changes.map((change) => ({
+        ...change,
+        legacy,
+        from: legacy ? "1.12.0" : "1.13.0",
+      }));
+      return blockingBudgets({ ...facts, plan: { ...facts.plan, changes } }).map(
+        ({ code }) => code,
+      );
+    };
+    assert.deepEqual([codes(true), codes(false)], [["talos-drain-delayed"], []]);
   });
 
   it("sees a place on a node that Talos does not answer for, where Kubernetes calls it Ready", () => {

@@ -154,9 +154,17 @@ describe("annotate", () => {
 
   it("gives up after two minutes, and says why", async () => {
     const { world, settle, start } = simulate();
-    const reason = await settle(annotate(start().ports, "nobody", { a: "1" }));
-    assert.match(reason ?? "", /nobody/);
+    armFault(world, { kind: "patch-conflicts", node });
+    const reason = await settle(annotate(start().ports, node, { a: "1" }));
+    assert.match(reason ?? "", /demo-worker-1/);
     assert.ok(world.clock.now() >= 120_000 && world.clock.now() < 130_000);
+  });
+
+  it("does not wait for a Node that was deleted, and has nothing to remove from it", async () => {
+    const { world, settle, start } = simulate();
+    assert.match((await settle(annotate(start().ports, "nobody", { a: "1" }))) ?? "", /nobody/);
+    assert.equal(await settle(annotate(start().ports, "nobody", { a: null })), undefined);
+    assert.ok(world.clock.now() < 1_000);
   });
 });
 
@@ -176,19 +184,23 @@ describe("liftFallback", () => {
   });
 
   it("gives the reason where Kubernetes does not take it", async () => {
-    const { settle, start } = simulate();
+    const { world, settle, start } = simulate();
     const run = await start().begin();
-    assert.match((await settle(liftFallback(run, "nobody"))) ?? "", /nobody/);
+    armFault(world, { kind: "patch-conflicts", node });
+    assert.match((await settle(liftFallback(run, node))) ?? "", /demo-worker-1/);
   });
 });
 
 describe("liftAfterUpgrade", () => {
   it("warns where the mark stays, and goes on", async () => {
-    const { settle, start } = simulate();
+    const { world, settle, start } = simulate();
     const engine = start();
-    await settle(liftAfterUpgrade(await engine.begin(), "nobody"));
+    armFault(world, { kind: "patch-conflicts", node });
+    await settle(liftAfterUpgrade(await engine.begin(), node));
     const { lines } = engine.ports.reporter;
-    assert.ok(lines.some(({ text }) => /nobody: cannot remove the mark of its upgrade/.test(text)));
+    assert.ok(
+      lines.some(({ text }) => /worker-1: cannot remove the mark of its upgrade/.test(text)),
+    );
   });
 });
 
