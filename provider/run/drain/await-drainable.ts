@@ -148,7 +148,7 @@ function limitOf(
   const { waitMs } = request.drain;
   if (pdb.outlook === "finishing") return waitMs;
   if (phase === "cordoned" || pdb.outlook === "on-cordon") return undefined;
-  // Whoever closed the PDB during the run is likely to reopen it.
+  // A PDB that was closed during the run is likely to reopen.
   if (record.baseline?.closedPdbs.has(nameOf(pdb.budget)) === false) return waitMs;
   if (pdb.outlook === "operator") return undefined;
   const mayBeRemoved = isForced(request) || hasPreparingHook(request);

@@ -144,6 +144,7 @@ async function drainInTime(ports: Ports, drain: DrainTask, pauses: Pauses): Prom
   const { node, settings, evicted, replaced, webhooks = [] } = drain;
   const judgeHeld = createJudge(ports, drain, pauses);
   const tellHold = createHoldTeller(ports, node);
+  const started = ports.clock.now();
   const result = await waitFor(ports, {
     node,
     what: "its pods to leave",
@@ -156,7 +157,9 @@ async function drainInTime(ports: Ports, drain: DrainTask, pauses: Pauses): Prom
       const pods = await podsToGo(ports.kubernetes, drain);
       if (pods.length === 0) return { kind: "passed", value: "drained" };
       const staying = pods.filter((pod) => !pod.terminating && !evicted.has(pod.uid));
-      for (const pod of await evictableNow(ports.kubernetes, staying, webhooks))
+      // A replica of a webhook that never becomes ready must not use up the whole timeout.
+      const awaitsReplicas = ports.clock.now() - started < settings.timeoutMs / 2;
+      for (const pod of await evictableNow(ports.kubernetes, staying, { webhooks, awaitsReplicas }))
         await evictOnce(ports, pod, { evicted, pauses, replaced, pods });
       const held = pods.filter(({ uid }) => pauses.has(uid));
       const judged = held.length === 0 ? stillThere(pods) : await judgeHeld(held);

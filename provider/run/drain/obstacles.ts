@@ -122,7 +122,7 @@ export function budgetsOf(pod: PodFacts, budgets: readonly BudgetFacts[]): reado
 }
 
 /**
- * Why the drain must end: the Node was deleted, it was uncordoned or locked by hand, or another machine has taken its name. A
+ * Why the drain must end: the Node was deleted, uncordoned or locked by hand, or another machine has taken its name. A
  * second cordon on top of ours cannot be seen; to keep a node cordoned, set our mark to `true` or remove it.
  */
 export function overruling(

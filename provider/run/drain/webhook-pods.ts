@@ -3,13 +3,13 @@ import type { KubernetesApi, PodFacts } from "../../ports";
 
 /**
  * The pods of a node that may be evicted now without taking a fail-closed webhook down early. Its pods go one at
- * a time, and the last ready one stays while a replacement is starting. If it admits evictions, they go after all other
+ * a time, and with `awaitsReplicas` the last ready one stays while a replacement is starting. If it admits evictions, they go after all other
  * pods. Throws PortError.
  */
 export async function evictableNow(
   kubernetes: Pick<KubernetesApi, "podsIn">,
   pods: readonly PodFacts[],
-  webhooks: readonly FailClosedWebhook[],
+  { webhooks, awaitsReplicas }: { webhooks: readonly FailClosedWebhook[]; awaitsReplicas: boolean },
 ): Promise<readonly PodFacts[]> {
   const servedBy = (pod: PodFacts): readonly FailClosedWebhook[] =>
     pod.ready ? webhooks.filter((webhook) => servesWebhook(pod, webhook)) : [];
@@ -27,7 +27,8 @@ export async function evictableNow(
     );
     const isStarting = (peer: PodFacts): boolean =>
       peer.stalled === undefined && ["Pending", "Running"].includes(peer.phase);
-    if (peers.some(({ ready }) => ready) || !peers.some(isStarting)) evictable.push(pod);
+    const isLast = !peers.some(({ ready }) => ready);
+    if (!(awaitsReplicas && isLast && peers.some(isStarting))) evictable.push(pod);
   }
   return evictable;
 }
