@@ -3,7 +3,7 @@ import { systemClock } from "../../provider/system/clock";
 import { catalogue } from "../../provider/errors/catalogue";
 import type { ErrorEntry } from "../../provider/errors/error-entry";
 import { redact, redactJson, rememberSecrets } from "../../provider/errors/redact";
-import { UpgradeError } from "../../provider/errors/upgrade-error";
+import { adviceOf, UpgradeError } from "../../provider/errors/upgrade-error";
 import type { Mistake } from "../../provider/inputs/mistake";
 import { askPerson, openTerminal, type Terminal } from "./terminal";
 import type { Answer, Command, Given } from "./command";
@@ -142,7 +142,7 @@ function toUpgradeError(error: unknown): UpgradeError {
 }
 
 function failureOf({ code, values }: UpgradeError): { code: string; message: string } {
-  const { title, why, next }: ErrorEntry = catalogue[code];
-  const message = [title, why(values).trim(), next(values)].join(" ");
+  const { title, why }: ErrorEntry = catalogue[code];
+  const message = [title, why(values).trim(), adviceOf(code, values)].join(" ");
   return { code, message: message.replace(/\s*\n\s*/g, "; ") };
 }

@@ -54,15 +54,21 @@ export function renderError(
   changed: readonly string[],
 ): string {
   const entry: ErrorEntry = catalogue[code];
-  const { allowed } = values;
-  const next = entry.next(values);
   return [
     entry.title,
     `Why: ${withSingleStops(entry.why(values))}`,
     `Changed so far: ${changed.length === 0 ? "nothing." : changed.join("; ") + "."}`,
-    `Do next: ${allowed === undefined ? next : withAllowCommand(next, String(allowed).match(/\S+/g) ?? [])}`,
+    `Do next: ${adviceOf(code, values)}`,
     `Code: ${code}`,
   ].join("\n");
+}
+
+/** What to do next. After `withAllowed`, advice that names a hazard ends with the command that allows it. */
+export function adviceOf(code: ErrorCode, values: ErrorValues): string {
+  const { next }: ErrorEntry = catalogue[code];
+  const { allowed } = values;
+  if (allowed === undefined) return next(values);
+  return withAllowCommand(next(values), String(allowed).match(/\S+/g) ?? []);
 }
 
 /** For a warning in the middle of a run: only the error at its end knows what has been changed. */

@@ -49,7 +49,7 @@ export function patchNewer(version: Version, newest: Version): Finding {
     severity: "note",
     node: undefined,
     message: `Talos ${minorOf(version)} has a newer patch than ${version}: ${newest}.`,
-    remedy: `Write talosVersion: "${newest}" to get its fixes: ${configSetCommand("talosVersion", newest)}.`,
+    remedy: `Write talosVersion: "${newest}" to get its fixes (${configSetCommand("talosVersion", newest)}).`,
   };
 }
 

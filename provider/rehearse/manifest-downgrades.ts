@@ -152,7 +152,7 @@ function talosFirst({ plan }: Facts, changes: readonly ManifestChange[]): readon
   ];
 }
 
-/** Fails closed: what could not be read may hide a downgrade. The reason is a finding of its own. */
+/** Fails closed: what could not be read may hide a downgrade. */
 function unverified({ manifests = [], unread, request }: Facts): readonly Finding[] {
   const versioned = manifests
     .filter(({ manifest }) => hasVersions(manifest.object))
@@ -170,7 +170,7 @@ function unverified({ manifests = [], unread, request }: Facts): readonly Findin
       code: "manifest-unverified",
       severity: "blocker",
       node: undefined,
-      message: `Cannot rule out that talosctl upgrade-k8s downgrades an add-on, because ${listed(failed.map(({ what }) => what).toSorted())} could not be read.`,
+      message: `Cannot rule out that talosctl upgrade-k8s downgrades an add-on, because ${listed(failed.map(({ what }) => what).toSorted())} could not be read: ${first.reason}.`,
       remedy: `${retry} To go without this check: ${allowCommand(request.allow, hazard)}`,
     },
   ];

@@ -99,7 +99,7 @@ describe("engine: the identity of a cluster", function () {
     stage.configure();
     const output = await stage.fails("preview");
     assert.match(output, /CLUSTER_CHANGED/);
-    assert.match(output, /allow: \["cluster-changed"\]/);
+    assert.match(output, /pulumi config set allow '\[.*"cluster-changed"\]'/);
   });
 
   it("keeps the old values on refresh when another cluster answers", async () => {

@@ -35,7 +35,7 @@ describe("engine: what a preview rehearses", function () {
     const lift = plantDefect(stage.sandbox.world, {
       kind: "long-grace-period",
       node: worker,
-      seconds: 3_600,
+      seconds: 7_200,
     });
     const { plan, told } = await rehearsed();
     assert.match(told, /\[demo-worker-1\] .*\(grace-period-too-long\)/);

@@ -172,7 +172,7 @@ describe("engine: secrets that a program passes", function () {
               { webhook: `hooks.example.org/${marker}` },
               { command: printing.join(" ") },
             ],
-            afterRun: { webhook: `https://hooks.example.org/${marker}` },
+            afterRun: `https://hooks.example.org/${marker}`,
           },
           silences: { alertmanager: `anna:${marker}@alerts`, matchers: ["a=b"] },
         },

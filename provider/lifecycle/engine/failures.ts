@@ -1,7 +1,7 @@
 import { catalogue } from "../../errors/catalogue";
 import type { ErrorEntry } from "../../errors/error-entry";
 import { redact } from "../../errors/redact";
-import type { UpgradeError } from "../../errors/upgrade-error";
+import { adviceOf, type UpgradeError } from "../../errors/upgrade-error";
 import type { Mistake } from "../../inputs/mistake";
 import type { Finding, Refusal } from "../../model/plan";
 import { toldOnce } from "../../model/texts";
@@ -45,9 +45,9 @@ export function failuresOfBlockers(findings: readonly Finding[]): Failure[] {
 
 /** The failure of a cluster or file that was looked at. */
 export function failureOfError({ code, values }: UpgradeError): Failure {
-  const { title, why, next }: ErrorEntry = catalogue[code];
+  const { title, why }: ErrorEntry = catalogue[code];
   // Each by itself: with a key that is cut off goes all that follows.
-  return failure(`${title} ${redact(why(values))} ${next(values)} (${code})`);
+  return failure(`${title} ${redact(why(values))} ${adviceOf(code, values)} (${code})`);
 }
 
 /** Whether the cluster was merely away: then a preview goes on with old values. One that turns us away is not. */

@@ -35,7 +35,6 @@ export const everything: Covered = {
 export const unreached: Readonly<Record<string, string>> = {
   // Hazards.
   "cluster-changed": "the state of another cluster, which no story has",
-  "downgrade-manifests": "an outdated bootstrap manifest: test/cases/gitops.test.ts has those",
   // Codes.
   STEP_WITHOUT_EFFECT:
     "a mistake of ours: whatever can keep a step from its effect has its own code",
@@ -50,6 +49,8 @@ export const unreached: Readonly<Record<string, string>> = {
 
 /** Reached by fewer than one story in 300, so it may be missing. Each has a spec of its own. */
 export const rare: readonly string[] = [
+  // Hazards.
+  "downgrade-manifests",
   // Failed checks.
   "cordons-restored",
   "kubelets-reported",
