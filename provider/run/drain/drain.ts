@@ -32,6 +32,8 @@ import { evictableNow } from "./webhook-pods";
 const intervalMs = 1_000;
 const longestPauseMs = 15_000;
 const longestAskedPauseMs = 60_000;
+// After the grace period, the kubelet still has to unmount volumes and delete the pod.
+const cleanUpMs = 30_000;
 // A replacement is ready in less.
 const longHeldMs = 30_000;
 // An operator that replaces one budget by another has both for a moment (Rook: clusterdisruption/osd.go).
@@ -85,7 +87,7 @@ export async function drain(ports: Ports, drain: DrainTask): Promise<void> {
   const others = othersInFlight(drain);
   for (let round = 1; ; round += 1) {
     const hadOthers = othersInFlight(drain) > 0;
-    const outcome = await drainInTime(ports, drain, pauses);
+    const outcome = await drainInTime(ports, drain, { pauses, terminatingSince });
     if (outcome === "drained") return;
     if (outcome === "futile") break;
     if (hadOthers && round <= others) continue;
@@ -111,18 +113,22 @@ export async function drain(ports: Ports, drain: DrainTask): Promise<void> {
 async function areUnderWay(
   { kubernetes, clock }: Ports,
   drain: DrainTask,
-  terminatingSince: Map<string, number>,
+  terminatingSince: ReadonlyMap<string, number>,
 ): Promise<boolean> {
   const pods = await podsToGo(kubernetes, drain);
   if (pods.length === 0) return false;
   const blocking = isForced(drain) ? [] : blockingPdbs(pods, await kubernetes.budgets());
-  const opening = blocking.filter(({ outlook }) => outlook !== "never" && outlook !== "degraded");
+  // The status of a PDB lags behind an eviction that the last poll has made.
+  const hasJustEvicted = pods.some(
+    ({ uid, terminating }) => terminating && !terminatingSince.has(uid),
+  );
+  const opening = blocking.filter(
+    ({ outlook }) => hasJustEvicted || (outlook !== "never" && outlook !== "degraded"),
+  );
   const underWay = pods.filter((pod) => {
     if (!pod.terminating) return opening.some((pdb) => pdb.pods.includes(pod));
-    // It began to terminate during the round in which it was first seen so.
-    const since = terminatingSince.get(pod.uid) ?? clock.now() - drain.settings.timeoutMs / 2;
-    terminatingSince.set(pod.uid, since);
-    return clock.now() - since < (pod.deletionGraceSeconds ?? 0) * 1_000;
+    const elapsedMs = clock.now() - (terminatingSince.get(pod.uid) ?? clock.now());
+    return elapsedMs < (pod.deletionGraceSeconds ?? 0) * 1_000 + cleanUpMs;
   });
   const servesOthers = (pod: PodFacts): boolean =>
     underWay.length > 0 && (drain.webhooks ?? []).some((webhook) => servesWebhook(pod, webhook));
@@ -140,7 +146,11 @@ export function othersInFlight({ inFlight, node }: Pick<DrainTask, "inFlight" | 
 /** `futile`: `force-drain` is allowed, and only PDBs that cannot open hold the remaining pods. */
 type Outcome = "drained" | "futile" | "timed-out";
 
-async function drainInTime(ports: Ports, drain: DrainTask, pauses: Pauses): Promise<Outcome> {
+async function drainInTime(
+  ports: Ports,
+  drain: DrainTask,
+  { pauses, terminatingSince }: { pauses: Pauses; terminatingSince: Map<string, number> },
+): Promise<Outcome> {
   const { node, settings, evicted, replaced, webhooks = [] } = drain;
   const judgeHeld = createJudge(ports, drain, pauses);
   const tellHold = createHoldTeller(ports, node);
@@ -156,6 +166,10 @@ async function drainInTime(ports: Ports, drain: DrainTask, pauses: Pauses): Prom
       if (error !== undefined) return { kind: "hopeless", error };
       const pods = await podsToGo(ports.kubernetes, drain);
       if (pods.length === 0) return { kind: "passed", value: "drained" };
+      for (const { uid, terminating } of pods)
+        if (terminating && !terminatingSince.has(uid)) terminatingSince.set(uid, ports.clock.now());
+      // The PDB may have opened during a pause, so the last poll tries every eviction again.
+      if (ports.clock.now() - started >= settings.timeoutMs) pauses.clear();
       const staying = pods.filter((pod) => !pod.terminating && !evicted.has(pod.uid));
       // A replica of a webhook that never becomes ready must not use up the whole timeout.
       const awaitsReplicas = ports.clock.now() - started < settings.timeoutMs / 2;

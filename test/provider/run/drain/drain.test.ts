@@ -70,6 +70,25 @@ describe("drain", () => {
     });
   }
 
+  for (const opensAtMs of [290_000, 299_900])
+    it(`waits for a pod whose PDB opens ${settings.timeoutMs - opensAtMs} ms before the timeout`, async () => {
+      let evictedAt = Infinity;
+      const { ports, settle } = stageOf({
+        budgets: [buildBudgetFacts({ disruptionsAllowed: 1 })],
+        pods: ({ world: { clock } }) => {
+          if (clock.now() > evictedAt + 25_000) return [];
+          return [evictedAt === Infinity ? buildPodFacts() : stopping(30)];
+        },
+        evict: ({ world: { clock } }) => {
+          if (clock.now() < opensAtMs) return { kind: "refused", reason: "its PDB" };
+          evictedAt = clock.now();
+          return { kind: "accepted" };
+        },
+      });
+      await settle(drain(ports, newTask()));
+      assert.ok(evictedAt <= settings.timeoutMs + 1_000);
+    });
+
   for (const [title, minAvailable, told, error] of [
     [
       "a budget that never gives",
@@ -104,20 +123,20 @@ describe("drain", () => {
     const { ports, settle, asked } = stageOf();
     const task = newTask();
     await assert.rejects(settle(drain(ports, task)), { code: "DRAIN_BLOCKED" });
-    const pauses = asked.slice(1).map(({ at }, index) => at - (asked[index]?.at ?? 0));
+    const pauses = asked.slice(1, -1).map(({ at }, index) => at - (asked[index]?.at ?? 0));
     assert.ok(pauses.length >= 8, `asked ${asked.length} times`);
     assert.ok((pauses[0] ?? 0) < 2_000 && (pauses.at(-1) ?? 0) >= 15_000, pauses.join(" "));
     assert.equal(task.evicted.size, 0);
   });
 
-  it("asks for no eviction before the API wants to be asked again", async () => {
+  it("asks for no eviction before the API wants to be asked again, except for a last try at the timeout", async () => {
     const { ports, settle, asked } = stageOf({
       budgets: [],
       evict: () => ({ kind: "refused", reason: "busy", retryAfterMs: 40_000 }),
     });
     const drained = settle(drain(ports, newTask()));
     await assert.rejects(drained, /\(eviction: busy\)[^]*DRAIN_TIMED_OUT/);
-    for (const [index, { at }] of asked.slice(1).entries())
+    for (const [index, { at }] of asked.slice(1, -1).entries())
       assert.ok(at - (asked[index]?.at ?? 0) >= 40_000);
     assert.ok(asked.length >= 5, `${asked.length} times`);
   });
