@@ -1,5 +1,4 @@
 import assert from "node:assert/strict";
-import { homedir } from "node:os";
 import { join } from "node:path";
 import { parse } from "yaml";
 import { parseRequest } from "../../../provider/inputs/parse-request";
@@ -10,7 +9,9 @@ import { inputContext, leastInputs } from "./least-inputs";
 const read = (yaml: string) =>
   parseRequest({ ...leastInputs, ...(parse(`{ ${yaml} }`) as object) }, inputContext);
 
-const home = (path: string): string => JSON.stringify(join(homedir(), path));
+// The real one may be a temporary directory, in which backups are refused.
+const homeDirectory = "/home/anna";
+const home = (path: string): string => JSON.stringify(join(homeDirectory, path));
 
 // As typed, and what it means.
 const equivalents = rowsOf(String.raw`
@@ -51,6 +52,15 @@ const ambiguous = rowsOf(String.raw`
 `);
 
 describe("arguments as people type them", () => {
+  const { HOME } = process.env;
+  before(() => {
+    process.env["HOME"] = homeDirectory;
+  });
+  after(() => {
+    if (HOME === undefined) delete process.env["HOME"];
+    else process.env["HOME"] = HOME;
+  });
+
   for (const [typed = "", meant = ""] of equivalents) {
     it(`accepts ${typed}`, () => {
       assert.equal(read(meant).kind, "request");
