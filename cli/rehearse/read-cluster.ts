@@ -1,6 +1,9 @@
 import { previewUpgrade } from "../../provider/lifecycle/engine/preview";
 import type { Joints } from "../../provider/lifecycle/joints";
-import { readDurations } from "../../provider/lifecycle/connect/durations-file";
+import {
+  type ClusterDirectory,
+  readDurations,
+} from "../../provider/lifecycle/connect/durations-file";
 import type { Request } from "../../provider/model/request";
 import { defaultDurations } from "../../provider/plan/lines/estimate";
 import { timeOfDay } from "../../provider/ports";
@@ -40,7 +43,11 @@ export async function readCluster(
       ...{ cluster: name, snapshot, plan: planned.plan, request, given },
       ...{ pods, budgets, volumes, durations: {} },
     });
-    const durations = await durationsLike(copy, request, joints);
+    const durations = await durationsLike(
+      copy,
+      { directory: request.backupDirectory, clusterUid: snapshot.clusterUid },
+      joints,
+    );
     return { kind: "read", copy: { ...copy, durations }, items: itemsOf({ findings, tried }) };
   } finally {
     cluster.close();
@@ -49,11 +56,11 @@ export async function readCluster(
 
 async function durationsLike(
   copy: ClusterCopy,
-  { backupDirectory }: Request,
+  location: ClusterDirectory,
   { files }: Pick<Joints, "files">,
 ): Promise<ClusterCopy["durations"]> {
-  const report = await newestReport(backupDirectory, files).catch(() => undefined);
-  const measured = await readDurations(backupDirectory, files);
+  const report = await newestReport(location.directory, files).catch(() => undefined);
+  const measured = await readDurations(location, files);
   const { report: simulated } = await tellStory(copy, { seed: 0, faults: [] });
   // What nobody has measured takes as long as the preview says.
   return calibrated(simulated, { report, durations: { ...defaultDurations, ...measured } });

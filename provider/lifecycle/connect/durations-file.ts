@@ -13,12 +13,18 @@ const schema = z.object({
   workerMs: milliseconds.optional(),
 });
 
+/** A backup directory, which several stacks may share, and the cluster whose files are meant. */
+export interface ClusterDirectory {
+  readonly directory: string;
+  readonly clusterUid: string;
+}
+
 /**
  * What the last run measured, from the folder of its backups: `check` is told nothing of the state. Estimates rest
  * on it and nothing else, so a file that is missing or damaged is none.
  */
 export async function readDurations(
-  directory: string,
+  { directory }: ClusterDirectory,
   files: Pick<Files, "readText">,
 ): Promise<StepDurations> {
   const text = await files.readText(join(directory, name)).catch(() => undefined);
@@ -32,13 +38,17 @@ export async function readDurations(
  * throws.
  */
 export async function writeDurations(
-  directory: string,
+  location: ClusterDirectory,
   measured: StepDurations,
   files: Pick<Files, "readText" | "writeText">,
 ): Promise<void> {
-  const durations = { ...(await readDurations(directory, files)), ...withoutGaps(measured) };
+  const durations = { ...(await readDurations(location, files)), ...withoutGaps(measured) };
   if (Object.keys(durations).length === 0) return;
-  await files.writeText(join(directory, name), `${JSON.stringify(durations, null, 2)}\n`, 0o600);
+  await files.writeText(
+    join(location.directory, name),
+    `${JSON.stringify(durations, null, 2)}\n`,
+    0o600,
+  );
 }
 
 function withoutGaps(durations: z.output<typeof schema> | StepDurations): StepDurations {

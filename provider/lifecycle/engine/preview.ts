@@ -103,7 +103,7 @@ export async function planFor(
   { files, areHooksLeft = false, ...sources }: Pick<Joints, "files"> & Left,
 ): Promise<Planned> {
   const fallbacks = standingFallbacks(snapshot, sources);
-  const context = { ...(await planContext(request, files)), fallbacks, areHooksLeft };
+  const context = { ...(await planContext(request, snapshot, files)), fallbacks, areHooksLeft };
   return makePlan(snapshot, request, context);
 }
 
@@ -173,6 +173,7 @@ export function volumesAhead(talos: TalosInspection): VolumesAhead {
  */
 export async function planContext(
   request: Request,
+  { clusterUid }: Pick<ClusterSnapshot, "clusterUid">,
   files: Pick<Files, "readText">,
 ): Promise<PlanContext> {
   const { profile, supportMatrix, backupDirectory } = request;
@@ -181,7 +182,7 @@ export async function planContext(
     ...(supportMatrix === undefined
       ? {}
       : { additions: await readAdditions(supportMatrix, files) }),
-    durations: await readDurations(backupDirectory, files),
+    durations: await readDurations({ directory: backupDirectory, clusterUid }, files),
   };
 }
 

@@ -23,7 +23,7 @@ import { requireGoingOn, withinWindows } from "../../run/stopping";
 import { goingByEndpoint } from "../connect/endpoint-for-talosctl";
 import { requireLastingBackup } from "../../../backup/folder/lasting-folder";
 import { withAccess } from "../connect/program-access";
-import { readDurations, writeDurations } from "../connect/durations-file";
+import { type ClusterDirectory, readDurations, writeDurations } from "../connect/durations-file";
 import { writeProfileVersions } from "../connect/profile-file";
 import { neededBackups } from "../../record/earlier-runs";
 import { standingFallbacks } from "../../record/fallbacks";
@@ -134,7 +134,8 @@ async function upgradeCluster(call: OpenUpgrade, joints: Joints): Promise<Upgrad
     }
   }
   const { clock, files } = joints;
-  const measured = await readDurations(request.backupDirectory, files);
+  const location = { directory: request.backupDirectory, clusterUid: snapshot.clusterUid };
+  const measured = await readDurations(location, files);
   const longest = Math.max(...Object.values({ ...defaultDurations, ...measured }));
   const changeMs = request.finishInWindow ? longest : 0;
   const stopping = withinWindows(open.stopping, request.maintenanceWindows, { clock, changeMs });
@@ -145,7 +146,7 @@ async function upgradeCluster(call: OpenUpgrade, joints: Joints): Promise<Upgrad
     await requireLastingBackup(request, joints);
   }
   const result = await runUpgrade(open, { snapshot, plan: planned.plan, stopping }, joints);
-  await keepDurations(open, result, joints);
+  await keepDurations({ location, progress: open.progress }, result, joints);
   const outputs = outputsAfterRun(inputs, result, stored, earlier.records);
   if (result.kind === "done") return { id, outputs };
   throw failureAfter({ id, outputs, provider: inputs["__provider"], cause: result.error });
@@ -153,12 +154,12 @@ async function upgradeCluster(call: OpenUpgrade, joints: Joints): Promise<Upgrad
 
 // Estimates are not worth the loss of a run's result.
 async function keepDurations(
-  { request, progress }: OpenUpgrade,
+  { location, progress }: { readonly location: ClusterDirectory; readonly progress: Progress },
   { durations }: RunResult,
   { files }: Joints,
 ): Promise<void> {
   try {
-    await writeDurations(request.backupDirectory, durations, files);
+    await writeDurations(location, durations, files);
   } catch (error) {
     const reason = error instanceof Error ? error.message : String(error);
     progress.warn(`Cannot store the durations of this run for later estimates: ${reason}`);
@@ -182,7 +183,8 @@ async function runUpgrade(
   const { clock, files, restorations, backupStores, toolVersion } = joints;
   const outside = withAccess(joints.outside, cluster.readAccess);
   const { talos, kubernetes } = cluster;
-  const durations = await readDurations(request.backupDirectory, files);
+  const location = { directory: request.backupDirectory, clusterUid: snapshot.clusterUid };
+  const durations = await readDurations(location, files);
   const estimate = (left: Pick<Plan, "hops">) =>
     planDuration(left, { snapshot, request, durations });
   let report: UpgradeReport | undefined;

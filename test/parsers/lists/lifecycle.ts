@@ -72,7 +72,7 @@ export const lifecycleParsers = (): readonly Parser[] => [
   readsJson(
     "readDurations",
     [{ kubernetesMs: 1_000, controlPlaneNodeMs: 2_000.5, workerMs: 3 }],
-    (text) => readDurations("/srv", fileWith(text)),
+    (text) => readDurations({ directory: "/srv", clusterUid: "a" }, fileWith(text)),
   ),
   readsText(
     "readMirrors",

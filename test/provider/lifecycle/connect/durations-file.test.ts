@@ -20,13 +20,20 @@ describe("the durations file", () => {
   });
 
   it("is empty before the first run, also where the folder is not there yet", async () => {
-    assert.deepEqual(await readDurations(folder, systemFiles), {});
-    assert.deepEqual(await readDurations(join(folder, "absent"), systemFiles), {});
+    assert.deepEqual(await readDurations({ directory: folder, clusterUid: "a" }, systemFiles), {});
+    assert.deepEqual(
+      await readDurations({ directory: join(folder, "absent"), clusterUid: "a" }, systemFiles),
+      {},
+    );
   });
 
   it("keeps what a run measured, for its owner only", async () => {
-    await writeDurations(folder, { workerMs: 90_000, kubernetesMs: 240_000 }, systemFiles);
-    assert.deepEqual(await readDurations(folder, systemFiles), {
+    await writeDurations(
+      { directory: folder, clusterUid: "a" },
+      { workerMs: 90_000, kubernetesMs: 240_000 },
+      systemFiles,
+    );
+    assert.deepEqual(await readDurations({ directory: folder, clusterUid: "a" }, systemFiles), {
       workerMs: 90_000,
       kubernetesMs: 240_000,
     });
@@ -34,9 +41,13 @@ describe("the durations file", () => {
   });
 
   it("keeps older values of what the run did not do", async () => {
-    await writeDurations(folder, { workerMs: 90_000 }, systemFiles);
-    await writeDurations(folder, { kubernetesMs: 1_000 }, systemFiles);
-    assert.deepEqual(await readDurations(folder, systemFiles), {
+    await writeDurations({ directory: folder, clusterUid: "a" }, { workerMs: 90_000 }, systemFiles);
+    await writeDurations(
+      { directory: folder, clusterUid: "a" },
+      { kubernetesMs: 1_000 },
+      systemFiles,
+    );
+    assert.deepEqual(await readDurations({ directory: folder, clusterUid: "a" }, systemFiles), {
       workerMs: 90_000,
       kubernetesMs: 1_000,
     });
@@ -45,16 +56,19 @@ describe("the durations file", () => {
   for (const damaged of ["", "{", "[]", "null", '{"workerMs":"soon"}', '{"workerMs":-1}']) {
     it(`takes ${JSON.stringify(damaged)} for nothing, and writes over it`, async () => {
       writeFileSync(join(folder, "durations.json"), damaged);
-      assert.deepEqual(await readDurations(folder, systemFiles), {});
-      await writeDurations(folder, { workerMs: 5 }, systemFiles);
+      assert.deepEqual(
+        await readDurations({ directory: folder, clusterUid: "a" }, systemFiles),
+        {},
+      );
+      await writeDurations({ directory: folder, clusterUid: "a" }, { workerMs: 5 }, systemFiles);
       const text = readFileSync(join(folder, "durations.json"), "utf8");
       assert.deepEqual(JSON.parse(text), { workerMs: 5 });
     });
   }
 
   it("writes nothing where nothing was measured", async () => {
-    await writeDurations(folder, {}, systemFiles);
-    assert.deepEqual(await readDurations(folder, systemFiles), {});
+    await writeDurations({ directory: folder, clusterUid: "a" }, {}, systemFiles);
+    assert.deepEqual(await readDurations({ directory: folder, clusterUid: "a" }, systemFiles), {});
     assert.throws(() => statSync(join(folder, "durations.json")));
   });
 });

@@ -260,14 +260,18 @@ describe("planContext", () => {
   });
 
   const contextOf = (settings: object) =>
-    planContext(buildRequest({ backupDirectory: folder, ...settings }), systemFiles);
+    planContext(
+      buildRequest({ backupDirectory: folder, ...settings }),
+      { clusterUid: "a" },
+      systemFiles,
+    );
 
   it("is empty where the request names no file and nothing was measured", async () => {
     assert.deepEqual(await contextOf({}), { durations: {} });
   });
 
   it("holds what the last run measured", async () => {
-    await writeDurations(folder, { workerMs: 90_000 }, systemFiles);
+    await writeDurations({ directory: folder, clusterUid: "a" }, { workerMs: 90_000 }, systemFiles);
     assert.deepEqual((await contextOf({})).durations, { workerMs: 90_000 });
   });
 
