@@ -59,6 +59,8 @@ const schema = z.object({
       node: z.string().optional(),
     }),
   ),
+  /** What the live cluster has and the simulation lacks, one sentence each. */
+  notSimulated: z.array(z.string()).readonly().optional(),
   /** What an upgrade of the live cluster would do, in its order. */
   plan: z.array(z.string()),
   /** How long one step took in the last upgrade, in milliseconds. */
