@@ -23,6 +23,21 @@ export interface Beginning extends Pick<Track, "of" | "name"> {
   readonly does: string | undefined;
 }
 
+/** Display names of the phases of nodes and workloads. The keys are stored in reports, so their spelling is fixed. */
+export const phaseNames = {
+  waits: "Waiting",
+  drains: "Draining",
+  installs: "Installing",
+  reboots: "Rebooting",
+  settles: "Verifying",
+  pauses: "Unavailable",
+} as const;
+
+/** The display name for `Stretch.does`. Step titles, and phases of a later release, are returned unchanged. */
+export function phaseName(does: string): string {
+  return Object.hasOwn(phaseNames, does) ? phaseNames[does as keyof typeof phaseNames] : does;
+}
+
 /** Milliseconds; up to `now` where it still lasts. */
 export function lengthOf({ from, until }: Pick<Stretch, "from" | "until">, now: number): number {
   return (until === undefined ? now : Date.parse(until)) - Date.parse(from);
