@@ -356,7 +356,8 @@ export interface FileFacts {
 
 /** The files a run reads and writes: backups and the profile. */
 export interface Files {
-  readText(path: string): Promise<string | undefined>;
+  /** Undefined if there is no such file. Refuses a file above `maxBytes`, by default `fileLimits.default`. */
+  readText(path: string, maxBytes?: number): Promise<string | undefined>;
   /** Atomic: temporary name, then rename. */
   writeText(path: string, text: string, mode: number): Promise<void>;
   makeDirectory(path: string, mode: number): Promise<void>;

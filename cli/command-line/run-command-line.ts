@@ -7,6 +7,7 @@ import { adviceOf, UpgradeError } from "../../provider/errors/upgrade-error";
 import type { Mistake } from "../../provider/inputs/mistake";
 import { askPerson, openTerminal, type Terminal } from "./terminal";
 import type { Answer, Command, Given } from "./command";
+import { forTerminal } from "./output";
 import { tellingInLog, tellingOnTerminal } from "./telling";
 import { parseCommandLine, type Program, programName } from "./parse-command-line";
 
@@ -36,7 +37,7 @@ export async function runCommandLine(commands: readonly Command[]): Promise<void
   // Node would print the whole error, with all that it was caused by.
   const crash = new Promise<Answer>((resolve) => {
     process.on("uncaughtException", (error) => {
-      resolve(failed(error, terminal));
+      resolve(escaped(failed(error, terminal)));
     });
   });
   const words = process.argv.slice(2);
@@ -63,10 +64,22 @@ function write(stream: NodeJS.WriteStream, text: string): Promise<void> {
 }
 
 /**
- * Reads the words of a command line, runs what they name, and gives what is to be said, without secrets. Never
- * throws.
+ * Reads the words of a command line, runs what they name, and gives what is to be said, without secrets or
+ * foreign control characters. Never throws.
  */
 export async function answerTo(
+  words: readonly string[],
+  program: Omit<Program, "columns">,
+  terminal: Terminal,
+): Promise<Answer> {
+  return escaped(await dispatch(words, program, terminal));
+}
+
+function escaped({ exitCode, stdout, stderr }: Answer): Answer {
+  return { exitCode, stdout: forTerminal(stdout), stderr: forTerminal(stderr) };
+}
+
+async function dispatch(
   words: readonly string[],
   program: Omit<Program, "columns">,
   terminal: Terminal,

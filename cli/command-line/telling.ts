@@ -1,4 +1,5 @@
 import { redact } from "../../provider/errors/redact";
+import { forTerminal } from "./output";
 
 /** What a command says on stderr while it is still at work. */
 export interface Telling {
@@ -23,6 +24,11 @@ const quietMs = 60_000;
 
 const clearLine = "\r\u001B[K";
 
+const safe = (text: string): string => forTerminal(redact(text));
+
+/** A row is redrawn by counting lines, so it must not contain a newline. */
+const safeRow = (text: string): string => forTerminal(redact(text), { multiline: false });
+
 /** Tells nothing. */
 export const untold: Telling = {
   line: () => undefined,
@@ -40,11 +46,11 @@ export function tellingOnTerminal(stream: Stream): Telling {
     isShown = false;
   };
   // A line that is broken cannot be cleared.
-  const fit = (text: string): string => redact(text).slice(0, (stream.columns ?? 80) - 1);
+  const fit = (text: string): string => safeRow(text).slice(0, (stream.columns ?? 80) - 1);
   return {
     line: (text) => {
       clear();
-      stream.write(`${redact(text)}\n`);
+      stream.write(`${safe(text)}\n`);
     },
     status: (text) => {
       clear();
@@ -69,17 +75,17 @@ export function tellingInLog(stream: Stream, now: () => number): Telling {
   let told: readonly string[] = [];
   return {
     line: (text) => {
-      stream.write(`${redact(text)}\n`);
+      stream.write(`${safe(text)}\n`);
     },
     status: (text) => {
       if (now() - last < quietMs) return;
       last = now();
-      stream.write(`${redact(text)}\n`);
+      stream.write(`${safe(text)}\n`);
     },
     table: (lines) => {
       const news = lines.filter((line) => line !== "" && !told.includes(line));
       told = lines;
-      stream.write(news.map((line) => `${redact(line)}\n`).join(""));
+      stream.write(news.map((line) => `${safeRow(line)}\n`).join(""));
     },
     end: () => undefined,
   };

@@ -1,6 +1,6 @@
-import { styleText } from "node:util";
 import { createInterface } from "node:readline/promises";
 import { redact } from "../../provider/errors/redact";
+import { forTerminal, withColour } from "./output";
 import { type Telling, untold } from "./telling";
 
 /** Where a command is run. */
@@ -56,11 +56,11 @@ const plain: Paint = {
 };
 
 const coloured: Paint = {
-  strong: styled("bold"),
-  faint: styled("dim"),
-  good: styled("green"),
-  doubtful: styled("yellow"),
-  bad: styled("red"),
+  strong: styled(1, 22),
+  faint: styled(2, 22),
+  good: styled(32, 39),
+  doubtful: styled(33, 39),
+  bad: styled(31, 39),
 };
 
 /** The terminal of a process: coloured where a stream is one and neither NO_COLOR nor a dumb terminal forbids it. */
@@ -88,9 +88,9 @@ function paintFor({ isTTY = false }: Stream, variables: Surroundings["variables"
   return isTTY && !isForbidden ? coloured : plain;
 }
 
-function styled(format: Parameters<typeof styleText>[0]): (text: string) => string {
-  // The stream was looked at already; Node's own look would be at stdout, whatever the text is for.
-  return (text) => styleText(format, text, { validateStream: false });
+/** By the SGR codes that switch a style on and off. */
+function styled(on: number, off: number): (text: string) => string {
+  return (text) => withColour(text, [on, off]);
 }
 
 function same(text: string): string {
@@ -109,7 +109,10 @@ export async function askPerson(
         resolve("");
       });
     });
-    const answer = await Promise.race([lines.question(`${redact(question)} [y/N] `), ended]);
+    const answer = await Promise.race([
+      lines.question(`${forTerminal(redact(question))} [y/N] `),
+      ended,
+    ]);
     return /^\s*y(?:es)?\s*$/i.test(answer);
   } finally {
     lines.close();

@@ -70,3 +70,32 @@ export function describeDuration(ms: number): string {
 function join(whole: string, rest: number, unit: string): string {
   return rest === 0 ? whole : `${whole} ${rest} ${unit}`;
 }
+
+/** C0, DEL, C1, bidirectional controls, and the Unicode line and paragraph separators. */
+const controls = /[\p{Cc}\p{Bidi_Control}\p{Zl}\p{Zp}]/gu;
+
+/**
+ * Makes untrusted text safe for a terminal: control characters are shown as JSON escapes (`\u001b`), so JSON stays
+ * valid and keeps its value. The result is a single line, unless `multiline` keeps newlines and tabs.
+ */
+export function printable(text: string, { multiline = false } = {}): string {
+  return (multiline ? text.replaceAll("\r\n", "\n") : text).replace(controls, (control) => {
+    if (control === "\n") return multiline ? control : "\\n";
+    if (control === "\t") return multiline ? control : " ";
+    return `\\u${control.charCodeAt(0).toString(16).padStart(4, "0")}`;
+  });
+}
+
+/**
+ * A copy of JSON data for display, with every string and key made `printable`. Once text is laid out, a newline from
+ * a name cannot be told from one of ours, so data from a file passes through this first.
+ */
+export function printableData<Data>(data: Data): Data {
+  if (typeof data === "string") return printable(data) as Data;
+  if (Array.isArray(data)) return data.map(printableData) as Data;
+  if (typeof data !== "object" || data === null) return data;
+  if (Object.getPrototypeOf(data) !== Object.prototype) return data;
+  return Object.fromEntries(
+    Object.entries(data).map(([key, value]) => [printable(key), printableData(value)]),
+  ) as Data;
+}

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { PassThrough } from "node:stream";
+import { forTerminal } from "../../../cli/command-line/output";
 import { askPerson, openTerminal, plainTerminal } from "../../../cli/command-line/terminal";
 
 const screen = { isTTY: true, columns: 80 };
@@ -18,8 +19,8 @@ describe("openTerminal", () => {
   it("has colours on a terminal", () => {
     assert.deepEqual(colours({}), [true, true]);
     const { stdout } = openTerminal({ directory: "", variables: {}, stdout: screen, stderr: pipe });
-    assert.equal(stdout.bad("x"), "\u001b[31mx\u001b[39m");
-    assert.equal(stdout.strong("x"), "\u001b[1mx\u001b[22m");
+    assert.equal(forTerminal(stdout.bad("x")), "\u001b[31mx\u001b[39m");
+    assert.equal(forTerminal(stdout.strong("x")), "\u001b[1mx\u001b[22m");
   });
 
   it("judges each stream by itself", () => {

@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
 import { createHash } from "node:crypto";
 import {
   chmodSync,
@@ -8,9 +9,11 @@ import {
   readFileSync,
   rmSync,
   statSync,
+  truncateSync,
   utimesSync,
   writeFileSync,
 } from "node:fs";
+import { writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import fc from "fast-check";
@@ -34,6 +37,32 @@ describe("systemFiles", () => {
   });
   afterEach(() => {
     rmSync(folder, { recursive: true, force: true });
+  });
+
+  it("reads a file up to the limit and refuses one byte more", async () => {
+    writeFileSync(at("input"), "12345");
+    assert.equal(await systemFiles.readText(at("input"), 5), "12345");
+    await assert.rejects(systemFiles.readText(at("input"), 4), { code: "EFBIG" });
+  });
+
+  it("refuses a huge file by default", async () => {
+    writeFileSync(at("input"), "");
+    truncateSync(at("input"), 8 * 1024 ** 3);
+    await assert.rejects(systemFiles.readText(at("input")), { code: "EFBIG", message: /4 MiB/ });
+  });
+
+  it("applies the limit to a pipe, which reports no size", async () => {
+    execFileSync("mkfifo", [at("pipe")]);
+    const read = async (maxBytes: number) => {
+      const written = writeFile(at("pipe"), "12345");
+      return systemFiles.readText(at("pipe"), maxBytes).finally(() => written);
+    };
+    assert.equal(await read(5), "12345");
+    await assert.rejects(read(4), { code: "EFBIG" });
+  });
+
+  it("stops reading an endless device", async () => {
+    await assert.rejects(systemFiles.readText("/dev/zero"), { code: "EFBIG" });
   });
 
   it("replaces a text with its mode and leaves nothing beside it", async () => {
