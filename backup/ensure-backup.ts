@@ -31,10 +31,10 @@ export interface GateOptions extends BackupOptions {
  */
 export async function ensureBackup(ports: BackupPorts, options: GateOptions): Promise<BackupState> {
   const { clusterName, talosAuthority, directory, keeping, needed } = options;
-  await clearFailed(ports, { directory, clusterName, needed });
-  const backup = (await reuseBackup(ports, options)) ?? (await takeBackup(ports, options));
   const { clusterUid } = options.subject;
-  await clearRemains(ports, { directory, clusterName, needed });
+  await clearFailed(ports, { directory, clusterName, clusterUid, needed });
+  const backup = (await reuseBackup(ports, options)) ?? (await takeBackup(ports, options));
+  await clearRemains(ports, { directory, clusterName, clusterUid, needed });
   const cluster = { clusterUid, clusterName, talosAuthority };
   await retainBackups(ports, { ...cluster, directory, keeping, needed, accepted: backup.path });
   return backup;

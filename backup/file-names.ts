@@ -15,9 +15,23 @@ export function backupName({ clusterName, revision, takenAt }: BackupName): stri
   return `${safeName(clusterName)}-${String(revision)}-${timeText(takenAt)}`;
 }
 
-/** The base while the revision is not known yet: `<cluster>-<UTC time>`. */
-export function workName(clusterName: string, nowMs: number): string {
-  return `${safeName(clusterName)}-${timeText(nowMs)}`;
+/** Clusters that share a directory may also share a name. */
+export interface NamedCluster {
+  readonly clusterName: string;
+  readonly clusterUid?: string;
+}
+
+/**
+ * The base while the revision is not known yet: `<cluster>.<UID>-<UTC time>`. These files have no manifest, so only
+ * their name says whose they are.
+ */
+export function workName(cluster: NamedCluster, nowMs: number): string {
+  return `${workPrefix(cluster)}${timeText(nowMs)}`;
+}
+
+function workPrefix({ clusterName, clusterUid }: NamedCluster): string {
+  if (clusterUid === undefined) return `${safeName(clusterName)}-`;
+  return `${safeName(clusterName)}.${safeName(clusterUid).slice(0, 36)}-`;
 }
 
 /** A text as part of a file name that every store takes. */
@@ -113,18 +127,23 @@ export const unfinishedKinds = ["bad", "untried", "unproven"] as const;
 export type UnfinishedKind = (typeof unfinishedKinds)[number];
 
 /** What became of a snapshot of this cluster that is no backup; undefined for other files, half-written ones too. */
-export function unfinishedKindOf(name: string, clusterName: string): UnfinishedKind | undefined {
-  const rest = behindCluster(name, clusterName);
+export function unfinishedKindOf(name: string, cluster: NamedCluster): UnfinishedKind | undefined {
+  const rest = behind(name, workPrefix(cluster));
   const ending = /^\d{8}T\d{6}Z\.([a-z]+)(?:\.age)?$/.exec(rest)?.[1];
   return unfinishedKinds.find((kind) => kind === ending);
 }
 
 /** Whether a run of this cluster writes or proves a snapshot under this name, or left one there untried. */
-export function isWorkingFile(name: string, clusterName: string): boolean {
+export function isWorkingFile(name: string, cluster: NamedCluster): boolean {
   const written = halfWrittenName(name);
-  return written === undefined
-    ? /^\d{8}T\d{6}Z\.(?:unproven|untried)(?:\.part|\.age)?$/.test(behindCluster(name, clusterName))
-    : /^(?:\d+-)?\d{8}T\d{6}Z\../.test(behindCluster(written, clusterName));
+  const rest = behind(written ?? name, workPrefix(cluster));
+  if (written === undefined)
+    return /^\d{8}T\d{6}Z\.(?:unproven|untried)(?:\.part|\.age)?$/.test(rest);
+  // A half-written file of a backup has no UID in its name, but is useless to any cluster.
+  return (
+    /^\d{8}T\d{6}Z\../.test(rest) ||
+    /^\d+-\d{8}T\d{6}Z\../.test(behindCluster(written, cluster.clusterName))
+  );
 }
 
 /** The name that a file gets once all of it is written; undefined for files that are whole. */
@@ -134,8 +153,11 @@ export function halfWrittenName(name: string): string | undefined {
 
 /** The rest of a name behind that of its cluster, which keeps `demo-2` apart from `demo`; empty for others. */
 function behindCluster(name: string, clusterName: string): string {
-  const beginning = `${safeName(clusterName)}-`;
-  return name.startsWith(beginning) ? name.slice(beginning.length) : "";
+  return behind(name, `${safeName(clusterName)}-`);
+}
+
+function behind(name: string, prefix: string): string {
+  return name.startsWith(prefix) ? name.slice(prefix.length) : "";
 }
 
 /** Working files that are older were left by a killed process; in milliseconds. */

@@ -15,6 +15,13 @@ export interface BackupManifest {
   readonly members: readonly { readonly name: string; readonly memberId: string }[];
   /** The lowest that ran. */
   readonly versions: { readonly talos: Version; readonly kubernetes: Version };
+  /** The highest that ran, if not all nodes and components ran the same. Undefined in manifests up to 0.2.0. */
+  readonly highestVersions?: BackupManifest["versions"] | undefined;
+  /**
+   * Whether an upgrade took it before its first change, or when it was resumed. Undefined for manual and scheduled
+   * backups, and in manifests up to 0.2.0.
+   */
+  readonly upgrade?: "before" | "resumed" | undefined;
   /** Milliseconds since 1970. */
   readonly takenAt: number;
   /** Version of this package. */
@@ -68,11 +75,13 @@ export function parseManifest(given: string): BackupManifest | undefined {
   const parsed = schema.safeParse(parseJson(given));
   if (!parsed.success) return undefined;
   const { cluster, members, versions, takenAt, tool, etcd, proof, encryption } = parsed.data;
-  const { snapshot, machineConfigurations, sealedTo } = parsed.data;
+  const { snapshot, machineConfigurations, sealedTo, highestVersions, upgrade } = parsed.data;
   return {
     cluster,
     members,
     versions,
+    ...(highestVersions && { highestVersions }),
+    ...(upgrade && { upgrade }),
     takenAt,
     tool,
     etcd: { revision: etcd.revision, keys: etcd.keys },
@@ -95,6 +104,7 @@ const fileName = z.string().regex(/^[A-Za-z0-9_@][A-Za-z0-9._@-]{0,254}$/);
 const whole = z.number().int().nonnegative();
 const hash = z.string().regex(/^[0-9a-f]{64}$/);
 const version = text.refine((value) => parseVersion(value) === value);
+const versions = z.object({ talos: version, kubernetes: version });
 const file = z.object({ name: fileName, size: whole, sha256: hash });
 
 const schema = z.object({
@@ -102,7 +112,10 @@ const schema = z.object({
   version: z.literal(1),
   cluster: z.object({ name: text, uid: text, talosAuthority: hash.optional() }),
   members: z.array(z.object({ name: text, memberId: text })).max(1_000),
-  versions: z.object({ talos: version, kubernetes: version }),
+  versions,
+  // Only labels: a value that this release does not know must not make a backup unreadable.
+  highestVersions: versions.optional().catch(undefined),
+  upgrade: z.enum(["before", "resumed"]).optional().catch(undefined),
   takenAt: z.iso.datetime().transform(Date.parse),
   tool: text,
   etcd: z.object({ revision: whole, keys: whole.optional() }),

@@ -5,7 +5,7 @@ import {
   kubernetesVersionsOf,
   talosVersionsOf,
 } from "../provider/model/snapshot";
-import { lowestVersion } from "../provider/model/version";
+import { highestVersion, lowestVersion, type Version } from "../provider/model/version";
 import type { BackupManifest } from "./manifest";
 
 /** What a backup must know of its cluster. */
@@ -19,6 +19,8 @@ export interface BackupSubject {
   readonly etcd: readonly EtcdView[];
   /** The lowest that run. */
   readonly versions: BackupManifest["versions"];
+  /** Undefined if all nodes and components run the same. */
+  readonly highestVersions?: BackupManifest["highestVersions"];
 }
 
 export function backupSubjectOf(snapshot: ClusterSnapshot): BackupSubject {
@@ -28,21 +30,38 @@ export function backupSubjectOf(snapshot: ClusterSnapshot): BackupSubject {
     nodes,
     unread: unreadable,
     etcd,
-    versions: {
-      talos: lowestVersion(talosVersionsOf(snapshot)) ?? "0.0.0",
-      kubernetes: lowestVersion(kubernetesVersionsOf(snapshot)) ?? "0.0.0",
-    },
+    ...versionRange(talosVersionsOf(snapshot), kubernetesVersionsOf(snapshot)),
   };
+}
+
+/** The lowest of the running versions, and the highest if they are mixed. */
+export function versionRange(
+  talos: readonly Version[],
+  kubernetes: readonly Version[],
+): Pick<BackupSubject, "versions" | "highestVersions"> {
+  const pairOf = (pick: typeof lowestVersion): BackupManifest["versions"] => ({
+    talos: pick(talos) ?? "0.0.0",
+    kubernetes: pick(kubernetes) ?? "0.0.0",
+  });
+  const [versions, highestVersions] = [pairOf(lowestVersion), pairOf(highestVersion)];
+  const isMixed =
+    versions.talos !== highestVersions.talos || versions.kubernetes !== highestVersions.kubernetes;
+  return isMixed ? { versions, highestVersions } : { versions };
 }
 
 /** The part of a manifest that describes the cluster. */
 export function factsOfCluster({
   etcd,
   versions,
+  highestVersions,
   unread,
-}: BackupSubject): Pick<BackupManifest, "members" | "versions"> {
+}: BackupSubject): Pick<BackupManifest, "members" | "versions" | "highestVersions"> {
   const answering = etcd.map(({ node, memberId }) => ({ name: node, memberId }));
-  return { members: [...answering, ...silentMembers(etcd, unread)], versions };
+  return {
+    members: [...answering, ...silentMembers(etcd, unread)],
+    versions,
+    ...(highestVersions && { highestVersions }),
+  };
 }
 
 /** Members that others list but that did not answer. One that never started has no name, and nothing to restore. */

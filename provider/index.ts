@@ -25,6 +25,7 @@ export type {
   LastUpgrade,
   NodeState,
   TalosctlState,
+  UpgradeBackup,
   UpgradeReport,
 } from "./model/state";
 export { defaultLease } from "./inputs/defaults";

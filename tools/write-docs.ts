@@ -134,9 +134,14 @@ function argumentsPage(): string {
     ...["HealthCheckArgs", "HooksArgs", "HookArgs", "SilencesArgs"].map(group("resource")),
     "### Outputs",
     listMembers("resource", "TalosClusterVersion"),
-    ...["NodeState", "LastUpgrade", "BackupState", "FallbackState", "TalosctlState"].map(
-      group("state"),
-    ),
+    ...[
+      "NodeState",
+      "LastUpgrade",
+      "BackupState",
+      "UpgradeBackup",
+      "FallbackState",
+      "TalosctlState",
+    ].map(group("state")),
     group("state")("UpgradeReport"),
     "## ClusterUpgrade",
     "From `pulumi-talos-upgrade/components`. It takes all arguments of TalosClusterVersion, and besides:",

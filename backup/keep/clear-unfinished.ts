@@ -5,15 +5,15 @@ import {
   baseOfPlace,
   isWorkingFile,
   leftoverMs,
+  type NamedCluster,
   unfinishedKindOf,
   unfinishedKinds,
 } from "../file-names";
 
 /** The backup folder of a cluster. */
-interface ClearedFolder {
+interface ClearedFolder extends NamedCluster {
   /** Absolute path. */
   readonly directory: string;
-  readonly clusterName: string;
   /** The bases of backups that an unfinished run may need. Called only where something is to be removed. */
   readonly needed: () => Promise<readonly string[]>;
 }
@@ -31,7 +31,7 @@ export function clearFailed(ports: ClearingPorts, folder: ClearedFolder): Promis
     choose: (files, now) =>
       unfinishedKinds.flatMap((kind) =>
         files
-          .filter(({ name }) => unfinishedKindOf(name, folder.clusterName) === kind)
+          .filter(({ name }) => unfinishedKindOf(name, folder) === kind)
           .filter(({ modified }) => kind !== "unproven" || now - modified >= leftoverMs)
           .toSorted((left, right) => (left.name < right.name ? -1 : 1))
           .slice(0, -1),
@@ -49,8 +49,7 @@ export function clearRemains(ports: ClearingPorts, folder: ClearedFolder): Promi
     why: "it never became a backup, and there is a newer one",
     choose: (files, now) =>
       files.filter(
-        ({ name, modified }) =>
-          now - modified >= leftoverMs && isWorkingFile(name, folder.clusterName),
+        ({ name, modified }) => now - modified >= leftoverMs && isWorkingFile(name, folder),
       ),
   });
 }

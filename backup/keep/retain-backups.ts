@@ -135,8 +135,11 @@ function keptOf(
 function newestOfEachPair(sorted: readonly StoredBackup[]): readonly StoredBackup[] {
   const seen = new Map<string, StoredBackup>();
   for (const backup of sorted) {
-    const { talos, kubernetes } = backup.manifest.versions;
-    const pair = `${talos} ${kubernetes}`;
+    // One with mixed versions must not displace the backup from before that upgrade.
+    const { versions, highestVersions: highest = versions } = backup.manifest;
+    const pair = [versions, highest]
+      .map(({ talos, kubernetes }) => `${talos} ${kubernetes}`)
+      .join();
     if (!seen.has(pair)) seen.set(pair, backup);
   }
   return [...seen.values()];

@@ -21,6 +21,8 @@ export interface BackupOptions extends Omit<ProvingOptions, "base" | "seal"> {
   readonly keeping: Pick<BackupKeeping, "stores" | "required" | "encryption">;
   /** Version of this package. */
   readonly tool: string;
+  /** Undefined for a manual or scheduled backup. */
+  readonly upgrade?: BackupManifest["upgrade"];
 }
 
 /**
@@ -35,7 +37,8 @@ export async function takeBackup(ports: BackupPorts, options: BackupOptions): Pr
   await requireStores(ports, options.keeping);
   if (options.proof === "restore") await options.restorations.assertReady();
   const takenAt = timeOfDay(ports.clock);
-  const base = join(options.directory, workName(options.clusterName, takenAt));
+  const cluster = { clusterName: options.clusterName, clusterUid: options.subject.clusterUid };
+  const base = join(options.directory, workName(cluster, takenAt));
   const taking = { ...options, base, seal };
   return setAsideOnFailure(ports, taking, async () => {
     const proof = await takeProven(ports, taking);
@@ -102,13 +105,14 @@ async function gatherFiles(
 
 function factsOf(
   { proof, takenAt, seal }: ProvenSnapshot,
-  { subject, clusterName, talosAuthority, tool, proof: level, keeping }: BackupOptions,
+  { subject, clusterName, talosAuthority, tool, upgrade, proof: level, keeping }: BackupOptions,
 ): Omit<BackupManifest, "snapshot" | "machineConfigurations"> {
   return {
     cluster: { name: clusterName, uid: subject.clusterUid, talosAuthority },
     ...factsOfCluster(subject),
     takenAt,
     tool,
+    ...(upgrade && { upgrade }),
     etcd: { revision: proof.etcdRevision, keys: proof.keys },
     proof: level,
     encryption: seal === undefined ? "none" : "age",

@@ -2,17 +2,20 @@ import { makeFolder } from "../../backup/folder/backup-folder";
 import type { UpgradeReport } from "../../provider/model/state";
 import type { Files } from "../../provider/ports";
 import { FileError } from "../../provider/ports/file-error";
-import { rehearsalPath } from "../../provider/record/report";
+import { type ClusterDirectory, rehearsalPath } from "../../provider/record/cluster-files";
 
-/** Keeps it beside the backups, so that `report` can show both. Where that is not possible, it is not worth a word. */
+/** Stores a simulated report next to the backups, for `report` to compare with. A failure to write is ignored. */
 export async function keepRehearsal(
-  directory: string,
+  location: ClusterDirectory | string,
   report: UpgradeReport,
   files: Files,
 ): Promise<void> {
+  if (typeof location === "string") return;
+  // The simulated cluster has a UID of its own.
+  const text = JSON.stringify({ ...report, clusterUid: location.clusterUid });
   try {
-    await makeFolder(files, directory);
-    await files.writeText(rehearsalPath(directory), `${JSON.stringify(report)}\n`, 0o600);
+    await makeFolder(files, location.directory);
+    await files.writeText(rehearsalPath(location), `${text}\n`, 0o600);
   } catch (error) {
     if (!(error instanceof FileError)) throw error;
   }

@@ -49,6 +49,17 @@ export interface BackupState {
   problem?: string;
 }
 
+/**
+ * One of the etcd backups of an upgrade: each run takes one. It has the fields of `BackupState`, unless its run left no
+ * report on this machine.
+ */
+export interface UpgradeBackup extends Partial<BackupState> {
+  /** Path or URL of the snapshot. Only the start of its file name if nothing else was recorded. */
+  path: string;
+  /** True for the backup from before the first change; false for one taken when the upgrade was resumed. */
+  beforeUpgrade: boolean;
+}
+
 /** The last run that changed something, finished or not. */
 export interface LastUpgrade {
   from: { talosVersion: Version; kubernetesVersion: Version };
@@ -56,7 +67,10 @@ export interface LastUpgrade {
   /** ISO 8601. */
   started: string;
   finished: string;
+  /** The backup of the last run. After a resumed upgrade, the one from before the upgrade is in `backups`. */
   backup: BackupState | null;
+  /** The backups of all runs of the upgrade, oldest first; absent in state of 0.2.0 and earlier. */
+  backups?: UpgradeBackup[];
   /** Absent in state that an older version wrote. */
   durations?: StepDurations;
 }
@@ -89,6 +103,8 @@ export interface UpgradeReport {
   /** The cluster's name, and the UID of its namespace `kube-system`. */
   cluster: string;
   clusterUid: string;
+  /** The Pulumi project; absent in reports of 0.2.0. */
+  project?: string;
   runs: ReportedRun[];
   /** What was asked for; null where it was not. */
   to: { talosVersion: Version | null; kubernetesVersion: Version | null };
@@ -96,7 +112,10 @@ export interface UpgradeReport {
   tracks: Track[];
   /** What the last look at the whole cluster found. */
   checks: ReportedCheck[];
+  /** The newest backup. */
   backup: BackupState | null;
+  /** The backups of all runs, oldest first; absent in reports of 0.2.0. */
+  backups?: UpgradeBackup[];
   warnings: string[];
 }
 
@@ -107,7 +126,7 @@ export interface ReportedRun {
   ended?: string;
   /** Who started it, and where: `ana@laptop, stack production`. */
   by: string;
-  /** Why it ended early; absent where it did all that was asked for. */
+  /** Why it ended early; absent if it finished. One line, without advice, once a later run has resumed the upgrade. */
   problem?: string;
 }
 

@@ -1,8 +1,7 @@
 import type { Clock, KubernetesApi, KubernetesNodeFacts, TalosApi } from "../ports";
-import type { BackupSubject } from "../../backup/subject";
+import { type BackupSubject, versionRange } from "../../backup/subject";
 import { reachable } from "./whole-cluster";
 import { readEtcdViews } from "./read-etcd-views";
-import { lowestVersion, type Version } from "../model/version";
 
 interface BackupObservationPorts {
   readonly talos: Pick<TalosApi, "etcdStatus" | "etcdMembers" | "etcdAlarms">;
@@ -43,12 +42,10 @@ export async function observeForBackup({
       ...view,
       node: members.find((node) => node.address === address)?.name ?? address,
     })),
-    versions: {
-      talos: lowest(nodes.map(({ talosVersion }) => talosVersion)),
-      kubernetes: lowest(
-        known.flatMap((node) => (nodeOf(node).length === 0 ? [] : node.kubeletVersion)),
-      ),
-    },
+    ...versionRange(
+      nodes.map(({ talosVersion }) => talosVersion),
+      known.flatMap((node) => (nodeOf(node).length === 0 ? [] : node.kubeletVersion)),
+    ),
   };
 }
 
@@ -59,8 +56,4 @@ function nodeOf({ name, addresses, role, osImage }: KubernetesNodeFacts) {
   return address === undefined || talosVersion === undefined
     ? []
     : [{ name, address, role, talosVersion }];
-}
-
-function lowest(versions: readonly Version[]): Version {
-  return lowestVersion(versions) ?? "0.0.0";
 }

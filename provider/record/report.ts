@@ -1,8 +1,11 @@
 import { join } from "node:path";
 import { z } from "zod";
 import { parseJson } from "../model/fields";
-import type { UpgradeReport } from "../model/state";
+import type { ReportedRun, UpgradeReport } from "../model/state";
 import type { Files } from "../ports";
+import { FileError } from "../ports/file-error";
+import { fileLimits } from "../ports/file-limits";
+import { isReportName, rehearsalPath } from "./cluster-files";
 
 const time = z.string().refine((text) => !Number.isNaN(Date.parse(text)));
 const system = z.looseObject({
@@ -11,10 +14,19 @@ const system = z.looseObject({
   schematic: z.string(),
 });
 
+const backup = z.looseObject({
+  path: z.string(),
+  size: z.number(),
+  places: z.array(z.string()).optional(),
+  proof: z.string().optional(),
+  problem: z.string().optional(),
+});
+
 const schema = z.looseObject({
   version: z.literal(1),
   cluster: z.string(),
   clusterUid: z.string(),
+  project: z.string().optional(),
   runs: z
     .array(
       z.looseObject({
@@ -52,7 +64,10 @@ const schema = z.looseObject({
     }),
   ),
   checks: z.array(z.looseObject({ name: z.string(), skipped: z.string().optional() })),
-  backup: z.looseObject({ path: z.string(), size: z.number() }).nullable(),
+  backup: backup.nullable(),
+  backups: z
+    .array(backup.partial({ size: true }).extend({ beforeUpgrade: z.boolean() }))
+    .optional(),
   warnings: z.array(z.string()),
 });
 
@@ -61,43 +76,94 @@ export function readReport(value: unknown): UpgradeReport | undefined {
   return schema.safeParse(value).data as UpgradeReport | undefined;
 }
 
-const names = /^upgrade-\d{8}T\d{6}Z\.json$/;
-
-/** Where the report of an upgrade lies that began then. */
-export function reportPath(directory: string, began: string): string {
-  return join(directory, `upgrade-${began.replace(/[-:]|\.\d+/g, "")}.json`);
+/** A file of the backup directory that is named like a report. */
+export interface ReportFile {
+  readonly path: string;
+  /** Undefined if the file is damaged, too large or unreadable. */
+  readonly report: UpgradeReport | undefined;
 }
 
-/** Where the report of the last rehearsal lies, which was played and not done. */
-export function rehearsalPath(directory: string): string {
-  return join(directory, "rehearsal.json");
-}
-
-/** The last rehearsal of this upgrade; undefined where there was none. Throws what the disk throws. */
-export async function rehearsalOf(
-  { cluster, to }: Pick<UpgradeReport, "cluster" | "to">,
+/** The reports in a directory, newest first: all, or those that may be this cluster's. Throws if it cannot be listed. */
+export async function* reportFiles(
   directory: string,
+  files: Pick<Files, "list" | "readText">,
+  clusterUid?: string,
+): AsyncGenerator<ReportFile> {
+  const found = (await files.list(directory)).filter(({ name }) => isReportName(name, clusterUid));
+  for (const { name } of found.toReversed()) {
+    const path = join(directory, name);
+    yield { path, report: await readReportFile(path, files) };
+  }
+}
+
+async function readReportFile(
+  path: string,
   files: Pick<Files, "readText">,
 ): Promise<UpgradeReport | undefined> {
-  const report = readReport(parseJson((await files.readText(rehearsalPath(directory))) ?? ""));
-  const isSame = report?.cluster === cluster && JSON.stringify(report.to) === JSON.stringify(to);
-  return isSame ? report : undefined;
+  try {
+    return readReport(parseJson((await files.readText(path, fileLimits.report)) ?? ""));
+  } catch (error) {
+    // One bad file, perhaps another cluster's, must not hide the others.
+    if (error instanceof FileError) return undefined;
+    throw error;
+  }
 }
 
-/** The newest in a folder, of this cluster where one is named. Throws what the disk throws. */
+/** The cluster's newest report in a directory. Throws if the directory cannot be listed. */
 export async function newestReport(
   directory: string,
   files: Pick<Files, "list" | "readText">,
   clusterUid?: string,
 ): Promise<UpgradeReport | undefined> {
-  const found = (await files.list(directory)).filter(({ name }) => names.test(name));
-  for (const { name } of found.toReversed()) {
-    const text = await files.readText(join(directory, name));
-    const report = readReport(parseJson(text ?? ""));
+  for await (const { report } of reportFiles(directory, files, clusterUid))
     if (report !== undefined && (clusterUid ?? report.clusterUid) === report.clusterUid)
       return report;
-  }
   return undefined;
+}
+
+/**
+ * The cluster's last rehearsal, if it had the same target versions. The `rehearsal.json` of 0.2.0 never counts: nothing
+ * in it or next to it shows which cluster was rehearsed.
+ */
+export async function rehearsalOf(
+  { clusterUid, to }: Pick<UpgradeReport, "clusterUid" | "to">,
+  directory: string,
+  files: Pick<Files, "readText">,
+): Promise<UpgradeReport | undefined> {
+  const report = await readReportFile(rehearsalPath({ directory, clusterUid }), files);
+  const isSame =
+    report?.clusterUid === clusterUid &&
+    report.to.talosVersion === to.talosVersion &&
+    report.to.kubernetesVersion === to.kubernetesVersion;
+  return isSame ? report : undefined;
+}
+
+/** The most recent report, the first among equals. State and directory can each be behind the other. */
+export function latestOf(reports: readonly UpgradeReport[]): UpgradeReport | undefined {
+  const timeOf = ({ runs }: UpgradeReport): number => {
+    const last = runs.at(-1);
+    return Date.parse(last?.ended ?? last?.began ?? "");
+  };
+  return reports.toSorted((left, right) => timeOf(right) - timeOf(left))[0];
+}
+
+/** The runs, with the error of each resumed one reduced to one line: its advice has been followed. */
+export function withoutStaleAdvice(runs: readonly ReportedRun[]): ReportedRun[] {
+  return runs.map((run, index) =>
+    run.problem === undefined || index === runs.length - 1
+      ? run
+      : { ...run, problem: summaryOf(run.problem) },
+  );
+}
+
+/** Reads the format of `renderError`; other text only loses its line breaks. */
+function summaryOf(problem: string): string {
+  const [cause = ""] = problem.split(/\n(?:Changed so far|Do next|Code): /, 1);
+  const code = /\nCode: (\w+)$/.exec(problem)?.[1];
+  // The reason of RUN_STOPPED repeats its title.
+  const text = code === "RUN_STOPPED" ? cause.replace(/^.*\nWhy: /, "") : cause;
+  const line = text.replace("\nWhy: ", " Why: ").replaceAll("\n", " ");
+  return code === undefined ? line : `${line} (${code})`;
 }
 
 /** Whether the last run did all that was asked for. */

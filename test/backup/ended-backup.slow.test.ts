@@ -61,7 +61,7 @@ describe("a backup that is ended at any of its calls", () => {
     const points = await endEverywhere({
       stride,
       ...(await inFolders("work")),
-      isInClear: (name) => /^demo-[0-9TZ]+\.unproven(\.part)?$/.test(name),
+      isInClear: (name) => /^demo\.[0-9a-f-]+-[0-9TZ]+\.unproven(\.part)?$/.test(name),
     });
     assert.ok(points.length > 15, String(points.length));
   });

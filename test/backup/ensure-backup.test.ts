@@ -59,7 +59,7 @@ async function ensure({ maxAgeMs, at, needed = () => Promise.resolve([]), spoilt
   if (spoilt === "altered")
     await files.writeText(`${folder}/demo-6-young.snapshot`, "etcd of demo-6-yuong", 0o600);
   for (const day of ["20", "21"])
-    files.writeBytes(`${folder}/demo-202611${day}T013000Z.bad`, Buffer.from("bad"));
+    files.writeBytes(`${folder}/demo.${cluster.uid}-202611${day}T013000Z.bad`, Buffer.from("bad"));
   const talosctl: Pick<Talosctl, "etcdSnapshot"> = {
     etcdSnapshot: (_node, path) => {
       files.writeBytes(path, withChecksum(buildEtcdDatabase(77)));
@@ -95,7 +95,7 @@ async function ensure({ maxAgeMs, at, needed = () => Promise.resolve([]), spoilt
   );
   const left = [...files.contents.keys()]
     .filter((path) => /\.(snapshot|bad)$/.test(path))
-    .map((path) => path.slice(`${folder}/demo-`.length))
+    .map((path) => path.replace(`.${cluster.uid}`, "").slice(`${folder}/demo-`.length))
     .sort();
   return { backup, left: left.join(" "), lines: ports.lines.join("\n") };
 }

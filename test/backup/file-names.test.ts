@@ -30,8 +30,9 @@ function table<Value>(
 
 describe("workName", () => {
   it("names cluster and time, and sorts by time", () => {
-    assert.equal(workName("admin@demo", noon), "admin@demo-20261123T120005Z");
-    assert.ok(workName("demo", noon) < workName("demo", noon + 1000));
+    const cluster = { clusterName: "admin@demo", clusterUid: "5f0c" };
+    assert.equal(workName(cluster, noon), "admin@demo.5f0c-20261123T120005Z");
+    assert.ok(workName(cluster, noon) < workName(cluster, noon + 1000));
   });
 
   it("is one harmless file name, whatever the cluster is called", () => {
@@ -41,7 +42,10 @@ describe("workName", () => {
     );
     fc.assert(
       fc.property(names, (name) => {
-        assert.match(workName(name, noon), /^[A-Za-z0-9][A-Za-z0-9._@-]*-20261123T120005Z$/);
+        assert.match(
+          workName({ clusterName: name, clusterUid: name }, noon),
+          /^[A-Za-z0-9][A-Za-z0-9._@-]*-20261123T120005Z$/,
+        );
       }),
     );
   });

@@ -64,11 +64,11 @@ describe("engine: a journey over several hops", function () {
   });
 
   it("keeps what it measured for the next estimate", async () => {
-    const { lastUpgrade } = await stage.engine.outputs("dev");
+    const { lastUpgrade, clusterUid } = await stage.engine.outputs("dev");
     const { durations } = lastUpgrade as { durations: Record<string, number> };
     const kinds = ["controlPlaneNodeMs", "kubernetesMs", "workerMs"];
     assert.deepEqual(Object.keys(durations).toSorted(), kinds);
-    const file = join(stage.engine.folder, "backups", "durations.json");
+    const file = join(stage.engine.folder, "backups", `durations-${String(clusterUid)}.json`);
     assert.deepEqual(JSON.parse(readFileSync(file, "utf8")), durations);
   });
 });

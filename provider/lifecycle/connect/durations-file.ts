@@ -1,10 +1,15 @@
 import { join } from "node:path";
 import { z } from "zod";
+import { manifestEnding } from "../../../backup/file-names";
+import { parseManifest } from "../../../backup/manifest";
 import { parseJson } from "../../model/fields";
 import type { StepDurations } from "../../model/state";
 import type { Files } from "../../ports";
+import { type ClusterDirectory, durationsPath } from "../../record/cluster-files";
+import { reportFiles } from "../../record/report";
 
-const name = "durations.json";
+export type { ClusterDirectory };
+
 const milliseconds = z.number().positive();
 
 const schema = z.object({
@@ -13,42 +18,53 @@ const schema = z.object({
   workerMs: milliseconds.optional(),
 });
 
-/** A backup directory, which several stacks may share, and the cluster whose files are meant. */
-export interface ClusterDirectory {
-  readonly directory: string;
-  readonly clusterUid: string;
-}
+type Reading = Pick<Files, "list" | "readText">;
 
 /**
- * What the last run measured, from the folder of its backups: `check` is told nothing of the state. Estimates rest
- * on it and nothing else, so a file that is missing or damaged is none.
+ * What the cluster's last runs measured. It is kept in the backup directory because `check` gets no state. Only
+ * estimates depend on it, so a missing or damaged file counts as empty.
  */
 export async function readDurations(
-  { directory }: ClusterDirectory,
-  files: Pick<Files, "readText">,
+  location: ClusterDirectory,
+  files: Reading,
 ): Promise<StepDurations> {
-  const text = await files.readText(join(directory, name)).catch(() => undefined);
-  if (text === undefined) return {};
-  const parsed = schema.safeParse(parseJson(text));
-  return parsed.success ? withoutGaps(parsed.data) : {};
+  const own = await readFile(durationsPath(location), files);
+  if (own !== undefined) return own;
+  // Up to 0.2.0 all clusters of a directory wrote this one file.
+  const shared = await readFile(join(location.directory, "durations.json"), files);
+  if (shared === undefined) return {};
+  return (await isOnlyCluster(location, files).catch(() => false)) ? shared : {};
 }
 
-/**
- * Keeps what a run measured; kinds of steps that it did not make keep their older value. Throws what the disk
- * throws.
- */
+/** Stores what a run measured. Step kinds that it did not run keep their value. Throws FileError. */
 export async function writeDurations(
   location: ClusterDirectory,
   measured: StepDurations,
-  files: Pick<Files, "readText" | "writeText">,
+  files: Reading & Pick<Files, "writeText">,
 ): Promise<void> {
   const durations = { ...(await readDurations(location, files)), ...withoutGaps(measured) };
   if (Object.keys(durations).length === 0) return;
-  await files.writeText(
-    join(location.directory, name),
-    `${JSON.stringify(durations, null, 2)}\n`,
-    0o600,
-  );
+  await files.writeText(durationsPath(location), `${JSON.stringify(durations, null, 2)}\n`, 0o600);
+}
+
+async function readFile(path: string, files: Reading): Promise<StepDurations | undefined> {
+  const text = await files.readText(path).catch(() => undefined);
+  const durations = schema.safeParse(parseJson(text ?? "")).data;
+  return durations && withoutGaps(durations);
+}
+
+/** Whether the directory has reports or backup manifests, and all are this cluster's. An unreadable one may not be. */
+async function isOnlyCluster(
+  { directory, clusterUid }: ClusterDirectory,
+  files: Reading,
+): Promise<boolean> {
+  const owners = new Set<string | undefined>();
+  for await (const { report } of reportFiles(directory, files)) owners.add(report?.clusterUid);
+  for (const { name } of await files.list(directory)) {
+    if (!name.endsWith(manifestEnding)) continue;
+    owners.add(parseManifest((await files.readText(join(directory, name))) ?? "")?.cluster.uid);
+  }
+  return owners.size === 1 && owners.has(clusterUid);
 }
 
 function withoutGaps(durations: z.output<typeof schema> | StepDurations): StepDurations {

@@ -2,12 +2,20 @@ import { basename, dirname, join } from "node:path";
 import { redact } from "../../errors/redact";
 import type { Request } from "../../model/request";
 import type { ClusterSnapshot } from "../../model/snapshot";
-import type { NodeSystem, ReportedNode, ReportedRun, UpgradeReport } from "../../model/state";
+import type {
+  BackupState,
+  NodeSystem,
+  ReportedNode,
+  ReportedRun,
+  UpgradeReport,
+} from "../../model/state";
 import { toLiveState } from "../../observe/summary";
 import type { Reporter } from "../../ports";
+import { reportPath } from "../../record/cluster-files";
 import { holderOf } from "../../record/lease";
-import { isDone, newestReport, reportPath } from "../../record/report";
+import { isDone, latestOf, reportFiles, withoutStaleAdvice } from "../../record/report";
 import { followRun, type Timeline, timeText } from "../../record/timeline";
+import { earlierBackups, type UnfinishedRun, withBackup } from "../../record/upgrade-backups";
 import type { RunResult } from "../../run/run-result";
 import type { Joints } from "../joints";
 
@@ -21,6 +29,8 @@ interface ReportedUpgrade {
   readonly reporter: Reporter;
   /** It goes on with an upgrade that did not end well. */
   readonly isResumed: boolean;
+  /** What the Lease records of the runs that did not finish. */
+  readonly unfinished?: readonly UnfinishedRun[];
   /** What state tells of the upgrade before. */
   readonly stored: UpgradeReport | undefined;
 }
@@ -28,6 +38,8 @@ interface ReportedUpgrade {
 export interface ReportKeeping extends Pick<Timeline, "reporter" | "rows"> {
   /** As the first run of the upgrade found them. */
   readonly nodes: readonly ReportedNode[];
+  /** Records the backup as soon as it exists, so that the report of a killed run names it. */
+  noteBackup(backup: BackupState | undefined): void;
   /** Notes how the run ended, and gives the whole. Never throws. */
   end(result: RunResult): Promise<UpgradeReport>;
 }
@@ -41,14 +53,17 @@ export async function keepReport(
   { files, clock }: Pick<Joints, "files" | "clock">,
 ): Promise<ReportKeeping> {
   const { request, snapshot, reporter } = upgrade;
-  const directory = request.backupDirectory;
-  const earlier = upgrade.isResumed ? await unfinishedReport(upgrade, files) : undefined;
+  const location = { directory: request.backupDirectory, clusterUid: snapshot.clusterUid };
+  const resumed = upgrade.isResumed ? await unfinishedReport(upgrade, files) : undefined;
+  const earlier = resumed?.report;
+  // urn:pulumi:<stack>::<project>::…
+  const project = request.urn?.split("::")[1];
   const run: ReportedRun = {
     began: timeText(clock.now()),
     by: holderOf(upgrade).replace(/, process \d+$/, ""),
   };
-  const runs = [...(earlier?.runs ?? []), run];
-  const path = reportPath(directory, runs[0]?.began ?? run.began);
+  const runs = withoutStaleAdvice([...(earlier?.runs ?? []), run]);
+  const path = resumed?.path ?? reportPath(location, runs[0]?.began ?? run.began);
   if (earlier !== undefined) await removeHalves(path, files).catch(() => undefined);
   let isToBeWritten = false;
   let written = Promise.resolve();
@@ -70,6 +85,7 @@ export async function keepReport(
     version: 1,
     cluster: upgrade.cluster,
     clusterUid: snapshot.clusterUid,
+    ...(project !== undefined && { project }),
     runs,
     to: {
       talosVersion: request.talosVersion ?? null,
@@ -79,13 +95,21 @@ export async function keepReport(
     tracks: timeline.tracks,
     checks: [],
     backup: earlier?.backup ?? null,
+    backups: earlierBackups(earlier, upgrade.unfinished ?? []),
     warnings: timeline.warnings,
+  };
+  const noteBackup = (backup: BackupState | undefined): void => {
+    if (backup === undefined || backup === report.backup) return;
+    report.backup = backup;
+    report.backups = withBackup(report.backups ?? [], backup);
+    save();
   };
   timeline.warnings.unshift(...(earlier?.warnings ?? []));
   return {
     reporter: timeline.reporter,
     rows: timeline.rows,
     nodes: report.nodes,
+    noteBackup,
     end: async (result) => {
       run.ended = timeText(clock.now());
       if (result.kind === "failed") run.problem = redact(result.error.message);
@@ -95,7 +119,7 @@ export async function keepReport(
         node.after = now === undefined ? null : systemOf(now);
       }
       report.checks = [...result.checks];
-      report.backup = result.backup ?? report.backup;
+      noteBackup(result.backup);
       save();
       await written;
       return report;
@@ -103,17 +127,35 @@ export async function keepReport(
   };
 }
 
-/** Of the same cluster, from the folder of the backups, else from state. */
+interface ResumedReport {
+  readonly report: UpgradeReport;
+  /** Undefined if this machine has no file of it. */
+  readonly path: string | undefined;
+}
+
+/** The cluster's latest report, from the backup directory or from state, if its upgrade is unfinished. */
 async function unfinishedReport(
-  { request, snapshot, stored }: ReportedUpgrade,
+  { request, snapshot: { clusterUid }, stored }: ReportedUpgrade,
   files: Joints["files"],
-): Promise<UpgradeReport | undefined> {
-  const { clusterUid } = snapshot;
-  const found = await newestReport(request.backupDirectory, files, clusterUid).catch(
+): Promise<ResumedReport | undefined> {
+  const onDisk = await newestFile(request.backupDirectory, files, clusterUid).catch(
     () => undefined,
   );
-  const report = found ?? stored;
-  return report === undefined || isDone(report) ? undefined : report;
+  const inState = stored?.clusterUid === clusterUid ? stored : undefined;
+  const report = latestOf([onDisk?.report ?? [], inState ?? []].flat());
+  if (report === undefined || isDone(report)) return undefined;
+  const isSameUpgrade = onDisk?.report.runs[0]?.began === report.runs[0]?.began;
+  return { report, path: isSameUpgrade ? onDisk?.path : undefined };
+}
+
+async function newestFile(
+  directory: string,
+  files: Joints["files"],
+  clusterUid: string,
+): Promise<ResumedReport | undefined> {
+  for await (const { path, report } of reportFiles(directory, files, clusterUid))
+    if (report?.clusterUid === clusterUid) return { path, report };
+  return undefined;
 }
 
 /** What a killed run was writing: nobody else writes this report while we hold the lease. */

@@ -2,6 +2,7 @@ import { z } from "zod";
 import type { Fallback } from "../../model/fallback";
 import type { ClusterSnapshot } from "../../model/snapshot";
 import type { LastUpgrade, LiveState, NodeState, UpgradeReport } from "../../model/state";
+import { lowestVersion, parseVersion } from "../../model/version";
 import { lowestVersions, toLiveState } from "../../observe/summary";
 import type { LeaseRecord } from "../../record/lease-record";
 import { readReport } from "../../record/report";
@@ -69,15 +70,39 @@ function fallbacksAfter(
 }
 
 /** The whole upgrade, with the part that ended early. Undefined for a run that took no backup and changed nothing. */
-function lastUpgradeOf(facts: RunFacts, begun: LastUpgrade | null): LastUpgrade | undefined {
-  if (facts.backup === undefined && facts.changed.length === 0) return undefined;
+function lastUpgradeOf(
+  facts: RunFacts & Pick<SeenCluster, "report">,
+  begun: LastUpgrade | null,
+): LastUpgrade | undefined {
+  const { report } = facts;
+  const backups = report?.backups ?? [];
+  const isIdle = facts.backup === undefined && facts.changed.length === 0;
+  if (isIdle && backups.length === 0) return undefined;
+  const start = begun ?? startOfKilledRun(report);
   return {
-    from: begun?.from ?? lowestVersions(facts.before),
+    from: start?.from ?? lowestVersions(facts.before),
     to: lowestVersions(facts.snapshot),
-    started: begun?.started ?? new Date(facts.started).toISOString(),
+    started: start?.started ?? new Date(facts.started).toISOString(),
     finished: new Date(facts.finished).toISOString(),
-    backup: facts.backup ?? null,
-    durations: facts.durations,
+    backup: facts.backup ?? report?.backup ?? null,
+    ...(backups.length > 0 && { backups }),
+    durations: isIdle ? (begun?.durations ?? {}) : facts.durations,
+  };
+}
+
+/** A killed run stores no state: only the report knows where the upgrade started. */
+function startOfKilledRun(
+  report: UpgradeReport | undefined,
+): Pick<LastUpgrade, "from" | "started"> | undefined {
+  const [first, second] = report?.runs ?? [];
+  const before = report?.nodes.map((node) => node.before) ?? [];
+  const lowest = (key: "talosVersion" | "kubeletVersion") =>
+    lowestVersion(before.flatMap((system) => parseVersion(system[key]) ?? []));
+  const [talosVersion, kubernetesVersion] = [lowest("talosVersion"), lowest("kubeletVersion")];
+  if (!first || !second || !talosVersion || !kubernetesVersion) return undefined;
+  return {
+    from: { talosVersion, kubernetesVersion },
+    started: new Date(first.began).toISOString(),
   };
 }
 

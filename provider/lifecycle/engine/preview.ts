@@ -174,7 +174,7 @@ export function volumesAhead(talos: TalosInspection): VolumesAhead {
 export async function planContext(
   request: Request,
   { clusterUid }: Pick<ClusterSnapshot, "clusterUid">,
-  files: Pick<Files, "readText">,
+  files: Pick<Files, "list" | "readText">,
 ): Promise<PlanContext> {
   const { profile, supportMatrix, backupDirectory } = request;
   return {

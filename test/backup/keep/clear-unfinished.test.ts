@@ -3,7 +3,7 @@ import { clearFailed, clearRemains } from "../../../backup/keep/clear-unfinished
 import { disk, folder } from "../stored-backups";
 
 const dayMs = 86_400_000;
-const at = (day: number, ending: string, cluster = "demo") =>
+const at = (day: number, ending: string, cluster = "demo.5f0c") =>
   `${cluster}-202611${String(day)}T013000Z${ending}`;
 
 interface Case {
@@ -26,7 +26,7 @@ function itClears(clear: typeof clearFailed, what: string, cases: readonly Case[
     const broken = { list: () => Promise.reject(new Error("the disk is gone")) };
     await clear(
       { ...ports, files: { ...ports.files, ...(list ? {} : broken) } },
-      { directory: folder, clusterName: "demo", needed },
+      { directory: folder, clusterName: "demo", clusterUid: "5f0c", needed },
     );
     const stays = [...ports.files.contents.keys()].map((path) => path.slice(folder.length + 1));
     return { stays, lines: ports.lines };
@@ -66,7 +66,10 @@ describe("clearFailed", () => {
   const killed = [21, 22, 23].map((day) => at(day, ".unproven"));
   const bad = [21, 22, 23].map((day) => at(day, ".bad"));
   const ofOthers = [
-    ...[21, 22].map((day) => at(day, ".bad", "demo-2")),
+    // Another name, the same name with another UID, and a name without a UID as 0.2.0 wrote it.
+    ...["demo-2.5f0c", "demo.77aa", "demo"].flatMap((cluster) =>
+      [21, 22].map((day) => at(day, ".bad", cluster)),
+    ),
     "demo-7-20261121T013000Z.snapshot",
     at(21, ".unproven"),
     "demo-notes.bad",
@@ -121,7 +124,9 @@ describe("clearRemains", () => {
     at(23, ".cp-1.machine-configuration.yaml", "demo-7"),
     at(23, ".cp-1.machine-configuration.yaml.age", "demo-8"),
     at(23, ".bad"),
-    at(23, ".unproven", "demo-2"),
+    at(23, ".unproven", "demo-2.5f0c"),
+    at(23, ".untried", "demo.77aa"),
+    at(23, ".untried", "demo"),
     at(23, ".snapshot", "demo-2-9"),
     `.${at(23, ".snapshot.0123456789ab.part", "demo-2-9")}`,
     at(23, ".unproven", "other"),

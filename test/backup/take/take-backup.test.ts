@@ -125,7 +125,7 @@ const comparedAt = (revision: number): Partial<BackupOptions> => ({
   countObjects: () => Promise.resolve([{ resource: "pods", count: 0, revision }]),
 });
 
-const work = "demo-20261123T013000Z";
+const work = `demo.${buildSnapshot().clusterUid}-20261123T013000Z`;
 
 describe("takeBackup", () => {
   it("leaves one proven file with its revision in its name", async () => {

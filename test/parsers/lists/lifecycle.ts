@@ -65,7 +65,10 @@ function propertiesIn(text: string): Readonly<Record<string, unknown>> {
   return typeof value === "object" && value !== null ? (value as Record<string, unknown>) : {};
 }
 
-const fileWith = (text: string) => ({ readText: () => Promise.resolve(text) });
+const fileWith = (text: string) => ({
+  readText: () => Promise.resolve(text),
+  list: () => Promise.resolve([]),
+});
 
 export const lifecycleParsers = (): readonly Parser[] => [
   readsJson("readStoredState", [outputs], (text) => useState(propertiesIn(text))),

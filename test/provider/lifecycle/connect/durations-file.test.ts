@@ -37,7 +37,7 @@ describe("the durations file", () => {
       workerMs: 90_000,
       kubernetesMs: 240_000,
     });
-    assert.equal(statSync(join(folder, "durations.json")).mode & 0o777, 0o600);
+    assert.equal(statSync(join(folder, "durations-a.json")).mode & 0o777, 0o600);
   });
 
   it("keeps older values of what the run did not do", async () => {
@@ -55,13 +55,13 @@ describe("the durations file", () => {
 
   for (const damaged of ["", "{", "[]", "null", '{"workerMs":"soon"}', '{"workerMs":-1}']) {
     it(`takes ${JSON.stringify(damaged)} for nothing, and writes over it`, async () => {
-      writeFileSync(join(folder, "durations.json"), damaged);
+      writeFileSync(join(folder, "durations-a.json"), damaged);
       assert.deepEqual(
         await readDurations({ directory: folder, clusterUid: "a" }, systemFiles),
         {},
       );
       await writeDurations({ directory: folder, clusterUid: "a" }, { workerMs: 5 }, systemFiles);
-      const text = readFileSync(join(folder, "durations.json"), "utf8");
+      const text = readFileSync(join(folder, "durations-a.json"), "utf8");
       assert.deepEqual(JSON.parse(text), { workerMs: 5 });
     });
   }
@@ -69,6 +69,6 @@ describe("the durations file", () => {
   it("writes nothing where nothing was measured", async () => {
     await writeDurations({ directory: folder, clusterUid: "a" }, {}, systemFiles);
     assert.deepEqual(await readDurations({ directory: folder, clusterUid: "a" }, systemFiles), {});
-    assert.throws(() => statSync(join(folder, "durations.json")));
+    assert.throws(() => statSync(join(folder, "durations-a.json")));
   });
 });

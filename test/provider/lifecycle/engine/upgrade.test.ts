@@ -68,6 +68,7 @@ describe("upgrade", () => {
       started: "2026-11-23T10:00:00.000Z",
       finished: "2026-11-23T10:01:00.000Z",
       backup,
+      backups: [{ ...backup, beforeUpgrade: true }],
       durations: {},
     });
   });
@@ -87,7 +88,11 @@ describe("upgrade", () => {
       throw new Error("killed");
     };
     await assert.rejects(start(request), /killed/);
-    const half = join(world.folder, "backups", ".upgrade-20261123T100000Z.json.0123456789ab.part");
+    const half = join(
+      world.folder,
+      "backups",
+      `.upgrade-20261123T100000Z-${clusterUid}.json.0123456789ab.part`,
+    );
     writeFileSync(half, "");
     world.run = run;
     const { outputs } = await start(request);
@@ -109,7 +114,7 @@ describe("upgrade", () => {
       ["1.12.0", "1.13.0"],
     );
     assert.equal(existsSync(half), false);
-    const file = join(world.folder, "backups", "upgrade-20261123T100000Z.json");
+    const file = join(world.folder, "backups", `upgrade-20261123T100000Z-${clusterUid}.json`);
     assert.deepEqual(JSON.parse(readFileSync(file, "utf8")), report(outputs));
     // With nothing to do it stays what it was.
     assert.deepEqual(report((await start(request, outputs)).outputs), report(outputs));
