@@ -112,6 +112,7 @@ function play(copy: ClusterCopy, seed: number): Stage {
     {
       ...{ talosVersion, kubernetesVersion, seed },
       clusterName: copy.cluster,
+      controllerLagMs: 100,
       controlPlanes: copy.nodes.filter(({ role }) => role === "controlplane").length,
       workers: copy.nodes.filter(({ role }) => role === "worker").length,
       nodes: copy.nodes.map(({ labels: _, unschedulable: __, leadsEtcd: ___, ...node }) => node),
@@ -138,7 +139,14 @@ function play(copy: ClusterCopy, seed: number): Stage {
   ] as const;
   const reads = {
     talos: changed(simulated.talos, machineReads),
-    kubernetes: changed(simulated.kubernetes, ["nodes", "systemPods", "podsOnNode", "workload"]),
+    kubernetes: changed(simulated.kubernetes, [
+      "nodes",
+      "systemPods",
+      "podsOnNode",
+      "podsIn",
+      "budgets",
+      "workload",
+    ]),
   };
   const ports = { ...simulated, ...reads, clock: quickClock(simulated.clock, pace) };
   const { look } = changed({ look: () => observe(ports, request) }, ["look"]);

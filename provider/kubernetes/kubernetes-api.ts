@@ -105,7 +105,11 @@ function podCalls(client: Client, read: ReadCluster) {
       );
       const namespaces = madeOf(listBudgets, () => [...new Set(budgets.map(namespaceOf))]);
       const pods = await Promise.all(namespaces.map((namespace) => podsOf(namespace, read)));
-      return madeOf(listBudgets, () => budgets.map((budget) => budgetFacts(budget, pods.flat())));
+      return madeOf(listBudgets, () =>
+        budgets.map((budget) =>
+          budgetFacts(budget, pods[namespaces.indexOf(namespaceOf(budget))] ?? []),
+        ),
+      );
     },
     evict: async (pod) => evict(await client(), pod),
     deletePod: async (pod) => deletePod(await client(), pod),

@@ -9,6 +9,7 @@ import {
   inventoryOf,
   withInventoryMark,
 } from "./kubernetes/bootstrap-manifests";
+import { indexChanges } from "./kubernetes/change-index";
 import { recordingStore } from "./kubernetes/recording-store";
 import { createSecrets } from "./machine-configuration/render";
 import { createNode } from "./node/create-node";
@@ -72,6 +73,7 @@ export const defaultWorldOptions: WorldOptions = {
   hasEtcdVolume: false,
   workloads: [{ namespace: "default", name: "web", replicas: 3, minAvailable: 2 }],
   etcdWritesBetweenLooks: 0,
+  controllerLagMs: 0,
   clientAccess: { roles: ["os:admin"], validForMs: 10 * 365 * 24 * 3_600_000 },
   durations: defaultDurations,
   seed: 1,
@@ -171,6 +173,7 @@ function internalsFor(world: World, store: MemoryObjectStore): Internals {
     podReadyAt: new Map(),
     podGoneAt: new Map(),
     writes: 0,
+    changes: indexChanges(store),
     seenBy: new Map(),
     reconcile: () => {
       reconcile(world);

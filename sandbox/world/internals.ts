@@ -1,3 +1,4 @@
+import type { ChangeIndex } from "./kubernetes/change-index";
 import type { MemoryObjectStore } from "./object-store";
 import type { EtcdData, World, WorldChange, WorldNode } from "./types";
 
@@ -19,6 +20,7 @@ export interface Internals {
   readonly podGoneAt: Map<string, number>;
   /** Counts the writes of objects that controllers look at. */
   writes: number;
+  readonly changes: ChangeIndex;
   /** How many writes there had been when a controller began its last look. */
   readonly seenBy: Map<(world: World) => void, number>;
   /** Lets every controller look at everything. Without etcd quorum they catch up later. */
@@ -67,7 +69,7 @@ export function requestReconcile(world: World): void {
   const inside = internalsOf(world);
   if (inside.isReconcileDue) return;
   inside.isReconcileDue = true;
-  world.clock.after(0, () => {
+  world.clock.after(world.options.controllerLagMs, () => {
     inside.isReconcileDue = false;
     inside.reconcile();
   });

@@ -12,8 +12,8 @@ export interface MemoryObjectStore extends ObjectStore {
   write(object: KubernetesObject): KubernetesObject;
   /** Replaces all objects without a write. Watchers are told the difference. */
   replaceAll(objects: readonly KubernetesObject[]): void;
-  /** Called after every change, with the kind of the object. */
-  onChange(listener: (kind: string) => void): void;
+  /** Called after every change, with the kind of the object. The object is not copied: only to read. */
+  onChange(listener: (kind: string, event: ObjectEvent) => void): void;
 }
 
 /** Where the store gets its numbers, names and time from. */
@@ -108,11 +108,11 @@ export function memoryObjectStore(source: StoreSource): MemoryObjectStore {
 function audience(): Pick<MemoryObjectStore, "onChange" | "watch"> & {
   readonly tell: (type: ObjectEvent["type"], object: KubernetesObject) => void;
 } {
-  const changeListeners: ((kind: string) => void)[] = [];
+  const changeListeners: ((kind: string, event: ObjectEvent) => void)[] = [];
   const listeners = new Set<(event: ObjectEvent) => void>();
   return {
     tell(type, object) {
-      for (const listener of changeListeners) listener(object.kind);
+      for (const listener of changeListeners) listener(object.kind, { type, object });
       for (const listener of [...listeners]) listener({ type, object: copyJson(object) });
     },
     onChange: (listener) => void changeListeners.push(listener),
@@ -222,11 +222,9 @@ export function objectsOfKind(): ObjectsOfKind {
   // Most calls only find: two short names are found several times as fast as one that is put together for it.
   const byNamespace = new Map<string, Map<string, KubernetesObject>>();
   const lists = new Map<string | undefined, readonly KubernetesObject[]>();
-  const makeList = (namespace: string | undefined): readonly KubernetesObject[] => {
-    const all = [...inOrder.values()];
-    if (namespace === undefined) return all;
-    return all.filter(({ metadata }) => metadata.namespace === namespace);
-  };
+  const makeList = (namespace: string | undefined): readonly KubernetesObject[] => [
+    ...((namespace === undefined ? inOrder : byNamespace.get(namespace))?.values() ?? []),
+  ];
   const forget = (namespace: string | undefined): void => {
     lists.delete(undefined);
     lists.delete(namespace);

@@ -74,7 +74,7 @@ export function reconcile(world: World): void {
     reconcileCordons(world);
     unlessSeen(world, reconcileTaints);
     reconcileStaticPods(world);
-    unlessSeen(world, reconcileOrphans);
+    unlessSeen(world, reconcileOrphans, internalsOf(world).changes.orphaning());
     unlessSeen(world, reconcileDaemonSets);
     unlessSeen(world, reconcileDeployments);
     unlessSeen(world, reconcileStatefulSets);
@@ -88,8 +88,12 @@ export function reconcile(world: World): void {
 }
 
 /** Skips a controller that only looks at objects while none was written. */
-function unlessSeen(world: World, controller: (world: World) => void): void {
-  const { writes, seenBy } = internalsOf(world);
+function unlessSeen(
+  world: World,
+  controller: (world: World) => void,
+  writes = internalsOf(world).writes,
+): void {
+  const { seenBy } = internalsOf(world);
   if (seenBy.get(controller) === writes) return;
   seenBy.set(controller, writes);
   controller(world);

@@ -114,6 +114,8 @@ export interface WorldOptions {
   readonly workloads: readonly WorkloadOptions[];
   /** How many entries clients write to etcd between any two looks at one of its members. */
   readonly etcdWritesBetweenLooks: number;
+  /** Controllers handle the changes of this many milliseconds in one pass, which makes large clusters cheaper. */
+  readonly controllerLagMs: number;
   readonly clientAccess: ClientAccess;
   readonly durations: Durations;
   readonly seed: number;

@@ -30,7 +30,12 @@ function pageOf(all: readonly KubernetesObject[], query: URLSearchParams): ListP
   const after = query.get("continue") ?? "";
   const filter = filterOf(query);
   if (limit === 0 && after === "") return { items: all.filter(filter), metadata: {} };
-  const rest = sorted(all).filter((object) => filter(object) && keyOf(object) > after);
+  const rest = all
+    .filter(filter)
+    .map((object) => ({ object, key: keyOf(object) }))
+    .filter(({ key }) => key > after)
+    .sort((left, right) => (left.key < right.key ? -1 : 1))
+    .map(({ object }) => object);
   const items = limit === 0 ? rest : rest.slice(0, limit);
   const last = items.at(-1);
   const remainingItemCount = rest.length - items.length;
@@ -40,16 +45,6 @@ function pageOf(all: readonly KubernetesObject[], query: URLSearchParams): ListP
     items,
     metadata: { continue: keyOf(last), ...(isSelected ? {} : { remainingItemCount }) },
   };
-}
-
-const sortedLists = new WeakMap<readonly KubernetesObject[], readonly KubernetesObject[]>();
-
-/** By key. A list that the store has given never changes, and is asked for often. */
-function sorted(all: readonly KubernetesObject[]): readonly KubernetesObject[] {
-  const known =
-    sortedLists.get(all) ?? all.toSorted((left, right) => (keyOf(left) < keyOf(right) ? -1 : 1));
-  sortedLists.set(all, known);
-  return known;
 }
 
 function keyOf({ metadata }: KubernetesObject): string {

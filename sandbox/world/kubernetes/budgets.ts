@@ -6,7 +6,7 @@ import { recordMutation } from "../record";
 import type { World } from "../types";
 import { WorldError } from "../world-error";
 import { demandAdmission } from "./admission";
-import { replicasOf, scaledValue } from "./deployments";
+import { replicasOf, scaledValue, unlessSettled } from "./deployments";
 import { terminatePod } from "./pods";
 import {
   type Condition,
@@ -24,25 +24,33 @@ import { type LabelSelector, matchesSelector } from "./selectors";
 
 /** Keeps the status of every PodDisruptionBudget current (Kubernetes: pkg/controller/disruption/disruption.go). */
 export function reconcileBudgets(world: World): void {
-  const { store } = internalsOf(world);
+  const { store, changes } = internalsOf(world);
+  const definitions = store.peekAll("CustomResourceDefinition");
   for (const budget of store.peekAll("PodDisruptionBudget")) {
-    const { syncFailure, ...numbers } = budgetNumbers(world, budget);
-    const before = (budget.status ?? {}) as { conditions?: Condition[] };
-    const allowed = numbers.disruptionsAllowed > 0;
-    const isSynced = syncFailure === undefined;
-    const status = {
-      ...before,
-      ...numbers,
-      ...(isSynced ? { observedGeneration: budget.metadata.generation ?? 1 } : {}),
-      conditions: withCondition(world, before.conditions, {
-        type: "DisruptionAllowed",
-        status: allowed ? "True" : "False",
-        reason: allowed ? "SufficientPods" : "InsufficientPods",
-        ...(isSynced ? {} : { reason: "SyncFailed", message: syncFailure }),
-      }),
-    };
-    store.write({ ...budget, status });
+    const seen = [changes.within(budget.metadata.namespace), definitions];
+    unlessSettled(world, { object: budget, seen }, () => {
+      writeStatus(world, budget);
+    });
   }
+}
+
+function writeStatus(world: World, budget: KubernetesObject): void {
+  const { syncFailure, ...numbers } = budgetNumbers(world, budget);
+  const before = (budget.status ?? {}) as { conditions?: Condition[] };
+  const allowed = numbers.disruptionsAllowed > 0;
+  const isSynced = syncFailure === undefined;
+  const status = {
+    ...before,
+    ...numbers,
+    ...(isSynced ? { observedGeneration: budget.metadata.generation ?? 1 } : {}),
+    conditions: withCondition(world, before.conditions, {
+      type: "DisruptionAllowed",
+      status: allowed ? "True" : "False",
+      reason: allowed ? "SufficientPods" : "InsufficientPods",
+      ...(isSynced ? {} : { reason: "SyncFailed", message: syncFailure }),
+    }),
+  };
+  internalsOf(world).store.write({ ...budget, status });
 }
 
 /**

@@ -2,6 +2,7 @@ import { internalsOf } from "../internals";
 import type { KubernetesObject } from "../object-store";
 import type { World } from "../types";
 import { hasUnavailableWebhook, podCreationFailure } from "./admission";
+import { isOrphan } from "./change-index";
 import { ownedBy } from "./owners";
 import { behaviorOf } from "./pod-behavior";
 import {
@@ -14,7 +15,6 @@ import {
 } from "./pods";
 import {
   type Condition,
-  controllerOf,
   isActive,
   isFinished,
   isPodReady,
@@ -27,10 +27,9 @@ export { ownedBy };
 
 /** Plays the Deployment and ReplicaSet controllers. */
 export function reconcileDeployments(world: World): void {
-  for (const deployment of internalsOf(world).store.peekAll("Deployment")) {
-    const sets = replicaSetsOf(world, deployment);
-    const seen = [...sets, ...sets.flatMap((set) => podsOf(world, set))];
-    unlessSettled(world, { object: deployment, seen }, () => {
+  const { store, changes } = internalsOf(world);
+  for (const deployment of store.peekAll("Deployment")) {
+    unlessSettled(world, { object: deployment, seen: [changes.below(deployment)] }, () => {
       scaleReplicaSets(world, deployment, ensureReplicaSet(world, deployment));
       for (const set of replicaSetsOf(world, deployment)) reconcileReplicaSet(world, set);
       writeStatus(world, deployment);
@@ -50,7 +49,9 @@ function replicaSetsOf(world: World, deployment: KubernetesObject): readonly Kub
 /** The active pods of a StatefulSet or a ReplicaSet, or of all ReplicaSets of a Deployment. */
 export function activePodsOf(world: World, workload: KubernetesObject): KubernetesObject[] {
   const sets = workload.kind === "Deployment" ? replicaSetsOf(world, workload) : [workload];
-  return sets.flatMap((set) => podsOf(world, set)).filter(isActive);
+  const active: KubernetesObject[] = [];
+  for (const set of sets) for (const pod of podsOf(world, set)) if (isActive(pod)) active.push(pod);
+  return active;
 }
 
 function readyCount(world: World, workload: KubernetesObject): number {
@@ -227,25 +228,17 @@ export function placeDeployment(
 export function reconcileOrphans(world: World): void {
   const { store } = internalsOf(world);
   for (const set of store.peekAll("ReplicaSet"))
-    if (isOrphan(world, set)) store.delete("ReplicaSet", set.metadata.namespace, set.metadata.name);
-  for (const pod of store.peekAll("Pod")) if (isOrphan(world, pod)) terminatePod(world, pod);
-}
-
-function isOrphan(world: World, object: KubernetesObject): boolean {
-  const { store } = internalsOf(world);
-  const owner = controllerOf(object);
-  if (owner === undefined || owner.kind === "Node") return false;
-  const existing = store.peek(owner.kind, object.metadata.namespace, owner.name);
-  return existing?.metadata.uid !== owner.uid;
+    if (isOrphan(store, set)) store.delete("ReplicaSet", set.metadata.namespace, set.metadata.name);
+  for (const pod of store.peekAll("Pod")) if (isOrphan(store, pod)) terminatePod(world, pod);
 }
 
 /** What a controller looked at when it last found nothing to do, by its own object, which a write replaces. */
-const settled = new WeakMap<object, readonly object[]>();
+const settled = new WeakMap<object, readonly unknown[]>();
 
 /** Lets a controller work on an object, unless it found nothing to write for the same things before. */
 export function unlessSettled(
   world: World,
-  { object, seen }: { readonly object: object; readonly seen: readonly object[] },
+  { object, seen }: { readonly object: object; readonly seen: readonly unknown[] },
   work: () => void,
 ): void {
   const before = settled.get(object);
@@ -259,7 +252,7 @@ export function unlessSettled(
   else settled.delete(object);
 }
 
-function isSameList(left: readonly object[], right: readonly object[]): boolean {
+function isSameList(left: readonly unknown[], right: readonly unknown[]): boolean {
   if (left.length !== right.length) return false;
   for (let index = 0; index < left.length; index += 1)
     if (left[index] !== right[index]) return false;

@@ -73,13 +73,9 @@ function leastUsed(nodes: WorldNode[], pods: readonly KubernetesObject[]): World
   return nodes.sort((left, right) => count(left) - count(right))[0];
 }
 
-/** The nodes that could run this pod now, next to `others`: by default all other pods of the cluster. */
-function feasibleNodes(
-  world: World,
-  pod: KubernetesObject,
-  others?: readonly KubernetesObject[],
-): WorldNode[] {
-  const rejects = filterFor(world, pod, others);
+/** The nodes that could run this pod now. */
+function feasibleNodes(world: World, pod: KubernetesObject): WorldNode[] {
+  const rejects = filterFor(world, pod);
   return [...world.nodes.values()].filter((node) => rejects(node) === undefined);
 }
 
@@ -105,17 +101,20 @@ interface SchedulingSpec {
 }
 
 /** Returns why a node rejects the pod, in the scheduler's words; undefined if it does not. */
-function filterFor(
-  world: World,
-  pod: KubernetesObject,
-  all = internalsOf(world).store.peekAll("Pod"),
-): (node: WorldNode) => string | undefined {
+function filterFor(world: World, pod: KubernetesObject): (node: WorldNode) => string | undefined {
   const { namespace = "default", uid } = pod.metadata;
   const spec = pod.spec as PodTemplate["spec"];
   const { tolerations = [] } = (spec ?? {}) as SchedulingSpec;
-  const others = all.filter((other) => other.metadata.uid !== uid && !isFinished(other));
   const ports = hostPortsOf(pod);
   const wanted = requestsOf(spec);
+  const all = internalsOf(world).store.peekAll("Pod");
+  // Most pods do not depend on their neighbors, which saves looking at all of them.
+  const isDemanding =
+    ports.length > 0 || wanted.cpuMillis > 0 || wanted.memoryBytes > 0 || hasAffinity(pod);
+  const others = all.filter(
+    (other) =>
+      (isDemanding || hasAffinity(other)) && other.metadata.uid !== uid && !isFinished(other),
+  );
   return (node) => {
     const object = internalsOf(world).store.peek("Node", undefined, node.name);
     if (object !== undefined && isCordoned(object) && !toleratesCordon(tolerations))
@@ -157,6 +156,10 @@ export function placementMismatch(
     matchesSelector({ matchLabels: nodeSelector }, node.metadata.labels ?? {}) &&
     matchesNode(affinity?.nodeAffinity?.requiredDuringSchedulingIgnoredDuringExecution, node);
   return isSelected ? undefined : "node(s) didn't match Pod's node affinity/selector";
+}
+
+function hasAffinity({ spec }: KubernetesObject): boolean {
+  return (spec as SchedulingSpec | undefined)?.affinity?.podAntiAffinity !== undefined;
 }
 
 function hostPortsOf({ spec }: KubernetesObject): number[] {

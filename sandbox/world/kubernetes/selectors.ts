@@ -15,11 +15,9 @@ type Labels = Readonly<Record<string, string>>;
 
 /** An empty selector matches everything, as in policy/v1. */
 export function matchesSelector(selector: LabelSelector, labels: Labels): boolean {
-  const exact = Object.entries(selector.matchLabels ?? {});
-  return (
-    exact.every(([key, value]) => labels[key] === value) &&
-    (selector.matchExpressions ?? []).every((expression) => matches(expression, labels))
-  );
+  const { matchLabels, matchExpressions } = selector;
+  for (const key in matchLabels) if (labels[key] !== matchLabels[key]) return false;
+  return matchExpressions?.every((expression) => matches(expression, labels)) ?? true;
 }
 
 function matches({ key, operator, values }: Requirement, labels: Labels): boolean {

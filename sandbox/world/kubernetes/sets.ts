@@ -104,11 +104,13 @@ function withNumbers(world: World, set: KubernetesObject): KubernetesObject {
  * pkg/controller/statefulset/stateful_set_control.go).
  */
 export function reconcileStatefulSets(world: World): void {
-  for (const set of internalsOf(world).store.peekAll("StatefulSet")) {
-    const { replicas = 1 } = (set.spec ?? {}) as { replicas?: number };
-    for (let ordinal = 0; ordinal < replicas; ordinal += 1) ensurePod(world, set, ordinal);
-    writeNumbers(world, set);
-  }
+  const { store, changes } = internalsOf(world);
+  for (const set of store.peekAll("StatefulSet"))
+    unlessSettled(world, { object: set, seen: [changes.within(set.metadata.namespace)] }, () => {
+      const { replicas = 1 } = (set.spec ?? {}) as { replicas?: number };
+      for (let ordinal = 0; ordinal < replicas; ordinal += 1) ensurePod(world, set, ordinal);
+      writeNumbers(world, set);
+    });
 }
 
 function ensurePod(world: World, set: KubernetesObject, ordinal: number): void {
