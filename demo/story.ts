@@ -5,7 +5,7 @@ import { isAtLeastMinor, parseVersion } from "../provider/model/version";
 import { talosReleases } from "../sandbox/world/factory/registry";
 import type { WorkloadOptions } from "../sandbox/world/types";
 import type { Role } from "../provider/model/node";
-import { builtInMatrix } from "../provider/plan/matrix/matrix";
+import { builtInMatrix } from "../provider/releases/matrix";
 import { findPath } from "../provider/plan/path/find-path";
 import type { Path, PathNode } from "../provider/plan/path/ground";
 

@@ -1,7 +1,7 @@
 import type { Mistake } from "../../provider/inputs/mistake";
 import { hazards, type Hazard } from "../../provider/model/request";
 import type { VersionPair } from "../../provider/model/plan";
-import type { MatrixAdditions } from "../../provider/model/version";
+import { readMatrix } from "../../provider/lifecycle/connect/matrix-file";
 import { makePlan } from "../../provider/plan/make-plan";
 import { systemFiles } from "../../provider/system/files";
 import type { Answer, Command, Given, Prepared } from "../command-line/command";
@@ -94,9 +94,8 @@ function sizeMistake(text: string | undefined): Mistake {
 
 async function answer(question: Question, terminal: Terminal): Promise<Answer> {
   const { from, to, size, allow, matrix } = question;
-  const additions = matrix === undefined ? undefined : await readMatrix(matrix);
   const planned = makePlan(imaginedCluster(from, size), imaginedRequest(to, allow), {
-    ...(additions === undefined ? {} : { additions }),
+    matrix: await readMatrix(matrix, systemFiles),
   });
   const journey = journeyOf(planned, { from, to, size });
   if (question.asJson) {
@@ -112,12 +111,6 @@ async function answer(question: Question, terminal: Terminal): Promise<Answer> {
     stdout: describeJourney(journey, terminal.stdout),
     stderr: describeRefusals(journey.refusals, hints, terminal.stderr),
   };
-}
-
-/** Loaded only here, since most paths need no file. */
-async function readMatrix(path: string): Promise<MatrixAdditions> {
-  const { readAdditions } = await import("../../provider/lifecycle/engine/preview.js");
-  return readAdditions(path, systemFiles);
 }
 
 function exitCodeOf({ hops, refusals }: Journey): Answer["exitCode"] {

@@ -1,6 +1,7 @@
 import type { ReleaseQuestion } from "../image-factory/planned-images";
 import type { InputContext } from "../../backup/folder/folder-mistakes";
 import type { Finding, Plan } from "../model/plan";
+import type { SupportMatrix } from "../model/releases";
 import type { Request } from "../model/request";
 import type { ClusterSnapshot } from "../model/snapshot";
 import type { OnCandidates } from "../observe/observe";
@@ -67,6 +68,8 @@ export interface Rehearsal {
   readonly snapshot: ClusterSnapshot;
   readonly plan: Plan;
   readonly request: Request;
+  /** The release data that the plan was made with. */
+  readonly matrix: SupportMatrix;
   /** What was read of talosctl meanwhile. */
   readonly ahead?: Promise<VersionsAhead> | undefined;
 }

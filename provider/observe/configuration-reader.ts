@@ -10,7 +10,7 @@ import type {
 import { remembered } from "../model/remembered";
 import type { TalosApi } from "../ports";
 import { type Fields, isFields } from "../model/fields";
-import { documentReader } from "./read-documents";
+import { documentReader, type ReadDocuments } from "./read-documents";
 
 /** What the machine configuration of a node tells us. */
 export interface ConfigurationReading {
@@ -35,13 +35,20 @@ const readers = new WeakMap<object, ReadConfiguration>();
 export function configurationReader(
   connection: Pick<TalosApi, "machineConfiguration">,
 ): ReadConfiguration {
-  const reader = readers.get(connection) ?? newReader();
+  const reader = readers.get(connection) ?? newReader(documentReaderOf(connection));
   readers.set(connection, reader);
   return reader;
 }
 
-function newReader(): ReadConfiguration {
-  const readDocuments = documentReader();
+const documentReaders = new WeakMap<object, ReadDocuments>();
+
+function documentReaderOf(connection: object): ReadDocuments {
+  const reader = documentReaders.get(connection) ?? documentReader();
+  documentReaders.set(connection, reader);
+  return reader;
+}
+
+function newReader(readDocuments: ReadDocuments): ReadConfiguration {
   return remembered(configurationsKept, (text) => {
     const documents = readDocuments(text);
     const type = textIn(mainSection(documents, "machine"), "type");
@@ -255,4 +262,12 @@ export function keepConfiguration(connection: Connection, address: string, text:
  */
 export async function seenConfiguration(connection: Connection, address: string): Promise<string> {
   return seen.get(connection)?.get(address) ?? connection.machineConfiguration(address);
+}
+
+/** The documents of `seenConfiguration`. Secret. Throws PortError. */
+export async function seenDocuments(
+  connection: Connection,
+  address: string,
+): Promise<readonly Fields[]> {
+  return documentReaderOf(connection)(await seenConfiguration(connection, address));
 }

@@ -4,7 +4,7 @@ import { PortError } from "../ports";
 import { fromYaml, longestAnswer, withoutCircles, yamlDocuments } from "../model/parse-yaml";
 
 /** Reads the documents that are maps. Throws PortError, which quotes nothing, if the text is no YAML. */
-type ReadDocuments = (configuration: string) => readonly Fields[];
+export type ReadDocuments = (configuration: string) => readonly Fields[];
 
 /** A configuration has about twenty; most are those of every node. */
 const sectionsKept = 5_000;

@@ -15,7 +15,9 @@ import type {
 import type { Hazard, Request } from "../model/request";
 import type { ClusterSnapshot } from "../model/snapshot";
 import type { StepDurations } from "../model/state";
-import type { MatrixAdditions, Version } from "../model/version";
+import type { Version } from "../model/version";
+import type { SupportMatrix } from "../model/releases";
+import { builtInMatrix } from "../releases/matrix";
 import { toldOnce } from "../model/texts";
 import { etcdRefusals, voterCount } from "./etcd-refusals";
 import { type StandingFallback, standingFallbacks } from "../record/fallbacks";
@@ -28,7 +30,6 @@ import {
 import { fallbackRefusals, holdingFallbacks, planLifts, withFallbacks } from "./fallbacks";
 import { allowLine, hazardRefusals, inOrder, missingHazards, refuse } from "./refusal";
 import { describePlan } from "./lines/describe";
-import { builtInMatrix, extendMatrix } from "./matrix/matrix";
 import { isNamed, pathRequest } from "./requested";
 import { findPath } from "./path/find-path";
 import { planHops } from "./plan-hops";
@@ -37,8 +38,8 @@ import { planHops } from "./plan-hops";
 export interface PlanContext {
   /** The versions in the profile file; absent if the request names no profile. */
   readonly profile?: ProfileVersions;
-  /** Newer entries of the support matrix, from the user's file. */
-  readonly additions?: MatrixAdditions;
+  /** The release data; the bundled data by default. */
+  readonly matrix?: SupportMatrix;
   /** What the last run measured. It changes the estimates and nothing else. */
   readonly durations?: StepDurations;
   /** Every fallback that counts; those that the snapshot tells by default. */
@@ -57,9 +58,8 @@ export function makePlan(
   request: Request,
   context: PlanContext = {},
 ): Planned {
-  const { fallbacks = standingFallbacks(observed) } = context;
+  const { fallbacks = standingFallbacks(observed), matrix = builtInMatrix } = context;
   const snapshot = withFallbacks(observed, fallbacks);
-  const matrix = extendMatrix(builtInMatrix, context.additions);
   const setting = { snapshot, request };
   const path = findPath(pathRequest(snapshot, request), matrix);
   const { hops, refusals: imageRefusals } = planHops(path.hops, setting);

@@ -6,7 +6,7 @@ import type { ClusterSnapshot } from "../model/snapshot";
 import type { Version } from "../model/version";
 import { owedExtensions, owedSchematic } from "./fallbacks";
 import { requestedSchematic } from "./images/installer-image";
-import type { NodeTrait } from "./matrix/known-bad-edges";
+import type { NodeTrait } from "../model/releases";
 import type { PathNode, PathRequest } from "./path/ground";
 
 /** Where the way begins, where it shall end, and what is allowed on it. */

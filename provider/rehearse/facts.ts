@@ -1,6 +1,7 @@
 import type { FailClosedWebhook } from "../disruption/webhooks";
 import { UpgradeError } from "../errors/upgrade-error";
 import type { Plan, UpgradeKubernetes, UpgradeNode } from "../model/plan";
+import type { SupportMatrix } from "../model/releases";
 import type { Request } from "../model/request";
 import type { ClusterSnapshot } from "../model/snapshot";
 import {
@@ -79,6 +80,7 @@ export interface Facts {
   readonly snapshot: ClusterSnapshot;
   readonly plan: Plan;
   readonly request: Request;
+  readonly matrix: SupportMatrix;
   readonly estimatedMs: number | undefined;
   readonly kubeconfigExpiresAt: number | undefined;
   /** Undefined where this run lives in no pod. */
@@ -230,6 +232,8 @@ export interface RehearsalInput {
   readonly snapshot: ClusterSnapshot;
   readonly plan: Plan;
   readonly request: Request;
+  /** The release data; the bundled data by default. */
+  readonly matrix?: SupportMatrix;
   readonly ports: RehearsalPorts;
   /** Left out, machine configurations are not validated. */
   readonly validate?: ValidateConfiguration;

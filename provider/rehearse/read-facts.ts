@@ -19,6 +19,7 @@ import {
   type RehearsalInput,
   type Unread,
 } from "./facts";
+import { builtInMatrix } from "../releases/matrix";
 import { readManifests } from "./read-manifests";
 import { readRejected } from "./read-rejected";
 
@@ -48,6 +49,7 @@ export async function readFacts(input: RehearsalInput): Promise<Facts> {
     snapshot,
     plan,
     request,
+    matrix: input.matrix ?? builtInMatrix,
     estimatedMs: input.estimatedMs,
     kubeconfigExpiresAt: input.kubeconfigExpiresAt,
     ownPod: input.ownPod,

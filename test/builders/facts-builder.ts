@@ -1,5 +1,6 @@
 import type { Facts } from "../../provider/rehearse/facts";
 import { healthyCluster, now, type RehearsalCluster } from "./rehearsal-cluster";
+import { fixedMatrix } from "./releases";
 
 /** The facts of a healthy cluster, with changes. */
 export function buildFacts(
@@ -15,6 +16,7 @@ export function buildFacts(
     snapshot,
     plan,
     request,
+    matrix: fixedMatrix,
     estimatedMs: 3_600_000,
     kubeconfigExpiresAt: undefined,
     ownPod: undefined,

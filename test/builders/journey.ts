@@ -3,6 +3,7 @@ import type { Request } from "../../provider/model/request";
 import type { ClusterSnapshot } from "../../provider/model/snapshot";
 import { makePlan } from "../../provider/plan/make-plan";
 import { buildRequest } from "./request-builder";
+import { fixedMatrix } from "./releases";
 
 /** The upgrade from Talos 1.9.5 with Kubernetes 1.30.4 to here takes several hops of both, and etcd from 3.5 to 3.6. */
 export const farRequest = { talosVersion: "1.13.0", kubernetesVersion: "1.36.1" } as const;
@@ -25,5 +26,5 @@ export const farHops = [
 
 /** The hops that are planned for a cluster, allowed or not. */
 export function hopsFor(snapshot: ClusterSnapshot, request: Partial<Request> = {}): readonly Hop[] {
-  return makePlan(snapshot, buildRequest(request)).plan.hops;
+  return makePlan(snapshot, buildRequest(request), { matrix: fixedMatrix }).plan.hops;
 }

@@ -90,7 +90,9 @@ function stampFile(root, kind) {
 /** What dist/ would say if it were made from the sources as they are now. */
 export function sourceStamp(root, kind) {
   const settings = ["tsconfig.json", projects.build, "package.json", "package-lock.json"];
-  return hashFiles(root, [...sourceFiles(root, projects[kind]), ...settings]);
+  // The compiler copies the JSON files that sources import.
+  const data = filesBelow(root, "provider").filter((path) => path.endsWith(".json"));
+  return hashFiles(root, [...sourceFiles(root, projects[kind]), ...data, ...settings]);
 }
 
 const outputPattern = /\.(?:d\.[cm]?ts|[cm]?js)(?:\.map)?$/;

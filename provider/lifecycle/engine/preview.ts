@@ -1,15 +1,13 @@
 import { createHash } from "node:crypto";
-import { UpgradeError } from "../../errors/upgrade-error";
-import { parseMatrixAdditions } from "../../inputs/support-matrix-file";
 import type { Finding, Planned } from "../../model/plan";
 import type { Request } from "../../model/request";
 import type { ClusterSnapshot } from "../../model/snapshot";
-import type { MatrixAdditions } from "../../model/version";
 import { type Candidate, talosVersionIn } from "../../observe/find-candidates";
 import { makePlan, type PlanContext } from "../../plan/make-plan";
 import type { Clock, Files, KubernetesNodeFacts } from "../../ports";
 import type { TalosInspection, VolumeFacts } from "../../ports/inspection";
 import { readDurations } from "../connect/durations-file";
+import { readMatrix } from "../connect/matrix-file";
 import { judgeProfileSchematic, readProfileVersions } from "../connect/profile-file";
 import { observeAfterRuns } from "../../record/earlier-runs";
 import { type FallbackSources, standingFallbacks } from "../../record/fallbacks";
@@ -66,7 +64,15 @@ async function previewOn(cluster: OpenCluster, request: Request, joints: Joints)
   if (plan.hops.length === 0) return { snapshot, planned, recorded, findings: ignored };
   const inspection = { ...cluster.inspection, talos: volumes.talos };
   const rehearsed = { ...cluster, inspection };
-  const findings = await joints.rehearse({ cluster: rehearsed, snapshot, plan, request, ahead });
+  const matrix = await readMatrix(request.supportMatrix, files);
+  const findings = await joints.rehearse({
+    cluster: rehearsed,
+    snapshot,
+    plan,
+    request,
+    matrix,
+    ahead,
+  });
   return { snapshot, planned, recorded, findings: [...findings, ...ignored] };
 }
 
@@ -179,28 +185,7 @@ export async function planContext(
   const { profile, supportMatrix, backupDirectory } = request;
   return {
     ...(profile === undefined ? {} : { profile: await readProfileVersions(profile, files) }),
-    ...(supportMatrix === undefined
-      ? {}
-      : { additions: await readAdditions(supportMatrix, files) }),
+    matrix: await readMatrix(supportMatrix, files),
     durations: await readDurations({ directory: backupDirectory, clusterUid }, files),
   };
-}
-
-/** The user's entries of the support matrix. Throws SUPPORT_MATRIX_UNUSABLE. */
-export async function readAdditions(
-  path: string,
-  files: Pick<Files, "readText">,
-): Promise<MatrixAdditions> {
-  const text = await files.readText(path).catch((error: unknown) => {
-    throw unusable(path, error instanceof Error ? error.message : String(error), error);
-  });
-  if (text === undefined) throw unusable(path, "there is no such file");
-  const additions = parseMatrixAdditions(text, path);
-  if (!Array.isArray(additions)) return additions;
-  // The error names the file once.
-  throw unusable(path, additions.map(({ reason }) => reason.replace(`${path}: `, "")).join("; "));
-}
-
-function unusable(path: string, problem: string, cause?: unknown): UpgradeError {
-  return new UpgradeError("SUPPORT_MATRIX_UNUSABLE", { values: { path, problem }, cause });
 }

@@ -12,8 +12,10 @@ import type { OwnPod } from "../../ports/inspection";
 import type { ImageFactory, ImageRegistry, Outside } from "../../ports/outside";
 import type { ValidateConfiguration } from "../../rehearse/facts";
 import { rehearse, sortFindings } from "../../rehearse/rehearse";
+import { advisoryFinding } from "../../releases/advisories";
 import { previewStorage } from "../../storage/storage-risks";
 import type { Joints, Rehearsal } from "../joints";
+import { clusterAdvisories } from "./cluster-advisories";
 
 /** What a rehearsal needs beside the cluster. */
 export interface RehearsalMeans {
@@ -38,14 +40,22 @@ export async function rehearseUpgrade(
 ): Promise<readonly Finding[]> {
   const { request, cluster } = rehearsal;
   const { outside } = means;
-  const [onCluster, releases, ownChecks, programs, storage] = await Promise.all([
+  const [onCluster, releases, ownChecks, programs, storage, advisories] = await Promise.all([
     rehearseWithTalosctl(rehearsal, means),
     askReleases(rehearsal, means.images),
     previewChecks(request.healthChecks, { kubernetes: cluster.kubernetes, outside }),
     previewPrograms(request, outside),
     previewStorage({ ...rehearsal, now: timeOfDay(means.clock) }),
+    clusterAdvisories(rehearsal),
   ]);
-  const findings = sortFindings([...onCluster, ...releases, ...ownChecks, ...programs, ...storage]);
+  const findings = sortFindings([
+    ...onCluster,
+    ...releases,
+    ...ownChecks,
+    ...programs,
+    ...storage,
+    ...advisories.map(advisoryFinding),
+  ]);
   return findings.map((each) => ({
     ...each,
     remedy: withAllowCommand(each.remedy, request.allow),
@@ -79,7 +89,7 @@ type Client =
   | { readonly kind: "missing"; readonly error: unknown };
 
 async function rehearseOnCluster(
-  { cluster, snapshot, plan, request }: Rehearsal,
+  { cluster, snapshot, plan, request, matrix }: Rehearsal,
   { clock, readOwnPod }: RehearsalMeans,
   validate: ValidateConfiguration,
 ): Promise<readonly Finding[]> {
@@ -89,6 +99,7 @@ async function rehearseOnCluster(
     snapshot,
     plan,
     request,
+    matrix,
     ports: {
       talos: {
         ...inspection.talos,

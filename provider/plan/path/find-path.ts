@@ -1,6 +1,7 @@
 import type { Refusal } from "../../model/plan";
-import { compareVersions, type SupportMatrix, type Version } from "../../model/version";
-import { kubernetesMinorOf, talosMinorOf } from "../matrix/matrix";
+import { compareVersions, type Version } from "../../model/version";
+import type { SupportMatrix } from "../../model/releases";
+import { kubernetesMinorOf, talosMinorOf } from "../../releases/matrix";
 import { layGround, type Path, type PathRequest, stateOf } from "./ground";
 import { hopsOf } from "./hop-reason";
 import { adviceFor, refuseWith } from "./nearest-pair";

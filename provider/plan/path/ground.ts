@@ -2,15 +2,21 @@ import semver from "semver";
 import type { Role } from "../../model/node";
 import type { Hop, Refusal } from "../../model/plan";
 import type { Hazard } from "../../model/request";
-import type { KubernetesMinor, SupportMatrix, TalosMinor, Version } from "../../model/version";
+import type { Version } from "../../model/version";
+import type {
+  BadRelease,
+  KubernetesMinor,
+  NodeTrait,
+  SupportMatrix,
+  TalosMinor,
+} from "../../model/releases";
 import {
   holdsWith,
   isBetween,
-  type KnownBadEdge,
-  knownBadEdges,
-  type NodeTrait,
-} from "../matrix/known-bad-edges";
-import { kubernetesMinorOf, passingVersion, talosMinorOf } from "../matrix/matrix";
+  kubernetesMinorOf,
+  passingVersion,
+  talosMinorOf,
+} from "../../releases/matrix";
 
 /** A version that a state can hold, read once so that the search only compares numbers. */
 interface Point<Entry> {
@@ -36,10 +42,10 @@ export interface Ground {
   /** Where a hop may land, by minor: the requested version in its own minor, the newest patch in all others. */
   readonly talosStops: readonly TalosPoint[];
   readonly kubernetesStops: ReadonlyMap<number, KubernetesPoint>;
-  readonly edges: readonly KnownBadEdge[];
+  readonly edges: readonly BadRelease[];
   /** Whether a node that runs these goes an edge on its way to a version. */
   readonly goesEdge: (
-    edge: KnownBadEdge,
+    edge: BadRelease,
     node: { readonly talos: TalosPoint; readonly kubernetes: readonly KubernetesPoint[] },
     to: TalosPoint,
   ) => boolean;
@@ -49,7 +55,7 @@ export interface Ground {
 export function layGround(
   request: PathRequest,
   matrix: SupportMatrix,
-  edges: readonly KnownBadEdge[] = knownBadEdges,
+  edges: readonly BadRelease[] = matrix.badReleases,
 ): Ground {
   const talos = pointsOf(
     [

@@ -1,7 +1,7 @@
 import { compareVersions, type Version } from "../../model/version";
 import { inOrder } from "../refusal";
-import type { KnownBadEdge } from "../matrix/known-bad-edges";
-import { isPreRelease } from "../matrix/matrix";
+import type { BadRelease } from "../../model/releases";
+import { isPreRelease } from "../../releases/matrix";
 import {
   accepts,
   type Ground,
@@ -75,7 +75,7 @@ function talosCause(move: TalosMove, before: Stage["before"], ground: Ground): s
       : `one minor at a time down to ${ground.request.talos ?? to.version}`;
   }
   const lifted = liftedEdge(move, ground);
-  if (lifted !== undefined) return `the newest patch of ${to.entry.minor} first: ${lifted.means}`;
+  if (lifted !== undefined) return `the newest patch of ${to.entry.minor} first: ${lifted.problem}`;
   const blocked = blockedKubernetes(before, ground);
   if (blocked !== undefined) return blocked;
   if (to === ground.requestedTalos) return "the requested version";
@@ -83,7 +83,7 @@ function talosCause(move: TalosMove, before: Stage["before"], ground: Ground): s
 }
 
 /** The edge that a move within a minor avoids. */
-function liftedEdge({ to, moving }: TalosMove, ground: Ground): KnownBadEdge | undefined {
+function liftedEdge({ to, moving }: TalosMove, ground: Ground): BadRelease | undefined {
   const requested = ground.requestedTalos;
   if (requested === undefined || moving.some(({ talos }) => talos.minor !== to.minor))
     return undefined;
@@ -133,7 +133,7 @@ function etcdNote({ moving, to }: TalosMove): readonly string[] {
 }
 
 function edgeNotes({ edges }: TalosMove): readonly string[] {
-  return edges.map(({ means, liftedBy }) => `known: ${means}; lifted by ${liftedBy}`);
+  return edges.map(({ problem, remedy }) => `known: ${problem}; lifted by ${remedy}`);
 }
 
 function versionNotes(

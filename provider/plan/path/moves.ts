@@ -1,6 +1,6 @@
 import type { Hazard } from "../../model/request";
-import type { KnownBadEdge } from "../matrix/known-bad-edges";
-import { installsOver } from "../matrix/matrix";
+import type { BadRelease } from "../../model/releases";
+import { installsOver } from "../../releases/matrix";
 import {
   accepts,
   bootsOn,
@@ -83,7 +83,7 @@ export interface TalosMove extends AnyMove {
   readonly moving: readonly Group[];
   readonly isDowngrade: boolean;
   /** Known bad edges that it goes. */
-  readonly edges: readonly KnownBadEdge[];
+  readonly edges: readonly BadRelease[];
 }
 
 export type Move = KubernetesMove | TalosMove;
@@ -218,7 +218,7 @@ function buildMove({ groups, isDowngrade }: Moving, setting: Setting): TalosMove
 
 /** Whether a node of the hop goes the edge, as far as the traits can be told from what the path knows of the nodes. */
 function concerns(
-  edge: KnownBadEdge,
+  edge: BadRelease,
   groups: readonly Group[],
   { to, state, ground }: Setting,
 ): boolean {
@@ -243,7 +243,7 @@ function concerns(
 function hazardsOf(
   { groups, isDowngrade }: Moving,
   { to, state }: Setting,
-  avoided: readonly KnownBadEdge[],
+  avoided: readonly BadRelease[],
 ): readonly Hazard[] {
   const found: Hazard[] = [];
   if (!isDowngrade && groups.some(({ talos }) => to.minor - talos.minor > 1))

@@ -1,19 +1,13 @@
 import { layGround, type PathNode, type PathRequest, stateOf } from "./ground";
-import {
-  highestVersion,
-  isOlder,
-  minorDistance,
-  minorOf,
-  type SupportMatrix,
-  type Version,
-} from "../../model/version";
-import type { Refusal, VersionPair } from "../../model/plan";
+import { highestVersion, isOlder, minorDistance, minorOf, type Version } from "../../model/version";
+import type { SupportMatrix } from "../../model/releases";
 import {
   acceptsKubernetes,
   kubernetesMinorOf,
   passingVersion,
   talosMinorOf,
-} from "../matrix/matrix";
+} from "../../releases/matrix";
+import type { Refusal, VersionPair } from "../../model/plan";
 import { search } from "./search";
 import { type RefusalParts, refuse } from "../refusal";
 

@@ -1,7 +1,6 @@
 import type { Refusal } from "../../model/plan";
 import type { Hazard } from "../../model/request";
 import { allowLine, hazardRefusals, missingHazards } from "../refusal";
-import { knownBadEdges } from "../matrix/known-bad-edges";
 import {
   accepts,
   type Ground,
@@ -17,6 +16,7 @@ import { adviceFor, refuseWith } from "./nearest-pair";
 import { search, type Stage } from "./search";
 import { nodesAbove, rangeOf, type RequestSetting } from "./request-refusals";
 import { counted } from "../../model/texts";
+import { isInRange } from "../../model/version";
 
 /** Why no way leads to a request that is right in itself, with the way that a hazard would open. */
 export function noWayRefusals(setting: RequestSetting): Extract<Path, { kind: "refused" }> {
@@ -65,17 +65,18 @@ function wayOf(
 
 /** An edge that is never gone, where it alone is in the way. */
 function badRelease({ request, matrix }: RequestSetting): Refusal | undefined {
-  const forbidden = knownBadEdges.filter(({ effect }) => effect === "forbid");
-  const harmless = knownBadEdges.filter(({ effect }) => effect !== "forbid");
-  const edge = forbidden.find(({ to }) => to === request.talos);
-  if (edge === undefined || request.talos === undefined) return undefined;
+  const forbidden = matrix.badReleases.filter(({ effect }) => effect === "forbid");
+  const harmless = matrix.badReleases.filter(({ effect }) => effect !== "forbid");
+  const { talos } = request;
+  const edge = forbidden.find(({ to }) => talos !== undefined && isInRange(talos, to));
+  if (edge === undefined || talos === undefined) return undefined;
   const ground = layGround(request, matrix, harmless);
   if (search(stateOf(request.nodes, ground), ground) === undefined) return undefined;
   const { text, nearest } = adviceFor(request, matrix, "Write another talosVersion");
   return refuseWith(
     {
       code: "TALOS_RELEASE_BAD",
-      values: { to: request.talos, means: edge.means, liftedBy: edge.liftedBy, advice: text },
+      values: { to: talos, means: edge.problem, liftedBy: edge.remedy, advice: text },
     },
     nearest,
   );

@@ -8,12 +8,13 @@ import {
   stateOf,
   type TalosPoint,
 } from "./ground";
-import { isOlder, type SupportMatrix, type TalosMinor, type Version } from "../../model/version";
+import { isOlder, type Version } from "../../model/version";
+import type { SupportMatrix, TalosMinor } from "../../model/releases";
+import { acceptsKubernetes, passingVersion } from "../../releases/matrix";
 import type { Refusal, VersionPair } from "../../model/plan";
 import { search } from "./search";
 import { allowLine } from "../refusal";
 import { adviceFor, nearestPair, refuseWith, writePair } from "./nearest-pair";
-import { acceptsKubernetes, passingVersion } from "../matrix/matrix";
 import { counted } from "../../model/texts";
 
 /** A request, and what was read of it and of the cluster. */

@@ -133,16 +133,16 @@ function isKubernetesRelease(version: string): boolean {
   );
 }
 
-/** Newest patch of each release line (`git tag` of siderolabs/talos, 2026-08); 1.14 was a release candidate then. */
+/** Newest patch of each release line of siderolabs/talos in December 2026. */
 const newestTalosPatch: Readonly<Record<number, number>> = {
   7: 7,
   8: 4,
   9: 6,
   10: 9,
   11: 6,
-  12: 11,
-  13: 10,
-  14: 4,
+  12: 12,
+  13: 14,
+  14: 8,
 };
 
 function isTalosRelease(version: string): boolean {

@@ -67,7 +67,7 @@ const vanilla = (version: string) => ({
 describe("askReleases", () => {
   it("finds nothing where everything is there, and asks each question once", async () => {
     const { asked, ask } = place();
-    const shape = { talos: [vanilla("1.13.10"), vanilla("1.14.4")], kubernetes: ["1.35.1"] };
+    const shape = { talos: [vanilla("1.13.14"), vanilla("1.14.8")], kubernetes: ["1.35.1"] };
     assert.deepEqual(await ask(shape), []);
     assert.deepEqual([...asked].sort(), [...new Set(asked)].sort());
     assert.equal(asked.filter((question) => question.startsWith("exists")).length, 4);
@@ -76,10 +76,10 @@ describe("askReleases", () => {
 
   it("blocks what does not exist: a Talos version, an image, a Kubernetes version", async () => {
     const { world, ask } = place();
-    const missing = builtImage(vanillaSchematicId, "1.13.10");
+    const missing = builtImage(vanillaSchematicId, "1.13.14");
     armFault(world, { kind: "image-missing", reference: missing });
     const findings = await ask({
-      talos: [vanilla("1.13.10"), vanilla("1.13.99")],
+      talos: [vanilla("1.13.14"), vanilla("1.13.99")],
       kubernetes: ["1.35.99"],
     });
     assert.deepEqual(briefly(findings), [
@@ -89,7 +89,7 @@ describe("askReleases", () => {
     ]);
     assert.equal(
       findings.at(-1)?.remedy,
-      'Write talosVersion: "1.13.10", the newest 1.13 that it has: pulumi config set talosVersion 1.13.10.',
+      'Write talosVersion: "1.13.14", the newest 1.13 that it has: pulumi config set talosVersion 1.13.14.',
     );
   });
 
@@ -97,7 +97,7 @@ describe("askReleases", () => {
     const { ask } = place();
     const findings = await ask({ talos: [vanilla("1.12.1"), vanilla("1.13.0")] });
     assert.deepEqual(briefly(findings), [
-      "note talos-patch-newer: Talos 1.13 has a newer patch than 1.13.0: 1.13.10.",
+      "note talos-patch-newer: Talos 1.13 has a newer patch than 1.13.0: 1.13.14.",
     ]);
   });
 
@@ -105,7 +105,7 @@ describe("askReleases", () => {
     const { ask } = place();
     const id = "ab".repeat(32);
     const [finding, ...more] = await ask({
-      talos: [{ to: "1.13.10", image: builtImage(id, "1.13.10") }],
+      talos: [{ to: "1.13.14", image: builtImage(id, "1.13.14") }],
     });
     assert.deepEqual(more, []);
     assert.equal(finding?.code, "schematic-unknown");
@@ -116,7 +116,7 @@ describe("askReleases", () => {
     const { ask, asked } = place();
     const schematic = customization("siderolabs/zfs", "siderolabs/gvisor");
     const findings = await ask({
-      talos: [{ to: "1.13.10", image: builtImage(schematic.id, "1.13.10") }],
+      talos: [{ to: "1.13.14", image: builtImage(schematic.id, "1.13.14") }],
       request: { schematic, schematicId: schematic.id },
       eachNode: { extensions: [{ name: "gvisor", version: "1" }] },
     });
@@ -137,13 +137,13 @@ describe("askReleases", () => {
     const findings = await ask({
       talos: [
         { to: "1.12.11", image: builtImage(id, "1.12.11") },
-        { to: "1.13.10", image: builtImage(id, "1.13.10") },
+        { to: "1.13.14", image: builtImage(id, "1.13.14") },
       ],
       eachNode: { schematic: { id, factory: undefined } },
     });
     assert.deepEqual(
       findings.map(({ code, message }) => [code, message.split(",")[0]]),
-      [["extension-missing", "The factory has no siderolabs/xdma-driver for Talos 1.13.10"]],
+      [["extension-missing", "The factory has no siderolabs/xdma-driver for Talos 1.13.14"]],
     );
   });
 
@@ -154,7 +154,7 @@ describe("askReleases", () => {
       "customization: {systemExtensions: {officialExtensions: [siderolabs/zfs]}}",
     );
     const shape: QuestionShape = {
-      talos: [{ to: "1.13.10", image: builtImage(id, "1.13.10") }],
+      talos: [{ to: "1.13.14", image: builtImage(id, "1.13.14") }],
       request: { schematicId: id },
       eachNode: { extensions: [{ name: "gvisor", version: "1" }] },
     };
@@ -176,7 +176,7 @@ describe("askReleases", () => {
     const { world, ask } = place();
     armFault(world, { kind: "factory-unreachable" });
     const findings = await ask({
-      talos: [vanilla("1.13.10"), vanilla("1.14.4")],
+      talos: [vanilla("1.13.14"), vanilla("1.14.8")],
       kubernetes: ["1.35.1"],
     });
     assert.deepEqual(
@@ -205,7 +205,7 @@ describe("askReleases", () => {
     const { ask } = place();
     const image = `${builtImage(vanillaSchematicId, "1.12.0")}@sha256:${"ab".repeat(32)}`;
     const install = { image, extraKernelArgs: [], grubUseUkiCmdline: false };
-    const findings = await ask({ talos: [vanilla("1.13.10")], eachNode: { install } });
+    const findings = await ask({ talos: [vanilla("1.13.14")], eachNode: { install } });
     assert.deepEqual(
       findings.map(({ severity, code }) => [severity, code]),
       [["note", "digest-dropped"]],
@@ -219,7 +219,7 @@ describe("askReleases", () => {
       );
       const web = { clock: notingClock(), mirrors };
       const ports = { factory: imageFactory(web), registry: imageRegistry(web) };
-      const good = { talos: [vanilla("1.13.10")], kubernetes: ["1.35.1"] };
+      const good = { talos: [vanilla("1.13.14")], kubernetes: ["1.35.1"] };
       assert.deepEqual(await askReleases(releaseQuestion(good), ports), []);
       const bad = { talos: [vanilla("1.13.99")], kubernetes: ["1.35.99"] };
       assert.deepEqual(
@@ -238,7 +238,7 @@ describe("askReleases", () => {
       registry: { exists: broken },
     };
     await assert.rejects(
-      askReleases(releaseQuestion({ talos: [vanilla("1.13.10")] }), ports),
+      askReleases(releaseQuestion({ talos: [vanilla("1.13.14")] }), ports),
       TypeError,
     );
   });

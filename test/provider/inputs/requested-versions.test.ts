@@ -5,7 +5,7 @@ import {
   oldestTargets,
   versionMistakes,
 } from "../../../provider/inputs/requested-versions";
-import { builtInMatrix } from "../../../provider/plan/matrix/matrix";
+import { builtInMatrix } from "../../../provider/releases/matrix";
 
 describe("findVersionMistake", () => {
   const cases: readonly [unknown, string][] = [

@@ -1,6 +1,8 @@
 import assert from "node:assert/strict";
 import fc from "fast-check";
 import { parseMatrixAdditions } from "../../../provider/inputs/support-matrix-file";
+import { builtInMatrix } from "../../../provider/releases/matrix";
+import releases from "../../../provider/releases/releases.json";
 
 const talos = `
 talos:
@@ -33,6 +35,8 @@ function reasons(text: string): readonly string[] {
 describe("parseMatrixAdditions", () => {
   it("reads entries as they are written: 1.20 is no 1.2", () => {
     assert.deepEqual(parseMatrixAdditions(talos + kubernetes, "matrix.yaml"), {
+      badReleases: [],
+      advisories: [],
       talos: [
         {
           minor: "1.20",
@@ -57,20 +61,28 @@ describe("parseMatrixAdditions", () => {
     });
   });
 
-  it("needs neither list, nor the APIs that were removed", () => {
-    assert.deepEqual(parseMatrixAdditions("{}", "m"), { talos: [], kubernetes: [] });
-    const parsed = parseMatrixAdditions(
-      "kubernetes: [{ minor: 1.40, latest: 1.40.1, kubeletSkew: 3 }]",
-      "m",
-    );
-    assert.ok("kubernetes" in parsed);
-    assert.deepEqual(parsed.kubernetes[0]?.removedApis, []);
+  it("needs no list", () => {
+    const empty = { talos: [], kubernetes: [], badReleases: [], advisories: [] };
+    assert.deepEqual(parseMatrixAdditions("{}", "m"), empty);
+  });
+
+  it("accepts the bundled file, so that a newer one can be used with an older package", () => {
+    const additions = parseMatrixAdditions(JSON.stringify(releases, null, 2), "m");
+    assert.deepEqual(additions, builtInMatrix);
   });
 
   const table: readonly [string, string, readonly string[]][] = [
     ["no YAML", "talos: [", ["matrix.yaml: is not readable YAML: line 1, column 9 (bad indent)"]],
-    ["nothing", "", ["matrix.yaml: it must have lists named talos and kubernetes"]],
-    ["text", "1.15", ["matrix.yaml: it must have lists named talos and kubernetes"]],
+    [
+      "nothing",
+      "",
+      ["matrix.yaml: it must have lists named talos, kubernetes, badReleases or advisories"],
+    ],
+    [
+      "text",
+      "1.15",
+      ["matrix.yaml: it must have lists named talos, kubernetes, badReleases or advisories"],
+    ],
     [
       "unknown names",
       "talo: []\ntalos: [{ hosts: { form: 1.2 } }]",
@@ -95,7 +107,7 @@ describe("parseMatrixAdditions", () => {
     [
       "a patch of another minor",
       talos.replace("v1.20.3", "v1.2.3"),
-      ["matrix.yaml: talos[0].latest must be a patch of the minor beside it"],
+      ["matrix.yaml: talos[0].latest must be a patch of the entry's minor"],
     ],
     [
       "a minor that is none",
@@ -130,7 +142,9 @@ describe("parseMatrixAdditions", () => {
     [
       "a name that is far from any",
       "other: []",
-      ["matrix.yaml: other is unknown: the names are talos, kubernetes"],
+      [
+        "matrix.yaml: other is unknown: the names are updated, talos, kubernetes, badReleases, advisories",
+      ],
     ],
   ];
   for (const [title, text, expected] of table) {

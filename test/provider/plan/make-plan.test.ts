@@ -14,6 +14,8 @@ import { rowsOf } from "../../builders/rows-of";
 import { requestedKubernetes, requestedTalos, snapshots } from "../../builders/snapshot-arbitrary";
 import { buildSnapshot, withNode } from "../../builders/snapshot-builder";
 import { fallbackOf, imageOf, nextImage } from "./fallbacks/fallbacks-builder";
+import { extendMatrix } from "../../../provider/releases/matrix";
+import { fixedMatrix } from "../../builders/releases";
 
 const nothing: Plan = { changes: [], hops: [], hazards: [], lines: [] };
 const requested = { talosVersion: "1.13.0", kubernetesVersion: "1.35.1" };
@@ -159,8 +161,8 @@ describe("makePlan", () => {
       { ...entry, minor: "1.15", latest: "1.15.2" },
       { ...entry, minor: "1.16", latest: "1.16.3" },
     ];
-    assert.equal(makePlan(start, request).kind, "refused");
-    const planned = makePlan(start, request, { additions: { talos, kubernetes: [] } });
+    assert.equal(makePlan(start, request, { matrix: fixedMatrix }).kind, "refused");
+    const planned = makePlan(start, request, { matrix: extendMatrix(fixedMatrix, { talos }) });
     assert.equal(planned.kind, "plan");
     assert.deepEqual(
       planned.plan.hops.map(({ to }) => to),

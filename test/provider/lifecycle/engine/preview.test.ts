@@ -15,6 +15,7 @@ import {
 } from "../../../../provider/lifecycle/engine/preview";
 import type { Joints } from "../../../../provider/lifecycle/joints";
 import type { Candidate } from "../../../../provider/observe/find-candidates";
+import { builtInMatrix } from "../../../../provider/releases/matrix";
 import { makePlan } from "../../../../provider/plan/make-plan";
 import { type KubernetesNodeFacts, PortError } from "../../../../provider/ports";
 import type { TalosInspection, VolumeFacts } from "../../../../provider/ports/inspection";
@@ -266,8 +267,8 @@ describe("planContext", () => {
       systemFiles,
     );
 
-  it("is empty where the request names no file and nothing was measured", async () => {
-    assert.deepEqual(await contextOf({}), { durations: {} });
+  it("has only the bundled data where the request names no file and nothing was measured", async () => {
+    assert.deepEqual(await contextOf({}), { durations: {}, matrix: builtInMatrix });
   });
 
   it("holds what the last run measured", async () => {
@@ -279,16 +280,9 @@ describe("planContext", () => {
     const supportMatrix = join(folder, "matrix.yaml");
     const entry = "{ minor: 1.38, latest: 1.38.2, kubeletSkew: 3 }";
     writeFileSync(supportMatrix, `kubernetes:\n  - ${entry}\n`);
-    const { additions } = await contextOf({ supportMatrix });
-    assert.deepEqual(additions?.kubernetes, [
-      {
-        minor: "1.38",
-        latest: "1.38.2",
-        kubeletSkew: 3,
-        removedApis: [],
-        source: supportMatrix,
-      },
-    ]);
+    const { matrix } = await contextOf({ supportMatrix });
+    const found = matrix?.kubernetes.find(({ minor }) => minor === "1.38");
+    assert.deepEqual([found?.latest, found?.source], ["1.38.2", supportMatrix]);
   });
 
   it("names the file and every mistake in it", async () => {

@@ -16,6 +16,7 @@ import { outsidePort } from "../../../../sandbox/in-process/outside-port";
 import { buildRequest } from "../../../builders/request-builder";
 import { buildSnapshot } from "../../../builders/snapshot-builder";
 import { UpgradeError } from "../../../../provider/errors/upgrade-error";
+import { fixedMatrix } from "../../../builders/releases";
 
 const verdict = (exitCode: number | undefined, stderr = ""): CommandResult => ({
   exitCode,
@@ -61,7 +62,10 @@ async function rehearseOn({ cluster = planned(), talosctl, exists = true }: Stag
       return work({ validateConfiguration } as unknown as Talosctl);
     },
   };
-  const findings = await rehearseUpgrade({ cluster: open, snapshot, plan, request }, means);
+  const findings = await rehearseUpgrade(
+    { cluster: open, snapshot, plan, request, matrix: fixedMatrix },
+    means,
+  );
   return findings.map(({ severity, code }) => `${severity} ${code}`);
 }
 

@@ -14,6 +14,7 @@ import {
   snapshots,
 } from "../../../builders/snapshot-arbitrary";
 import { buildSnapshot, withNode } from "../../../builders/snapshot-builder";
+import { fixedMatrix } from "../../../builders/releases";
 
 const profile = { talosVersion: "1.12.0", kubernetesVersion: "1.34.1" };
 const done = { talosVersion: "1.13.0", kubernetesVersion: "1.35.1" };
@@ -23,7 +24,7 @@ function linesFor(
   request: Partial<Request> = {},
   context: PlanContext = {},
 ): readonly string[] {
-  return makePlan(snapshot, buildRequest(request), context).plan.lines;
+  return makePlan(snapshot, buildRequest(request), { matrix: fixedMatrix, ...context }).plan.lines;
 }
 
 describe("describePlan", () => {

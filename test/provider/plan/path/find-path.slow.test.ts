@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { builtInMatrix } from "../../../../provider/plan/matrix/matrix";
+import { fixedMatrix } from "../../../builders/releases";
 import { findPath } from "../../../../provider/plan/path/find-path";
 import type { PathHop, PathNode } from "../../../../provider/plan/path/ground";
 import { buildNode, shorten } from "./path-builder";
@@ -127,7 +127,7 @@ const requests = pairs({
 });
 
 function plan(nodes: readonly PathNode[], request: Pair) {
-  return findPath({ nodes, ...write(request), allow: [] }, builtInMatrix);
+  return findPath({ nodes, ...write(request), allow: [] }, fixedMatrix);
 }
 
 function nodesAt(pair: Pair): PathNode[] {

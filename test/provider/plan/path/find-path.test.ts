@@ -1,10 +1,11 @@
 import assert from "node:assert/strict";
 import fc from "fast-check";
-import { builtInMatrix, extendMatrix } from "../../../../provider/plan/matrix/matrix";
+import type { NodeTrait } from "../../../../provider/model/releases";
+import { extendMatrix } from "../../../../provider/releases/matrix";
+import { fixedMatrix } from "../../../builders/releases";
 import { findPath, unknownRefusals } from "../../../../provider/plan/path/find-path";
 import type { PathHop, PathNode, PathRequest } from "../../../../provider/plan/path/ground";
 import { compareVersions, type Version } from "../../../../provider/model/version";
-import type { NodeTrait } from "../../../../provider/plan/matrix/known-bad-edges";
 import { rowsOf } from "../../../builders/rows-of";
 import {
   buildNode,
@@ -84,7 +85,7 @@ const rows = rowsOf(`
 describe("findPath", () => {
   for (const [title = "", runs = "", to = "", allow = "", expected = ""] of rows) {
     it(`${title}: ${runs} → ${to}`, () => {
-      const path = findPath(readRequest(clusters[runs] ?? runs, to, allow), builtInMatrix);
+      const path = findPath(readRequest(clusters[runs] ?? runs, to, allow), fixedMatrix);
       const hops = path.hops.map((hop) =>
         hop.hazards.length === 0 ? shorten([hop]) : `${shorten([hop])}(${hop.hazards.join()})`,
       );
@@ -95,7 +96,7 @@ describe("findPath", () => {
   it("says why each hop comes when it comes", () => {
     const request = buildRequest(buildNodes("1.10.2", "1.32.4"), "1.11.6/1.34.1");
     assert.deepEqual(
-      findPath(request, builtInMatrix).hops.map(
+      findPath(request, fixedMatrix).hops.map(
         ({ from, to, reason }) => `${from} → ${to}: ${reason}`,
       ),
       [
@@ -108,7 +109,7 @@ describe("findPath", () => {
   });
 
   it("passes no pre-release", () => {
-    const future = extendMatrix(builtInMatrix, {
+    const future = extendMatrix(fixedMatrix, {
       talos: [
         {
           minor: "1.16",
@@ -135,7 +136,7 @@ describe("findPath", () => {
     const hops = (workers: number) =>
       findPath(
         buildRequest(buildNodes("1.8.0", "1.26.3", { workers }), "1.14.4/1.37.2"),
-        builtInMatrix,
+        fixedMatrix,
       ).hops;
     assert.equal(hops(2).length, 17);
     assert.deepEqual(hops(497), hops(2));
@@ -221,7 +222,7 @@ function violation(running: readonly PathNode[]): number {
 function states(
   request: PathRequest,
 ): { readonly hop: PathHop; readonly before: PathNode[]; readonly after: PathNode[] }[] {
-  const path = findPath(request, builtInMatrix);
+  const path = findPath(request, fixedMatrix);
   if (path.kind === "refused") return [];
   let before = [...request.nodes];
   return path.hops.map((hop) => {
@@ -286,12 +287,12 @@ describe("paths of mixed clusters", function () {
   it("do not depend on the order of the nodes, and are empty once walked", () => {
     fc.assert(
       fc.property(requests, (request) => {
-        const path = findPath(request, builtInMatrix);
+        const path = findPath(request, fixedMatrix);
         const turned = { ...request, nodes: [...request.nodes].reverse() };
-        assert.deepEqual(findPath(turned, builtInMatrix), path);
+        assert.deepEqual(findPath(turned, fixedMatrix), path);
         const end = states(request).at(-1)?.after;
         if (end === undefined) return;
-        assert.deepEqual(findPath({ ...request, nodes: end }, builtInMatrix), {
+        assert.deepEqual(findPath({ ...request, nodes: end }, fixedMatrix), {
           kind: "path",
           hops: [],
         });
@@ -305,7 +306,7 @@ describe("paths of mixed clusters", function () {
       fc.property(requests, (request) => {
         const stages = states(request);
         for (const [index, { before }] of stages.entries()) {
-          const again = findPath({ ...request, nodes: before }, builtInMatrix);
+          const again = findPath({ ...request, nodes: before }, fixedMatrix);
           assert.equal(shorten(again.hops), shorten(stages.slice(index).map(({ hop }) => hop)));
         }
       }),
@@ -316,7 +317,7 @@ describe("paths of mixed clusters", function () {
   it("tell in each refusal what to do next, in whole sentences", () => {
     fc.assert(
       fc.property(requests, (request) => {
-        const path = findPath(request, builtInMatrix);
+        const path = findPath(request, fixedMatrix);
         if (path.kind === "path") return;
         assert.ok(path.refusals.length > 0);
         for (const { message, hazard } of path.refusals) {
@@ -374,7 +375,7 @@ describe("unknownRefusals", () => {
   ] as const;
   for (const [title, nodes, to, expected] of cases) {
     it(title, () => {
-      const refusals = unknownRefusals(buildRequest(nodes, to), builtInMatrix);
+      const refusals = unknownRefusals(buildRequest(nodes, to), fixedMatrix);
       assert.deepEqual(
         refusals.map((refusal) => [refusal.code, refusal.nearest]),
         expected.map(([code, pair]) => [code, pair]),

@@ -1,6 +1,5 @@
 import assert from "node:assert/strict";
-import { builtInMatrix } from "../../../../provider/plan/matrix/matrix";
-import { knownBadEdges } from "../../../../provider/plan/matrix/known-bad-edges";
+import { fixedMatrix } from "../../../builders/releases";
 import {
   accepts,
   acceptsOwn,
@@ -17,7 +16,7 @@ import { buildNode, buildNodes, buildRequest, settingOf } from "./path-builder";
 describe("layGround", () => {
   const ground = layGround(
     buildRequest(buildNodes("1.12.20", "1.34.1"), "1.13.4/1.36.1"),
-    builtInMatrix,
+    fixedMatrix,
   );
 
   it("stops at the requested version in its minor, else at the newest patch, and at no pre-release", () => {
@@ -40,7 +39,7 @@ describe("layGround", () => {
     const [kubernetes] = [...ground.kubernetes.values()].filter(
       ({ version }) => version === "1.34.1",
     );
-    const edge = knownBadEdges.find(({ code }) => code === "etcd-members-return");
+    const edge = fixedMatrix.badReleases.find(({ code }) => code === "etcd-members-return");
     const [from, fixed, to] = ["1.9.6", "1.10.9", "1.11.6"].map((version) =>
       ground.talos.get(version),
     );

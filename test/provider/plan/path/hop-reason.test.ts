@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import type { NodeTrait } from "../../../../provider/plan/matrix/known-bad-edges";
+import type { NodeTrait } from "../../../../provider/model/releases";
 import type { PathNode, PathRequest } from "../../../../provider/plan/path/ground";
 import { hopsOf } from "../../../../provider/plan/path/hop-reason";
 import { search } from "../../../../provider/plan/path/search";

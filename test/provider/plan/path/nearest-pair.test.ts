@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { builtInMatrix } from "../../../../provider/plan/matrix/matrix";
+import { fixedMatrix } from "../../../builders/releases";
 import type { PathNode } from "../../../../provider/plan/path/ground";
 import { adviceFor } from "../../../../provider/plan/path/nearest-pair";
 import { rowsOf } from "../../../builders/rows-of";
@@ -24,7 +24,7 @@ describe("the nearest pair of versions", () => {
   for (const [title = "", runs = "", to = "", allow = "", pair, advice] of rows) {
     it(`${title}: ${runs} → ${to}`, () => {
       const request = readRequest(clusters[runs] ?? runs, to, allow);
-      const { text, nearest } = adviceFor(request, builtInMatrix, "else");
+      const { text, nearest } = adviceFor(request, fixedMatrix, "else");
       assert.equal(nearest === undefined ? "" : `${nearest.talos}/${nearest.kubernetes}`, pair);
       assert.equal(text, advice);
     });

@@ -1,6 +1,6 @@
 import type { Hazard } from "../../../../provider/model/request";
 import type { Version } from "../../../../provider/model/version";
-import { builtInMatrix } from "../../../../provider/plan/matrix/matrix";
+import { fixedMatrix } from "../../../builders/releases";
 import {
   layGround,
   type Path,
@@ -71,8 +71,8 @@ export function summarize(path: Path): string {
 
 /** A request with what the planner reads of it before it seeks a way. */
 export function settingOf(request: PathRequest): RequestSetting {
-  const ground = layGround(request, builtInMatrix);
-  return { request, matrix: builtInMatrix, ground, start: stateOf(request.nodes, ground) };
+  const ground = layGround(request, fixedMatrix);
+  return { request, matrix: fixedMatrix, ground, start: stateOf(request.nodes, ground) };
 }
 
 /** A request from cells of a table: `1.12.0/1.34.1` or nodes, `1.13.0/-`, and hazards with spaces between. */

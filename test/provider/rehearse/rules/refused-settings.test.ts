@@ -1,10 +1,6 @@
 import assert from "node:assert/strict";
 import type { ComponentSettings } from "../../../../provider/model/node";
-import { builtInMatrix } from "../../../../provider/plan/matrix/matrix";
-import {
-  refusedSettings,
-  removedSettings,
-} from "../../../../provider/rehearse/rules/refused-settings";
+import { refusedSettings } from "../../../../provider/rehearse/rules/refused-settings";
 import { buildFacts } from "../../../builders/facts-builder";
 import { buildPlan } from "../../../builders/rehearsal-cluster";
 import { buildSnapshot, withNode } from "../../../builders/snapshot-builder";
@@ -107,36 +103,5 @@ describe("rule refused-settings", () => {
       refusedSettings({ ...facts, plan: { ...facts.plan, changes } })[0]?.message ?? "",
       /the admission plugin SecurityContextDeny of kube-apiserver \(gone in 1\.30\)/,
     );
-  });
-});
-
-describe("removedSettings", () => {
-  it("goes by known minors of Kubernetes, ascending, and tells something of each", () => {
-    const minors = removedSettings.map(({ minor }) => minor);
-    assert.deepEqual(
-      minors,
-      [...new Set(minors)].sort((left, right) => left - right),
-    );
-    const known = builtInMatrix.kubernetes.map(({ minor }) => minor);
-    for (const { minor, flags, featureGates } of removedSettings) {
-      assert.ok(known.includes(`1.${String(minor)}`), String(minor));
-      assert.ok(Object.keys(flags).length + featureGates.length > 0, String(minor));
-    }
-  });
-
-  it("removes a feature gate, or a flag of a component, once, and names it as it is written", () => {
-    // talosctl refuses this one in 1.32 already.
-    const early = "AllowServiceLBStatusOnNonLB";
-    const gates = removedSettings.flatMap(({ featureGates, minor }) =>
-      featureGates.filter((gate) => gate !== early || minor === 32),
-    );
-    const flags = removedSettings.flatMap((removed) =>
-      Object.entries(removed.flags).flatMap(([component, names]) =>
-        names.map((name) => `${component} ${name}`),
-      ),
-    );
-    for (const names of [gates, flags]) assert.deepEqual(names, [...new Set(names)]);
-    for (const gate of gates) assert.match(gate, /^[A-Z][A-Za-z0-9]+$/);
-    for (const flag of flags) assert.match(flag, /^kube[a-z-]+ [a-z][a-z0-9-]+$/);
   });
 });

@@ -1,0 +1,127 @@
+import type { ConfiguredComponent, Role } from "./node";
+import type { Severity } from "./plan";
+import type { Hazard } from "./request";
+import type { Version } from "./version";
+
+/** What is known about Talos and Kubernetes releases. Minors are in ascending order. */
+export interface SupportMatrix {
+  /** The date of the data, such as `2026-12-26`. */
+  readonly updated: string;
+  readonly talos: readonly TalosMinor[];
+  readonly kubernetes: readonly KubernetesMinor[];
+  readonly badReleases: readonly BadRelease[];
+  readonly advisories: readonly Advisory[];
+}
+
+/** The contents of a `supportMatrix` file. */
+export type MatrixAdditions = Partial<SupportMatrix>;
+
+/** An inclusive range of minors of major 1: `{ from: 31, to: 36 }` is 1.31 to 1.36. */
+export interface MinorRange {
+  readonly from: number;
+  readonly to: number;
+}
+
+export interface Minor {
+  /** Such as `1.13`. */
+  readonly minor: string;
+  /** The newest good patch. A hop that only passes through this minor ends on it. */
+  readonly latest: Version;
+  /** The newest patch that dated data lists. Problems of later patches are unknown. */
+  readonly coveredUpTo?: Version;
+  /** A URL, or the path of the user's file. */
+  readonly source: string;
+}
+
+export interface TalosMinor extends Minor {
+  /** Talos minors over which its installer may be installed, from above and from below. */
+  readonly hosts: MinorRange;
+  /** Kubernetes minors that it accepts. */
+  readonly kubernetes: MinorRange;
+  /** Such as `3.6`. */
+  readonly etcd: string;
+  readonly upgradeApi: "legacy" | "lifecycle";
+  /** Where its installer is published. */
+  readonly installers: readonly ("ghcr" | "factory")[];
+}
+
+/** A component that is given a removed flag, feature gate or admission plugin does not start. */
+export interface KubernetesMinor extends Minor {
+  /** How many minors a kubelet may be older than its API server (Kubernetes, Version Skew Policy). */
+  readonly kubeletSkew: number;
+  /** Such as `flowcontrol.apiserver.k8s.io/v1beta3`. */
+  readonly removedApis?: readonly string[];
+  /** Without leading dashes. */
+  readonly removedFlags?: Partial<Readonly<Record<ConfiguredComponent, readonly string[]>>>;
+  /** Absent if it is not known which were removed. */
+  readonly removedFeatureGates?: readonly string[];
+  readonly removedAdmissionPlugins?: readonly string[];
+}
+
+/** Properties of a node that the path search can take into account. */
+export const nodeTraits = [
+  /** GRUB with extra kernel arguments that do not come with the image. */
+  "legacy-path",
+  /** The node runs an installer image of `ghcr.io/siderolabs`. */
+  "ghcr-installer",
+  /** Extensions come from `.machine.install.extensions`, not from the image. */
+  "install-extensions",
+  /** Another system, such as Omni, writes META keys that Talos owns. */
+  "writes-meta",
+] as const;
+
+export type NodeTrait = (typeof nodeTraits)[number];
+
+/** A Talos upgrade that the path search forbids, avoids or mentions in the plan. */
+export interface BadRelease {
+  /** Permanent, in kebab-case. */
+  readonly code: string;
+  /** npm semver ranges; pre-releases count. */
+  readonly from: string;
+  readonly to: string;
+  /** It applies only to nodes that run such a Kubernetes. */
+  readonly kubernetes?: string;
+  /** `etcd-members`: a control-plane node changes its etcd minor, and any member is in the range `from`. */
+  readonly cluster: "any" | "etcd-members" | NodeTrait;
+  /** `avoid`: taken only if there is no other path, even at the price of a reboot. */
+  readonly effect: "forbid" | "avoid" | "note";
+  /** What the hop needs in `allow` if it cannot be avoided. */
+  readonly hazard?: Hazard;
+  /** A clause without a full stop. */
+  readonly problem: string;
+  /** A noun phrase, such as `a later patch of 1.13`. */
+  readonly remedy: string;
+  readonly source: string;
+}
+
+/** A known problem of an upgrade, reported as a finding for the nodes that it applies to. */
+export interface Advisory {
+  /** The finding's code. Permanent, in kebab-case. */
+  readonly code: string;
+  readonly component: "talos" | "kubernetes";
+  /** npm semver ranges of the versions before and after one hop; pre-releases count. */
+  readonly from: string;
+  readonly to: string;
+  readonly when?: Condition;
+  readonly severity: Severity;
+  readonly message: string;
+  readonly remedy: string;
+  /** A URL. */
+  readonly source: string;
+}
+
+/** A condition on one node. All fields that are present must hold. `*` in a name or value matches any text. */
+export interface Condition {
+  readonly role?: Role;
+  /** The node runs an extension of this name. */
+  readonly extension?: string;
+  /** The machine configuration has a document of this kind. `path` is then looked up only there. */
+  readonly kind?: string;
+  /** A document has a field at this path, such as `cluster.etcd.extraArgs.experimental-*`. Lists are searched. */
+  readonly path?: string;
+  /** The field at `path` has this value, or is a list that has it. */
+  readonly value?: string;
+  readonly all?: readonly Condition[];
+  readonly any?: readonly Condition[];
+  readonly not?: Condition;
+}

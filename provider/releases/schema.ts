@@ -1,0 +1,197 @@
+import { validRange } from "semver";
+import { z } from "zod";
+import { type Condition, type MatrixAdditions, nodeTraits } from "../model/releases";
+import { hazards } from "../model/request";
+import { parseVersion, type Version } from "../model/version";
+
+/** An object that refuses unknown keys. The message of that issue lists the known ones. */
+function object<Shape extends z.ZodRawShape>(shape: Shape, error: string) {
+  return z.strictObject(shape, {
+    error: ({ code }) => (code === "unrecognized_keys" ? Object.keys(shape).join(", ") : error),
+  });
+}
+
+function oneOf<const Values extends readonly string[]>(values: Values) {
+  const error = `must be ${values.slice(0, -1).join(", ")} or ${values.at(-1) ?? ""}`;
+  return z.enum(values, { error });
+}
+
+function listOf<Item extends z.ZodType>(item: Item) {
+  return z.array(item, { error: "must be a list" });
+}
+
+const text = z
+  .string({ error: ({ input }) => (input === undefined ? "is missing" : "must be text") })
+  .min(1, "must not be empty")
+  .max(2_000, "must not be longer than 2000 characters");
+
+const minor = z
+  .string({ error: "is missing: write a minor such as 1.15" })
+  .regex(/^1\.(?:0|[1-9]\d{0,2})$/, { abort: true, error: "must be a minor such as 1.15" });
+
+const minorNumber = minor.transform((value) => Number(value.slice("1.".length)));
+
+const minorRange = object(
+  { from: minorNumber, to: minorNumber },
+  "must have from and to, such as { from: 1.33, to: 1.38 }",
+).refine(({ from, to }) => from <= to, "must not end below where it begins");
+
+const latest = z
+  .string({ error: "is missing: write the newest patch, such as 1.15.2" })
+  .transform((value, context) => {
+    const version = parseVersion(value);
+    if (version !== undefined) return version;
+    context.addIssue("must be a full version such as 1.15.2");
+    return z.NEVER;
+  });
+
+const versionRange = text.refine(
+  (value) => validRange(value) !== null,
+  'must be a version range such as ">=1.14.0-0"',
+);
+
+const code = text.regex(/^[a-z][a-z0-9-]*$/, "must be in kebab-case, such as etcd-flag-removed");
+
+const minorSource = z.string({ error: "must be text" }).optional();
+
+const otherMinor = { path: ["latest"], error: "must be a patch of the entry's minor" };
+
+const talosMinor = object(
+  {
+    minor,
+    latest,
+    hosts: minorRange,
+    kubernetes: minorRange,
+    etcd: z
+      .string({ error: "is missing: write the minor of etcd, such as 3.7" })
+      .regex(/^\d+\.\d+$/, "must be a minor of etcd such as 3.7"),
+    upgradeApi: oneOf(["legacy", "lifecycle"]),
+    installers: z
+      .array(oneOf(["ghcr", "factory"]), { error: "must be a list of ghcr and factory" })
+      .min(1, "does not say where the installer is published"),
+    source: minorSource,
+  },
+  "must be an entry with minor, latest, hosts, kubernetes, etcd, upgradeApi, installers",
+).refine((entry) => entry.latest.startsWith(`${entry.minor}.`), otherMinor);
+
+const names = listOf(text).optional();
+
+const kubernetesMinor = object(
+  {
+    minor,
+    latest,
+    // A number in JSON, and text in a YAML file, which is read without types so that 1.30 stays 1.30.
+    kubeletSkew: z
+      .union([z.string(), z.number().transform(String)], {
+        error: "is missing: write how many minors a kubelet may be older, such as 3",
+      })
+      .refine((value) => /^[1-9]$/.test(value), "must be a number from 1 to 9")
+      .transform(Number),
+    removedApis: z.array(z.string(), { error: "must be a list of APIs" }).optional(),
+    removedFlags: object(
+      {
+        kubelet: names,
+        "kube-apiserver": names,
+        "kube-controller-manager": names,
+        "kube-scheduler": names,
+        "kube-proxy": names,
+      },
+      "must list flags by component, such as { kubelet: [cloud-config] }",
+    ).optional(),
+    removedFeatureGates: names,
+    removedAdmissionPlugins: names,
+    source: minorSource,
+  },
+  "must be an entry with minor, latest, kubeletSkew",
+).refine((entry) => entry.latest.startsWith(`${entry.minor}.`), otherMinor);
+
+const badRelease = object(
+  {
+    code,
+    from: versionRange.default("*"),
+    to: versionRange,
+    kubernetes: versionRange.optional(),
+    cluster: oneOf(["any", "etcd-members", ...nodeTraits]).default("any"),
+    effect: oneOf(["forbid", "avoid", "note"]),
+    hazard: oneOf(hazards).optional(),
+    problem: text,
+    remedy: text,
+    source: text,
+  },
+  "must be an entry with code, to, effect, problem, remedy, source",
+);
+
+const nested: z.ZodType<Condition> = z.lazy(() => condition);
+const conditions = listOf(nested).min(1, "must not be empty").optional();
+
+const condition: z.ZodType<Condition> = object(
+  {
+    role: oneOf(["controlplane", "worker"]).optional(),
+    extension: text.optional(),
+    kind: text.optional(),
+    path: text.optional(),
+    value: text.optional(),
+    all: conditions,
+    any: conditions,
+    not: nested.optional(),
+  },
+  "must be a condition, such as { path: cluster.proxy.mode, value: ipvs }",
+)
+  .refine((fields) => Object.keys(fields).length > 0, "must not be empty")
+  .refine(({ path, value }) => value === undefined || path !== undefined, {
+    path: ["value"],
+    error: "needs a path",
+  });
+
+const advisory = object(
+  {
+    code,
+    component: oneOf(["talos", "kubernetes"]).default("talos"),
+    from: versionRange.default("*"),
+    to: versionRange,
+    when: condition.optional(),
+    severity: oneOf(["blocker", "warning", "note"]),
+    message: text,
+    remedy: text,
+    source: z.url({ protocol: /^https?$/, error: "must be an http or https URL" }),
+  },
+  "must be an entry with code, to, severity, message, remedy, source",
+);
+
+const fileSchema = object(
+  {
+    updated: z.iso.date({ error: "must be a date such as 2026-12-26" }).optional(),
+    talos: listOf(talosMinor).default([]),
+    kubernetes: listOf(kubernetesMinor).default([]),
+    badReleases: listOf(badRelease).default([]),
+    advisories: listOf(advisory).default([]),
+  },
+  "must have lists named talos, kubernetes, badReleases or advisories",
+).superRefine((file, context) => {
+  for (const list of ["talos", "kubernetes", "badReleases", "advisories"] as const) {
+    const seen = new Set<string>();
+    file[list].forEach((entry, index) => {
+      const [key, value] = "minor" in entry ? ["minor", entry.minor] : ["code", entry.code];
+      const issue = { path: [list, index, key], message: `${value} is there twice` };
+      if (seen.has(value)) context.addIssue({ code: "custom", ...issue });
+      seen.add(value);
+    });
+  }
+});
+
+/** Validates the bundled release data or a user's file. `origin` is the source of minors that name none. */
+export function parseReleaseData(
+  content: unknown,
+  origin: string,
+): MatrixAdditions | z.core.$ZodIssue[] {
+  // Compiling the schema would cost more than its single use saves.
+  const parsed = fileSchema.safeParse(content, { jitless: true });
+  if (!parsed.success) return parsed.error.issues;
+  const { data } = parsed;
+  const complete = <Entry extends { latest: Version; source?: string }>(entry: Entry) => ({
+    ...entry,
+    ...(data.updated === undefined ? {} : { coveredUpTo: entry.latest }),
+    source: entry.source ?? origin,
+  });
+  return { ...data, talos: data.talos.map(complete), kubernetes: data.kubernetes.map(complete) };
+}
