@@ -1,3 +1,4 @@
+import type { LabelSelector } from "../model/kubernetes-objects";
 import type { BudgetFacts, PodFacts } from "../ports";
 
 /** A partition of a node. */
@@ -56,6 +57,18 @@ export interface PlacedPodFacts extends PodFacts {
   readonly nodeSelector: Readonly<Record<string, string>>;
   /** Keys of taints that it tolerates, `*` for all; left out where that was not read. */
   readonly tolerations?: readonly string[];
+  /** Absent if it has no such rule. */
+  readonly placement?: PlacementFacts;
+}
+
+/** The rules that the scheduler must obey for a pod, apart from its node selector, tolerations and requests. */
+export interface PlacementFacts {
+  /** Its node must match one of these. */
+  readonly nodeAffinity?: readonly LabelSelector[];
+  /** Anti-affinity or a host port keeps its replicas on different nodes. */
+  readonly isOnePerNode?: true;
+  /** Pod affinity, topology spread, or an affinity that the other fields cannot express. */
+  readonly hasOtherRules?: true;
 }
 
 export interface NodeCapacityFacts {
@@ -74,6 +87,8 @@ export interface PersistentVolumeFacts {
   readonly claim: { readonly namespace: string; readonly name: string } | undefined;
   /** The only nodes from which it can be reached; undefined where any can. */
   readonly nodes: readonly string[] | undefined;
+  /** Present if its node affinity names no nodes, as that of a zone. */
+  readonly isZonal?: true;
 }
 
 /** Calls of a deprecated API that the API server has counted since its start. */
