@@ -67,7 +67,7 @@ const web = {
   mirrors: readMirrors(variables["PULUMI_TALOS_UPGRADE_MIRRORS"]),
   environment: variables,
 };
-const images = { registry: imageRegistry(web), factory: imageFactory(web) };
+export const images = { registry: imageRegistry(web), factory: imageFactory(web) };
 const source = stopsOfProcess(processEvents);
 const lendTalosctl: Joints["withTalosctl"] = (loan, work) =>
   withTalosctl(loan, work, { clock, files, environment: readEnvironment });
@@ -105,6 +105,7 @@ export const joints: Joints = {
   backupStores: backupStores({ files, clock }),
   outside: ownWorld,
   toolVersion: ownVersion(),
+  images,
   publishSchematic: (question) => publishSchematic(question, images.factory),
   // A preview runs nothing, and the steps are a sixth of all that there is to load.
   run: async (upgrade) => (await import("./run/run.js")).runUpgrade(upgrade),

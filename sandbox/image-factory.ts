@@ -1,7 +1,8 @@
 import { createHash } from "node:crypto";
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
-import { isFactoryRepository, isPublished, talosReleases } from "./world/factory/registry";
+import { isFactoryRepository, isPublished } from "./world/factory/registry";
+import { brokenVersions, factoryVersions } from "./world/factory/releases";
 import {
   addFactoryHost,
   builtExtensions,
@@ -122,10 +123,12 @@ function plain(status: number, text: string): Reply {
   return { status, type: "text/plain; charset=utf-8", body: text === "" ? "" : `${text}\n` };
 }
 
-/** `GET /versions`; no release of the sandbox is marked as broken (image-factory internal/frontend/http/meta.go). */
-function answerVersions({ url }: Asked): Reply {
+/** `GET /versions[?broken=true]` (image-factory internal/frontend/http/meta.go). */
+function answerVersions({ world, url }: Asked): Reply {
   const isBroken = url.searchParams.get("broken") === "true";
-  return json(isBroken ? [] : talosReleases().map((version) => `v${version}`));
+  return json(
+    (isBroken ? brokenVersions(world) : factoryVersions(world)).map((version) => `v${version}`),
+  );
 }
 
 function json(value: unknown, status = 200): Reply {
@@ -134,7 +137,7 @@ function json(value: unknown, status = 200): Reply {
 
 /** `GET /version/<version>/extensions/official`. */
 function answerExtensions({ world, parts }: Asked): Reply {
-  const version = knownRelease(parts.version);
+  const version = knownRelease(world, parts.version);
   return json(
     officialExtensions(world, version).map(({ name, version: tag }) => ({
       name,
@@ -146,14 +149,14 @@ function answerExtensions({ world, parts }: Asked): Reply {
   );
 }
 
-function knownRelease(version: string | undefined): string {
-  if (version !== undefined && talosReleases().includes(version)) return version;
+function knownRelease(world: World, version: string | undefined): string {
+  if (version !== undefined && factoryVersions(world).includes(version)) return version;
   throw new WorldError("not-found", `version ${version ?? ""} not found`);
 }
 
 /** `GET /version/<version>/overlays/official`. */
-function answerOverlays({ parts }: Asked): Reply {
-  knownRelease(parts.version);
+function answerOverlays({ world, parts }: Asked): Reply {
+  knownRelease(world, parts.version);
   const image = "siderolabs/sbc-raspberrypi";
   const ref = `ghcr.io/${image}:v0.1.5`;
   const digest = `sha256:${createHash("sha256").update(ref).digest("hex")}`;
@@ -205,7 +208,7 @@ function factoryRefusal({ world, parts }: Asked): Reply {
   const version = (parts.tag ?? "").replace(/^v/, "");
   if (!world.schematics.has(id)) return plain(404, `schematic ${id} not found`);
   const wanted = storedSchematics(world).get(id)?.extensions ?? [];
-  const isRelease = talosReleases().includes(version);
+  const isRelease = factoryVersions(world).includes(version);
   if (isRelease && builtExtensions(world, wanted, version) === undefined)
     return plain(400, `an official extension is not available for Talos version v${version}`);
   return plain(404, `version v${version} not found`);

@@ -73,8 +73,8 @@ async function askFactory(
     questions.schematic(factory, id),
     questions.extensions(factory, version),
   ]);
-  if (versions.kind === "answer" && !versions.value.includes(version)) {
-    return { findings: [versionMissing(factory, version, versions.value)], unknown: [] };
+  if (versions.kind === "answer" && !versions.value.listed.includes(version)) {
+    return { findings: [versionMissing(factory, version, versions.value.listed)], unknown: [] };
   }
   const reasons = [versions, schematic, extensions].flatMap(reasonOf);
   const unknown = [...new Set(reasons)].map((reason) => ({ what: `Talos ${version}`, reason }));
@@ -95,8 +95,8 @@ async function askFactory(
 async function askPatches({ version, built }: PlannedImage, questions: Questions): Promise<Asked> {
   if (built?.factory === undefined) return nothing;
   const versions = await questions.versions(built.factory);
-  if (versions.kind === "unknown" || !versions.value.includes(version)) return nothing;
-  const newest = newestPatch(version, versions.value) ?? version;
+  if (versions.kind === "unknown" || !versions.value.listed.includes(version)) return nothing;
+  const newest = newestPatch(version, versions.value.listed) ?? version;
   return newest === version ? nothing : { findings: [patchNewer(version, newest)], unknown: [] };
 }
 

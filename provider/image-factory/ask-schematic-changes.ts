@@ -6,7 +6,7 @@ import { fromYaml, longestFile, yamlValue } from "../model/parse-yaml";
 import type { Request, SchematicCustomization } from "../model/request";
 import { UpgradeError } from "../errors/upgrade-error";
 import { PortError } from "../ports";
-import type { ImageFactory } from "../ports/outside";
+import type { ImageFactory } from "../ports/images";
 import { listed, onlyName, overlayLost, shortId } from "./image-findings";
 import { type PlannedImage, type ReleaseQuestion, schematicFactories } from "./planned-images";
 import type { Asked, Questions } from "./ask";

@@ -3,7 +3,7 @@ import { type Clock, PortError, type PortFailure } from "../ports";
 import { fetchThrough } from "../ports/proxies";
 import type { Finding } from "../model/plan";
 import type { Version } from "../model/version";
-import type { FactoryExtension, ImageFactory, ImageRegistry } from "../ports/outside";
+import type { FactoryExtension, ImageFactory, ImageRegistry } from "../ports/images";
 import { requestLimiter } from "../ports/requests";
 
 export interface Question {
@@ -238,12 +238,18 @@ export interface ImagePorts {
 /** What was answered, or why nothing was: a clause without full stop. */
 export type Outcome<T> =
   | { readonly kind: "answer"; readonly value: T }
-  | { readonly kind: "unknown"; readonly reason: string };
+  | { readonly kind: "unknown"; readonly reason: string; readonly isUnreachable: boolean };
+
+/** The Talos versions of one factory. */
+export interface FactoryVersions {
+  readonly listed: readonly Version[];
+  readonly broken: readonly Version[];
+}
 
 /** The questions of one plan, each of which is asked once. */
 export interface Questions {
   exists(image: string): Promise<Outcome<boolean>>;
-  versions(factory: string): Promise<Outcome<readonly Version[]>>;
+  versions(factory: string): Promise<Outcome<FactoryVersions>>;
   /** Undefined where the factory does not know it. */
   schematic(factory: string, id: string): Promise<Outcome<string | undefined>>;
   extensions(factory: string, version: Version): Promise<Outcome<readonly FactoryExtension[]>>;
@@ -261,13 +267,33 @@ export function questionsTo({ factory, registry }: ImagePorts): Questions {
     asked.set(name, outcome);
     return outcome;
   };
+  // A factory that timed out is not waited for a second time.
+  const unreachableHosts = new Map<string, Outcome<never>>();
+  const ofFactory = async <T>(host: string, name: string, question: () => Promise<T>) => {
+    const outcome = unreachableHosts.get(host) ?? (await once(`${host} ${name}`, question));
+    if (outcome.kind === "unknown" && outcome.isUnreachable) unreachableHosts.set(host, outcome);
+    return outcome;
+  };
   return {
     exists: (image) => once(`image ${image}`, () => registry.exists(image)),
-    versions: (host) => once(`versions ${host}`, () => factory.versions(host)),
-    schematic: (host, id) => once(`schematic ${host} ${id}`, () => factory.schematic(host, id)),
+    versions: (host) => ofFactory(host, "versions", () => listVersions(factory, host)),
+    schematic: (host, id) => ofFactory(host, `schematic ${id}`, () => factory.schematic(host, id)),
     extensions: (host, version) =>
-      once(`extensions ${host} ${version}`, () => factory.extensions(host, version)),
+      ofFactory(host, `extensions ${version}`, () => factory.extensions(host, version)),
   };
+}
+
+/**
+ * A factory never lists a broken version (image-factory internal/artifacts/versions.go), so a failure of the second
+ * request only loses the explanation. Lists that overlap come from a factory or proxy that ignores the query.
+ */
+async function listVersions(factory: ImageFactory, host: string): Promise<FactoryVersions> {
+  const [listed, marked] = await Promise.all([
+    factory.versions(host),
+    outcomeOf(() => factory.brokenVersions(host)),
+  ]);
+  const broken = marked.kind === "answer" ? marked.value : [];
+  return { listed, broken: broken.some((version) => listed.includes(version)) ? [] : broken };
 }
 
 async function outcomeOf<T>(question: () => Promise<T>): Promise<Outcome<T>> {
@@ -275,7 +301,8 @@ async function outcomeOf<T>(question: () => Promise<T>): Promise<Outcome<T>> {
     return { kind: "answer", value: await question() };
   } catch (error) {
     if (!(error instanceof PortError)) throw error;
-    return { kind: "unknown", reason: error.message.replace(/\.$/, "") };
+    const reason = error.message.replace(/\.$/, "");
+    return { kind: "unknown", reason, isUnreachable: error.kind === "unreachable" };
   }
 }
 

@@ -1,6 +1,6 @@
 import { parseVersion, type Version } from "../model/version";
 import { PortError } from "../ports";
-import type { FactoryExtension, ImageFactory, ImageRegistry } from "../ports/outside";
+import type { FactoryExtension, ImageFactory, ImageRegistry } from "../ports/images";
 import { parseImageReference } from "../model/images";
 import {
   addressOf,
@@ -39,13 +39,9 @@ export function imageFactory(options: WebOptions): ImageFactory {
           body: canonicalYaml,
         }),
       ),
-    versions: async (factory) => {
-      const listed = readList(factory, await send(factory, "/versions"));
-      return listed.flatMap((tag): Version[] => {
-        const version = typeof tag === "string" ? parseVersion(tag) : undefined;
-        return version === undefined ? [] : [version];
-      });
-    },
+    versions: async (factory) => readVersions(factory, await send(factory, "/versions")),
+    brokenVersions: async (factory) =>
+      readVersions(factory, await send(factory, "/versions?broken=true")),
     extensions: async (factory, talosVersion) => {
       const answer = await send(factory, `/version/v${talosVersion}/extensions/official`);
       return readList(factory, answer).flatMap(readExtension);
@@ -76,6 +72,12 @@ function readList(factory: string, answer: Answer): readonly unknown[] {
   if (list === null) return [];
   if (!Array.isArray(list)) throw notFactory(factory);
   return list;
+}
+
+function readVersions(factory: string, answer: Answer): readonly Version[] {
+  return readList(factory, answer).flatMap((tag) =>
+    typeof tag === "string" ? (parseVersion(tag) ?? []) : [],
+  );
 }
 
 function readExtension(entry: unknown): FactoryExtension[] {

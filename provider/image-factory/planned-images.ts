@@ -53,7 +53,7 @@ export function schematicFactories(question: ReleaseQuestion): readonly string[]
  * A factory's images are `<host>/<platform>-installer[-secureboot]/<schematic>` (image-factory docs/api.md). A
  * longer path is a proxy's or a mirror's, which is no factory: the one that made the running image is behind it.
  */
-function builtBy(
+export function builtBy(
   image: string,
   nodes: readonly Node[],
   { factory }: Pick<Request, "factory">,

@@ -1,3 +1,4 @@
+import type { ImagePorts } from "../image-factory/ask";
 import type { ReleaseQuestion } from "../image-factory/planned-images";
 import type { InputContext } from "../../backup/folder/folder-mistakes";
 import type { Finding, Plan } from "../model/plan";
@@ -131,6 +132,8 @@ export interface Joints {
   readonly placeOf: (path: string) => Promise<FilePlace>;
   /** Commits a file, and returns why it could not. Left out, nothing is committed. */
   readonly commitFile?: (path: string, message: string) => Promise<string | undefined>;
+  /** Image factories and registries. Without them, plans use the release data alone. */
+  readonly images?: ImagePorts;
   /** Makes the request's own schematic known to the factories of the plan's images. Throws UpgradeError. */
   readonly publishSchematic: (question: ReleaseQuestion) => Promise<void>;
   readonly run: typeof runUpgrade;

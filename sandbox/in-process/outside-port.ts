@@ -1,14 +1,14 @@
 import { parseImageReference } from "../../provider/model/images";
 import { PortError } from "../../provider/ports";
+import type { ImageFactory, ImageRegistry } from "../../provider/ports/images";
 import type {
-  ImageFactory,
-  ImageRegistry,
   Outside,
   OutsideProgram,
   OutsideRequest,
   ProgramEnd,
 } from "../../provider/ports/outside";
-import { isPublished, talosReleases } from "../world/factory/registry";
+import { isPublished } from "../world/factory/registry";
+import { brokenVersions, factoryVersions } from "../world/factory/releases";
 import {
   createSchematic,
   factoryHosts,
@@ -36,10 +36,12 @@ export function imageFactoryPort(world: World, lifeline: Lifeline): ImageFactory
   return {
     schematic: (factory, id) => ask(factory, () => schematicText(world, id)),
     createSchematic: (factory, text) => ask(factory, () => createSchematic(world, text).id),
-    versions: (factory) => ask(factory, talosReleases),
+    versions: (factory) => ask(factory, () => factoryVersions(world)),
+    brokenVersions: (factory) => ask(factory, () => brokenVersions(world)),
     extensions: (factory, talosVersion) =>
       ask(factory, () => {
-        if (talosReleases().includes(talosVersion)) return officialExtensions(world, talosVersion);
+        if (factoryVersions(world).includes(talosVersion))
+          return officialExtensions(world, talosVersion);
         throw new WorldError("not-found", `version ${talosVersion} not found`);
       }),
   };

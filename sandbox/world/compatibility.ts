@@ -1,5 +1,6 @@
 import semver from "semver";
 import { remembered } from "../../provider/model/remembered";
+import { type AddedReleases, addedReleases } from "./factory/releases";
 import type { WorldOptions } from "./types";
 
 /**
@@ -18,9 +19,24 @@ const table: Readonly<Record<string, { host: [number, number]; kubernetes: [numb
   "1.14": { host: [12, 16], kubernetes: [32, 38] },
 };
 
+function rangesOf(version: string, added: AddedReleases): (typeof table)[string] | undefined {
+  const entry = addedMinor(version, added);
+  if (entry === undefined) return table[minor(version)];
+  const { hosts, kubernetes } = entry;
+  return { host: [hosts.from, hosts.to + 1], kubernetes: [kubernetes.from, kubernetes.to + 1] };
+}
+
+function addedMinor(version: string, { talosMinors }: AddedReleases) {
+  return talosMinors?.find((each) => each.minor === minor(version) && !(each.minor in table));
+}
+
 /** Why the installer of `target` refuses to run on `host`; undefined when it does not. */
-export function hostProblem(host: string, target: string): string | undefined {
-  const range = table[minor(target)]?.host;
+export function hostProblem(
+  host: string,
+  target: string,
+  added: AddedReleases = {},
+): string | undefined {
+  const range = rangesOf(target, added)?.host;
   if (range === undefined) return `upgrades to version ${target} are not supported`;
   if (semver.minor(host) < range[0])
     return `host version ${host} is too old to upgrade to Talos ${target}`;
@@ -34,8 +50,12 @@ function minor(version: string): string {
 }
 
 /** Why a Talos release refuses a Kubernetes version; undefined when it does not. */
-export function kubernetesProblem(talos: string, kubernetes: string): string | undefined {
-  const range = table[minor(talos)]?.kubernetes;
+export function kubernetesProblem(
+  talos: string,
+  kubernetes: string,
+  added: AddedReleases = {},
+): string | undefined {
+  const range = rangesOf(talos, added)?.kubernetes;
   if (range === undefined) return `compatibility with version ${talos} is not supported`;
   if (semver.minor(kubernetes) < range[0])
     return `version of Kubernetes ${kubernetes} is too old to be used with Talos ${talos}`;
@@ -72,10 +92,12 @@ const defaults: readonly (readonly [talos: string, etcd: string])[] = [
 /** The etcd of a Talos version, unless the machine configuration names another. */
 export function etcdVersion(
   talosVersion: string,
-  { etcdImage }: Partial<Pick<WorldOptions, "etcdImage">> = {},
+  options: Partial<Pick<WorldOptions, "etcdImage">> = {},
 ): { server: string; storage: string } {
   const [, brought = "3.5.17"] = defaults.find(([talos]) => semver.gte(talosVersion, talos)) ?? [];
-  const server = imageVersion(etcdImage ?? "") ?? brought;
+  const added = addedMinor(talosVersion, addedReleases(options))?.etcd;
+  const server =
+    imageVersion(options.etcdImage ?? "") ?? (added === undefined ? brought : `${added}.0`);
   return { server, storage: server.replace(/\.\d+$/, ".0") };
 }
 

@@ -4,18 +4,35 @@ import type { SupportMatrix } from "../../model/releases";
 import type { Files } from "../../ports";
 import { builtInMatrix, extendMatrix } from "../../releases/matrix";
 
+export interface ReleaseData {
+  readonly matrix: SupportMatrix;
+  /** The Talos minors that the user's file names. Their `latest` takes precedence over the image factory. */
+  readonly pinnedMinors: readonly string[];
+}
+
 /** The bundled release data with the user's `supportMatrix` file, if there is one. Throws SUPPORT_MATRIX_UNUSABLE. */
 export async function readMatrix(
   path: string | undefined,
   files: Pick<Files, "readText">,
 ): Promise<SupportMatrix> {
-  if (path === undefined) return builtInMatrix;
+  return (await readReleaseData(path, files)).matrix;
+}
+
+/** Like `readMatrix`, with the minors that the file pins. */
+export async function readReleaseData(
+  path: string | undefined,
+  files: Pick<Files, "readText">,
+): Promise<ReleaseData> {
+  if (path === undefined) return { matrix: builtInMatrix, pinnedMinors: [] };
   const text = await files.readText(path).catch((error: unknown) => {
     throw unusable(path, error instanceof Error ? error.message : String(error), error);
   });
   if (text === undefined) throw unusable(path, "there is no such file");
   const additions = parseMatrixAdditions(text, path);
-  if (!Array.isArray(additions)) return extendMatrix(builtInMatrix, additions);
+  if (!Array.isArray(additions)) {
+    const pinnedMinors = (additions.talos ?? []).map(({ minor }) => minor);
+    return { matrix: extendMatrix(builtInMatrix, additions), pinnedMinors };
+  }
   // The error names the file once.
   throw unusable(path, additions.map(({ reason }) => reason.replace(`${path}: `, "")).join("; "));
 }

@@ -3,13 +3,14 @@ import { withAllowCommand } from "../../errors/config-command";
 import type { ErrorEntry } from "../../errors/error-entry";
 import { UpgradeError } from "../../errors/upgrade-error";
 import { previewChecks, previewPrograms } from "../../health-checks/preview-checks";
+import type { ImagePorts } from "../../image-factory/ask";
 import { askReleases } from "../../image-factory/ask-releases";
 import type { Finding } from "../../model/plan";
 import { seenConfiguration } from "../../observe/configuration-reader";
 import { planDuration } from "../../plan/lines/estimate";
 import { type Clock, PortError, type Talosctl, timeOfDay } from "../../ports";
 import type { OwnPod } from "../../ports/inspection";
-import type { ImageFactory, ImageRegistry, Outside } from "../../ports/outside";
+import type { Outside } from "../../ports/outside";
 import type { ValidateConfiguration } from "../../rehearse/facts";
 import { rehearse, sortFindings } from "../../rehearse/rehearse";
 import { advisoryFinding } from "../../releases/advisories";
@@ -20,7 +21,7 @@ import { clusterAdvisories } from "./cluster-advisories";
 /** What a rehearsal needs beside the cluster. */
 export interface RehearsalMeans {
   readonly clock: Pick<Clock, "now">;
-  readonly images: { readonly registry: ImageRegistry; readonly factory: ImageFactory };
+  readonly images: ImagePorts;
   readonly withTalosctl: Joints["withTalosctl"];
   readonly outside: Outside;
   /** The pod in which this process runs, if it runs in one; by default it does not. */

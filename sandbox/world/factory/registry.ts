@@ -3,6 +3,7 @@ import semver from "semver";
 import { isExtensionMissing } from "../defects/seen-defects";
 import { isImageMissing } from "../faults/install-faults";
 import type { InstalledSystem, World, WorldExtension } from "../types";
+import { factoryVersions, isKubernetesRelease, talosReleases } from "./releases";
 import { builtExtensions, factoryHosts, officialName, storedSchematics } from "./schematics";
 
 export function isFactoryRepository(repository: string): boolean {
@@ -60,14 +61,14 @@ export function findImage(world: World, reference: string): RegistryImage | unde
   if (host === undefined || path === undefined || tag === undefined) return undefined;
   if (isImageMissing(world, withoutDigest(reference))) return undefined;
   const build = customBuilds.get(world)?.get(`${host}/${path}`);
-  if (build !== undefined) return findCustomBuild(build, tag, reference);
-  if (host === "ghcr.io") return findInGithub(path, tag, reference);
-  if (host === "registry.k8s.io") return findInKubernetes(path, tag);
+  if (build !== undefined) return findCustomBuild(build, { tag, reference }, world);
+  if (host === "ghcr.io") return findInGithub(world, { path, tag, image: reference });
+  if (host === "registry.k8s.io") return findInKubernetes(world, path, tag);
   if (host === "quay.io" || host === "docker.io") return { kind: "other" };
   // A registry of the house has Kubernetes in a folder that its people chose.
   const component = path.split("/").at(-1) ?? "";
   if (kubernetesComponents.has(component) || component === "kubelet")
-    return findInKubernetes(component, tag);
+    return findInKubernetes(world, component, tag);
   return findInFactory(world, { host, path, tag, reference });
 }
 
@@ -87,23 +88,30 @@ export function publishCustomBuild(world: World, repository: string, build: Cust
 
 function findCustomBuild(
   { tagSuffix, ...contents }: CustomBuild,
-  tag: string,
-  reference: string,
+  { tag, reference }: { tag: string; reference: string },
+  world: World,
 ): RegistryImage | undefined {
-  const talosVersion = talosReleases().find((release) => tag === `v${release}${tagSuffix}`);
+  const talosVersion = talosReleases(world).find((release) => tag === `v${release}${tagSuffix}`);
   if (talosVersion === undefined) return undefined;
   const image = withoutDigest(reference);
   const system = { ...contents, image, talosVersion, schematicId: undefined, factory: undefined };
   return { kind: "installer", system, secureBoot: false };
 }
 
-function findInGithub(path: string, tag: string, image: string): RegistryImage | undefined {
+function findInGithub(
+  world: World,
+  { path, tag, image }: { path: string; tag: string; image: string },
+): RegistryImage | undefined {
   const version = versionOf(tag);
   if (version === undefined) return undefined;
-  if (path === "siderolabs/kubelet" && isKubernetesRelease(version))
+  if (path === "siderolabs/kubelet" && isKubernetesRelease(world, version))
     return { kind: "kubernetes", component: "kubelet", version };
   // From 1.14 on this image is no longer published (v1.14.0-rc.1 hack/release.toml).
-  if (path !== "siderolabs/installer" || !isTalosRelease(version) || semver.minor(version) >= 14)
+  if (
+    path !== "siderolabs/installer" ||
+    !isAmong(talosReleases(world), version) ||
+    semver.minor(version) >= 14
+  )
     return path.startsWith("siderolabs/flannel") ? { kind: "other" } : undefined;
   const system = {
     image,
@@ -119,41 +127,15 @@ function versionOf(tag: string): string | undefined {
   return tag.startsWith("v") ? (semver.valid(tag) ?? undefined) : undefined;
 }
 
-/** Kubernetes release lines that Talos 1.7 … 1.14 accept, and a patch that none of them will reach. */
-const kubernetesMinors = { oldest: 25, newest: 37, patches: 25 };
-
-function isKubernetesRelease(version: string): boolean {
-  const { oldest, newest, patches } = kubernetesMinors;
-  const minor = semver.minor(version);
-  return (
-    semver.major(version) === 1 &&
-    minor >= oldest &&
-    minor <= newest &&
-    semver.patch(version) <= patches
-  );
+/** A release implies its pre-releases. */
+function isAmong(releases: readonly string[], version: string): boolean {
+  return releases.includes(version) || releases.includes(version.replace(/-.*/, ""));
 }
 
-/** Newest patch of each release line of siderolabs/talos in December 2026. */
-const newestTalosPatch: Readonly<Record<number, number>> = {
-  7: 7,
-  8: 4,
-  9: 6,
-  10: 9,
-  11: 6,
-  12: 12,
-  13: 14,
-  14: 8,
-};
-
-function isTalosRelease(version: string): boolean {
-  const newest = newestTalosPatch[semver.minor(version)];
-  return semver.major(version) === 1 && newest !== undefined && semver.patch(version) <= newest;
-}
-
-function findInKubernetes(path: string, tag: string): RegistryImage | undefined {
+function findInKubernetes(world: World, path: string, tag: string): RegistryImage | undefined {
   if (!kubernetesComponents.has(path) && path !== "kubelet") return { kind: "other" };
   const version = versionOf(tag);
-  if (version === undefined || !isKubernetesRelease(version)) return undefined;
+  if (version === undefined || !isKubernetesRelease(world, version)) return undefined;
   return { kind: "kubernetes", component: path, version };
 }
 
@@ -172,7 +154,11 @@ function findInFactory(
   const [, platform, secureBoot, schematicId] =
     /^(?:([A-Za-z-]+)-)?installer(-secureboot)?\/([0-9a-f]{64})$/.exec(path) ?? [];
   const version = versionOf(tag);
-  if (schematicId === undefined || version === undefined || !isTalosRelease(version))
+  if (
+    schematicId === undefined ||
+    version === undefined ||
+    !isAmong(factoryVersions(world), version)
+  )
     return undefined;
   if (platform !== undefined && !platforms.has(platform)) return undefined;
   const known = extensionsOf(world, { host, schematicId, version });
@@ -213,9 +199,4 @@ export function withoutDigest(reference: string): string {
   return reference.replace(/@sha256:[0-9a-f]+$/, "");
 }
 
-/** Every Talos release that the registries know, ascending. */
-export function talosReleases(): readonly string[] {
-  return Object.entries(newestTalosPatch).flatMap(([minor, newest]) =>
-    Array.from({ length: newest + 1 }, (_, patch) => `1.${minor}.${String(patch)}`),
-  );
-}
+export { talosReleases };

@@ -5,6 +5,7 @@ import {
   judgesKubernetesInConfiguration,
   kubernetesProblem,
 } from "../compatibility";
+import { addedReleases } from "../factory/releases";
 import { emptySchematic, findImage, pinned, withoutDigest } from "../factory/registry";
 import { armedOn, noteFiredOnce, strikes } from "../faults/armed";
 import { pullTimeout } from "../faults/install-faults";
@@ -71,7 +72,8 @@ export function prepareInstall(
     return { kind: "refused", line: `${image} holds no installer`, exitCode: 1 };
   const target = found.system.talosVersion;
   const problem =
-    hostProblem(node.running.talosVersion, target) ?? kubernetesOldInstallersRefuse(node, target);
+    hostProblem(node.running.talosVersion, target, addedReleases(world.options)) ??
+    kubernetesOldInstallersRefuse(node, target);
   if (problem !== undefined)
     return {
       kind: "refused",

@@ -6,7 +6,7 @@ import { parseSchematic } from "../../../provider/inputs/schematic/canonical-sch
 import type { Finding } from "../../../provider/model/plan";
 import type { SchematicCustomization } from "../../../provider/model/request";
 import { PortError } from "../../../provider/ports";
-import type { ImageFactory } from "../../../provider/ports/outside";
+import type { ImageFactory } from "../../../provider/ports/images";
 import { imageFactoryPort, imageRegistryPort } from "../../../sandbox/in-process/outside-port";
 import { createLifeline } from "../../../sandbox/in-process/lifeline";
 import { createSchematic } from "../../../sandbox/world/factory/schematics";
@@ -234,7 +234,13 @@ describe("askReleases", () => {
   it("lets errors that are no answer pass", async () => {
     const broken = () => Promise.reject(new TypeError("a mistake of ours"));
     const ports: ImagePorts = {
-      factory: { schematic: broken, createSchematic: broken, versions: broken, extensions: broken },
+      factory: {
+        schematic: broken,
+        createSchematic: broken,
+        versions: broken,
+        brokenVersions: broken,
+        extensions: broken,
+      },
       registry: { exists: broken },
     };
     await assert.rejects(

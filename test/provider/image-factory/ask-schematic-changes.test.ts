@@ -8,7 +8,7 @@ import {
 } from "../../../provider/image-factory/ask-schematic-changes";
 import { plannedImages } from "../../../provider/image-factory/planned-images";
 import { questionsTo } from "../../../provider/image-factory/ask";
-import type { ImageFactory, ImageRegistry } from "../../../provider/ports/outside";
+import type { ImageFactory, ImageRegistry } from "../../../provider/ports/images";
 import { imageFactory } from "../../../provider/image-factory/image-factory";
 import { parseSchematic } from "../../../provider/inputs/schematic/canonical-schematic";
 import { makePlan } from "../../../provider/plan/make-plan";

@@ -12,7 +12,7 @@ import {
   type WebOptions,
 } from "../../../provider/image-factory/ask";
 import { PortError } from "../../../provider/ports";
-import type { ImageFactory } from "../../../provider/ports/outside";
+import type { ImageFactory } from "../../../provider/ports/images";
 import { refusingPort } from "../../builders/refusing-port";
 import { rowsOf } from "../../builders/rows-of";
 import { type FakeWeb, notingClock, withDistrustedWeb, withWeb } from "./fake-web";
@@ -253,7 +253,11 @@ describe("questionsTo", () => {
         registry: { exists: () => Promise.reject(error) },
       }).exists("a");
     const refusal = new PortError({ kind: "unreachable", message: "a is far away." });
-    assert.deepEqual(await failing(refusal), { kind: "unknown", reason: "a is far away" });
+    assert.deepEqual(await failing(refusal), {
+      kind: "unknown",
+      reason: "a is far away",
+      isUnreachable: true,
+    });
     await assert.rejects(failing(new TypeError("x")), TypeError);
   });
 

@@ -6,7 +6,7 @@ import {
   imageRegistry,
   registryQuestion,
 } from "../../../provider/image-factory/image-factory";
-import type { ImageFactory } from "../../../provider/ports/outside";
+import type { ImageFactory } from "../../../provider/ports/images";
 import { armFault } from "../../../sandbox/world/faults";
 import { emptySchematic } from "../../../sandbox/world/factory/registry";
 import { rowsOf } from "../../builders/rows-of";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { PortError } from "../../../provider/ports";
-import type { ImageFactory } from "../../../provider/ports/outside";
+import type { ImageFactory } from "../../../provider/ports/images";
 import { imageFactoryPort, imageRegistryPort } from "../../../sandbox/in-process/outside-port";
 import { createLifeline } from "../../../sandbox/in-process/lifeline";
 import { armFault } from "../../../sandbox/world/faults";

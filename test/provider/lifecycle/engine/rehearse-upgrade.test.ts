@@ -52,6 +52,7 @@ async function rehearseOn({ cluster = planned(), talosctl, exists = true }: Stag
         schematic: () => Promise.resolve("customization: {}\n"),
         createSchematic: () => Promise.reject(new Error("a rehearsal only reads")),
         versions: () => Promise.resolve(["1.12.0", "1.13.0"]),
+        brokenVersions: () => Promise.resolve([]),
         extensions: () => Promise.resolve([]),
       },
     },

@@ -1,0 +1,81 @@
+import semver from "semver";
+import type { TalosMinor } from "../../../provider/model/releases";
+import type { World } from "../types";
+
+/** Releases that a simulated cluster has in addition to those built in. */
+export interface AddedReleases {
+  /** Each version adds the earlier patches of its minor too. */
+  readonly talos?: readonly string[];
+  readonly kubernetes?: readonly string[];
+  /** Compatibility of Talos minors. For a minor that the simulator knows, its own table is used. */
+  readonly talosMinors?: readonly Pick<TalosMinor, "minor" | "hosts" | "kubernetes" | "etcd">[];
+}
+
+/** How the image factory differs from one that offers every release. */
+export interface FactoryState {
+  /** Releases that appeared after the world was created. */
+  readonly published?: readonly string[];
+  /** Releases that it lacks, like a self-hosted factory on a partial mirror. */
+  readonly missing?: readonly string[];
+  /** Neither listed nor built (image-factory internal/artifacts/versions.go). */
+  readonly broken?: readonly string[];
+  /** An older factory ignores `?broken=true`. */
+  readonly ignoresBrokenQuery?: boolean;
+}
+
+const factoryStates = new WeakMap<World, FactoryState>();
+
+/** Replaces the given fields from now on. */
+export function changeFactory(world: World, change: FactoryState): void {
+  factoryStates.set(world, { ...factoryStates.get(world), ...change });
+}
+
+/** The newest patch of each minor of siderolabs/talos in December 2026. */
+const builtInTalos = "1.7.7 1.8.4 1.9.6 1.10.9 1.11.6 1.12.12 1.13.14 1.14.8".split(" ");
+
+const builtInReleases = withEarlierPatches(builtInTalos);
+
+function withEarlierPatches(versions: readonly string[]): readonly string[] {
+  const all = versions.flatMap((version) => {
+    const { major, minor, patch } = new semver.SemVer(version);
+    const earlier = Array.from({ length: patch }, (_, each) => [major, minor, each].join("."));
+    return [...earlier, version];
+  });
+  return semver.sort([...new Set(all)]);
+}
+
+/** Every Talos release that the registries have, ascending. Without a world, those built in. */
+export function talosReleases(world?: World): readonly string[] {
+  if (world === undefined) return builtInReleases;
+  const added = [
+    ...(addedReleases(world.options).talos ?? []),
+    ...(factoryStates.get(world)?.published ?? []),
+  ];
+  return added.length === 0 ? builtInReleases : withEarlierPatches([...builtInTalos, ...added]);
+}
+
+/** `GET /versions`: the releases that the factory builds. */
+export function factoryVersions(world: World): readonly string[] {
+  const { missing = [], broken = [] } = factoryStates.get(world) ?? {};
+  return talosReleases(world).filter((each) => !missing.includes(each) && !broken.includes(each));
+}
+
+/** `GET /versions?broken=true` (image-factory internal/frontend/http/meta.go). */
+export function brokenVersions(world: World): readonly string[] {
+  const { broken = [], ignoresBrokenQuery = false } = factoryStates.get(world) ?? {};
+  return ignoresBrokenQuery ? factoryVersions(world) : broken;
+}
+
+/** Kubernetes release lines that Talos 1.7 to 1.14 accept, and a patch that none of them will reach. */
+const builtInKubernetes = { oldest: 25, newest: 37, patches: 25 };
+
+export function isKubernetesRelease(world: World, version: string): boolean {
+  const { oldest, newest, patches } = builtInKubernetes;
+  const { major, minor, patch } = new semver.SemVer(version);
+  if (major === 1 && minor >= oldest && minor <= newest && patch <= patches) return true;
+  return withEarlierPatches(addedReleases(world.options).kubernetes ?? []).includes(version);
+}
+
+export function addedReleases(options: object): AddedReleases {
+  return (options as { readonly releases?: AddedReleases }).releases ?? {};
+}
