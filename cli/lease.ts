@@ -1,13 +1,9 @@
 import { type Clock, PortError } from "../provider/ports";
 import { type LeaseFacts, type LeaseKey, type Leases } from "../provider/ports/leases";
 import { replaceWhileHeld } from "../provider/record/hold-lease";
-import { describeProgress, parseRecord } from "../provider/record/lease-record";
 import {
   holderOf,
-  inFlightOn,
   leaseName,
-  recordMark,
-  renewedWhen,
   stopRequestedOn,
   withoutHolder,
   withStopRequest,
@@ -33,6 +29,8 @@ export async function breakLease(access: LeaseAccess, confirm: Confirm): Promise
   const { leases, request, clock } = access;
   const found = await leases.read(request);
   if (!isHeld(found)) return said(describeFree(request));
+  // Loaded only here, because it takes the steps of a run.
+  const { describeLease } = await import("./describe-lease.js");
   const shown = describeLease(found, clock.now());
   if (confirm === undefined)
     return refused(shown, "There is no terminal to ask on. To break it, add --yes.");
@@ -58,25 +56,6 @@ export function isHeld(lease: LeaseFacts | undefined): lease is LeaseFacts {
 
 export function describeFree(key: LeaseKey): string {
   return `Nobody holds the lease ${leaseName(key)}.\n`;
-}
-
-/** Holder, age, step, backup and what is in flight, line by line. */
-export function describeLease(lease: LeaseFacts, now: number): string {
-  const { acquiredAt, durationMs } = lease;
-  const inFlight = inFlightOn(lease);
-  const stop = stopRequestedOn(lease);
-  const record = parseRecord(lease.annotations[recordMark]);
-  const lines = [
-    `The lease ${leaseName(lease)} is held by ${holderOf(lease)}.`,
-    acquiredAt === undefined
-      ? "  Held since: unknown."
-      : `  Since ${describeDuration(Math.max(0, now - acquiredAt))}.`,
-    `  Renewed ${renewedWhen(lease, now)}${durationMs === undefined ? "" : `; without a renewal it counts as abandoned after ${describeDuration(durationMs)}`}.`,
-    `  In flight: ${inFlight === "" ? "nothing reported" : inFlight}.`,
-    ...(record === undefined ? [] : describeProgress(record, lease).map((line) => `  ${line}`)),
-    ...(stop === undefined ? [] : [`  ${stop.by} has asked it to stop.`]),
-  ];
-  return `${lines.join("\n")}\n`;
 }
 
 const { talosconfig, context, kubeconfig } = argumentFlags;

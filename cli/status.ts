@@ -1,10 +1,6 @@
-import {
-  type ClusterSnapshot,
-  kubernetesVersionsOf,
-  talosVersionsOf,
-} from "../provider/model/snapshot";
-import { describeLeftRun, type LeaseRecord } from "../provider/record/lease-record";
-import { counted, describeDuration } from "../provider/model/texts";
+import { type ClusterSnapshot, kubernetesVersionsOf } from "../provider/model/snapshot";
+import { describeUnfinishedRun, type LeaseRecord } from "../provider/record/lease-record";
+import { counted, describeDuration, listed, printable } from "../provider/model/texts";
 import { describeFailures } from "../backup/commands/list-backups";
 import { storesOf } from "../backup/settings";
 import { observeAfterRuns } from "../provider/record/earlier-runs";
@@ -14,36 +10,59 @@ import type { Planned } from "../provider/model/plan";
 import type { Request } from "../provider/model/request";
 import type { LeaseFacts } from "../provider/ports/leases";
 import { type Listing, listStored, type PlacedBackup } from "../backup/keep/read-backups";
-import { describeLease, isHeld } from "./lease";
+import { describeLease } from "./describe-lease";
+import { isHeld } from "./lease";
+import { holderState, withStepTitle } from "./run-status";
+import { nodeStatuses, runAsJson, timeAsJson } from "./status-json";
 
 /** For people: what runs, who is at work, what is pending, and the last backup. */
 export function describeStatus(status: Status, now: number): string {
   return [
     runningText(status),
     upgradeText(status, now),
-    pendingText(status),
+    pendingText(status, now),
     backupText(status, now),
     describeFailures(status.unread),
   ].join("");
 }
 
 function runningText({ snapshot }: Status): string {
-  const versionsOf = (versions: readonly string[]): string => [...new Set(versions)].join(", ");
-  const talos = versionsOf(talosVersionsOf(snapshot));
-  const kubernetes = versionsOf(kubernetesVersionsOf(snapshot));
-  const nodes = counted(snapshot.nodes.length, "node");
-  return `Running: Talos ${talos}, Kubernetes ${kubernetes} on ${nodes}.\n`;
+  const { nodes, unreadable } = snapshot;
+  const talos = nodes.map(({ talosVersion }) => talosVersion);
+  const kubelets = nodes.map(({ kubeletVersion }) => kubeletVersion);
+  const versions = [
+    `Talos ${withCounts(talos, talos, "node")}`,
+    `Kubernetes ${withCounts(kubernetesVersionsOf(snapshot), kubelets, "kubelet")}`,
+  ];
+  const down = unreadable.map(({ name }) => name);
+  return [
+    `Running: ${versions.join(", ")} on ${counted(nodes.length, "node")}.`,
+    ...(down.length === 0 ? [] : [`Unreachable: ${listed(down)}.`]),
+  ]
+    .map((line) => `${printable(line)}\n`)
+    .join("");
+}
+
+/** `1.13.0`, or `1.13.0 (2 nodes) and 1.12.0 (3 nodes)`. */
+function withCounts(versions: readonly string[], running: readonly string[], noun: string): string {
+  const distinct = [...new Set(versions)];
+  if (distinct.length < 2) return distinct[0] ?? "unknown";
+  const count = (version: string): number => running.filter((each) => each === version).length;
+  return distinct.map((version) => `${version} (${counted(count(version), noun)})`).join(" and ");
 }
 
 function upgradeText({ lease, unfinished }: Status, now: number): string {
   if (lease !== undefined) return describeLease(lease, now);
-  const runs = unfinished.map((record) => `${describeLeftRun(record)}\n`);
+  const runs = unfinished.map((record) => `${describeUnfinishedRun(withStepTitle(record))}\n`);
   return ["Nobody is upgrading it.\n", ...runs].join("");
 }
 
-function pendingText({ planned }: Status): string {
+function pendingText(status: Status, now: number): string {
+  const { planned } = status;
   if (planned === undefined)
-    return "Pending: unknown without the versions that you want: add --stack-file, or --talos and --kubernetes.\n";
+    return "Pending: unknown without the requested versions. Pass --stack, or --talos and --kubernetes.\n";
+  if (planned.kind === "refused" && verdictOf(status, now) === "pending")
+    return "Pending: the rest of the running upgrade.\n";
   if (planned.kind === "refused")
     return `Refused: ${planned.refusals.map(({ message }) => message).join(" ")}\n`;
   const [summary] = planned.plan.lines;
@@ -57,7 +76,41 @@ function backupText({ backup, unread }: Status, now: number): string {
       : "No etcd backup of it was found.\n";
   const { manifest, snapshotPlace } = backup;
   const age = describeDuration(Math.max(0, now - manifest.takenAt));
-  return `Last etcd backup: ${age} ago, ${snapshotPlace}\n`;
+  return `Last etcd backup: ${age} ago, ${printable(snapshotPlace)}\n`;
+}
+
+/** What `status --json` prints. */
+export function statusAsJson(status: Status, now: number): object {
+  const { snapshot, lease, unfinished, planned, backup, unread } = status;
+  const verdict = verdictOf(status, now);
+  const idle = unfinished.length === 0 ? "idle" : "unfinished";
+  const refusals = verdict === "refused" && planned?.kind === "refused" ? planned.refusals : [];
+  return {
+    time: timeAsJson(now),
+    state: lease === undefined ? idle : holderState(lease, now),
+    run: lease === undefined ? null : runAsJson(lease),
+    nodes: nodeStatuses(snapshot),
+    clusterUid: snapshot.clusterUid,
+    verdict,
+    pending: planned?.kind === "refused" ? null : (planned?.plan.lines[0] ?? null),
+    refusals: refusals.map(({ code, message }) => ({ code, message })),
+    backup:
+      backup === undefined
+        ? null
+        : { place: backup.snapshotPlace, takenAt: timeAsJson(backup.manifest.takenAt) },
+    problem: describeFailures(unread).trim() || null,
+  };
+}
+
+/** `unknown` without the requested versions. A node that a live run is rebooting is no reason to report a refusal. */
+export function verdictOf(
+  { planned, lease, snapshot }: Status,
+  now: number,
+): "nothing" | "pending" | "refused" | "unknown" {
+  if (planned === undefined) return "unknown";
+  if (planned.kind !== "refused") return planned.plan.changes.length === 0 ? "nothing" : "pending";
+  const isRunning = lease !== undefined && holderState(lease, now) === "running";
+  return isRunning && snapshot.unreadable.length > 0 ? "pending" : "refused";
 }
 
 /** A cluster, and the runs that upgrade it, at one moment. */

@@ -1,49 +1,77 @@
-import { type ClusterSnapshot, talosVersionsOf } from "../provider/model/snapshot";
-import type { Node } from "../provider/model/node";
 import type { Request } from "../provider/model/request";
 import { UpgradeError } from "../provider/errors/upgrade-error";
 import { PortError } from "../provider/ports";
 import type { LeaseFacts } from "../provider/ports/leases";
-import { heldSince, holderOf, progressOn, recordMark, renewedWhen } from "../provider/record/lease";
+import { createLeaseWatch } from "../provider/record/await-turn";
+import { hasHolderEnded, recordMark } from "../provider/record/lease";
 import { parseRecord } from "../provider/record/lease-record";
 import type { Joints, OpenCluster } from "../provider/lifecycle/joints";
 import { reasonOf } from "../provider/verify/wait-for";
-import type { Telling } from "./command-line/telling";
 import { isHeld } from "./lease";
+import type { HolderState } from "./run-status";
+import { type NodeStatus, nodeStatuses } from "./status-json";
 
-/** A look costs the cluster some calls for each node. */
+/** A poll costs the cluster some calls for each node. */
 const shortestMs = 5_000;
 const share = 5;
 
-/** Shows what each node does until the upgrade is over. Gives its last words. */
+/** `ended`: the Lease was released and holds no result, as after a run that changed nothing. */
+export type Outcome = "succeeded" | "unfinished" | "ended" | "dead";
+
+/** What one poll found. */
+export interface Frame {
+  /** `unknown` while the Lease cannot be read. */
+  readonly state: "unknown" | "idle" | HolderState | Outcome;
+  readonly at: number;
+  /** From the last poll that could read them. */
+  readonly lease: LeaseFacts | undefined;
+  readonly nodes: readonly NodeStatus[];
+  /** Until the holder counts as dead, unless it renews the Lease. */
+  readonly remainingMs: number;
+  /** Why this poll failed; empty if it did not. */
+  readonly problem: string;
+}
+
+export interface LastFrame extends Frame {
+  readonly state: Outcome;
+}
+
+/** Polls until a run has released the Lease or has died. Shows every frame and returns the last. */
 export async function watchUpgrade(
   request: Request,
   { openCluster, clock }: Pick<Joints, "openCluster" | "clock">,
-  telling: Pick<Telling, "table">,
-): Promise<string> {
+  show: (frame: Frame) => void,
+): Promise<LastFrame> {
+  const holder = followHolder(clock, request.lease.durationMs);
   let cluster: OpenCluster | undefined;
+  let lease: LeaseFacts | undefined;
+  let nodes: readonly NodeStatus[] = [];
   try {
-    let seen: ClusterSnapshot | undefined;
-    let lease: LeaseFacts | undefined;
     for (;;) {
       const began = clock.now();
       let problem = "";
+      let seen: HolderStatus | undefined;
       try {
         cluster ??= await openCluster(request);
-        const found = await cluster.leases.read(request.lease);
-        if (isHeld(lease) && !isHeld(found)) return "Nobody is upgrading it any more.\n";
-        lease = found;
-        seen = await cluster.observe();
+        lease = await cluster.leases.read(request.lease);
+        seen = holder.see(lease);
+        nodes = nodeStatuses(await cluster.observe(), nodes);
       } catch (error) {
         if (!isPassing(error, cluster !== undefined)) throw error;
         problem = reasonOf(error);
       }
-      telling.table(describeWatched({ seen, lease, problem }, clock.now()));
+      const frame = { ...(seen ?? holder.miss()), at: clock.now(), lease, nodes, problem };
+      show(frame);
+      if (isLast(frame)) return frame;
       await clock.sleep(Math.max(shortestMs, share * (clock.now() - began)));
     }
   } finally {
     cluster?.close();
   }
+}
+
+function isLast(frame: Frame): frame is LastFrame {
+  return ["succeeded", "unfinished", "ended", "dead"].includes(frame.state);
 }
 
 /** A control-plane node is away while it reboots, and with it what only leads through it. */
@@ -52,43 +80,37 @@ function isPassing(error: unknown, wasOpen: boolean): error is Error {
   return error instanceof PortError;
 }
 
-interface Watched {
-  /** The last look that succeeded. */
-  readonly seen: ClusterSnapshot | undefined;
-  readonly lease: LeaseFacts | undefined;
-  /** Why this look has not; empty where it has. */
-  readonly problem: string;
+type HolderStatus = Pick<Frame, "state" | "remainingMs">;
+
+/** Times renewals by our own clock, as a run does before it takes over a Lease. */
+function followHolder(clock: Pick<Joints["clock"], "now">, durationMs: number) {
+  let renewals = createLeaseWatch(clock, durationMs);
+  let held: LeaseFacts | undefined;
+  return {
+    see: (lease: LeaseFacts | undefined): HolderStatus => {
+      if (!isHeld(lease))
+        return { state: held === undefined ? "idle" : outcomeOf(held, lease), remainingMs: 0 };
+      held = lease;
+      const { isAbandoned, mayBeAbandoned, remainingMs } = renewals.see(lease);
+      if (isAbandoned || hasHolderEnded(lease)) return { state: "dead", remainingMs: 0 };
+      // A live holder renews every third of the duration.
+      const isOverdue = remainingMs < Math.min(lease.durationMs ?? durationMs, durationMs) / 2;
+      return { state: mayBeAbandoned || isOverdue ? "stale" : "running", remainingMs };
+    },
+    /** While the API server is down the holder cannot renew either, so the count starts again. */
+    miss: (): HolderStatus => {
+      renewals = createLeaseWatch(clock, durationMs);
+      return { state: "unknown", remainingMs: 0 };
+    },
+  };
 }
 
-/** The head, and a row for each node: the control plane first, what is under way in words. */
-export function describeWatched({ seen, lease, problem }: Watched, now: number): readonly string[] {
-  const away = problem === "" ? [] : [`No answer just now: ${problem}`];
-  const { rows, overview, doing } = progressOn(lease ?? { annotations: {} });
-  const nodes = (seen?.nodes ?? []).toSorted(controlPlaneFirst);
-  const unread = (seen?.unreadable ?? []).map(({ name }) => ({ name, talosVersion: "?" }));
-  const all = [...nodes, ...unread];
-  const width = Math.max(0, ...all.map(({ name }) => name.length));
-  const versions = Math.max(0, ...talosVersionsOf({ nodes }).map(({ length }) => length));
-  return [
-    ...(lease === undefined && problem !== "" ? [] : headOf(lease, overview, now)),
-    ...(doing === "" ? [] : [doing]),
-    ...away,
-    "",
-    ...all.map(({ name, talosVersion }) =>
-      `${name.padEnd(width)}  ${talosVersion.padEnd(versions)}  ${rows.get(name) ?? ""}`.trimEnd(),
-    ),
-  ];
-}
-
-function headOf(lease: LeaseFacts | undefined, overview: string, now: number): readonly string[] {
-  if (!isHeld(lease)) return ["Nobody is upgrading it. Ctrl-C ends this."];
-  const step = parseRecord(lease.annotations[recordMark])?.step?.name;
-  return [
-    [overview, step].filter((part) => part !== undefined && part !== "").join(" · "),
-    `by ${holderOf(lease)}, for ${heldSince(lease, now)}; told ${renewedWhen(lease, now)}`,
-  ];
-}
-
-function controlPlaneFirst(left: Node, right: Node): number {
-  return left.role === right.role ? 0 : left.role === "controlplane" ? -1 : 1;
+/** Only a run that succeeds removes the record from the Lease or marks it as ended (with-lease.ts). */
+function outcomeOf(held: LeaseFacts, released: LeaseFacts | undefined): Outcome {
+  if (released === undefined) return "ended";
+  const [before, after] = [held, released].map(({ annotations }) => annotations[recordMark]);
+  if (after === undefined) return before === undefined ? "ended" : "succeeded";
+  const record = parseRecord(after);
+  if (record?.hasEndedWell === false) return "unfinished";
+  return record !== undefined && after !== before ? "succeeded" : "ended";
 }

@@ -33,6 +33,10 @@ async function main(): Promise<void> {
 }
 
 function readArguments(): SandboxArguments {
+  if (process.argv.includes("--help")) {
+    print(usage);
+    process.exit(0);
+  }
   try {
     return parseSandboxArguments(process.argv.slice(2));
   } catch (error) {

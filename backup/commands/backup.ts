@@ -35,10 +35,12 @@ export const backupCommand: Command = {
     json: { kind: "switch", means: "print JSON on one line" },
   },
   examples: [
+    ["backup", "with the settings of the selected stack"],
     ["backup --talosconfig talosconfig --directory talos-backups", "into a folder"],
-    ["backup --stack-file stacks/Pulumi.prod.yaml --level restore", "with the settings of a stack"],
+    ["backup --stack prod --level restore", "verify it by restoring it"],
     ["backup --config backup.yaml", "in an unattended job"],
   ],
+  exitCodes: "0 if the backup was taken and verified, 1 if not.",
   prepare,
   failureAsJson: backupFailureAsJson,
 };

@@ -1,8 +1,10 @@
 import type { Answer, Command, Failure, Given, Prepared } from "../../cli/command-line/command";
-import { leaseFlags, withoutArguments } from "../../cli/lease";
+import { leaseFlags } from "../../cli/lease";
 import type { Terminal } from "../../cli/command-line/terminal";
 import { bucketAccess, bucketFlags, parseStore } from "../restore/location";
+import { readStackStores } from "./stack-stores";
 import type { StoreSetting } from "../settings";
+import { printable } from "../../provider/model/texts";
 import type { Listing, PlacedBackup } from "../keep/read-backups";
 
 export const listBackupsCommand: Command = {
@@ -18,18 +20,17 @@ export const listBackupsCommand: Command = {
     json: { kind: "switch", means: "print JSON on one line" },
   },
   examples: [
+    ["list-backups", "in the stores of the selected stack"],
     ["list-backups talos-backups", "in a folder"],
     ["list-backups s3://backups/prod --json", "in a bucket, for programs"],
-    ["list-backups --stack-file stacks/Pulumi.prod.yaml", "in the stores of a stack"],
   ],
+  exitCodes: "0 if every store was read, 1 if one was not.",
   prepare,
   failureAsJson: listFailureAsJson,
 };
 
 async function prepare(given: Given, terminal: Terminal): Promise<Prepared> {
-  const { positional, texts } = given;
-  if (positional === undefined && !texts.has("stack-file"))
-    return mistake("is missing: write a folder or s3://bucket/prefix, or pass --stack-file");
+  const { positional } = given;
   if (positional === undefined) return prepareForStack(given, terminal);
   const { directory } = terminal;
   const store = parseStore(positional, { directory, ...bucketAccess(given) });
@@ -43,19 +44,11 @@ function mistake(reason: string): Prepared {
 }
 
 async function prepareForStack(given: Given, terminal: Terminal): Promise<Prepared> {
-  // Loaded only here, because it takes the schema of all arguments.
-  const { readRequest } = await import("../../cli/plan/plan-request.js");
-  const { systemFiles } = await import("../../provider/system/files.js");
-  const { storesOf } = await import("../settings.js");
-  const read = await readRequest(given, {
-    ...terminal,
-    files: systemFiles,
-    ...withoutArguments("backup"),
-  });
+  const read = await readStackStores(given, terminal);
+  if (read === undefined)
+    return mistake("is missing: write a folder or s3://bucket/prefix, or pass --stack");
   if (read.kind === "mistakes") return read;
-  const { backupDirectory, backupKeeping } = read.request;
-  const stores = storesOf({ directory: backupDirectory, keeping: backupKeeping });
-  return { kind: "ready", answer: () => answer(given, stores) };
+  return { kind: "ready", answer: () => answer(given, read.stores) };
 }
 
 async function answer({ switches }: Given, stores: readonly StoreSetting[]): Promise<Answer> {
@@ -81,6 +74,10 @@ interface BackupAsJson {
   readonly cluster: { readonly name: string; readonly uid: string };
   readonly talos: string;
   readonly kubernetes: string;
+  /** Null unless the nodes ran different versions; `talos` and `kubernetes` are then the lowest. */
+  readonly highestVersions: { readonly talos: string; readonly kubernetes: string } | null;
+  /** Whether an upgrade took it before its first change or when it was resumed. */
+  readonly upgrade: "before" | "resumed" | null;
   /** RFC 3339, UTC. */
   readonly takenAt: string;
   readonly revision: number;
@@ -110,7 +107,7 @@ export function describeListings(listings: readonly Listing[]): string {
       ...backups.map((backup) => `  ${describeBackup(backup, nameOf)}`),
     ];
   });
-  return lines.map((line) => `${line}\n`).join("");
+  return lines.map((line) => `${printable(line)}\n`).join("");
 }
 
 type Cluster = PlacedBackup["manifest"]["cluster"];
@@ -124,9 +121,20 @@ function describeBackup(
   nameOf: (cluster: Cluster) => string,
 ): string {
   const { cluster, versions, takenAt, etcd, proof, encryption } = manifest;
+  const { highestVersions: highest = versions, upgrade } = manifest;
+  const occasion = upgrade === undefined ? "" : `, ${occasions[upgrade]}`;
   const sealed = encryption === "none" ? "" : ", encrypted";
   const missing = isWhole ? "" : ", NOT WHOLE: files are missing or cut off";
-  return `${timeText(takenAt)} ${nameOf(cluster)}, Talos ${versions.talos}, Kubernetes ${versions.kubernetes}, revision ${String(etcd.revision)}, proven to ${proof}${sealed}, ${String(size)} bytes${missing}: ${snapshotPlace}`;
+  return `${timeText(takenAt)} ${nameOf(cluster)}, Talos ${range(versions.talos, highest.talos)}, Kubernetes ${range(versions.kubernetes, highest.kubernetes)}${occasion}, revision ${String(etcd.revision)}, proven to ${proof}${sealed}, ${String(size)} bytes${missing}: ${snapshotPlace}`;
+}
+
+const occasions = {
+  before: "taken before an upgrade",
+  resumed: "taken when an upgrade was resumed",
+} as const;
+
+function range(lowest: string, highest: string): string {
+  return lowest === highest ? lowest : `${lowest} to ${highest} (mixed)`;
 }
 
 /** One line for each store or manifest that could not be read. */
@@ -134,7 +142,7 @@ export function describeFailures(listings: readonly Listing[]): string {
   return listings
     .flatMap((listing) =>
       listing.kind === "failed"
-        ? [`${listing.place} cannot be read: ${bareReason(listing)}.\n`]
+        ? [`${printable(`${listing.place} cannot be read: ${bareReason(listing)}`)}.\n`]
         : [],
     )
     .join("");
@@ -168,6 +176,8 @@ function backupAsJson({ manifest, snapshotPlace, size, isWhole }: PlacedBackup):
     cluster: { name: cluster.name, uid: cluster.uid },
     talos: versions.talos,
     kubernetes: versions.kubernetes,
+    highestVersions: manifest.highestVersions ?? null,
+    upgrade: manifest.upgrade ?? null,
     takenAt: timeText(takenAt),
     revision: etcd.revision,
     keys: etcd.keys ?? null,

@@ -41,10 +41,11 @@ export const restoreHelpCommand: Command = {
       "from a snapshot on this machine",
     ],
     [
-      "restore-help s3://backups/demo.snapshot.age --stack-file Pulumi.prod.yaml",
+      "restore-help s3://backups/demo.snapshot.age --stack prod",
       "from an encrypted one in a bucket",
     ],
   ],
+  exitCodes: "0 if the script was printed, 1 if not.",
   prepare,
 };
 

@@ -71,7 +71,12 @@ async function take(
     const taken = { request, cluster, subject, reporter, needed };
     await clearFailed(
       { files: joints.files, clock: joints.clock, reporter },
-      { directory: request.backupDirectory, clusterName: cluster.name, needed },
+      {
+        directory: request.backupDirectory,
+        clusterName: cluster.name,
+        clusterUid: subject.clusterUid,
+        needed,
+      },
     );
     const backup = await backUp(taken, joints);
     await afterwards({ ...taken, backup }, joints);
@@ -114,7 +119,7 @@ async function retain(
   const { clusterUid } = subject;
   const { backupDirectory: directory, backupKeeping: keeping } = request;
   const { name: clusterName, talosAuthority } = cluster;
-  await clearRemains({ files, clock, reporter }, { directory, clusterName, needed });
+  await clearRemains({ files, clock, reporter }, { directory, clusterName, clusterUid, needed });
   const options = { directory, keeping, needed, accepted: backup.path };
   await retainBackups(
     { backupStores, clock, reporter },

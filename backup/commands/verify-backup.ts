@@ -7,18 +7,21 @@ import type {
   Prepared,
 } from "../../cli/command-line/command";
 import type { Terminal } from "../../cli/command-line/terminal";
+import { stackFlags } from "../../cli/plan/stack-flags";
 import type { Mistake } from "../../provider/inputs/mistake";
 import type { Files } from "../../provider/ports";
 import { UpgradeError } from "../../provider/errors/upgrade-error";
 import { type ProofLevel, proofLevels } from "../settings";
 import {
   type BackupLocation,
+  type BucketAccess,
   bucketAccess,
   bucketFlags,
   readLocation,
   snapshotPositional,
 } from "../restore/location";
 import type { Verification } from "../restore/verify-snapshot";
+import { readStackStores } from "./stack-stores";
 import type { Identities } from "../ports";
 import { resolvePath } from "../../provider/model/home-directory";
 
@@ -38,6 +41,7 @@ export const verifyBackupCommand: Command = {
   summary: "prove that a snapshot is a good backup and matches its manifest",
   positional: snapshotPositional,
   flags: {
+    ...stackFlags,
     level: {
       kind: "text",
       means: `how thoroughly to prove it: ${proofLevels.join(", ")}; default ${defaultLevel}`,
@@ -54,11 +58,12 @@ export const verifyBackupCommand: Command = {
       "a real etcd serves it",
     ],
   ],
-  prepare: (given, terminal) => Promise.resolve(prepare(given, terminal)),
+  exitCodes: "0 if the snapshot is good, 1 if it is bad or could not be verified.",
+  prepare,
   failureAsJson: verifyFailureAsJson,
 };
 
-function prepare(given: Given, terminal: Terminal): Prepared {
+async function prepare(given: Given, terminal: Terminal): Promise<Prepared> {
   const located = readLocation(given.positional, terminal.directory);
   const written = given.texts.get("level") ?? defaultLevel;
   const level = proofLevels.find((each) => each === written);
@@ -70,7 +75,28 @@ function prepare(given: Given, terminal: Terminal): Prepared {
     return { kind: "mistakes", mistakes };
   }
   const { location } = located;
-  return { kind: "ready", answer: () => answer(given, terminal, { location, level }) };
+  const read = await storesFor(location, given, terminal);
+  if (read?.kind === "mistakes") return read;
+  const { bucketOfStack } = await import("../restore/recovery.js");
+  const bucket = bucketOfStack(location, bucketAccess(given), read?.stores ?? []);
+  return { kind: "ready", answer: () => answer(given, terminal, { location, level, bucket }) };
+}
+
+/** The stack only supplies a bucket's endpoint and region, so a selected stack that cannot be read is skipped. */
+async function storesFor(
+  { kind }: BackupLocation,
+  given: Given,
+  terminal: Terminal,
+): ReturnType<typeof readStackStores> {
+  const { texts } = given;
+  if (texts.has("stack") || texts.has("stack-file")) return readStackStores(given, terminal);
+  if (kind !== "s3" || texts.has("endpoint")) return undefined;
+  const read = await readStackStores(given, terminal).catch(
+    () => ({ kind: "unreadable" }) as const,
+  );
+  if (read === undefined || read.kind === "stores") return read;
+  terminal.telling.line("The selected stack cannot be read, so its bucket settings are not used.");
+  return undefined;
 }
 
 function levelMistake(written: string): Mistake {
@@ -81,7 +107,11 @@ function levelMistake(written: string): Mistake {
 async function answer(
   given: Given,
   { directory }: Terminal,
-  wanted: { readonly location: BackupLocation; readonly level: ProofLevel },
+  wanted: {
+    readonly location: BackupLocation;
+    readonly level: ProofLevel;
+    readonly bucket: BucketAccess;
+  },
 ): Promise<Answer> {
   // Loaded only here, so that other commands start faster.
   const { joints } = await import("../../provider/lifecycle.js");
@@ -89,9 +119,8 @@ async function answer(
   const { verifySnapshot } = await import("../restore/verify-snapshot.js");
   const { UpgradeError } = await import("../../provider/errors/upgrade-error.js");
   const identities = await readIdentities(given, { directory, files: joints.files });
-  const bucket = bucketAccess(given);
   const verification = await withScratchFolder(({ path: scratch }) =>
-    verifySnapshot(joints, { ...wanted, bucket, identities, scratch }),
+    verifySnapshot(joints, { ...wanted, identities, scratch }),
   );
   const { place, problems } = verification;
   if (given.switches.has("json")) {

@@ -58,6 +58,8 @@ export interface Command {
   readonly flags: Readonly<Record<string, Flag>>;
   /** A whole command line without the program's name, and what it does. */
   readonly examples: readonly (readonly [line: string, does: string])[];
+  /** For the help: `0 if …, 1 if ….` By default, 2 stands for something pending. */
+  readonly exitCodes?: string;
   /** What it prints is typed as it stands, so nothing is taken out of it. It refuses secrets among its flags itself. */
   readonly printsScript?: boolean;
   readonly prepare: (given: Given, terminal: Terminal) => Promise<Prepared>;

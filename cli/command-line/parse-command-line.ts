@@ -1,6 +1,7 @@
 import { parseArgs } from "node:util";
 import { closestName, type Mistake } from "../../provider/inputs/mistake";
 import type { Command, Flag, Given } from "./command";
+import { wrapLine } from "./wrap";
 
 /** What was written, read as far as it can be without knowing what flags mean. */
 type CommandLine =
@@ -192,6 +193,9 @@ function programHelp(commands: readonly Command[], columns: number): string {
   ]);
 }
 
+const defaultExitCodes =
+  "0 when nothing is pending, 2 when something is, 1 when it is refused or fails.";
+
 /** What a command does, its flags, and lines that can be copied. */
 function commandHelp(command: Command, columns: number): string {
   const { summary, positional, flags, examples } = command;
@@ -206,9 +210,12 @@ function commandHelp(command: Command, columns: number): string {
     ["Flags:", ...rows([...words, ...listed, ["--help", "show this"]], columns)],
     [
       "Examples:",
-      ...examples.flatMap(([line, does]) => [`  # ${does}`, `  ${programName} ${line}`]),
+      ...examples.flatMap(([line, does]) => [
+        ...wrapLine(does, columns - 4).map((part) => `  # ${part}`),
+        ...exampleLines(line, columns),
+      ]),
     ],
-    "Exit codes: 0 when nothing is pending, 2 when something is, 1 when it is refused or fails.",
+    `Exit codes: ${command.exitCodes ?? defaultExitCodes}`,
   ]);
 }
 
@@ -218,7 +225,7 @@ function usage({ name, positional }: Command): string {
 
 /** Texts are broken at the width; lists stand as they are. */
 function paragraphs(columns: number, parts: readonly (string | readonly string[])[]): string {
-  const lines = parts.map((part) => (typeof part === "string" ? wrapped(part, columns) : part));
+  const lines = parts.map((part) => (typeof part === "string" ? wrapLine(part, columns) : part));
   return `${lines.map((each) => each.join("\n")).join("\n\n")}\n`;
 }
 
@@ -226,18 +233,14 @@ function paragraphs(columns: number, parts: readonly (string | readonly string[]
 function rows(entries: readonly (readonly [string, string])[], columns: number): readonly string[] {
   const width = Math.max(...entries.map(([name]) => name.length)) + 4;
   return entries.flatMap(([name, means]) => {
-    const [first = "", ...rest] = wrapped(means, Math.max(columns - width, 30));
+    const [first = "", ...rest] = wrapLine(means, Math.max(columns - width, 30));
     return [`  ${name}`.padEnd(width) + first, ...rest.map((line) => " ".repeat(width) + line)];
   });
 }
 
-function wrapped(text: string, columns: number): readonly string[] {
-  const lines: string[] = [];
-  for (const word of text.split(" ")) {
-    const last = lines.at(-1);
-    if (last !== undefined && last.length + 1 + word.length <= columns) {
-      lines[lines.length - 1] = `${last} ${word}`;
-    } else lines.push(word);
-  }
-  return lines;
+/** Long examples continue after a backslash, so that they can still be pasted. */
+function exampleLines(line: string, columns: number): readonly string[] {
+  const whole = `  ${programName} ${line}`;
+  const lines = whole.length <= columns ? [whole] : wrapLine(whole, columns - 2, 4);
+  return lines.map((each, at) => (at < lines.length - 1 ? `${each} \\` : each));
 }

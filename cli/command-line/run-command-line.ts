@@ -8,6 +8,7 @@ import type { Mistake } from "../../provider/inputs/mistake";
 import { askPerson, openTerminal, type Terminal } from "./terminal";
 import type { Answer, Command, Given } from "./command";
 import { forTerminal } from "./output";
+import { wrapText } from "./wrap";
 import { tellingInLog, tellingOnTerminal } from "./telling";
 import { parseCommandLine, type Program, programName } from "./parse-command-line";
 
@@ -18,6 +19,7 @@ export async function runCommandLine(commands: readonly Command[]): Promise<void
   const isAttended = stdin.isTTY && stderr.isTTY;
   // Without a listener, a command would break off as soon as its reader is gone.
   stderr.on("error", () => undefined);
+  stdout.on("error", () => undefined);
   const telling =
     stderr.isTTY && process.env["TERM"] !== "dumb"
       ? tellingOnTerminal(stderr)
@@ -28,6 +30,12 @@ export async function runCommandLine(commands: readonly Command[]): Promise<void
     stdout,
     stderr,
     telling,
+    print: (text) => {
+      // The reader is gone, as after `| head -1`.
+      stdout.write(text, (error) => {
+        if (error) process.exit(0);
+      });
+    },
     ...(isAttended && {
       confirm: (question: string) => askPerson(question, { input: stdin, output: stderr }),
     }),
@@ -37,7 +45,7 @@ export async function runCommandLine(commands: readonly Command[]): Promise<void
   // Node would print the whole error, with all that it was caused by.
   const crash = new Promise<Answer>((resolve) => {
     process.on("uncaughtException", (error) => {
-      resolve(escaped(failed(error, terminal)));
+      resolve(forOutput(failed(error, terminal), terminal));
     });
   });
   const words = process.argv.slice(2);
@@ -72,11 +80,15 @@ export async function answerTo(
   program: Omit<Program, "columns">,
   terminal: Terminal,
 ): Promise<Answer> {
-  return escaped(await dispatch(words, program, terminal));
+  return forOutput(await dispatch(words, program, terminal), terminal);
 }
 
-function escaped({ exitCode, stdout, stderr }: Answer): Answer {
-  return { exitCode, stdout: forTerminal(stdout), stderr: forTerminal(stderr) };
+function forOutput({ exitCode, stdout, stderr }: Answer, { widths }: Terminal): Answer {
+  return {
+    exitCode,
+    stdout: forTerminal(stdout),
+    stderr: forTerminal(wrapText(stderr, widths.stderr)),
+  };
 }
 
 async function dispatch(
@@ -85,7 +97,10 @@ async function dispatch(
   terminal: Terminal,
 ): Promise<Answer> {
   rememberSecrets(JSON.stringify(words));
-  const parsed = parseCommandLine(words, { ...program, columns: terminal.columns });
+  const parsed = parseCommandLine(words, {
+    ...program,
+    columns: terminal.widths.stdout === undefined ? 80 : terminal.columns,
+  });
   switch (parsed.kind) {
     case "text":
       return { exitCode: 0, stdout: parsed.text, stderr: "" };
@@ -95,11 +110,10 @@ async function dispatch(
       const { exitCode, stdout, stderr } = await run(parsed, terminal);
       if (parsed.command.printsScript === true) return { exitCode, stdout, stderr: redact(stderr) };
       const isJson = parsed.given.switches.has("json") && stdout !== "";
-      return {
-        exitCode,
-        stdout: isJson ? `${JSON.stringify(redactJson(stdout))}\n` : redact(stdout),
-        stderr: redact(stderr),
-      };
+      const text = isJson
+        ? `${JSON.stringify(redactJson(stdout))}\n`
+        : wrapText(redact(stdout), terminal.widths.stdout);
+      return { exitCode, stdout: text, stderr: redact(stderr) };
     }
   }
 }

@@ -1,5 +1,6 @@
 import { redact } from "../../provider/errors/redact";
 import { forTerminal } from "./output";
+import { wrapText } from "./wrap";
 
 /** What a command says on stderr while it is still at work. */
 export interface Telling {
@@ -9,6 +10,8 @@ export interface Telling {
   readonly status: (text: string) => void;
   /** Lines that take the place of those before them. */
   readonly table: (lines: readonly string[]) => void;
+  /** The room for a table; absent where it is unlimited. */
+  readonly size?: () => { readonly columns: number; readonly rows: number };
   /** Leaves nothing but lines. */
   readonly end: () => void;
 }
@@ -45,12 +48,14 @@ export function tellingOnTerminal(stream: Stream): Telling {
     if (isShown) stream.write(clearLine);
     isShown = false;
   };
+  // Filling the last column or row would scroll.
+  const size = () => ({ columns: (stream.columns || 80) - 1, rows: (stream.rows || 24) - 1 });
   // A line that is broken cannot be cleared.
-  const fit = (text: string): string => safeRow(text).slice(0, (stream.columns ?? 80) - 1);
+  const fit = (text: string): string => safeRow(text).slice(0, size().columns);
   return {
     line: (text) => {
       clear();
-      stream.write(`${safe(text)}\n`);
+      stream.write(`${wrapText(safe(text), stream.columns || undefined)}\n`);
     },
     status: (text) => {
       clear();
@@ -60,11 +65,12 @@ export function tellingOnTerminal(stream: Stream): Telling {
     table: (lines) => {
       clear();
       // What has left the screen cannot be drawn again.
-      const shown = lines.slice(0, (stream.rows ?? 24) - 1);
+      const shown = lines.slice(0, size().rows);
       const back = drawn === 0 ? "" : `\u001B[${String(drawn)}A`;
       stream.write(`${back}\u001B[J${shown.map((line) => `${fit(line)}\n`).join("")}`);
       drawn = shown.length;
     },
+    size,
     end: clear,
   };
 }

@@ -1,7 +1,8 @@
 import { createInterface } from "node:readline/promises";
-import { redact } from "../../provider/errors/redact";
+import { redact, redactJson } from "../../provider/errors/redact";
 import { forTerminal, withColour } from "./output";
 import { type Telling, untold } from "./telling";
+import { wrapText } from "./wrap";
 
 /** Where a command is run. */
 export interface Terminal {
@@ -10,12 +11,16 @@ export interface Terminal {
   readonly variables: Readonly<Record<string, string | undefined>>;
   /** Width for help, in letters. */
   readonly columns: number;
+  /** Widths at which output is wrapped; undefined for a stream that is not a terminal. */
+  readonly widths: Readonly<Record<"stdout" | "stderr", number | undefined>>;
   readonly stdout: Paint;
   readonly stderr: Paint;
   /** Asks for yes or no; undefined where no person is at the terminal. */
   readonly confirm: ((question: string) => Promise<boolean>) | undefined;
   /** For what must not wait for the answer. */
   readonly telling: Telling;
+  /** Prints a line of JSON on stdout at once, for commands that stream. */
+  readonly printJson: (value: unknown) => void;
 }
 
 /** Gives a text a colour, where there are colours. */
@@ -42,6 +47,8 @@ interface Surroundings {
   readonly confirm?: Terminal["confirm"];
   /** Tells nothing by default. */
   readonly telling?: Telling;
+  /** Receives streamed stdout; discards it by default. */
+  readonly print?: (text: string) => void;
 }
 
 /** Wider lines are hard to read. */
@@ -65,15 +72,19 @@ const coloured: Paint = {
 
 /** The terminal of a process: coloured where a stream is one and neither NO_COLOR nor a dumb terminal forbids it. */
 export function openTerminal(surroundings: Surroundings): Terminal {
-  const { directory, variables, stdout, stderr, confirm, telling = untold } = surroundings;
+  const { directory, variables, stdout, stderr, confirm, telling = untold, print } = surroundings;
   return {
     directory,
     variables,
-    columns: Math.min(stdout.columns ?? widest, widest),
+    columns: Math.min(stdout.columns || widest, widest),
+    widths: { stdout: stdout.columns || undefined, stderr: stderr.columns || undefined },
     stdout: paintFor(stdout, variables),
     stderr: paintFor(stderr, variables),
     confirm,
     telling,
+    printJson: (value) => {
+      print?.(forTerminal(`${JSON.stringify(redactJson(JSON.stringify(value)))}\n`));
+    },
   };
 }
 
@@ -100,7 +111,10 @@ function same(text: string): string {
 /** Asks for yes or no; whatever is not a yes, the end of the input too, is a no. */
 export async function askPerson(
   question: string,
-  streams: { readonly input: NodeJS.ReadableStream; readonly output: NodeJS.WritableStream },
+  streams: {
+    readonly input: NodeJS.ReadableStream;
+    readonly output: NodeJS.WritableStream & Stream;
+  },
 ): Promise<boolean> {
   const lines = createInterface(streams);
   try {
@@ -110,7 +124,9 @@ export async function askPerson(
       });
     });
     const answer = await Promise.race([
-      lines.question(`${forTerminal(redact(question))} [y/N] `),
+      lines.question(
+        `${forTerminal(wrapText(redact(question), streams.output.columns || undefined))} [y/N] `,
+      ),
       ended,
     ]);
     return /^\s*y(?:es)?\s*$/i.test(answer);

@@ -13,6 +13,8 @@ export const completionCommand: Command = {
     ["completion bash >> ~/.bashrc", "for bash"],
     ["completion zsh >> ~/.zshrc", "for zsh"],
   ],
+  exitCodes: "0 if the script was printed, 1 for an unknown shell.",
+  printsScript: true,
   prepare: ({ positional }) => Promise.resolve(prepare(positional)),
 };
 

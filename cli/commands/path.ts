@@ -51,6 +51,7 @@ export const pathCommand: Command = {
     matrix: { kind: "text", means: "file with newer entries of the support matrix" },
     json: { kind: "switch", means: "print JSON on one line" },
   },
+  exitCodes: "0 if the versions are the same, 2 if there is a path, 1 if it is refused.",
   examples: [
     ["path --from 1.9.5/1.30.4 --to 1.13.0/1.36.1", "every hop between the two"],
     ["path --from 1.12.0/1.34.1 --to 1.13.0/1.35.1 --nodes 1+2", "with one control-plane node"],

@@ -26,16 +26,14 @@ export const planCommand: Command = {
     json: { kind: "switch", means: "print JSON on one line" },
   },
   examples: [
+    ["plan", "with the settings of the selected stack"],
     [
       "plan --talosconfig talosconfig --talos 1.13.0 --kubernetes 1.35.1",
       "what an upgrade of this cluster would do",
     ],
-    ["plan --stack-file stacks/Pulumi.prod.yaml", "with the settings of a stack"],
-    [
-      "plan --stack-file stacks/Pulumi.prod.yaml --talosconfig talosconfig --json",
-      "for programs, when the stack keeps its talosconfig as a secret",
-    ],
+    ["plan --stack prod --json", "for programs"],
   ],
+  exitCodes: "0 if nothing is pending, 2 if an upgrade is, 1 if it is refused or on failure.",
   prepare,
   failureAsJson: planFailureAsJson,
 };

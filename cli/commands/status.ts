@@ -1,12 +1,11 @@
 import type { Request } from "../../provider/model/request";
+import { systemClock } from "../../provider/system/clock";
 import { systemFiles } from "../../provider/system/files";
-import type { Answer, Command, Given, Prepared } from "../command-line/command";
-import type { Telling } from "../command-line/telling";
+import type { Answer, Command, Failure, Given, Prepared } from "../command-line/command";
 import type { Terminal } from "../command-line/terminal";
 import { withoutArguments } from "../lease";
 import { argumentFlags } from "../plan/flag-arguments";
 import { stackFlags } from "../plan/stack-flags";
-import type { Status } from "../status";
 
 const { talosconfig, context, kubeconfig, talos, kubernetes } = argumentFlags;
 
@@ -22,49 +21,79 @@ export const statusCommand: Command = {
     ...(talos && { talos }),
     ...(kubernetes && { kubernetes }),
     watch: { kind: "switch", means: "show what each node does, until the upgrade is over" },
+    json: { kind: "switch", means: "print JSON on one line; with --watch, a line for each poll" },
   },
   examples: [
-    ["status --stack-file stacks/Pulumi.prod.yaml", "during an upgrade, in another terminal"],
-    ["status --watch", "the same, again and again"],
+    ["status", "for the selected stack"],
+    ["status --stack prod --watch", "during an upgrade, in another terminal"],
     ["status --talosconfig talosconfig", "without a stack: all but what is pending"],
   ],
+  exitCodes:
+    "0 if nothing is known to be pending, 2 if an upgrade is, 1 if it is refused or on failure. With --watch: 1 if the run died, failed or was stopped, otherwise 0.",
   prepare,
+  failureAsJson,
 };
 
 async function prepare(given: Given, terminal: Terminal): Promise<Prepared> {
   // Loaded only here: the other commands do without the schema of all arguments, and without a cluster.
-  const { readRequest } = await import("../plan/plan-request.js");
-  const place = { ...terminal, files: systemFiles };
+  const { findStack } = await import("../plan/find-stack.js");
+  const { readRequestFrom } = await import("../plan/plan-request.js");
+  const place = { ...terminal, files: systemFiles, isStackWanted: true };
   const isAsked = ["stack", "stack-file", "talos", "kubernetes"].some((name) =>
     given.texts.has(name),
   );
-  // Without flags only a stack can tell the versions.
-  const found = await readRequest(given, { ...place, isStackWanted: true });
-  const isWhole = isAsked || found.kind === "request";
-  const read = isWhole ? found : await readRequest(given, { ...place, ...withoutArguments() });
+  const stack = await findStack(given, place);
+  const found = await readRequestFrom(stack, given, place);
+  const isComplete = isAsked || found.kind === "request";
+  // Without usable versions, the access to the cluster is enough for all but what is pending.
+  const read = isComplete
+    ? found
+    : await readRequestFrom(stack, given, { ...place, ...withoutArguments("lease", "backup") });
   if (read.kind === "mistakes") return read;
   const { request } = read;
+  const asJson = given.switches.has("json");
   if (given.switches.has("watch"))
-    return { kind: "ready", answer: () => watch(request, terminal.telling) };
-  return { kind: "ready", answer: () => answer(request, isWhole) };
+    return { kind: "ready", answer: () => watch(request, asJson, terminal) };
+  return { kind: "ready", answer: () => answer(request, isComplete, asJson) };
 }
 
-async function watch(request: Request, telling: Telling): Promise<Answer> {
+async function watch(request: Request, asJson: boolean, terminal: Terminal): Promise<Answer> {
   const { joints } = await import("../../provider/lifecycle.js");
   const { watchUpgrade } = await import("../watch.js");
-  return { exitCode: 0, stdout: await watchUpgrade(request, joints, telling), stderr: "" };
+  const { describeFrame, describeOutcome, frameAsJson } = await import("../watch-view.js");
+  const { telling, printJson } = terminal;
+  const last = await watchUpgrade(request, joints, (frame) => {
+    if (asJson) printJson(frameAsJson(frame));
+    else telling.table(describeFrame(frame, telling.size?.()));
+  });
+  return { ...describeOutcome(last), ...(asJson && { stdout: "" }) };
 }
 
-async function answer(request: Request, isAsked: boolean): Promise<Answer> {
+async function answer(request: Request, isAsked: boolean, asJson: boolean): Promise<Answer> {
   const { joints } = await import("../../provider/lifecycle.js");
-  const { readStatus, describeStatus } = await import("../status.js");
+  const { readStatus, describeStatus, statusAsJson, verdictOf } = await import("../status.js");
   const status = await readStatus(request, isAsked, joints);
-  const stdout = describeStatus(status, joints.clock.now());
-  return { exitCode: exitCodeOf(status), stdout, stderr: "" };
+  const now = joints.clock.now();
+  const stdout = asJson
+    ? `${JSON.stringify(statusAsJson(status, now))}\n`
+    : describeStatus(status, now);
+  return { exitCode: exitCodes[verdictOf(status, now)], stdout, stderr: "" };
 }
 
-function exitCodeOf({ planned }: Status): Answer["exitCode"] {
-  if (planned === undefined) return 0;
-  if (planned.kind === "refused") return 1;
-  return planned.plan.changes.length === 0 ? 0 : 2;
+const exitCodes = { nothing: 0, unknown: 0, pending: 2, refused: 1 } as const;
+
+/** A command that fails gives the same shape. */
+function failureAsJson({ code, message }: Failure): object {
+  return {
+    time: new Date(systemClock.now()).toISOString(),
+    state: "unknown",
+    run: null,
+    nodes: [],
+    clusterUid: null,
+    verdict: "refused",
+    pending: null,
+    refusals: [{ code, message }],
+    backup: null,
+    problem: message,
+  };
 }

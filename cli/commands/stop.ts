@@ -7,7 +7,11 @@ export const stopCommand: Command = {
   name: "stop",
   summary: "ask a running upgrade to stop before its next change",
   flags: leaseFlags,
-  examples: [["stop --stack-file stacks/Pulumi.prod.yaml", "on any machine"]],
+  examples: [
+    ["stop", "the upgrade of the selected stack"],
+    ["stop --stack prod", "on any machine"],
+  ],
+  exitCodes: "0 if the stop was requested or no upgrade is running, 1 on failure.",
   prepare: (given, terminal) =>
     prepareForLease(given, terminal, (access) => {
       const { who, host } = newHolder();

@@ -10,9 +10,10 @@ export const unlockCommand: Command = {
     yes: { kind: "switch", means: "break it without asking" },
   },
   examples: [
-    ["unlock --stack-file stacks/Pulumi.prod.yaml", "see who upgrades this cluster"],
+    ["unlock --stack prod", "see who upgrades this cluster"],
     ["unlock --talosconfig talosconfig --yes", "for scripts"],
   ],
+  exitCodes: "0 if the lease is free or was broken, 1 if it is still held or on failure.",
   prepare: (given, terminal) =>
     prepareForLease(given, terminal, (access) =>
       breakLease(access, given.switches.has("yes") ? agreed : terminal.confirm),

@@ -14,32 +14,19 @@ interface AskingPlace {
  * The settings of a stack with its secrets, as a Pulumi.<stack>.yaml without any would have them; of the selected stack
  * where none is named. Throws STACK_FILE_UNUSABLE.
  */
-export async function askPulumi(
-  stack: string | undefined,
-  { directory, variables = {} }: AskingPlace,
-): Promise<string> {
-  // Only now: no other command needs it without a cluster.
-  const { runChild } = await import("../../provider/system/run-child.js");
-  const known = Object.entries(variables).flatMap(([name, value]) =>
-    value === undefined ? [] : [[name, value] as const],
-  );
-  const { exitCode, stdout, stderr, notStarted } = await runChild(
-    {
-      path: "pulumi",
-      arguments: [
-        ...["config", "--json", "--show-secrets", "--non-interactive"],
-        ...(stack === undefined ? [] : ["--stack", stack]),
-      ],
-      environment: { ...Object.fromEntries(known), PULUMI_SKIP_UPDATE_CHECK: "true" },
-      directory,
-    },
-    { deadlineMs, hasSecretOutput: true },
+export async function askPulumi(stack: string | undefined, place: AskingPlace): Promise<string> {
+  const words = ["config", "--json", "--show-secrets", "--non-interactive"];
+  const { exitCode, stdout, stderr, notStarted } = await runPulumi(
+    stack === undefined ? words : [...words, "--stack", stack],
+    place,
   );
   if (exitCode !== 0) {
     const path = stack === undefined ? "the selected stack" : `the stack ${stack}`;
-    const said = notStarted === undefined ? stderr.trim() : "it is not on PATH";
-    const problem = `pulumi does not tell its settings: ${said || "it did not answer in time"}`;
-    throw new UpgradeError("STACK_FILE_UNUSABLE", { values: { path, problem } });
+    const reason = notStarted === undefined ? stderr.trim() : "pulumi is not on PATH";
+    const problem = `pulumi config failed: ${reason || "it timed out"}`;
+    const failure = /no stack selected/.test(stderr) ? "not-selected" : "pulumi";
+    const cause = notStarted === undefined ? failure : "no-pulumi";
+    throw new UpgradeError("STACK_FILE_UNUSABLE", { values: { path, problem, cause } });
   }
   const settings = Object.entries(fieldsOf(parseJson(stdout))).map(([key, setting]) => {
     const { value, objectValue } = fieldsOf(setting);
@@ -48,4 +35,30 @@ export async function askPulumi(
   const text = JSON.stringify({ config: Object.fromEntries(settings) as object });
   rememberSecrets(text);
   return text;
+}
+
+/** Undefined if pulumi names none. */
+export async function selectedStackName(place: AskingPlace): Promise<string | undefined> {
+  const { exitCode, stdout } = await runPulumi(
+    ["stack", "--show-name", "--non-interactive"],
+    place,
+  );
+  return exitCode === 0 ? /^[\w./-]+$/.exec(stdout.trim())?.[0] : undefined;
+}
+
+/** Never throws for a failure of pulumi. Its output may hold secrets. */
+export async function runPulumi(
+  words: readonly string[],
+  { directory, variables = {} }: AskingPlace,
+) {
+  // Only now: no other command needs it without a cluster.
+  const { runChild } = await import("../../provider/system/run-child.js");
+  const known = Object.entries(variables).flatMap(([name, value]) =>
+    value === undefined ? [] : [[name, value] as const],
+  );
+  const environment = { ...Object.fromEntries(known), PULUMI_SKIP_UPDATE_CHECK: "true" };
+  return runChild(
+    { path: "pulumi", arguments: words, environment, directory },
+    { deadlineMs, hasSecretOutput: true },
+  );
 }

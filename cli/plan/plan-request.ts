@@ -1,25 +1,23 @@
-import { join, relative } from "node:path";
-import { rememberSecrets } from "../../provider/errors/redact";
+import { join } from "node:path";
 import { UpgradeError } from "../../provider/errors/upgrade-error";
 import type { Mistake } from "../../provider/inputs/mistake";
 import { parseRequest } from "../../provider/inputs/parse-request";
 import { completedByProfile } from "../../provider/lifecycle/connect/profile-file";
 import type { Request } from "../../provider/model/request";
-import type { Files } from "../../provider/ports";
 import { passAllOn, readProgramSources } from "../../provider/settings/program-sources";
 import type { Given } from "../command-line/command";
-import type { Telling } from "../command-line/telling";
-import { askPulumi } from "./ask-pulumi";
+import { findStack, type StackSearch, type StackSource } from "./find-stack";
 import { flagArguments, flagOf, replacedArguments } from "./flag-arguments";
 import {
+  accessSettings,
   type Arguments,
   findProject,
+  nearestProjectFile,
   readStackSettings,
   stackArguments,
   type StackArguments,
   useOf,
 } from "./stack-file";
-import { resolvePath } from "../../provider/model/home-directory";
 
 export type ReadRequest =
   | {
@@ -30,20 +28,9 @@ export type ReadRequest =
     }
   | { readonly kind: "mistakes"; readonly mistakes: readonly Mistake[] };
 
-interface Place {
-  /** Relative paths of flags count from here. */
-  readonly directory: string;
-  readonly files: Pick<Files, "readText">;
-  /** Where talosctl looks for its configuration; nowhere by default. */
-  readonly variables?: Readonly<Record<string, string | undefined>>;
-  /** Hears what the answer leaves out. */
-  readonly telling?: Pick<Telling, "line">;
-  /** Arguments that count where neither a flag nor the stack has them. */
-  readonly defaults?: Arguments;
+interface Place extends StackSearch {
   /** The settings of the stack that count; others are ignored. All by default. */
   readonly settings?: readonly string[];
-  /** Without flags for another one, the selected stack of the program in this folder counts, if there is one. */
-  readonly isStackWanted?: boolean;
 }
 
 /** A stack's configuration file, as far as it was read. */
@@ -58,11 +45,21 @@ interface Stack extends StackArguments {
  * named by its flag or by its setting in the file. Throws STACK_FILE_UNUSABLE.
  */
 export async function readRequest(given: Given, place: Place): Promise<ReadRequest> {
-  const source = await findStack(given, place);
+  return readRequestFrom(await findStack(given, place), given, place);
+}
+
+/** `readRequest` for a stack that was already looked up; undefined stands for none. */
+export async function readRequestFrom(
+  source: StackSource | undefined,
+  given: Given,
+  place: Place,
+): Promise<ReadRequest> {
   const stack = source && (await readStack(source, given, place));
   const flags = flagArguments(given, place.directory);
-  const needsAccess = stack === undefined && place.defaults?.["talosconfig"] === undefined;
-  const usual = needsAccess ? await usualTalosconfig(place) : {};
+  const isDefaultAllowed =
+    stack === undefined || (source?.isSelected === true && !namesCluster(stack));
+  const hasAccess = (place.defaults?.["talosconfig"] ?? flags["talosconfigPath"]) !== undefined;
+  const usual = isDefaultAllowed && !hasAccess ? await usualTalosconfig(place) : {};
   const raw = await completedByProfile(
     { ...place.defaults, ...usual, ...stack?.given, ...flags },
     place.files,
@@ -81,8 +78,25 @@ export async function readRequest(given: Given, place: Place): Promise<ReadReque
       .filter(({ property }) => !isToldOf(property, unreadable))
       .map((mistake) => named(mistake, { raw, flags, stack })),
   ];
-  if (parsed.kind === "request" && mistakes.length === 0) return { ...parsed, given: raw };
-  return { kind: "mistakes", mistakes };
+  if (parsed.kind !== "request" || mistakes.length > 0) return { kind: "mistakes", mistakes };
+  await noteDefaultTalosconfig(usual, place);
+  return { ...parsed, given: raw };
+}
+
+/** False for a program that gets its talosconfig from somewhere other than the stack's settings. */
+function namesCluster({ given, mistakes }: Stack): boolean {
+  const names = [...Object.keys(given), ...mistakes.map(({ property }) => property)];
+  return names.some((name) => accessSettings.includes(name));
+}
+
+/** Inside a project, users expect the cluster of their stack. */
+async function noteDefaultTalosconfig({ talosconfigPath }: Arguments, place: Place): Promise<void> {
+  if (typeof talosconfigPath !== "string") return;
+  const project = await nearestProjectFile(place.directory, place.files).catch(() => undefined);
+  if (project === undefined) return;
+  place.telling?.line(
+    `Using the talosconfig ${talosconfigPath}, not that of a stack. To choose the cluster, pass --stack or --talosconfig.`,
+  );
 }
 
 /** The talosconfig that talosctl takes when none is named (Talos, pkg/machinery/client/config/path.go). */
@@ -100,51 +114,6 @@ async function usualTalosconfig({ variables = {}, files }: Place): Promise<Argum
     if (text !== undefined) return { talosconfigPath };
   }
   return {};
-}
-
-/** Settings of a stack as text of a Pulumi.<stack>.yaml. */
-interface StackSource {
-  /** As its reader calls it. */
-  readonly name: string;
-  /** The project is looked for from here on upwards. */
-  readonly path: string;
-  readonly text: string;
-}
-
-async function findStack({ texts, lists }: Given, place: Place): Promise<StackSource | undefined> {
-  const { directory, files, telling } = place;
-  const file = texts.get("stack-file");
-  const stack = texts.get("stack");
-  if (file !== undefined && stack !== undefined)
-    throw unusable(file, "--stack names another source of settings: write one of both");
-  if (file !== undefined) return readStackFile(file, place);
-  const path = join(directory, "Pulumi.yaml");
-  if (stack !== undefined) return { name: stack, path, text: await askPulumi(stack, place) };
-  const isElsewhere = texts.has("talosconfig") || texts.has("talos") || lists.size > 0;
-  if (place.isStackWanted !== true || isElsewhere) return undefined;
-  const hasProject = await findProject(path, files).then(
-    () => true,
-    () => false,
-  );
-  if (!hasProject) return undefined;
-  try {
-    return { name: "the stack", path, text: await askPulumi(undefined, place) };
-  } catch (error) {
-    if (!(error instanceof UpgradeError)) throw error;
-    telling?.line(`Without the stack of this folder: ${String(error.values["problem"])}`);
-    return undefined;
-  }
-}
-
-async function readStackFile(file: string, { directory, files }: Place): Promise<StackSource> {
-  const path = resolvePath(directory, file);
-  const name = relative(directory, path);
-  const text = await files.readText(path).catch((error: unknown) => {
-    throw unusable(name, error instanceof Error ? error.message : String(error), error);
-  });
-  if (text === undefined) throw unusable(name, "there is no such file");
-  rememberSecrets(text);
-  return { name, path, text };
 }
 
 async function readStack(
@@ -177,9 +146,9 @@ async function readStack(
 /** An argument that could not be read is missing, too: that is no second mistake. */
 function isToldOf(property: string, unreadable: readonly Mistake[]): boolean {
   return unreadable.some((told) => {
-    const access = ["talosconfig", "talosconfigPath", "clusterStack"];
     return (
-      told.property === property || (property === "talosconfig" && access.includes(told.property))
+      told.property === property ||
+      (property === "talosconfig" && accessSettings.includes(told.property))
     );
   });
 }
@@ -204,7 +173,7 @@ function missing(argument: string, { reason }: Mistake, stack: Stack | undefined
   const needed = neededFlags[argument];
   if (needed === undefined) return inFile({ property: argument, reason }, stack);
   const elsewhere =
-    stack === undefined ? "or --stack-file with a stack that has it" : `or set it in ${stack.name}`;
+    stack === undefined ? "or --stack with a stack that has it" : `or set it in ${stack.name}`;
   return {
     property: needed.flag,
     reason: `is required${needed.when}: write ${needed.write}, ${elsewhere}`,
@@ -224,7 +193,3 @@ const neededFlags: Readonly<Record<string, { flag: string; when: string; write: 
     write: "--kubernetes 1.35.1",
   },
 };
-
-function unusable(path: string, problem: string, cause?: unknown): UpgradeError {
-  return new UpgradeError("STACK_FILE_UNUSABLE", { values: { path, problem }, cause });
-}

@@ -23,8 +23,8 @@ import { invisibleInYamlSyntax, trimInvisible } from "../../provider/model/invis
  */
 type Use = "argument" | "own" | "none";
 
-/** Commands need it, too, whatever the program takes in its place. */
-const access = ["talosconfig", "talosconfigPath", "clusterStack"];
+/** Settings that lead to the cluster. Commands need them, whatever the program takes in their place. */
+export const accessSettings: readonly string[] = ["talosconfig", "talosconfigPath", "clusterStack"];
 
 /**
  * A name that is no argument, but nearly one, counts as one where the program does not read it by itself: then it is
@@ -37,7 +37,7 @@ export function useOf(name: string, program: ProgramSources | undefined): Use {
   const isMisspelt = meantArgument(name) !== undefined;
   const isOwn = isMisspelt ? isRead && !takesAll : isRead || !takesAll;
   if (program?.owns(name) === true || (!isArgument && isOwn)) return "own";
-  const isTaken = program === undefined || takesAll || isRead || access.includes(name);
+  const isTaken = program === undefined || takesAll || isRead || accessSettings.includes(name);
   return isTaken ? "argument" : "none";
 }
 
@@ -74,7 +74,8 @@ interface ProjectFile {
   readonly text: string;
 }
 
-async function nearestProjectFile(
+/** The Pulumi.yaml in this directory or the nearest one above it. */
+export async function nearestProjectFile(
   folder: string,
   files: Pick<Files, "readText">,
 ): Promise<ProjectFile | undefined> {

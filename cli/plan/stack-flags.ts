@@ -4,7 +4,7 @@ import type { Flag } from "../command-line/command";
 export const stackFlags: Readonly<Record<string, Flag>> = {
   stack: {
     kind: "text",
-    means: "a stack of the Pulumi program in this folder: pulumi reads its settings, secrets too",
+    means: "stack to read settings and secrets from; default: the selected stack",
   },
   "stack-file": {
     kind: "text",

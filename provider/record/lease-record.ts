@@ -200,13 +200,24 @@ function timeOf(value: unknown): number | undefined {
 
 const mostNamed = 10;
 
+/** For the run that follows an unfinished one. */
+export function describeLeftRun(record: LeaseRecord): string {
+  return `${describeUnfinishedRun(record)} This run plans from the live cluster alone.`;
+}
+
 /** What an earlier run was doing and where its backup lies, as one safe line of text. */
-export function describeLeftRun({ run, startedAt, step, backup, nodes }: LeaseRecord): string {
+export function describeUnfinishedRun({
+  run,
+  startedAt,
+  step,
+  backup,
+  nodes,
+}: LeaseRecord): string {
   const began = `The previous run did not finish: ${holderOf({ holder: holderIdentity(run) })}, started ${timeText(startedAt)}.`;
   const at = step === undefined ? "" : ` It was at step ${stepText(step)}.`;
   const left = nodes.length === 0 ? "" : ` It had marked ${namesOf(nodes)}.`;
   const saved = backup === undefined ? "" : ` ${backupText(backup, run)}`;
-  return `${began}${at}${left}${saved} This run plans from the live cluster alone.`;
+  return `${began}${at}${left}${saved}`;
 }
 
 /** Where the holder of a lease is by its record, a line each. Empty where the record is that of another run. */

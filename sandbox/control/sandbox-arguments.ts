@@ -19,7 +19,9 @@ export interface SandboxArguments {
 }
 
 /** How the command is used. */
-export const usage = `npm run sandbox -- [--nodes 3+2] [--talos 1.12.0] [--kubernetes 1.34.1] [--factor 0.04] [--seed 1] [--latency 20] [--directory <dir>] [--json] [--defect <kind>[,<field>=<value>…]]…`;
+export const usage = `npm run sandbox -- [--nodes 3+2] [--talos 1.12.0] [--kubernetes 1.34.1]
+  [--factor 0.04] [--seed 1] [--latency 20] [--directory <dir>] [--json]
+  [--defect <kind>[,<field>=<value>…]]…`;
 
 /**
  * Parses the command line.

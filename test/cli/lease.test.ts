@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { tmpdir } from "node:os";
+import { describeLease } from "../../cli/describe-lease";
 import {
   breakLease,
   describeFree,
-  describeLease,
   isHeld,
   leaseFlags,
   prepareForLease,
@@ -121,7 +121,7 @@ describe("describeLease", () => {
       describeLease(await leaseOf({ annotations: { [recordMark]: recordText(record) } }), 600_000);
     assert.match(
       await tell(buildRecord({ run })),
-      /At step upgrade-workers since .*\n {2}Its etcd backup is \/srv\/.* on laptop\.\n$/,
+      /At step "Upgrade the workers" since .*\n {2}Its etcd backup is \/srv\/.* on laptop\.\n$/,
     );
     const others = buildRecord({ run: { ...run, runId: "other" } });
     const bare = buildRecord({ run, step: undefined, backup: undefined });

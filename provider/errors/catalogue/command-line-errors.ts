@@ -11,10 +11,12 @@ export const commandLineErrors = {
   STACK_FILE_UNUSABLE: {
     title: "The stack's configuration file cannot be used.",
     why: ({ path = "the file", problem = "it cannot be read" }) => `${path}: ${problem}.`,
-    next: ({ cause }) =>
-      cause === "content"
-        ? "Correct the file, or pass the settings as flags."
-        : "Pass the Pulumi.<stack>.yaml of a project with --stack-file, or pass the settings as flags.",
+    next: ({ cause }) => {
+      if (cause === "content") return "Correct the file, or pass the settings as flags.";
+      if (cause === undefined)
+        return "Pass the Pulumi.<stack>.yaml of a project with --stack-file, or pass the settings as flags.";
+      return "Make pulumi config work without prompts (log in, set PULUMI_CONFIG_PASSPHRASE), or choose another stack with --stack. To run without pulumi, pass --stack-file, or --talosconfig and the other settings as flags.";
+    },
     blame: "operator",
   },
   BACKUP_UNREADABLE: {

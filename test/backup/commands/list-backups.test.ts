@@ -44,6 +44,16 @@ describe("list-backups", () => {
     assert.equal(json.backups.length, 1);
   });
 
+  it("shows mixed versions, and when in an upgrade a backup was taken", () => {
+    const highestVersions = { ...exampleManifest.versions, talos: "1.99.0" };
+    const manifest = { ...exampleManifest, highestVersions, upgrade: "resumed" } as const;
+    const backups = [{ base: "b", manifest, size: 1, isWhole: true, snapshotPlace: "/b" }];
+    const listed = [{ kind: "listed", place: "/", backups }] as const;
+    assert.match(describeListings(listed), /to 1\.99\.0 \(mixed\), Kubernetes [\d.]+, .*resumed/);
+    const [json] = listingsAsJson(listed).backups;
+    assert.deepEqual([json?.highestVersions, json?.upgrade], [highestVersions, "resumed"]);
+  });
+
   it("lists nothing where there is nothing", async () => {
     const { exitCode, stdout } = await ask("nowhere");
     assert.equal(exitCode, 0);

@@ -120,9 +120,10 @@ describe("takeOne", () => {
 describe("what failed its proof", () => {
   it("goes but for the newest before another backup is taken", async () => {
     const request = buildRequest();
-    const { files, joints, play } = stage(request);
+    const { files, joints, play, kubernetes } = stage(request);
+    const uid = await play(kubernetes.clusterUid());
     const paths = [21, 22, 23].map(
-      (day) => `${request.backupDirectory}/demo-202611${String(day)}T013000Z.bad`,
+      (day) => `${request.backupDirectory}/demo.${uid}-202611${String(day)}T013000Z.bad`,
     );
     for (const path of paths) files.writeBytes(path, Buffer.from("bad"));
     await play(takeOne(request, joints));

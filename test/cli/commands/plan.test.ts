@@ -33,7 +33,7 @@ describe("plan", () => {
         "  --talosconfg is not a flag of plan: did you mean --talosconfig?",
         '  --talos "1.13" names a minor release line, not a version: write a full version such as "1.13.0"',
         '  --upgrade-type must be "k8s", "os" or "both"',
-        "  --talosconfig is required: write --talosconfig <file>, or --stack-file with a stack that has it",
+        "  --talosconfig is required: write --talosconfig <file>, or --stack with a stack that has it",
       ],
     );
   });

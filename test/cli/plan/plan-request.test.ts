@@ -94,12 +94,12 @@ config:
 
   it("names what is missing, and where it may be written", async () => {
     assert.deepEqual(await mistakesOf({}), [
-      "--talos is required unless --upgrade-type is k8s: write --talos 1.13.0, or --stack-file with a stack that has it",
-      "--kubernetes is required unless --upgrade-type is os: write --kubernetes 1.35.1, or --stack-file with a stack that has it",
-      "--talosconfig is required: write --talosconfig <file>, or --stack-file with a stack that has it",
+      "--talos is required unless --upgrade-type is k8s: write --talos 1.13.0, or --stack with a stack that has it",
+      "--kubernetes is required unless --upgrade-type is os: write --kubernetes 1.35.1, or --stack with a stack that has it",
+      "--talosconfig is required: write --talosconfig <file>, or --stack with a stack that has it",
     ]);
     assert.deepEqual(await mistakesOf({ "upgrade-type": "os", talosconfig: "x" }), [
-      "--talos is required unless --upgrade-type is k8s: write --talos 1.13.0, or --stack-file with a stack that has it",
+      "--talos is required unless --upgrade-type is k8s: write --talos 1.13.0, or --stack with a stack that has it",
     ]);
     const alone = withStack("config: { cluster:talosVersion: 1.13.0 }");
     assert.deepEqual(await mistakesOf(stackFile, alone), [
@@ -244,10 +244,8 @@ config:
       assert.equal(redact("it says c2VjcmV0LWtleS1vZi1kZXY="), "it says [redacted]");
     });
 
-    it("says why pulumi does not, and goes on where nobody named a stack", async () => {
+    it("says why pulumi fails", async () => {
       await assert.rejects(askStack("prod"), /the stack prod: pulumi .*: error: no stack/);
-      const read = await askStack(undefined);
-      assert.equal(read.kind, "mistakes");
     });
   });
 

@@ -1,13 +1,20 @@
 import assert from "node:assert/strict";
-import { describeStatus, readStatus } from "../../../cli/status";
+import { describeStatus, readStatus, type Status, statusAsJson } from "../../../cli/status";
+import { fieldsOf } from "../../../provider/model/fields";
 import type { Leases } from "../../../provider/ports/leases";
-import { inFlightMark, recordMark } from "../../../provider/record/lease";
+import {
+  endedMark,
+  inFlightMark,
+  progressMark,
+  progressText,
+  recordMark,
+} from "../../../provider/record/lease";
 import { recordText } from "../../../provider/record/lease-record";
 import { backupStores } from "../../../backup/stores/open-stores";
 import { buildRequest } from "../../builders/request-builder";
 import { type FakeWorld, fakeWorld } from "../../provider/lifecycle/support/fake-joints";
 import { buildRecord, freeLease } from "../../provider/record/build-record";
-import { heldLease } from "../lease/held-lease";
+import { heldLease, holder } from "../lease/held-lease";
 
 describe("status", () => {
   let world: FakeWorld;
@@ -20,11 +27,11 @@ describe("status", () => {
     world.remove();
   });
 
-  const tell = async (
+  const read = (
     isAsked = true,
     request = buildRequest(),
     leases: Leases = world.leases,
-  ): Promise<string> => {
+  ): Promise<Status> => {
     const { clock, files, openCluster } = world.joints;
     const joints = {
       files,
@@ -32,8 +39,10 @@ describe("status", () => {
       openCluster: async (opened: typeof request) => ({ ...(await openCluster(opened)), leases }),
     };
     const asked = { ...request, backupDirectory: world.folder };
-    return describeStatus(await readStatus(asked, isAsked, joints), world.now);
+    return readStatus(asked, isAsked, joints);
   };
+  const tell = async (...given: Parameters<typeof read>): Promise<string> =>
+    describeStatus(await read(...given), world.now);
 
   it("tells what runs, that nobody upgrades it, and what is pending", async () => {
     const lines = (await tell()).split("\n");
@@ -44,7 +53,7 @@ describe("status", () => {
     assert.equal(world.calls.closed, 1);
     const reached = buildRequest({ talosVersion: "1.12.0", kubernetesVersion: "1.34.1" });
     assert.match(await tell(true, reached), /\nNothing is pending\.\n/);
-    assert.match(await tell(false), /\nPending: unknown without the versions that you want/);
+    assert.match(await tell(false), /\nPending: unknown without the requested versions/);
   });
 
   it("tells which store cannot be read, and then not that there is no backup", async () => {
@@ -61,15 +70,50 @@ describe("status", () => {
     const run = { who: "alice", host: "laptop", stack: "dev", processId: 4711, runId: "8f2a" };
     const record = recordText(buildRecord({ run }));
     const annotations = { [inFlightMark]: "demo-worker-1", [recordMark]: record };
-    const { leases } = await heldLease({ annotations });
+    const { leases } = await heldLease({ annotations, renewedAt: world.now });
     const told = await tell(true, buildRequest(), leases);
     assert.match(told, /held by alice@laptop[^]*In flight: demo-worker-1/);
-    assert.match(told, /At step upgrade-workers/);
+    assert.match(told, /At step "Upgrade the workers"/);
   });
 
   it("tells of a run that did not end well", async () => {
     const { clusterUid } = world.snapshot;
     await world.leases.create(freeLease(buildRecord({ clusterUid })));
     assert.match(await tell(), /Nobody is upgrading it\.\nThe previous run did not finish: /);
+    assert.doesNotMatch(await tell(), /This run/);
+  });
+
+  const progress = progressText({
+    overview: "1/5 done, ~8 min",
+    doing: "",
+    rows: new Map([["demo-worker-1", "Waiting, 50 s: beforeNode hook"]]),
+  });
+  const holders = [
+    ["that renews its lease", -30_000, {}, "running"],
+    ["whose lease has expired", -6 * 3_600_000, {}, "stale"],
+    ["whose clock is ahead", 3_600_000, {}, "stale"],
+    ["that was terminated", -1_000, { [endedMark]: holder }, "dead"],
+  ] as const;
+  for (const [title, offsetMs, marks, state] of holders) {
+    it(`reports a holder ${title} as ${state}`, async () => {
+      const annotations = { [progressMark]: progress, ...marks };
+      const { leases } = await heldLease({ annotations, renewedAt: world.now + offsetMs });
+      const status = await read(true, buildRequest(), leases);
+      assert.equal(fieldsOf(statusAsJson(status, world.now))["state"], state);
+      const text = describeStatus(status, world.now);
+      assert.match(text, /demo-worker-1: Waiting, 50 s: beforeNode hook/);
+      assert.equal(/In flight|~8 min/.test(text), state === "running", text);
+    });
+  }
+
+  it("counts the nodes of each version, and names those that are unreachable", async () => {
+    const status = await read();
+    const [first, second, ...others] = status.snapshot.nodes;
+    assert.ok(first !== undefined && second !== undefined);
+    const nodes = [{ ...first, talosVersion: "1.13.0" }, ...others];
+    const snapshot = { ...status.snapshot, nodes, unreadable: [{ ...second, reason: "down" }] };
+    const text = describeStatus({ ...status, snapshot }, world.now);
+    assert.ok(text.includes(`1.13.0 (1 node) and 1.12.0 (${others.length} nodes)`), text);
+    assert.ok(text.includes(`Unreachable: ${second.name}.`), text);
   });
 });

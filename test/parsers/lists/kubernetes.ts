@@ -1,4 +1,4 @@
-import { describeLease } from "../../../cli/lease";
+import { describeLease } from "../../../cli/describe-lease";
 import { readFailure, toPortError } from "../../../provider/kubernetes/api-failure";
 import { evict, kubernetesApi } from "../../../provider/kubernetes/kubernetes-api";
 import { HttpFailure } from "../../../provider/kubernetes/http-exchange";

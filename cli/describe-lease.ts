@@ -1,0 +1,52 @@
+import { describeDuration } from "../provider/model/texts";
+import type { LeaseFacts } from "../provider/ports/leases";
+import {
+  holderOf,
+  inFlightOn,
+  leaseName,
+  progressOn,
+  renewedWhen,
+  stopRequestedOn,
+} from "../provider/record/lease";
+import { describeProgress } from "../provider/record/lease-record";
+import { activitiesOn, holderState, recordOfHolder, withStepTitle } from "./run-status";
+
+export const howToResume = "Run pulumi up to take over the lease and continue.";
+
+/** Holder, whether it is alive, progress, step and backup, line by line. */
+export function describeLease(lease: LeaseFacts, now: number): string {
+  const { acquiredAt } = lease;
+  const isRunning = holderState(lease, now) === "running";
+  const stop = stopRequestedOn(lease);
+  const record = recordOfHolder(lease);
+  const { overview } = progressOn(lease);
+  const activities = activitiesOn(lease);
+  const inFlight = activities.length > 0 ? activities : [inFlightOn(lease) || "nothing reported"];
+  const details = [
+    acquiredAt === undefined
+      ? "Held since: unknown."
+      : `Since ${describeDuration(Math.max(0, now - acquiredAt))}.`,
+    describeRenewal(lease, now),
+    ...(isRunning && overview !== "" ? [`Progress: ${overview}.`] : []),
+    ...inFlight.map((text) => `${isRunning ? "In flight" : "Last reported"}: ${text}.`),
+    ...(record === undefined ? [] : describeProgress(withStepTitle(record), lease)),
+    ...(stop === undefined ? [] : [`${stop.by} has asked it to stop.`]),
+  ];
+  const title = `The lease ${leaseName(lease)} is held by ${holderOf(lease)}.`;
+  return `${[title, ...details].join("\n  ")}\n`;
+}
+
+function describeRenewal(lease: LeaseFacts, now: number): string {
+  const { renewedAt, durationMs } = lease;
+  const state = holderState(lease, now);
+  if (state === "dead") return `That run was terminated. ${howToResume}`;
+  if (renewedAt === undefined || durationMs === undefined)
+    return "The lease does not say whether its holder is alive. To find out, run status --watch.";
+  const duration = describeDuration(durationMs);
+  if (state === "running")
+    return `Renewed ${renewedWhen(lease, now)}; without a renewal it counts as abandoned after ${duration}.`;
+  const confirm = `status --watch confirms it within ${duration}.`;
+  return renewedAt > now
+    ? `Its last renewal is dated ${describeDuration(renewedAt - now)} in the future, so a clock is wrong and that run may be dead. ${confirm}`
+    : `Expired: last renewed ${renewedWhen(lease, now)}. That run is dead, unless a clock is wrong. ${confirm}`;
+}

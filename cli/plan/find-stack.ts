@@ -1,0 +1,111 @@
+import { dirname, join, relative } from "node:path";
+import { rememberSecrets } from "../../provider/errors/redact";
+import { UpgradeError } from "../../provider/errors/upgrade-error";
+import { resolvePath } from "../../provider/model/home-directory";
+import type { Files } from "../../provider/ports";
+import type { Given } from "../command-line/command";
+import type { Telling } from "../command-line/telling";
+import { askPulumi, selectedStackName } from "./ask-pulumi";
+import { type Arguments, nearestProjectFile } from "./stack-file";
+
+/** Where a command looks for its stack. */
+export interface StackSearch {
+  /** Relative paths of flags count from here. */
+  readonly directory: string;
+  readonly files: Pick<Files, "readText"> & Partial<Pick<Files, "list">>;
+  /** The environment, for pulumi and for the default talosconfig; empty by default. */
+  readonly variables?: Readonly<Record<string, string | undefined>>;
+  /** Receives notices about which settings are used. */
+  readonly telling?: Pick<Telling, "line">;
+  /** Arguments that count where neither a flag nor the stack has them. */
+  readonly defaults?: Arguments;
+  /** The selected stack takes precedence over TALOSCONFIG, `--context` and `--kubeconfig`. */
+  readonly isStackWanted?: boolean;
+}
+
+/** Settings of a stack as text of a Pulumi.<stack>.yaml. */
+export interface StackSource {
+  /** For messages. */
+  readonly name: string;
+  /** The project is looked for from here on upwards. */
+  readonly path: string;
+  readonly text: string;
+  /** True if no flag named it. */
+  readonly isSelected: boolean;
+}
+
+/**
+ * The stack that a flag names, or else the selected stack of the project around the working directory. Throws
+ * STACK_FILE_UNUSABLE if there is one that cannot be read: the default talosconfig may belong to another cluster.
+ */
+export async function findStack(
+  given: Given,
+  search: StackSearch,
+): Promise<StackSource | undefined> {
+  const { directory, files, telling } = search;
+  const file = given.texts.get("stack-file");
+  const stack = given.texts.get("stack");
+  if (file !== undefined && stack !== undefined)
+    throw unusable(file, "--stack names another source of settings: write one of both");
+  if (file !== undefined) return readStackFile(file, search);
+  const path = join(directory, "Pulumi.yaml");
+  if (stack !== undefined)
+    return { name: stack, path, text: await askPulumi(stack, search), isSelected: false };
+  if (namesOwnCluster(given, search)) return undefined;
+  const project = await nearestProjectFile(directory, files).catch(() => undefined);
+  if (project === undefined) return undefined;
+  try {
+    const [text, name] = await Promise.all([
+      askPulumi(undefined, search),
+      selectedStackName(search),
+    ]);
+    telling?.line(`Using the selected stack${name === undefined ? "" : ` ${name}`}.`);
+    return { name: name ?? "the stack", path, text, isSelected: true };
+  } catch (error) {
+    if (await isWithoutStack(error, dirname(project.path), files)) return undefined;
+    throw error;
+  }
+}
+
+/** A command line that is complete without a stack must not move to another cluster when someone selects one. */
+function namesOwnCluster({ texts }: Given, search: StackSearch): boolean {
+  const { defaults, isStackWanted, variables = {} } = search;
+  // The command contacts no cluster.
+  if (defaults?.["talosconfig"] !== undefined) return false;
+  if (texts.has("talosconfig")) return true;
+  const hasVersions = ["talos", "kubernetes", "upgrade-type"].filter((flag) => texts.has(flag));
+  if (isStackWanted === true) return hasVersions.length > 1 && texts.has("talos");
+  if (defaults === undefined) return hasVersions.length > 1;
+  return texts.has("context") || texts.has("kubeconfig") || Boolean(variables["TALOSCONFIG"]);
+}
+
+/** Whether pulumi's failure means that there is no stack, as opposed to one that cannot be read. */
+async function isWithoutStack(
+  error: unknown,
+  projectDirectory: string,
+  files: StackSearch["files"],
+): Promise<boolean> {
+  if (!(error instanceof UpgradeError)) return false;
+  const { cause } = error.values;
+  if (cause !== "no-pulumi") return cause === "not-selected";
+  const found = (await files.list?.(projectDirectory)) ?? [];
+  return !found.some(({ name }) => /^Pulumi\..+\.ya?ml$/.test(name));
+}
+
+async function readStackFile(
+  file: string,
+  { directory, files }: StackSearch,
+): Promise<StackSource> {
+  const path = resolvePath(directory, file);
+  const name = relative(directory, path);
+  const text = await files.readText(path).catch((error: unknown) => {
+    throw unusable(name, error instanceof Error ? error.message : String(error), error);
+  });
+  if (text === undefined) throw unusable(name, "there is no such file");
+  rememberSecrets(text);
+  return { name, path, text, isSelected: false };
+}
+
+function unusable(path: string, problem: string, cause?: unknown): UpgradeError {
+  return new UpgradeError("STACK_FILE_UNUSABLE", { values: { path, problem }, cause });
+}

@@ -1,0 +1,51 @@
+import { phaseNames } from "../provider/model/timeline";
+import type { LeaseFacts } from "../provider/ports/leases";
+import { hasHolderEnded, holderIdentity, progressOn, recordMark } from "../provider/record/lease";
+import { type LeaseRecord, parseRecord } from "../provider/record/lease-record";
+import { steps } from "../provider/run/steps";
+
+/**
+ * What a held Lease says about its holder. `stale`: the last renewal is further from this machine's time than the
+ * Lease's duration, so the holder is dead or a clock is wrong. `dead` does not depend on two clocks agreeing.
+ */
+export type HolderState = "running" | "stale" | "dead";
+
+/** From one read of the Lease. */
+export function holderState(lease: LeaseFacts, now: number): HolderState {
+  if (hasHolderEnded(lease)) return "dead";
+  const { renewedAt, durationMs } = lease;
+  if (renewedAt === undefined || durationMs === undefined) return "stale";
+  return Math.abs(now - renewedAt) > durationMs ? "stale" : "running";
+}
+
+/** The record on the Lease, unless an earlier run left it. */
+export function recordOfHolder({ holder, annotations }: LeaseFacts): LeaseRecord | undefined {
+  const record = parseRecord(annotations[recordMark]);
+  return record !== undefined && holderIdentity(record.run) === holder ? record : undefined;
+}
+
+/** The id itself for a step of another release. */
+export function stepTitle(id: string): string {
+  const all = [...steps.first, ...steps.eachHop, ...steps.last];
+  return all.find(({ name }) => name === id)?.title ?? id;
+}
+
+/** For display: the record with its step's title in place of the id. */
+export function withStepTitle(record: LeaseRecord): LeaseRecord {
+  const { step } = record;
+  return { ...record, step: step && { ...step, name: `"${stepTitle(step.name)}"` } };
+}
+
+/** Whether a node's row shows work in progress. Earlier releases wrote the phase's key. */
+export function isActiveRow(row: string): boolean {
+  return Object.entries(phaseNames)
+    .flat()
+    .some((phase) => row.startsWith(phase));
+}
+
+/** What the holder last reported to be doing: nodes in progress, then anything else. */
+export function activitiesOn(lease: LeaseFacts): readonly string[] {
+  const { rows, doing } = progressOn(lease);
+  const nodes = [...rows].flatMap(([node, row]) => (isActiveRow(row) ? `${node}: ${row}` : []));
+  return doing === "" ? nodes : [...nodes, doing];
+}

@@ -1,0 +1,128 @@
+import { counted, describeDuration, printable } from "../provider/model/texts";
+import type { LeaseFacts } from "../provider/ports/leases";
+import { heldSince, holderOf, progressOn, recordMark, renewedWhen } from "../provider/record/lease";
+import { describeUnfinishedRun, parseRecord } from "../provider/record/lease-record";
+import type { Answer } from "./command-line/command";
+import { wrapLine } from "./command-line/wrap";
+import { howToResume } from "./describe-lease";
+import { isHeld } from "./lease";
+import { isActiveRow, recordOfHolder, stepTitle, withStepTitle } from "./run-status";
+import { type NodeStatus, runAsJson, timeAsJson } from "./status-json";
+import type { Frame, LastFrame } from "./watch";
+
+interface Size {
+  readonly columns: number;
+  readonly rows: number;
+}
+
+const unlimited: Size = { columns: Infinity, rows: Infinity };
+
+/** The head, then a row for each node. */
+export function describeFrame(
+  frame: Frame,
+  { columns, rows }: Size = unlimited,
+): readonly string[] {
+  const problem =
+    frame.problem === "" ? [] : [`Cannot read the cluster, retrying: ${frame.problem}`];
+  const head = [...headOf(frame), ...problem].flatMap((line) =>
+    wrapLine(printable(line), columns, 2),
+  );
+  return [...head, "", ...nodeRows(frame, { columns, rows: rows - head.length - 1 })];
+}
+
+function headOf({ state, lease, at, remainingMs }: Frame): readonly string[] {
+  if (state === "succeeded") return ["The upgrade succeeded."];
+  if (state === "unfinished") return ["The upgrade was stopped or failed."];
+  if (state === "ended") return ["The run has ended."];
+  if (!isHeld(lease))
+    return state === "idle" ? ["Waiting for an upgrade to start. Ctrl-C exits."] : [];
+  const by = `By ${holderOf(lease)}`;
+  if (state === "dead") return ["The run is dead.", by];
+  const updated = `Started ${heldSince(lease, at)} ago, updated ${renewedWhen(lease, at)}`;
+  if (state !== "stale") return [...progressLines(lease), by, updated];
+  const left = describeDuration(remainingMs);
+  return [`The run may be dead. Waiting ${left} more for it to renew its lease.`, by, updated];
+}
+
+function progressLines(lease: LeaseFacts): readonly string[] {
+  const { overview, doing } = progressOn(lease);
+  const step = recordOfHolder(lease)?.step?.name;
+  const title = [overview, step === undefined ? "" : stepTitle(step)].filter(Boolean).join(" · ");
+  return [title || "Preparing the upgrade", ...(doing === "" ? [] : [doing])];
+}
+
+function nodeRows({ nodes, lease, state }: Frame, { columns, rows }: Size): readonly string[] {
+  const reported = isHeld(lease) ? progressOn(lease).rows : new Map<string, string>();
+  const isOutdated = state === "stale" || state === "dead";
+  const nameWidth = Math.max(0, ...nodes.map(({ name }) => printable(name).length));
+  const versionWidth = Math.max(0, ...nodes.map(({ talos }) => printable(talos ?? "?").length));
+  const linesOf = ({ name, talos, reachable }: NodeStatus): readonly string[] => {
+    const row = reported.get(name) ?? "";
+    const isActive = isActiveRow(row);
+    const live = reachable || (isActive && !isOutdated) ? "" : "Unreachable";
+    const text = [live, isActive && isOutdated ? `Last reported: ${row}` : row].filter(Boolean);
+    const start = `${printable(name).padEnd(nameWidth)}  ${printable(talos ?? "?").padEnd(versionWidth)}  `;
+    const indent = Math.min(start.length, Math.floor(columns / 2));
+    return wrapLine(`${start}${text.join("; ")}`.trimEnd(), columns, indent);
+  };
+  const all = new Map(nodes.map((node) => [node.name, linesOf(node)]));
+  if ([...all.values()].flat().length <= rows) return [...all.values()].flat();
+  // The Lease lists the rows that changed last at its end.
+  const recent = [...reported.keys()].toReversed();
+  const active = recent.filter((name) => isActiveRow(reported.get(name) ?? ""));
+  const shown = fitting(new Set([...active, ...recent, ...all.keys()]), all, rows - 1);
+  return [
+    ...[...all].flatMap(([name, lines]) => (shown.has(name) ? lines : [])),
+    `… and ${counted(all.size - shown.size, "more node")}`,
+  ];
+}
+
+/** The first nodes whose lines fit into so many rows. */
+function fitting(
+  names: Iterable<string>,
+  lines: ReadonlyMap<string, readonly string[]>,
+  rows: number,
+): ReadonlySet<string> {
+  const chosen = new Set<string>();
+  let used = 0;
+  for (const name of names) {
+    used += lines.get(name)?.length ?? 0;
+    if (used > rows) break;
+    if (lines.has(name)) chosen.add(name);
+  }
+  return chosen;
+}
+
+/** One line of `status --watch --json`. */
+export function frameAsJson({ at, state, lease, nodes, problem }: Frame): object {
+  const run = isHeld(lease) ? runAsJson(lease) : null;
+  return { time: timeAsJson(at), state, run, nodes, problem: problem || null };
+}
+
+/** How the run ended, and what to do next. */
+export function describeOutcome({ state, lease }: LastFrame): Answer {
+  const record = parseRecord(lease?.annotations[recordMark]);
+  const left = record?.hasEndedWell === false ? [describeUnfinishedRun(withStepTitle(record))] : [];
+  switch (state) {
+    case "succeeded":
+      return success("Done. For details, run: pulumi-talos-upgrade report");
+    case "ended":
+      return success("The run recorded no result in the cluster. See the output of pulumi up.");
+    case "unfinished":
+      return failure(...left, "The output of pulumi up says why. Run pulumi up to continue.");
+    case "dead":
+      return failure(
+        "The run no longer renews its lease, so it is dead or cut off from the cluster.",
+        ...left,
+        howToResume,
+      );
+  }
+}
+
+function success(line: string): Answer {
+  return { exitCode: 0, stdout: `${line}\n`, stderr: "" };
+}
+
+function failure(...lines: readonly string[]): Answer {
+  return { exitCode: 1, stdout: "", stderr: `${lines.join("\n")}\n` };
+}
