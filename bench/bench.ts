@@ -4,6 +4,7 @@ import { measureChecks, measureLooks } from "./measure-looks";
 import { measureLoading } from "./measure-loading";
 import { measurePlanning } from "./measure-planning";
 import { measurePreviews } from "./measure-previews";
+import { measureRehearsals } from "./measure-rehearsals";
 import { measureRolls } from "./measure-rolls";
 import { measureSimulation } from "./measure-simulation";
 import { describeTable, type Table } from "./table";
@@ -21,6 +22,7 @@ const measurements = {
   checks: measureChecks,
   preview: measurePreviews,
   simulation: measureSimulation,
+  rehearse: measureRehearsals,
   rolls: measureRolls,
   backups: measureBackups,
 } satisfies Record<string, (options: BenchOptions) => Promise<readonly Table[]>>;

@@ -1,7 +1,4 @@
-import { availableParallelism } from "node:os";
 import { join } from "node:path";
-import { drawStories, tellStories } from "../cli/rehearse/stories";
-import { buildCopy } from "../test/cli/rehearse/build-copy";
 import { armFault } from "../sandbox/world/faults";
 import type { Fault } from "../sandbox/world/fault";
 import { watchInvariants } from "../sandbox/invariants";
@@ -17,41 +14,9 @@ const runsWanted = 100;
 const workers = 497;
 const megabytesAllowed = 150;
 
-/** Measures simulated runs per second and core, a rehearsal, and the memory of a large roll. */
+/** Measures simulated runs per second and core, and the memory of a large roll. */
 export async function measureSimulation(): Promise<readonly Table[]> {
-  return [await measureRuns(), await measureRehearsal(), await measureLargeRoll()];
-}
-
-/** As the command tells it, on all cores. */
-async function measureRehearsal(): Promise<Table> {
-  const copy = buildCopy();
-  const [controlPlane, worker] = ["controlplane", "worker"].map((role) =>
-    copy.nodes.filter((node) => node.role === role),
-  );
-  const workers = Array.from({ length: 6 }, (_, index) =>
-    (worker ?? []).map((node) => ({
-      ...node,
-      name: index === 0 ? node.name : `${node.name}-${String(index)}`,
-    })),
-  );
-  const nodes = [...(controlPlane ?? []), ...workers.flat()];
-  const stories = drawStories({ ...copy, nodes }, 200);
-  const began = performance.now();
-  const told = await tellStories({ ...copy, nodes }, stories, {
-    onTold: () => undefined,
-    signal: new AbortController().signal,
-  });
-  return {
-    title: `A rehearsal of ${String(nodes.length)} nodes (≤ 40 s on two cores)`,
-    columns: ["upgrades", "cores", "took"],
-    rows: [
-      [
-        String(told.length),
-        String(availableParallelism()),
-        `${((performance.now() - began) / 1_000).toFixed(0)} s`,
-      ],
-    ],
-  };
+  return [await measureRuns(), await measureLargeRoll()];
 }
 
 /** Measured in processor time, which other programs do not change. */

@@ -1,63 +1,108 @@
-import { lengthOf, type Track } from "../../provider/model/timeline";
 import type { StepDurations, UpgradeReport } from "../../provider/model/state";
+import { lengthOf, type Track } from "../../provider/model/timeline";
 import { defaultDurations } from "../../sandbox/world/create-world";
 import type { Durations } from "../../sandbox/world/types";
 import type { ClusterCopy } from "./cluster-copy";
+import { tellStory } from "./tell-story";
 
-/** What of the simulator's time a part of an upgrade takes. */
-const parts: Readonly<Record<string, readonly (keyof Durations)[]>> = {
+/** The simulator's durations that make up each phase of a node's upgrade. */
+const nodePhases: Readonly<Record<string, readonly (keyof Durations)[]>> = {
   drains: ["podTermination", "podStart"],
   installs: ["pullImage", "install", "stopServices"],
   reboots: ["boot", "kubeletReady", "etcdRejoin"],
   settles: ["staticPodsReady"],
-  "Upgrade Kubernetes": ["staticPodRestart", "kubeletRestart"],
 };
 
-const [kubernetes] = Object.keys(parts).toReversed();
+const kubernetesStep = "Upgrade Kubernetes";
+const kubernetesDurations: readonly (keyof Durations)[] = ["staticPodRestart", "kubeletRestart"];
 
-/**
- * Durations with which the simulator takes as long as this cluster took: by the report of its last upgrade, else by what
- * older releases measured. `simulated` was told with the durations that it has by itself.
- */
-export function calibrated(
-  simulated: UpgradeReport,
-  { report, durations }: { report: UpgradeReport | undefined; durations: StepDurations },
-): ClusterCopy["durations"] {
-  const ratios = Object.keys(parts).map((part) => {
-    const real = meanOf(report?.tracks ?? [], part) ?? measuredMean(part, simulated, durations);
-    const told = meanOf(simulated.tracks, part);
-    return [part, real === undefined || !told ? 1 : real / told] as const;
-  });
-  return Object.fromEntries(
-    ratios.flatMap(([part, ratio]) =>
-      (parts[part] ?? []).map((name) => [name, Math.max(1, defaultDurations[name] * ratio)]),
+/** Workloads account for most of a run's cost and little of its duration, so calibration uses a sample. */
+const sampledWorkloads = 10;
+
+/** One drain that was stuck last time must not make every pod so slow that the simulated drains time out. */
+const maxDrainRatio = 5;
+
+/** What is known about the speed of this cluster. */
+interface Measurements {
+  /** What `plan` estimates with. It sets the total. */
+  readonly durations: Required<StepDurations>;
+  /** The cluster's last upgrade. It only divides a node's time among the phases. */
+  readonly report: UpgradeReport | undefined;
+}
+
+/** Durations with which the simulator takes as long per node, and per Kubernetes upgrade, as `plan` assumes. */
+export async function calibrate(
+  copy: ClusterCopy,
+  { durations, report }: Measurements,
+): Promise<ClusterCopy["durations"]> {
+  const stride = Math.ceil(copy.workloads.length / sampledWorkloads);
+  const workloads = copy.workloads.filter((_, index) => index % stride === 0);
+  // If this crashes or fails, so does the simulation proper, which reports it.
+  const baseline = await tellStory(
+    { ...copy, workloads, durations: {} },
+    { seed: 0, faults: [] },
+  ).catch(() => undefined);
+  if (baseline === undefined || baseline.problem !== undefined) return {};
+  const { tracks } = baseline.report;
+
+  const wanted = splitNodeTime(meanNodeMs(baseline.report, durations), tracks, report?.tracks);
+  return Object.fromEntries([
+    ...Object.entries(nodePhases).flatMap(([phase, names]) =>
+      scaled(names, wanted(phase), meanOf(tracks, phase)),
     ),
+    ...scaled(kubernetesDurations, durations.kubernetesMs, meanOf(tracks, kubernetesStep)),
+  ]);
+}
+
+/** Returns the milliseconds of each phase, in the proportions of the last upgrade if it went through all of them. */
+function splitNodeTime(
+  nodeMs: number,
+  baseline: readonly Track[],
+  last: readonly Track[] = [],
+): (phase: string) => number {
+  const phases = Object.keys(nodePhases);
+  const model = phases.every((phase) => meanOf(last, phase) !== undefined) ? last : baseline;
+  const weight = (phase: string): number => meanOf(model, phase) ?? 0;
+  const total = phases.reduce((sum, phase) => sum + weight(phase), 0);
+  const drainMs = Math.min(
+    (nodeMs * weight("drains")) / total,
+    maxDrainRatio * (meanOf(baseline, "drains") ?? 0),
+  );
+  return (phase) =>
+    phase === "drains"
+      ? drainMs
+      : ((nodeMs - drainMs) * weight(phase)) / (total - weight("drains"));
+}
+
+function scaled(
+  names: readonly (keyof Durations)[],
+  wantedMs: number,
+  baselineMs: number | undefined,
+): readonly (readonly [string, number])[] {
+  const ratio = wantedMs / (baselineMs ?? 0);
+  if (!Number.isFinite(ratio)) return [];
+  return names.map((name) => [name, Math.max(1, defaultDurations[name] * ratio)]);
+}
+
+/** The simulator has one speed for both roles: the mean over the nodes that are upgraded. */
+function meanNodeMs({ nodes, tracks }: UpgradeReport, durations: Required<StepDurations>): number {
+  const upgraded = new Set(tracks.filter(({ of }) => of === "node").map(({ name }) => name));
+  return mean(
+    nodes
+      .filter(({ name }) => upgraded.has(name))
+      .map(({ role }) => (role === "worker" ? durations.workerMs : durations.controlPlaneNodeMs)),
   );
 }
 
-/** Milliseconds that it took each time; undefined where it was never done. */
-function meanOf(tracks: readonly Track[], part: string): number | undefined {
-  const all = tracks
+/** Mean milliseconds of a phase or step; undefined if it never finished. */
+function meanOf(tracks: readonly Track[], phase: string): number | undefined {
+  const lengths = tracks
     .flatMap(({ stretches }) => stretches)
-    .filter(({ does, until }) => does === part && until !== undefined)
+    .filter(({ does, until }) => does === phase && until !== undefined)
     .map((stretch) => lengthOf(stretch, 0));
-  return all.length === 0 ? undefined : all.reduce((sum, ms) => sum + ms, 0) / all.length;
+  return lengths.length === 0 ? undefined : mean(lengths);
 }
 
-/** Older releases measured whole nodes: each part of them counts as it does in the simulator. */
-function measuredMean(
-  part: string,
-  { tracks }: UpgradeReport,
-  { kubernetesMs, controlPlaneNodeMs, workerMs }: StepDurations,
-): number | undefined {
-  if (part === kubernetes) return kubernetesMs;
-  const node = workerMs ?? controlPlaneNodeMs;
-  const nodes = tracks.filter(({ of }) => of === "node");
-  const [first] = nodes;
-  const told = meanOf(tracks, part);
-  if (node === undefined || first === undefined || told === undefined) return undefined;
-  const whole = nodes
-    .flatMap(({ stretches }) => stretches)
-    .reduce((sum, stretch) => sum + lengthOf(stretch, 0), 0);
-  return (told * node * nodes.length) / whole;
+function mean(values: readonly number[]): number {
+  return values.reduce((sum, value) => sum + value, 0) / values.length;
 }

@@ -1,90 +1,174 @@
-import type { Finding } from "../../provider/model/plan";
-import { firstWindow } from "../../provider/model/maintenance-window";
-import type { MaintenanceWindow } from "../../provider/model/request";
-import { counted, describeDuration } from "../../provider/model/texts";
-import { findingsOnce } from "../../provider/lifecycle/engine/failures";
-import type { Paint } from "../command-line/terminal";
-import type { Mishap, Rehearsal } from "./rehearsal";
-import type { Tried } from "./try-outside";
+import { counted, describeDuration, groupBy, listed } from "../../provider/model/texts";
+import { approximately } from "../../provider/plan/lines/estimate";
+import type { Paint, Terminal } from "../command-line/terminal";
+import { failures } from "./scenarios";
+import type { FailureOutcome, Pause } from "./summary";
+import { predictsPause, type Rehearsal, type RehearsalFinding } from "./verdict";
 
-/** What was looked at by day: the findings of the preview, and what was tried. */
-export interface DaySide {
-  readonly findings: readonly Finding[];
-  readonly tried: readonly Tried[];
+/** What the terminal shows at most. The JSON and the page have everything. */
+const limits = { columns: 80, pauses: 5, findingsPerCode: 3, messageLength: 400 };
+
+export const signs = { blocker: "✗", warning: "!", note: "·", passed: "✓" } as const;
+
+type Upgrade = NonNullable<Rehearsal["upgrade"]>;
+
+export function headlineOf({ verdict, preflightChecked, upgrade }: Rehearsal): string {
+  const scope = preflightChecked ? "" : " (simulation only, no preflight checks)";
+  if (verdict === "ready")
+    return upgrade === null ? "Ready: no upgrade is pending." : `Ready${scope}.`;
+  return `${verdict === "blocked" ? "Blocked" : "Ready with warnings"}${scope}.`;
 }
 
-/** A line of the list of what to do first, and of what is well. */
-export interface Item {
-  readonly kind: "todo" | "note" | "good";
-  readonly text: string;
-  readonly remedy: string;
-}
-
-/** What to do comes first. */
-export function itemsOf({ findings, tried }: DaySide): readonly Item[] {
-  const told = findingsOnce(findings).map(({ severity, node, message, remedy }): Item => {
-    const text = `${node === undefined ? "" : `${node}: `}${message.replace(/\.$/, "")}`;
-    return { kind: severity === "note" ? "note" : "todo", text, remedy };
-  });
-  const outside = tried.map(({ isGood, text, remedy }): Item => ({
-    kind: isGood ? "good" : "todo",
-    text,
-    remedy,
-  }));
-  const order = ["todo", "note", "good"];
-  return [...told, ...outside].toSorted(
-    (left, right) => order.indexOf(left.kind) - order.indexOf(right.kind),
-  );
-}
-
-export function describeDay(items: readonly Item[], { bad, good, faint, strong }: Paint): string {
-  const todo = items.filter(({ kind }) => kind === "todo").length;
-  const title = todo === 0 ? "Ready." : `Ready, with ${counted(todo, "thing")} to do first:`;
-  const signs = { todo: bad("✗"), note: faint("·"), good: good("✓") };
-  const lines = items.map(
-    ({ kind, text, remedy }) =>
-      `  ${signs[kind]} ${text}${remedy === "" ? "" : faint(` → ${remedy}`)}`,
-  );
-  return `${[strong(title), ...lines].join("\n")}\n`;
-}
-
-/** What the simulator told, a line each. */
-export function describeStories(
+/** The result for a terminal, wrapped at words. */
+export function describeRehearsal(
   rehearsal: Rehearsal,
-  { windows, now }: { readonly windows: readonly MaintenanceWindow[]; readonly now: number },
+  { columns, stdout: paint }: Pick<Terminal, "columns" | "stdout">,
+): string {
+  const { verdict, upgrade, runs } = rehearsal;
+  const width = Math.min(columns, limits.columns);
+  const colour = { ready: paint.good, "ready-with-warnings": paint.doubtful, blocked: paint.bad };
+  const sections = [
+    [
+      ...wrap(headlineOf(rehearsal), "", width).map((line) => paint.strong(colour[verdict](line))),
+      ...findingLines(rehearsal.findings, paint, width),
+    ],
+  ];
+  if (upgrade !== null) {
+    sections.push([
+      paint.strong(`Simulated upgrade (${counted(runs, "run")})`),
+      ...upgradeFacts(upgrade, rehearsal.findings).flatMap(([name, text]) =>
+        wrap(text, `  ${`${name}:`.padEnd(11)}`, width),
+      ),
+      ...pauseLines(upgrade.pauses, width),
+    ]);
+  }
+  if (rehearsal.failures.length > 0) {
+    sections.push([
+      paint.strong("If a node fails"),
+      ...rehearsal.failures.flatMap((outcome) => wrap(describeFailure(outcome), "  - ", width)),
+    ]);
+  }
+  return `${sections.map((lines) => lines.join("\n")).join("\n\n")}\n`;
+}
+
+export function describeFinding({ severity, code, node, message }: RehearsalFinding): string {
+  return `${node === null ? "" : `${node}: `}${message}${severity === "passed" ? "" : ` (${code})`}`;
+}
+
+function findingLines(
+  findings: readonly RehearsalFinding[],
+  { bad, doubtful, faint, good }: Paint,
+  width: number,
 ): readonly string[] {
-  const { usual } = rehearsal;
-  if (usual === undefined) return ["It was ended before an undisturbed upgrade was told."];
-  const { ms, shortest, longest, apiAwayMs, pauses } = usual;
-  const precision = longest < 600_000 ? 1_000 : 60_000;
-  const [middle, from, to] = [ms, shortest, longest].map((each) =>
-    describeDuration(Math.round(each / precision) * precision),
-  );
-  const away =
-    apiAwayMs === 0
-      ? "Kubernetes API never away"
-      : `Kubernetes API away for ${describeDuration(apiAwayMs)}`;
+  const colours = { blocker: bad, warning: doubtful, note: faint, passed: good };
+  const groups = groupBy(findings, ({ severity, code }) => `${severity} ${code}`);
+  return [...groups.values()].flatMap((group) => {
+    // What was not simulated is always named.
+    const shown =
+      group[0]?.code === "not-simulated" ? group : group.slice(0, limits.findingsPerCode);
+    const lines = shown.flatMap((finding, index) => {
+      const { severity, message, remedy } = finding;
+      const text = describeFinding({ ...finding, message: shorten(message) });
+      const [first = "", ...rest] = wrap(text, "    ", width);
+      const isRemedyRepeated = remedy === shown[index + 1]?.remedy;
+      return [
+        `  ${colours[severity](signs[severity])} ${first.trimStart()}`,
+        ...rest,
+        ...(isRemedyRepeated ? [] : wrap(remedy, "    → ", width)),
+      ];
+    });
+    return [...lines, ...moreLines(group.length - shown.length, width)];
+  });
+}
+
+function shorten(message: string): string {
+  if (message.length <= limits.messageLength) return message;
+  return `${message.slice(0, limits.messageLength).replace(/\s\S*$/, "")} …`;
+}
+
+function moreLines(count: number, width: number): readonly string[] {
+  return count <= 0 ? [] : wrap(`… and ${count} more: see the page or --json.`, "    ", width);
+}
+
+/** Duration and downtime, as label and text. The list of pauses follows the last one. */
+export function upgradeFacts(
+  upgrade: Upgrade,
+  findings: readonly RehearsalFinding[],
+): readonly (readonly [name: string, text: string])[] {
+  const { apiDowntimeMs, pauses } = upgrade;
+  const api =
+    apiDowntimeMs === 0
+      ? "The Kubernetes API stays available."
+      : `The Kubernetes API is down for about ${describeDuration(apiDowntimeMs)}.`;
   return [
-    `${String(middle)} (${String(from)} to ${String(to)})${fitText(longest, firstWindow(windows, now))} · ${away}`,
-    ...(pauses.length === 0
-      ? ["no workload pauses"]
-      : [
-          `pauses: ${pauses.map((each) => `${each.workload} ${describeDuration(each.ms)} (${each.why})`).join(" · ")}`,
-        ]),
-    ...rehearsal.mishaps.map(describeMishap),
+    ["Duration", describeTime(upgrade)],
+    ["API", api],
+    ["Workloads", describePauses(pauses.length, findings)],
   ];
 }
 
-function fitText(longest: number, window: number | undefined): string {
-  if (window === undefined) return "";
-  const spare = window * 60_000 - longest;
-  if (spare < 0) return `, ${describeDuration(-spare)} more than the maintenance window`;
-  return `, fits the maintenance window with ${describeDuration(spare)} to spare`;
+function describeTime(upgrade: Upgrade): string {
+  const { durationMs, shortestMs, longestMs, planEstimateMs, windowMs } = upgrade;
+  const simulated = approximately(durationMs);
+  const [shortest, longest] = [approximately(shortestMs), approximately(longestMs)];
+  const range = shortest === longest ? "" : ` (${shortest} to ${longest})`;
+  const sentences = [`${simulated}${range}.`];
+  if (planEstimateMs !== null && approximately(planEstimateMs) !== simulated) {
+    sentences.push(
+      `The plan says ${approximately(planEstimateMs)}: it adds up average times per node and hop, while the simulation times every step, including the backup, image pulls and checks.`,
+    );
+  }
+  if (windowMs !== null && longestMs <= windowMs) {
+    const spare = approximately(windowMs - longestMs);
+    sentences.push(`It fits the maintenance window with ${spare} to spare.`);
+  }
+  return sentences.join(" ");
 }
 
-export function describeMishap({ who, what, code, next, lostQuorum }: Mishap): string {
-  const quorum = lostQuorum ? "ETCD LOSES ITS QUORUM" : "quorum stays";
-  if (code === undefined)
-    return `if ${who} ${what}: ${quorum}, and the upgrade gets done all the same`;
-  return `if ${who} ${what}: ${quorum}, the upgrade stops there. ${next}`;
+function describePauses(count: number, findings: readonly RehearsalFinding[]): string {
+  // The simulator schedules pods itself, so it can miss a pause that follows from where they really run.
+  const isPredicted = findings.some(predictsPause);
+  if (count > 0)
+    return `Downtime for ${counted(count, "workload")}${isPredicted ? "; see also the warnings above" : ""}.`;
+  if (isPredicted)
+    return "Expect the pauses in the warnings above; the simulation found no others.";
+  const hasGaps = findings.some(({ code }) => code === "not-simulated");
+  return hasGaps ? "No simulated workload pauses." : "No workload pauses.";
+}
+
+export function describePause({ workload, ms, reason }: Pause): string {
+  return `${workload}: ${describeDuration(ms)} (${reason})`;
+}
+
+function pauseLines(pauses: readonly Pause[], width: number): readonly string[] {
+  const shown = pauses.slice(0, limits.pauses);
+  return [
+    ...shown.flatMap((pause) => wrap(describePause(pause), "    - ", width)),
+    ...moreLines(pauses.length - shown.length, width),
+  ];
+}
+
+export function describeFailure({ kind, role, nodes, code, losesQuorum }: FailureOutcome): string {
+  const failure = `${nodes.length === 1 ? "" : "One of "}${listed(nodes)} ${failures[kind]}`;
+  if (losesQuorum)
+    return `${failure}: etcd loses quorum, and the cluster is down until the node is back.`;
+  if (code === null) {
+    const cause =
+      kind === "eviction-refused" ? ": it has no pod to evict, or force-drain applies" : "";
+    return `${failure}: the simulated upgrade still completes${cause}.`;
+  }
+  const quorum = kind === "node-stays-down" && role === "controlplane" ? ", etcd keeps quorum" : "";
+  return `${failure}: the upgrade stops${quorum} (${code}).`;
+}
+
+/** Breaks only at spaces, so that names and commands can be copied. Later lines are indented as far as `prefix`. */
+function wrap(text: string, prefix: string, width: number): readonly string[] {
+  const lines: string[] = [];
+  for (const word of text.split(/\s+/).filter((each) => each !== "")) {
+    const last = lines.at(-1);
+    if (last === undefined) lines.push(`${prefix}${word}`);
+    else if (last.length + 1 + word.length <= width) lines[lines.length - 1] = `${last} ${word}`;
+    else lines.push(`${" ".repeat(prefix.length)}${word}`);
+  }
+  return lines;
 }

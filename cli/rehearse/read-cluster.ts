@@ -1,34 +1,68 @@
-import { previewUpgrade } from "../../provider/lifecycle/engine/preview";
+import { readDurations } from "../../provider/lifecycle/connect/durations-file";
+import { type Preview, previewUpgrade } from "../../provider/lifecycle/engine/preview";
 import type { Joints } from "../../provider/lifecycle/joints";
-import {
-  type ClusterDirectory,
-  readDurations,
-} from "../../provider/lifecycle/connect/durations-file";
+import { firstWindow } from "../../provider/model/maintenance-window";
 import type { Request } from "../../provider/model/request";
-import { defaultDurations } from "../../provider/plan/lines/estimate";
+import { voterCount } from "../../provider/plan/etcd-refusals";
+import { paceOf, planDuration } from "../../provider/plan/lines/estimate";
 import { timeOfDay } from "../../provider/ports";
 import { newestReport } from "../../provider/record/report";
 import type { Arguments } from "../plan/stack-file";
-import { calibrated } from "./calibrate";
+import { calibrate } from "./calibrate";
 import { type ClusterCopy, copyCluster } from "./cluster-copy";
-import { type Item, itemsOf } from "./describe-rehearsal";
-import { tellStory } from "./tell-story";
 import { tryOutside } from "./try-outside";
+import type { Preflight } from "./verdict";
 
-export type ReadCluster =
-  | { readonly kind: "refused"; readonly reasons: readonly string[] }
-  | { readonly kind: "nothing" }
-  | { readonly kind: "read"; readonly copy: ClusterCopy; readonly items: readonly Item[] };
+/** The settings of the upgrade, parsed and as the user wrote them. */
+export interface Settings {
+  readonly request: Request;
+  readonly given: Arguments;
+}
 
-/** Reads a live cluster as a preview does, copies it, and tries what an upgrade will want of others. */
-export async function readCluster(
-  { request, given }: { readonly request: Request; readonly given: Arguments },
+interface LiveCluster {
+  readonly clusterUid: string;
+  readonly preflight: Preflight;
+  /** Undefined if the plan is refused or has no hop. */
+  readonly copy: ClusterCopy | undefined;
+}
+
+/** Runs the preflight checks of a preview, tests the notifications, and copies the cluster for the simulator. */
+export async function readCluster(settings: Settings, joints: Joints): Promise<LiveCluster> {
+  const { request } = settings;
+  const preview = await previewUpgrade(request, joints);
+  const { snapshot, planned, findings } = preview;
+  const { clusterUid } = snapshot;
+  const directory = request.backupDirectory;
+  const durations = await readDurations({ directory, clusterUid }, joints.files);
+  const windowMinutes = firstWindow(request.maintenanceWindows, timeOfDay(joints.clock));
+  const preflight: Preflight = {
+    refusals: planned.kind === "refused" ? planned.refusals : [],
+    findings,
+    tried: [],
+    etcdVoters: voterCount(snapshot),
+    planEstimateMs: planDuration(planned.plan, { snapshot, request, durations }),
+    windowMs: windowMinutes === undefined ? null : windowMinutes * 60_000,
+  };
+  if (planned.kind === "refused" || planned.plan.hops.length === 0)
+    return { clusterUid, preflight, copy: undefined };
+
+  const { copy, tried } = await inspect(preview, settings, joints);
+  const calibrated = await calibrate(copy, {
+    durations: paceOf({ snapshot, request, durations }).durations,
+    report: await newestReport(directory, joints.files, clusterUid).catch(() => undefined),
+  });
+  return {
+    clusterUid,
+    preflight: { ...preflight, tried },
+    copy: { ...copy, durations: calibrated },
+  };
+}
+
+async function inspect(
+  { snapshot, planned }: Preview,
+  { request, given }: Settings,
   joints: Joints,
-): Promise<ReadCluster> {
-  const { snapshot, planned, findings } = await previewUpgrade(request, joints);
-  if (planned.kind === "refused")
-    return { kind: "refused", reasons: planned.refusals.map(({ message }) => message) };
-  if (planned.plan.hops.length === 0) return { kind: "nothing" };
+): Promise<{ readonly copy: ClusterCopy } & Pick<Preflight, "tried">> {
   const cluster = await joints.openCluster(request);
   try {
     const { name, kubernetes, inspection } = cluster;
@@ -43,25 +77,8 @@ export async function readCluster(
       ...{ cluster: name, snapshot, plan: planned.plan, request, given },
       ...{ pods, budgets, volumes, durations: {} },
     });
-    const durations = await durationsLike(
-      copy,
-      { directory: request.backupDirectory, clusterUid: snapshot.clusterUid },
-      joints,
-    );
-    return { kind: "read", copy: { ...copy, durations }, items: itemsOf({ findings, tried }) };
+    return { copy, tried };
   } finally {
     cluster.close();
   }
-}
-
-async function durationsLike(
-  copy: ClusterCopy,
-  location: ClusterDirectory,
-  { files }: Pick<Joints, "files">,
-): Promise<ClusterCopy["durations"]> {
-  const report = await newestReport(location.directory, files).catch(() => undefined);
-  const measured = await readDurations(location, files);
-  const { report: simulated } = await tellStory(copy, { seed: 0, faults: [] });
-  // What nobody has measured takes as long as the preview says.
-  return calibrated(simulated, { report, durations: { ...defaultDurations, ...measured } });
 }

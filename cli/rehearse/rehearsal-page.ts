@@ -1,54 +1,100 @@
+import { counted } from "../../provider/model/texts";
 import { titleOf } from "../report/describe-report";
-import { html } from "../report/html";
+import { type Html, html } from "../report/html";
 import { pictureOf } from "../report/picture";
 import { drawPicture, page } from "../report/report-page";
-import type { Item } from "./describe-rehearsal";
-import type { Rehearsal } from "./rehearsal";
+import {
+  describeFailure,
+  describeFinding,
+  describePause,
+  headlineOf,
+  signs,
+  upgradeFacts,
+} from "./describe-rehearsal";
+import type { Rehearsal } from "./verdict";
 
-/** What the page and the terminal say of a simulation, so that nobody takes it for more than it is. */
-export const limits = [
-  "The simulator plays Talos, etcd and Kubernetes. It does not know your programs: how long they take to start, or what they do without a neighbour.",
-  "It gives every pod a place. Where nodes are full, the list above says so.",
-  "Hooks, health checks and webhooks of yours are taken to succeed at once.",
+const assumptions = [
+  "The simulator models Talos, etcd and Kubernetes, but not your applications: it does not know their start-up times or dependencies.",
+  "Every pod fits on some node. Only the preflight checks look at free capacity.",
+  "Your hooks, health checks and webhooks succeed immediately.",
 ];
 
-export interface RehearsedUpgrade {
-  readonly items: readonly Item[];
-  /** Undefined where it could not be played, with the reason in the lines. */
-  readonly rehearsal: Rehearsal | undefined;
-  readonly lines: readonly string[];
-  readonly notes: readonly string[];
+/** The timeline has a row for each, so hundreds would bury the rest of the page. All are in the list of pauses. */
+const maxWorkloadRows = 10;
+
+const verdictClasses = { ready: "good", "ready-with-warnings": "warn", blocked: "bad" } as const;
+const signClasses = { blocker: "bad", warning: "warn", note: "", passed: "good" } as const;
+
+interface PageContext {
+  readonly releaseNotes: readonly string[];
+  /** Milliseconds since 1970. */
+  readonly now: number;
 }
 
-export function rehearsalPage({ items, rehearsal, lines, notes }: RehearsedUpgrade): string {
-  const report = rehearsal?.usual?.report;
-  const title = `Rehearsal of ${report === undefined ? "an upgrade" : titleOf(report)}`;
-  const picture = report && pictureOf(report);
-  const signs = { todo: "✗", note: "·", good: "✓" };
+/** The same result as in the terminal, without omissions and with the timeline. */
+export function rehearsalPage(rehearsal: Rehearsal, { releaseNotes, now }: PageContext): string {
+  const { verdict, findings, upgrade, failures } = rehearsal;
+  const title = `Rehearsal of ${upgrade === null ? "an upgrade" : titleOf(upgrade.report)}`;
+  const time = `${new Date(now).toISOString().slice(0, 16).replace("T", " ")} UTC`;
   return page(
     title,
     html`<h1>${title}</h1>
+      <p class="${verdictClasses[verdict]}">${headlineOf(rehearsal)}</p>
       <ul class="items">
-        ${items.map(({ kind, text, remedy }) => html`<li class="${kind}"><b>${signs[kind]}</b> ${text}${remedy === "" ? "" : html` <small>${remedy}</small>`}</li> `)}
+        ${findings.map(
+          (finding) =>
+            html`<li>
+              <span class="${signClasses[finding.severity]}">${signs[finding.severity]}</span>
+              ${withRemedy(describeFinding(finding), finding.remedy)}
+            </li> `,
+        )}
       </ul>
-      <h2>
-        ${rehearsal === undefined ? "Not simulated" : `${String(rehearsal.stories)} upgrades of this cluster in the simulator`}
-      </h2>
-      ${picture && report && drawPicture(picture, picture.length, report)}
-      <ul>
-        ${lines.map((line) => html`<li>${line}</li> `)}
-      </ul>
-      <h2>What is simulated</h2>
-      <ul>
-        ${limits.map((line) => html`<li>${line}</li> `)}
-      </ul>
-      ${
-        notes.length === 0
-          ? ""
-          : html`<h2>Read before</h2>
-              <ul>
-                ${notes.map((address) => html`<li><a href="${address}">${address}</a></li> `)}
-              </ul>`
-      }`,
+      ${upgradeSection(rehearsal)}
+      ${listSection(
+        "If a node fails",
+        failures.map((outcome) => withRemedy(describeFailure(outcome), outcome.remedy)),
+      )}
+      ${listSection("Paused workloads", upgrade?.pauses.map(describePause) ?? [])}
+      ${listSection("What the simulation assumes", upgrade === null ? [] : assumptions)}
+      ${listSection(
+        "Release notes to read first",
+        releaseNotes.map((address) => html`<a href="${address}">${address}</a>`),
+      )}
+      <p><small>Rehearsed at ${time}.</small></p>`,
   );
+}
+
+function withRemedy(text: string, remedy: string): Html {
+  return html`${text}${remedy === "" ? "" : html`<br /><small>${remedy}</small>`}`;
+}
+
+function listSection(heading: string, items: readonly (string | Html)[]): Html | undefined {
+  if (items.length === 0) return undefined;
+  return html`<h2>${heading}</h2>
+    <ul>
+      ${items.map((item) => html`<li>${item}</li> `)}
+    </ul>`;
+}
+
+function upgradeSection({ upgrade, findings, runs }: Rehearsal): Html | undefined {
+  if (upgrade === null) return undefined;
+  const picture = pictureOf(upgrade.report);
+  const longest = upgrade.pauses.slice(0, maxWorkloadRows).map(({ workload }) => workload);
+  const rows = picture.rows.filter(({ of, name }) => of !== "workload" || longest.includes(name));
+  return html`<h2>Simulated upgrade (${counted(runs, "run")})</h2>
+    <dl>
+      ${upgradeFacts(upgrade, findings).map(
+        ([name, text]) =>
+          html`<dt>${name}</dt>
+            <dd>${text}</dd> `,
+      )}
+    </dl>
+    ${drawPicture({ ...picture, rows }, picture.length, upgrade.report)}
+    ${
+      rows.length === picture.rows.length
+        ? ""
+        : html`<p>
+            The timeline shows the ${maxWorkloadRows} longest pauses. All are listed below.
+          </p>`
+    }`;
 }

@@ -1,37 +1,101 @@
-import type { Telling } from "../command-line/telling";
+import { availableParallelism } from "node:os";
+import { join } from "node:path";
+import { Worker } from "node:worker_threads";
 import type { ClusterCopy } from "./cluster-copy";
-import { type Rehearsal, summed } from "./rehearsal";
-import { drawStories, tellStories } from "./stories";
-import { differenceInPlan } from "./tell-story";
+import { differenceInPlan, type Story, type Told } from "./tell-story";
 
-export type Simulated =
-  | { readonly kind: "played"; readonly rehearsal: Rehearsal }
-  | { readonly kind: "not-played"; readonly reason: string };
+/** The results of the runs that finished, and why others did not. */
+export interface Simulation {
+  /** In the order in which they were planned. */
+  readonly results: readonly Told[];
+  /** Undefined if every run that was needed has a result. */
+  readonly interruption:
+    | { readonly kind: "not-run" | "crashed"; readonly reason: string }
+    | { readonly kind: "cancelled" }
+    | undefined;
+}
 
-/** Tells the upgrade of a copied cluster many times. With a Ctrl-C, what was told until then counts. */
+export interface WorkerInput {
+  readonly copy: ClusterCopy;
+  readonly runs: readonly Story[];
+  /** Shared memory: the index of the first run that no thread has taken. */
+  readonly next: Int32Array;
+}
+
+export type WorkerMessage =
+  | { readonly index: number; readonly result: Told }
+  | { readonly index: number; readonly crash: string };
+
+interface SimulationOptions {
+  readonly onProgress?: (finished: number) => void;
+  /** Cancels the remaining runs. */
+  readonly signal?: AbortSignal;
+}
+
+const maxThreads = 8;
+
+/** Simulates the runs on all cores. Never throws. Stops early once a fault-free run has failed. */
 export async function simulate(
   copy: ClusterCopy,
-  count: number,
-  telling: Telling,
-): Promise<Simulated> {
-  const reason = await differenceInPlan(copy);
-  if (reason !== undefined) return { kind: "not-played", reason };
-  const stopping = new AbortController();
-  const stop = (): void => {
-    stopping.abort();
-  };
-  process.once("SIGINT", stop);
+  runs: readonly Story[],
+  options: SimulationOptions = {},
+): Promise<Simulation> {
   try {
-    const told = await tellStories(copy, drawStories(copy, count), {
-      signal: stopping.signal,
-      onTold: (done) => {
-        telling.status(
-          `${String(done)} of ${String(count)} simulated upgrades. Ctrl-C: enough of them`,
-        );
-      },
-    });
-    return { kind: "played", rehearsal: summed(copy, told) };
-  } finally {
-    process.off("SIGINT", stop);
+    const reason = await differenceInPlan(copy);
+    if (reason !== undefined) return { results: [], interruption: { kind: "not-run", reason } };
+    return await runOnThreads(copy, runs, options);
+  } catch (error) {
+    const reason = error instanceof Error ? error.message : String(error);
+    return { results: [], interruption: { kind: "crashed", reason } };
   }
+}
+
+async function runOnThreads(
+  copy: ClusterCopy,
+  runs: readonly Story[],
+  { onProgress, signal }: SimulationOptions,
+): Promise<Simulation> {
+  const finished = new Map<number, Told>();
+  const crashes: string[] = [];
+  const workerData: WorkerInput = { copy, runs, next: new Int32Array(new SharedArrayBuffer(4)) };
+  const workers = Array.from(
+    { length: Math.min(availableParallelism(), maxThreads, runs.length) },
+    () =>
+      new Worker(join(__dirname, "simulation-worker.js"), {
+        workerData,
+        resourceLimits: { maxYoungGenerationSizeMb: 64 },
+      }),
+  );
+  const stop = (): void => {
+    for (const worker of workers) void worker.terminate();
+  };
+  const onMessage = (message: WorkerMessage): void => {
+    if ("crash" in message) {
+      crashes.push(message.crash);
+      return;
+    }
+    finished.set(message.index, message.result);
+    onProgress?.(finished.size);
+    if (isFailedUpgrade(message.result)) stop();
+  };
+  const exits = workers.map((worker) => {
+    worker.on("message", onMessage).on("error", (error: Error) => crashes.push(error.message));
+    return new Promise((resolve) => worker.once("exit", resolve));
+  });
+  if (signal?.aborted === true) stop();
+  signal?.addEventListener("abort", stop);
+  await Promise.all(exits);
+  signal?.removeEventListener("abort", stop);
+
+  const results = runs.flatMap((_, index) => finished.get(index) ?? []);
+  if (results.length === runs.length || results.some(isFailedUpgrade))
+    return { results, interruption: undefined };
+  if (crashes.length === 0 && signal?.aborted === true)
+    return { results, interruption: { kind: "cancelled" } };
+  const [reason = "a run ended without a result"] = crashes;
+  return { results, interruption: { kind: "crashed", reason } };
+}
+
+function isFailedUpgrade({ faults, problem }: Told): boolean {
+  return faults.length === 0 && problem !== undefined;
 }

@@ -51,7 +51,7 @@ describe("the demo with real tools", () => {
 
   it("rehearses an upgrade, does it, and draws both beside each other", async () => {
     const text = await told(tellRehearsal, "--story", "rehearse", "--nodes", "1+1");
-    assert.match(text, /40 upgrades of this cluster in the simulator:\n {2}\d+ (?:s|min)/);
+    assert.match(text, /Simulated upgrade \(\d+ runs\)\n {2}Duration: +~\d+ min/);
     assert.match(text, /The sandbox confirms every version, and no invariant was violated\./);
     assert.match(text, /Rehearsed: \d+ .*; nodes in the same order/);
     assert.match(await readFile(join(folder, "report.html"), "utf8"), /As it was rehearsed/);

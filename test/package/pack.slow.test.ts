@@ -72,10 +72,10 @@ describe("the package as npm packs it", function () {
   });
 
   it("has the simulator for rehearsals", async () => {
-    writeFileSync(join(folder, "cluster.json"), JSON.stringify(buildCopy()));
+    writeFileSync(join(folder, "cluster.json"), JSON.stringify({ ...buildCopy(), workloads: [] }));
     const command = join(installed, "dist", "cli", "pulumi-talos-upgrade.js");
     const told = await node(command, "rehearse", "--from", "cluster.json", "--stories", "2");
-    assert.match(told, /^2 upgrades of this cluster in the simulator:\n {2}\d+ min /);
+    assert.match(told, /^Ready[^]*Simulated upgrade \(2 runs\)\n {2}Duration: +~\d+ min/);
   });
 
   it("is imported by CommonJS", async () => {

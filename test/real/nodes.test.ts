@@ -130,11 +130,11 @@ describe("pulumi up on real Talos nodes", function () {
     request(nextPatches);
     const stack = join(engine.folder, "config", "Pulumi.dev.yaml");
     const page = join(engine.folder, "rehearsal.html");
-    const rehearse = ["rehearse", "--stories", "20", "--page", page, "--stack-file", stack];
+    const rehearse = ["rehearse", "--page", page, "--stack-file", stack];
     const rehearsal = say(...rehearse, "--talosconfig", access.talosconfig);
     await judged(nextPatches, async () => succeed(await up().ended));
     const report = say("report", "--directory", join(engine.folder, "backups"));
-    assert.match(rehearsal, /Kubernetes API never away/);
+    assert.match(rehearsal, /The Kubernetes API stays available/);
     assert.match(report, /^Rehearsed: .*; nodes in the same order/m);
   });
 

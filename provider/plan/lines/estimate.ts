@@ -15,9 +15,9 @@ export const defaultDurations: Required<StepDurations> = {
 /** How long steps are expected to take, and how many workers go at once. */
 export interface Pace {
   readonly durations: Required<StepDurations>;
-  /** From 1 on. */
+  /** At least 1. */
   readonly workersAtOnce: number;
-  /** How often upgraded nodes of one kind are watched before the next ones, and how long. */
+  /** The soaks between nodes of one kind: how many at most, and how long each lasts. */
   readonly soaks?: {
     readonly kind: UpgradeNode["kind"];
     readonly most: number;
@@ -49,7 +49,7 @@ export function nodesDuration(
   );
 }
 
-/** `~2 min`, `~1 h 20 min`: to the minute, and never nothing. */
+/** `~2 min`, `~1 h 20 min`: rounded to the minute, and at least one. */
 export function approximately(ms: number): string {
   const minutes = Math.max(1, Math.round(ms / minute));
   if (minutes < 60) return `~${String(minutes)} min`;
@@ -62,7 +62,7 @@ export function approximately(ms: number): string {
 interface PaceSetting {
   readonly snapshot: Pick<ClusterSnapshot, "nodes">;
   readonly request: Pick<Request, "workersParallel" | "soakMs" | "workerGroups">;
-  /** What the last run measured; stated defaults stand for what it did not. */
+  /** What the last run measured. Missing values fall back to `defaultDurations`. */
   readonly durations?: StepDurations;
 }
 
@@ -86,7 +86,7 @@ export function planDuration({ hops }: Pick<Plan, "hops">, setting: PaceSetting)
   return hops.reduce((sum, hop) => sum + hopDuration(hop, pace), 0);
 }
 
-/** The run leaves fewer down where cordoned nodes could not take the pods; that changes by itself and is not told. */
+/** A run takes fewer down at once if the other nodes cannot take the pods. That is transient, so the estimate ignores it. */
 function workersAtOnce(
   parallelism: Parallelism,
   { nodes }: Pick<ClusterSnapshot, "nodes">,
@@ -100,8 +100,8 @@ function workersAtOnce(
 }
 
 /**
- * Tells how far a run is: `2/5 done, ~4 min`. Each upgrade of a node and each of Kubernetes counts as one; new work
- * raises the total. `doneBefore` is what the earlier run did that this one continues.
+ * Formats the progress of a run: `2/5 done, ~4 min`. Each upgrade of a node and each of Kubernetes counts as one; new work
+ * raises the total. `doneBefore` counts the work of the interrupted run that this one resumes.
  */
 export function followPlans(
   estimate: (plan: Pick<Plan, "hops">) => number,
@@ -119,8 +119,8 @@ export function followPlans(
 }
 
 /**
- * How much of an upgrade is done before the plan begins: nodes and Kubernetes that are not as it `found` them, and that
- * the plan leaves alone.
+ * How much of a resumed upgrade is already done: the nodes, and Kubernetes, that have changed since the first run `found`
+ * them and are no longer in the plan.
  */
 export function doneAlready(
   { hops }: Pick<Plan, "hops">,

@@ -3,7 +3,13 @@ import { drainRounds } from "../../model/request";
 import { type Finding, takesLegacyPath } from "../../model/plan";
 import { isSelected } from "../../model/kubernetes-objects";
 import type { PodFacts } from "../../ports";
-import { hasFinished, mustLeave, type PlacedPodFacts, workloadOf } from "../../ports/inspection";
+import {
+  hasFinished,
+  isGuardedBy,
+  mustLeave,
+  type PlacedPodFacts,
+  workloadOf,
+} from "../../ports/inspection";
 import {
   type DrainedNode,
   drainedNodes,
@@ -12,26 +18,25 @@ import {
   nodeMoves,
   rebootedNodes,
 } from "../facts";
-import { roomFinder, volumesOnlyOn } from "../placement";
-import { counted, listed, nameOf } from "../../model/texts";
+import { placeFinder, roomFinder, volumesOnlyOn } from "../placement";
+import { counted, groupBy, listed, nameOf } from "../../model/texts";
 
 /**
- * Pods that find no other node: their node selector and the taints leave them one with enough CPU and memory,
- * as requested, or they wait until the drained node is back. First fit, the greediest pod first, one node at
- * a time; affinity and other resources are not looked at. On a cluster of one node there is no elsewhere to
- * look for.
+ * Pods that stay Pending until the drained node is back, because no other node matches their node selector and
+ * tolerations and has room for their CPU and memory requests. First fit, largest pod first, one drained node at a
+ * time. Affinity and other resources are ignored, and so are single-node clusters.
  */
 export function roomElsewhere(facts: Facts): readonly Finding[] {
   if ((facts.capacities ?? []).length < 2) return [];
   const withoutRoom = roomFinder(facts);
   return drainedNodes(facts).flatMap((drained) => {
-    const homeless = withoutRoom(drained.node, moversOf(drained, facts));
-    return homeless.length === 0 ? [] : [roomFinding(drained.node, homeless)];
+    const unschedulable = withoutRoom(drained.node, rescheduledPods(drained, facts));
+    return unschedulable.length === 0 ? [] : [roomFinding(drained.node, unschedulable)];
   });
 }
 
-/** Bare pods are created nowhere again, and those with a local volume wait for their node anyway. */
-function moversOf({ node, pods }: DrainedNode, facts: Facts): readonly PlacedPodFacts[] {
+/** Bare pods are not recreated, and pods with a local volume wait for their node anyway. */
+function rescheduledPods({ node, pods }: DrainedNode, facts: Facts): readonly PlacedPodFacts[] {
   const bound = volumesOnlyOn(node, facts.persistentVolumes ?? []);
   return pods.filter(
     ({ controller, terminating, namespace, claims }) =>
@@ -79,15 +84,17 @@ export function localVolumes(facts: Facts): readonly Finding[] {
 
 /**
  * Workloads whose ready replicas are all on one node: the drain stops them until a replacement is ready
- * (blackjid/home-ops#6382). Jobs are left out. On a cluster of one node everything stops, which its hazard
- * says.
+ * (blackjid/home-ops#6382). Not reported: Jobs, workloads that a PDB moves one pod at a time, and single-node
+ * clusters, where the hazard already says that everything stops.
  */
 export function lastReplicas(facts: Facts): readonly Finding[] {
   if (facts.snapshot.nodes.length < 2) return [];
   const everywhere = readyByWorkload(facts.pods ?? []);
+  const staysAvailable = availabilityCheck(facts);
   return drainedNodes(facts).flatMap(({ node, pods }) => {
     const lost = [...readyByWorkload(pods)]
-      .filter(([workload, count]) => everywhere.get(workload) === count)
+      .filter(([workload, ready]) => everywhere.get(workload)?.length === ready.length)
+      .filter(([, ready]) => !staysAvailable(ready))
       .map(([workload]) => workload)
       .toSorted();
     if (lost.length === 0) return [];
@@ -103,16 +110,35 @@ export function lastReplicas(facts: Facts): readonly Finding[] {
   });
 }
 
-/** Ready pods by `kind namespace/name` of their controller. */
-function readyByWorkload(pods: readonly PodFacts[]): ReadonlyMap<string, number> {
-  const counts = new Map<string, number>();
-  for (const pod of pods) {
-    const owner = workloadOf(pod);
-    if (!pod.ready || pod.terminating || owner === undefined || isDisposable(pod)) continue;
-    const workload = `${owner.kind} ${pod.namespace}/${owner.name}`;
-    counts.set(workload, (counts.get(workload) ?? 0) + 1);
-  }
-  return counts;
+/**
+ * Returns whether the drain keeps one of these replicas ready: a PDB lets some go but not all, and another node can
+ * run the replacements. `force-drain` overrides the PDB, so it guarantees nothing then.
+ */
+function availabilityCheck(facts: Facts): (replicas: readonly PlacedPodFacts[]) => boolean {
+  const { budgets = [], request } = facts;
+  if (budgets.length === 0 || request.allow.includes("force-drain")) return () => false;
+  const byNamespace = groupBy(budgets, ({ namespace }) => namespace);
+  const canMove = placeFinder(facts);
+  return (replicas) =>
+    (byNamespace.get(replicas[0]?.namespace ?? "") ?? []).some(
+      (budget) =>
+        budget.disruptionsAllowed > 0 &&
+        budget.disruptionsAllowed < replicas.length &&
+        replicas.every((pod) => isGuardedBy(pod, budget)),
+    ) && replicas.every(canMove);
+}
+
+/** Ready pods by `kind namespace/name` of their workload. */
+function readyByWorkload(
+  pods: readonly PlacedPodFacts[],
+): ReadonlyMap<string, readonly PlacedPodFacts[]> {
+  const ready = pods.filter(
+    (pod) => pod.ready && !pod.terminating && pod.controller !== undefined && !isDisposable(pod),
+  );
+  return groupBy(ready, (pod) => {
+    const { kind = "", name = "" } = workloadOf(pod) ?? {};
+    return `${kind} ${pod.namespace}/${name}`;
+  });
 }
 
 /** Longhorn runs one instance manager per node, and the storage check covers what it serves. */

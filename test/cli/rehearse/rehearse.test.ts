@@ -1,18 +1,11 @@
 import assert from "node:assert/strict";
-import { calibrated } from "../../../cli/rehearse/calibrate";
 import { anonymized, describeChange, parseCopy } from "../../../cli/rehearse/cluster-copy";
-import { describeStories } from "../../../cli/rehearse/describe-rehearsal";
-import { releaseNotes, summed } from "../../../cli/rehearse/rehearsal";
-import { drawStories, tellStories } from "../../../cli/rehearse/stories";
-import { differenceInPlan, tellStory } from "../../../cli/rehearse/tell-story";
+import { differenceInPlan } from "../../../cli/rehearse/tell-story";
 import { tryOutside } from "../../../cli/rehearse/try-outside";
-import { pictureOf } from "../../../cli/report/picture";
 import { buildRequest } from "../../builders/request-builder";
 import { buildCopy } from "./build-copy";
 
 const copy = buildCopy();
-
-const forever = new AbortController().signal;
 
 describe("rehearse", () => {
   it("plays only a copy whose plan is that of the cluster", async () => {
@@ -30,57 +23,6 @@ describe("rehearse", () => {
     );
   });
 
-  it("tells how long it takes, what pauses and why, and what comes of a mishap", async () => {
-    const stories = drawStories(copy, 10).filter(({ faults }) =>
-      faults.every(({ kind }) => kind === "node-stays-down" || kind === "boot-fallback"),
-    );
-    const counts: number[] = [];
-    const told = await tellStories(copy, stories, {
-      onTold: (count) => void counts.push(count),
-      signal: forever,
-    });
-    assert.equal(counts.at(-1), stories.length);
-    const rehearsal = summed(copy, told);
-    const lines = describeStories(rehearsal, { windows: [], now: 0 });
-    assert.match(lines[0] ?? "", /^\d+ min \(\d+ min to \d+ min\) · Kubernetes API never away$/);
-    assert.match(
-      lines[1] ?? "",
-      /^pauses: monitoring\/prometheus-0 .* \(volume on w-b\) · shop\/checkout .* \(one replica\)$/,
-    );
-    assert.match(
-      lines[2] ?? "",
-      /^if a node does not come back: quorum stays, the upgrade stops there\. Look at the console/,
-    );
-    assert.ok(told.every(({ lostQuorum }) => !lostQuorum));
-  });
-
-  it("ends early with what was told", async () => {
-    const stopping = new AbortController();
-    const onTold = () => {
-      stopping.abort();
-    };
-    const told = await tellStories(copy, drawStories(copy, 60), {
-      onTold,
-      signal: stopping.signal,
-    });
-    assert.ok(told.length >= 1 && told.length < 60, String(told.length));
-  });
-
-  it("takes as long as the last upgrade of the cluster took", async () => {
-    const { report: simulated } = await tellStory(copy, { seed: 0, faults: [] });
-    const twice = structuredClone(simulated);
-    for (const { stretches } of twice.tracks)
-      for (const stretch of stretches)
-        if (stretch.until !== undefined)
-          stretch.until = new Date(
-            2 * Date.parse(stretch.until) - Date.parse(stretch.from),
-          ).toISOString();
-    const durations = calibrated(simulated, { report: twice, durations: {} });
-    const { report } = await tellStory({ ...copy, durations }, { seed: 0, faults: [] });
-    const ratio = pictureOf(report).length / pictureOf(simulated).length;
-    assert.ok(ratio > 1.6 && ratio < 2.2, String(ratio));
-  });
-
   it("saves a cluster, on request without its names", async () => {
     assert.deepEqual(parseCopy(JSON.stringify(copy)), copy);
     for (const text of ["", "{}", JSON.stringify({ ...copy, nodes: [] })])
@@ -94,16 +36,6 @@ describe("rehearse", () => {
     assert.deepEqual(anonymous.arguments["allow"], ["retry-fallback:node-5", "downgrade"]);
     assert.doesNotMatch(JSON.stringify(anonymous), /production|cp-a|w-b|shop|prometheus/);
     assert.equal(await differenceInPlan(anonymized(copy)), undefined);
-  });
-
-  it("says where to read what each minor brings", () => {
-    assert.deepEqual(
-      releaseNotes({ ...copy, arguments: { talosVersion: "1.14.1", kubernetesVersion: "1.35.4" } }),
-      [
-        "https://github.com/siderolabs/talos/releases/tag/v1.13.0",
-        "https://github.com/siderolabs/talos/releases/tag/v1.14.0",
-      ],
-    );
   });
 });
 

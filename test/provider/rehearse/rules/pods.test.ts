@@ -19,6 +19,7 @@ import {
 } from "../../../builders/rehearsal-cluster";
 import { buildRequest } from "../../../builders/request-builder";
 import { buildSnapshot, withNode } from "../../../builders/snapshot-builder";
+import { buildBudgetFacts } from "../../run/pods";
 
 function homelessIn(pods: readonly PlacedPodFacts[], snapshot = buildSnapshot()) {
   return roomElsewhere(buildFacts({ pods, snapshot })).map(({ node }) => node);
@@ -170,7 +171,7 @@ describe("rule last-replicas", () => {
       buildPlacedPod("web-3", { node: "demo-worker-2", ready: false }),
     ];
     assert.deepEqual(
-      lastReplicas(buildFacts({ pods })).map(({ node, message }) => [node, message]),
+      lastReplicas(buildFacts({ pods, budgets: [] })).map(({ node, message }) => [node, message]),
       [
         [
           "demo-worker-1",
@@ -188,6 +189,39 @@ describe("rule last-replicas", () => {
       buildPlacedPod("once", { controller: job }),
     ];
     assert.deepEqual(lastReplicas(buildFacts({ pods })), []);
+  });
+
+  describe("with three replicas of a Deployment on one node", () => {
+    const names = ["web-1", "web-2", "web-3"];
+    const replicas = (changes: Partial<PlacedPodFacts> = {}) =>
+      names.map((name) =>
+        buildPlacedPod(name, {
+          controller: { kind: "ReplicaSet", name: "web-138546044d" },
+          labels: { "pod-template-hash": "138546044d" },
+          ...changes,
+        }),
+      );
+    const pdb = (disruptionsAllowed: number, pods = names) => [
+      buildBudgetFacts({ pods, disruptionsAllowed }),
+    ];
+    const protectedByPdb = { pods: replicas(), budgets: pdb(1) };
+
+    it("says nothing if a PDB and a free node keep one ready", () => {
+      assert.deepEqual(lastReplicas(buildFacts(protectedByPdb)), []);
+    });
+
+    for (const [title, changes] of Object.entries({
+      "there is no PDB": { budgets: [] },
+      "the PDB lets all of them go": { budgets: pdb(3) },
+      "the PDB covers other pods": { budgets: pdb(1, ["db-1", "db-2"]) },
+      "no other node can run them": { pods: replicas({ nodeSelector: { gpu: "true" } }) },
+      "force-drain overrides the PDB": { request: buildRequest({ allow: ["force-drain"] }) },
+    })) {
+      it(`names the Deployment if ${title}`, () => {
+        const [finding] = lastReplicas(buildFacts({ ...protectedByPdb, ...changes }));
+        assert.match(finding?.message ?? "", /Deployment default\/web are/);
+      });
+    }
   });
 
   it("says nothing on a cluster of one node", () => {

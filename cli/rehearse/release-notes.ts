@@ -1,0 +1,28 @@
+import { isAtLeastMinor, minorOf, parseVersion } from "../../provider/model/version";
+import type { ClusterCopy } from "./cluster-copy";
+
+/** Links to the release notes of every minor version that the upgrade reaches. */
+export function releaseNotes({ nodes, arguments: wanted }: ClusterCopy): readonly string[] {
+  const lowest = (versions: readonly string[]): number =>
+    Math.min(...versions.map((each) => Number(minorOf(each).split(".")[1])));
+  const passed = (from: number, to: unknown): readonly number[] =>
+    typeof to !== "string" || parseVersion(to) === undefined
+      ? []
+      : Array.from({ length: 20 }, (_, index) => from + 1 + index).filter((minor) =>
+          isAtLeastMinor(to, minor),
+        );
+  const talos = passed(lowest(nodes.map((node) => node.talosVersion)), wanted["talosVersion"]);
+  const kubernetes = passed(
+    lowest(nodes.map((node) => node.kubernetesVersion)),
+    wanted["kubernetesVersion"],
+  );
+  return [
+    ...talos.map(
+      (minor) => `https://github.com/siderolabs/talos/releases/tag/v1.${String(minor)}.0`,
+    ),
+    ...kubernetes.map(
+      (minor) =>
+        `https://github.com/kubernetes/kubernetes/blob/master/CHANGELOG/CHANGELOG-1.${String(minor)}.md#urgent-upgrade-notes`,
+    ),
+  ];
+}

@@ -1,0 +1,82 @@
+import type { NodeFaultKind } from "../../sandbox/world/fault";
+import type { ClusterCopy } from "./cluster-copy";
+import type { Story } from "./tell-story";
+
+/** The failures that are simulated, each as a predicate of the affected node. */
+export const failures = {
+  "node-stays-down": "does not come back",
+  "boot-fallback": "falls back to its old version",
+  "pull-fails": "cannot pull its image",
+  "eviction-refused": "cannot be drained",
+} as const satisfies Partial<Record<NodeFaultKind, string>>;
+
+export type FailureKind = keyof typeof failures;
+
+export interface FailureScenario {
+  readonly kind: FailureKind;
+  readonly node: string;
+}
+
+type CopiedNode = ClusterCopy["nodes"][number];
+
+/** The nodes that the plan reboots, in the order of the upgrade: control plane first, the etcd leader last in it. */
+function rebootedNodes({ nodes, plan }: ClusterCopy): readonly CopiedNode[] {
+  const rank = ({ role, leadsEtcd }: CopiedNode): number =>
+    role === "worker" ? 2 : Number(leadsEtcd === true);
+  const subjects = new Set(plan.map((line) => line.slice(0, line.lastIndexOf(": "))));
+  const byName = new Map(nodes.map((node) => [node.name, node]));
+  return [...subjects]
+    .flatMap((name) => byName.get(name) ?? [])
+    .toSorted((left, right) => rank(left) - rank(right));
+}
+
+/** The only node of a cluster is not drained. */
+function applies(kind: FailureKind, { nodes }: ClusterCopy): boolean {
+  return kind !== "eviction-refused" || nodes.length > 1;
+}
+
+/**
+ * Each distinct failure once, on the earliest node where it can happen: the upgrade stops there, which keeps the
+ * run short. Only the loss of a node has different consequences for the two roles.
+ */
+export function distinctScenarios(copy: ClusterCopy): readonly FailureScenario[] {
+  const nodes = rebootedNodes(copy);
+  const controlPlane = nodes.find(({ role }) => role === "controlplane");
+  const worker = nodes.find(({ role }) => role === "worker");
+  const targets: readonly (readonly [FailureKind, CopiedNode | undefined])[] = [
+    ["node-stays-down", controlPlane],
+    ["node-stays-down", worker],
+    ["boot-fallback", controlPlane ?? worker],
+    ["pull-fails", controlPlane ?? worker],
+    ["eviction-refused", worker ?? controlPlane],
+  ];
+  return targets.flatMap(([kind, node]) =>
+    node !== undefined && applies(kind, copy) ? { kind, node: node.name } : [],
+  );
+}
+
+/**
+ * By default one fault-free run with the exact durations (seed 0), then the distinct failures. A higher `count` adds
+ * fault-free runs with varied durations, alternating with the same failures on the other nodes.
+ */
+export function planRuns(copy: ClusterCopy, count?: number): readonly Story[] {
+  const distinct = distinctScenarios(copy);
+  const runs: Story[] = [[], ...distinct.map((scenario) => [scenario])].map((faults) => ({
+    seed: 0,
+    faults,
+  }));
+  if (count === undefined) return runs;
+  const others = rebootedNodes(copy)
+    .flatMap(({ name }) =>
+      (Object.keys(failures) as FailureKind[]).map((kind) => ({ kind, node: name })),
+    )
+    .filter(
+      ({ kind, node }) =>
+        applies(kind, copy) && !distinct.some((each) => each.kind === kind && each.node === node),
+    );
+  for (let seed = 1; runs.length < count; seed += 1) {
+    const scenario = seed % 2 === 0 ? others.shift() : undefined;
+    runs.push({ seed, faults: scenario === undefined ? [] : [scenario] });
+  }
+  return runs.slice(0, count);
+}

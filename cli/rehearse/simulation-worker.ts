@@ -1,0 +1,24 @@
+import { parentPort, workerData } from "node:worker_threads";
+import type { WorkerInput, WorkerMessage } from "./simulate";
+import { tellStory } from "./tell-story";
+
+/** Takes the next run from the queue that all threads share, until none is left. */
+async function work({ copy, runs, next }: WorkerInput): Promise<void> {
+  // Simulated calls fail all the time, and capturing their stacks is expensive.
+  Error.stackTraceLimit = 0;
+  for (;;) {
+    const index = Atomics.add(next, 0, 1);
+    const run = runs[index];
+    if (run === undefined) return;
+    const message: WorkerMessage = await tellStory(copy, run).then(
+      (result) => ({ index, result }),
+      (error: unknown) => ({
+        index,
+        crash: error instanceof Error ? error.message : String(error),
+      }),
+    );
+    parentPort?.postMessage(message);
+  }
+}
+
+void work(workerData as WorkerInput);

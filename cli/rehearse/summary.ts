@@ -1,0 +1,153 @@
+import type { UpgradeReport } from "../../provider/model/state";
+import { groupBy, nameOf } from "../../provider/model/texts";
+import { type Picture, pictureOf, timeSpent } from "../report/picture";
+import type { ClusterCopy } from "./cluster-copy";
+import type { FailureKind } from "./scenarios";
+import type { Told } from "./tell-story";
+
+/** What the simulation runs showed. */
+export interface Summary {
+  /** The error of a fault-free run. If there is one, nothing else is reported. */
+  readonly problem: Told["problem"];
+  /** Undefined unless a fault-free run finished and none failed. */
+  readonly upgrade: SimulatedUpgrade | undefined;
+  readonly failures: readonly FailureOutcome[];
+}
+
+/** The fault-free run of median duration. */
+export interface SimulatedUpgrade {
+  readonly report: UpgradeReport;
+  readonly durationMs: number;
+  readonly shortestMs: number;
+  readonly longestMs: number;
+  readonly apiDowntimeMs: number;
+  /** Names of the nodes, in the order of their first upgrade. */
+  readonly order: readonly string[];
+  /** Longest first. */
+  readonly pauses: readonly Pause[];
+}
+
+export interface Pause {
+  /** `namespace/name`. */
+  readonly workload: string;
+  readonly ms: number;
+  readonly reason: string;
+}
+
+/** One kind of failure on nodes of one role, where it had the same outcome on each. */
+export interface FailureOutcome {
+  readonly kind: FailureKind;
+  readonly role: ClusterCopy["nodes"][number]["role"];
+  readonly nodes: readonly string[];
+  /** The error that stops the upgrade; null if it completes. */
+  readonly code: string | null;
+  /** For the first of the nodes. */
+  readonly remedy: string;
+  readonly losesQuorum: boolean;
+}
+
+/** With fewer than three voting members, etcd has no quorum while one is down. */
+export function toleratesNodeLoss(etcdVoters: number): boolean {
+  return etcdVoters >= 3;
+}
+
+export function controlPlaneOf({ nodes }: ClusterCopy): readonly string[] {
+  return nodes.filter(({ role }) => role === "controlplane").map(({ name }) => name);
+}
+
+export function summarize(
+  copy: ClusterCopy,
+  results: readonly Told[],
+  etcdVoters = controlPlaneOf(copy).length,
+): Summary {
+  const faultFree = results.filter(({ faults }) => faults.length === 0);
+  const problem = faultFree.find((run) => run.problem !== undefined)?.problem;
+  // A failure scenario says nothing unless the same upgrade succeeds without the failure.
+  if (problem !== undefined || faultFree.length === 0)
+    return { problem, upgrade: undefined, failures: [] };
+  const isRedundant = toleratesNodeLoss(etcdVoters);
+  return {
+    problem,
+    upgrade: medianUpgrade(copy, faultFree, isRedundant),
+    failures: outcomesOf(copy, results, isRedundant),
+  };
+}
+
+function medianUpgrade(
+  copy: ClusterCopy,
+  runs: readonly Told[],
+  isRedundant: boolean,
+): SimulatedUpgrade | undefined {
+  const byLength = runs
+    .map(({ report }) => ({ report, picture: pictureOf(report) }))
+    .toSorted((left, right) => left.picture.length - right.picture.length);
+  const median = byLength[Math.floor(byLength.length / 2)];
+  if (median === undefined) return undefined;
+  const { report, picture } = median;
+  const nodes = picture.rows.filter(({ of, bars }) => of === "node" && bars.length > 0);
+  const controlPlane = controlPlaneOf(copy);
+  // The API server is back only at some point of the verification that follows the reboot.
+  const outageMs = nodes
+    .filter(({ name }) => controlPlane.includes(name))
+    .reduce((sum, row) => sum + timeSpent(row, "reboots") + timeSpent(row, "settles"), 0);
+  return {
+    report,
+    durationMs: picture.length,
+    shortestMs: byLength[0]?.picture.length ?? 0,
+    longestMs: byLength.at(-1)?.picture.length ?? 0,
+    apiDowntimeMs: isRedundant ? 0 : outageMs,
+    order: nodes.map(({ name }) => name),
+    pauses: pausesOf(copy, picture, copy.nodes.length === 1 ? outageMs : 0),
+  };
+}
+
+/** `outageMs` is how long the only node is down: that stops every workload, also those that the run does not watch. */
+function pausesOf(copy: ClusterCopy, { rows }: Picture, outageMs: number): readonly Pause[] {
+  const workloads = new Map(copy.workloads.map((workload) => [nameOf(workload), workload]));
+  const observed = new Map(
+    rows.filter(({ of }) => of === "workload").map((row) => [row.name, timeSpent(row)]),
+  );
+  const names = new Set([...observed.keys(), ...(outageMs > 0 ? workloads.keys() : [])]);
+  return [...names]
+    .map((workload) => ({
+      workload,
+      ms: Math.max(observed.get(workload) ?? 0, outageMs),
+      reason: outageMs > 0 ? "only node" : reasonToPause(workloads.get(workload)),
+    }))
+    .toSorted((left, right) => right.ms - left.ms);
+}
+
+function reasonToPause(workload: ClusterCopy["workloads"][number] | undefined): string {
+  if (workload?.node !== undefined) return `volume on ${workload.node}`;
+  return workload?.replicas === 1 ? "one replica" : "all replicas on one node";
+}
+
+function outcomesOf(
+  copy: ClusterCopy,
+  results: readonly Told[],
+  isRedundant: boolean,
+): readonly FailureOutcome[] {
+  const controlPlane = controlPlaneOf(copy);
+  const outcomes = results.flatMap(({ faults, problem, lostQuorum }) =>
+    faults.map(({ kind, node }): FailureOutcome => {
+      const isVoter = controlPlane.includes(node);
+      return {
+        kind: kind as FailureKind,
+        role: isVoter ? "controlplane" : "worker",
+        nodes: [node],
+        code: problem?.code ?? null,
+        remedy: problem?.next ?? "",
+        // The invariant checker reports only avoidable losses, and counts the planned reboots of two members among them.
+        losesQuorum: isRedundant ? lostQuorum : isVoter && kind === "node-stays-down",
+      };
+    }),
+  );
+  const groups = groupBy(outcomes, ({ kind, role, code, losesQuorum }) =>
+    JSON.stringify([kind, role, code, losesQuorum]),
+  );
+  return [...groups.values()].flatMap(([first, ...others]) =>
+    first === undefined
+      ? []
+      : { ...first, nodes: [first, ...others].flatMap(({ nodes }) => nodes) },
+  );
+}
