@@ -34,6 +34,7 @@ export const rehearseCommand: Command = {
     ["rehearse --save cluster.json --anonymous", "a file to attach to a bug report"],
     ["rehearse --from cluster.json", "without access to the cluster"],
   ],
+  exitCodes: "0 if ready, 2 if ready with warnings, 1 if blocked or the command failed.",
   prepare,
   failureAsJson: rehearsalFailureAsJson,
 };
