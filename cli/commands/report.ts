@@ -1,29 +1,33 @@
-import { fieldsOf, listOf, parseJson } from "../../provider/model/fields";
-import type { UpgradeReport } from "../../provider/model/state";
+import { isAbsolute, relative } from "node:path";
+import { parseJson } from "../../provider/model/fields";
+import { resolvePath } from "../../provider/model/home-directory";
+import { printable } from "../../provider/model/texts";
+import { describeLimit, fileLimits } from "../../provider/ports/file-limits";
 import { systemFiles } from "../../provider/system/files";
 import type { Answer, Command, Given, Prepared } from "../command-line/command";
 import type { Terminal } from "../command-line/terminal";
 import { anyVersions } from "../lease";
 import { stackFlags } from "../plan/stack-flags";
 import type { ToldUpgrade } from "../report/describe-report";
-import { resolvePath } from "../../provider/model/home-directory";
+import type { FoundReport } from "../report/find-report";
 
 export const reportCommand: Command = {
   name: "report",
   summary: "show how the last upgrade went: nodes, times, waits, checks and backup",
   positional: {
     name: "file",
-    means: "a report, or what pulumi stack export printed; default: the newest of the stack",
+    means: `a report or the output of pulumi stack export, up to ${describeLimit(fileLimits.stateExport)}; default: the stack's newest report`,
   },
   flags: {
     ...stackFlags,
-    directory: { kind: "text", means: "folder of the backups; default: that of the stack" },
+    directory: { kind: "text", means: "backup directory; default: that of the stack" },
     page: { kind: "text", means: "write it as a page for browsers and paper to this file" },
     json: { kind: "switch", means: "print JSON on one line" },
   },
   examples: [
-    ["report", "in the folder of your Pulumi program"],
-    ["report --page upgrade.html", "to show around"],
+    ["report", "of the selected stack"],
+    ["report --stack production", "of another stack"],
+    ["report --page upgrade.html", "as an HTML page"],
     ["report state.json", "after pulumi stack export --file state.json, on any machine"],
   ],
   prepare,
@@ -58,39 +62,51 @@ async function prepare(given: Given, terminal: Terminal): Promise<Prepared> {
   return { kind: "ready", answer: () => answerIn(backupDirectory, given, terminal) };
 }
 
-async function answerIn(folder: string, given: Given, terminal: Terminal): Promise<Answer> {
-  // Loaded only here, because it takes a schema.
-  const { newestReport, rehearsalOf } = await import("../../provider/record/report.js");
-  const report = await newestReport(folder, systemFiles);
-  if (report !== undefined) {
-    const rehearsal = await rehearsalOf(report, folder, systemFiles);
-    return answer({ report, rehearsal }, given, terminal);
+async function answerIn(directory: string, given: Given, terminal: Terminal): Promise<Answer> {
+  // Loaded only here, because they take a schema.
+  const { rehearsalOf } = await import("../../provider/record/report.js");
+  const { findReports } = await import("../report/find-report.js");
+  const { readStack } = await import("../report/read-stack.js");
+  const wanted = await readStack(given, terminal);
+  if (wanted.kind === "empty") return refused("The stack has no resources, so it has no report.");
+  const stack = wanted.kind === "stack" ? wanted.stack : undefined;
+  const isInProject = wanted.kind === "stack" && isInside(wanted.projectDirectory, directory);
+  const [newest, ...others] = await findReports({ directory, stack, isInProject }, systemFiles);
+  if (newest === undefined) {
+    const whose = stack === undefined ? "" : ` of stack ${stack.name}`;
+    return refused(
+      `There is no report${whose} in ${directory}.\nIf it was upgraded on another machine, run: pulumi stack export --file state.json\nThen run: pulumi-talos-upgrade report state.json`,
+    );
   }
-  return refused(
-    `No upgrade has left a report in ${folder}. Write --directory, or take it from state: pulumi stack export --file state.json, then report state.json.`,
-  );
+  const { report } = newest;
+  const rehearsal = await rehearsalOf(report, directory, systemFiles);
+  return { ...(await answer({ report, rehearsal }, given, terminal)), stderr: noteOn(others) };
+}
+
+function isInside(parent: string, directory: string): boolean {
+  const path = relative(parent, directory);
+  return !path.startsWith("..") && !isAbsolute(path);
+}
+
+function noteOn(others: readonly FoundReport[]): string {
+  if (others.length === 0) return "";
+  const lines = others.map(({ report, path = "in the stack's state" }) => {
+    const by = report.runs.at(-1)?.by ?? "";
+    return `  ${printable(`${report.cluster} (${by}): ${path}`)}\n`;
+  });
+  return `This is the newest report. Other clusters have reports too:\n${lines.join("")}`;
 }
 
 async function answerFrom(file: string, given: Given, terminal: Terminal): Promise<Answer> {
-  const text = await systemFiles.readText(file);
+  const text = await systemFiles.readText(file, fileLimits.stateExport);
   if (text === undefined) return refused(`${file}: there is no such file.`);
   const { readReport } = await import("../../provider/record/report.js");
-  const report = reportIn(parseJson(text), readReport);
+  const { stackInState } = await import("../report/find-report.js");
+  const value = parseJson(text);
+  const report = readReport(value) ?? stackInState(value)?.reports[0];
   return report === undefined
     ? refused(`${file} holds no report of an upgrade.`)
     : answer({ report, rehearsal: undefined }, given, terminal);
-}
-
-/** As it is, or from the outputs of the first resource that has one. */
-function reportIn(
-  value: unknown,
-  readReport: (value: unknown) => UpgradeReport | undefined,
-): UpgradeReport | undefined {
-  const report = readReport(value);
-  if (report !== undefined) return report;
-  const { resources } = fieldsOf(fieldsOf(value)["deployment"]);
-  const found = listOf(resources).map(({ outputs }) => readReport(fieldsOf(outputs)["report"]));
-  return found.find((each) => each !== undefined);
 }
 
 function refused(reason: string): Answer {
@@ -98,19 +114,22 @@ function refused(reason: string): Answer {
 }
 
 async function answer(
-  told: ToldUpgrade,
+  { report: stored, rehearsal }: ToldUpgrade,
   { texts, switches }: Given,
   terminal: Terminal,
 ): Promise<Answer> {
-  if (switches.has("json"))
-    return { exitCode: 0, stdout: `${JSON.stringify(told.report)}\n`, stderr: "" };
+  const { isDone, withoutStaleAdvice } = await import("../../provider/record/report.js");
+  // Reports of 0.2.0 keep the whole error of every run.
+  const report = { ...stored, runs: withoutStaleAdvice(stored.runs) };
+  const exitCode = isDone(report) ? 0 : 2;
+  if (switches.has("json")) return { exitCode, stdout: `${JSON.stringify(report)}\n`, stderr: "" };
   const file = texts.get("page");
   if (file !== undefined) {
     const { reportPage } = await import("../report/report-page.js");
     const path = resolvePath(terminal.directory, file);
-    await systemFiles.writeText(path, reportPage(told), 0o600);
-    return { exitCode: 0, stdout: `${path}\n`, stderr: "" };
+    await systemFiles.writeText(path, reportPage({ report, rehearsal }), 0o600);
+    return { exitCode, stdout: `${path}\n`, stderr: "" };
   }
   const { describeReport } = await import("../report/describe-report.js");
-  return { exitCode: 0, stdout: describeReport(told, terminal), stderr: "" };
+  return { exitCode, stdout: describeReport({ report, rehearsal }, terminal), stderr: "" };
 }

@@ -1,5 +1,17 @@
-import { counted, describeDuration, listed } from "../../provider/model/texts";
-import type { NodeSystem, UpgradeReport } from "../../provider/model/state";
+import type {
+  NodeSystem,
+  ReportedRun,
+  UpgradeBackup,
+  UpgradeReport,
+} from "../../provider/model/state";
+import {
+  counted,
+  describeDuration,
+  listed,
+  printable,
+  printableData,
+} from "../../provider/model/texts";
+import { phaseName } from "../../provider/model/timeline";
 import { isDone } from "../../provider/record/report";
 import type { Terminal } from "../command-line/terminal";
 import { drawRow, letters, type Picture, pictureOf, type Row, timeSpent } from "./picture";
@@ -15,27 +27,60 @@ export interface ToldUpgrade {
 
 /** The report for a terminal of so many columns. */
 export function describeReport(
-  { report, rehearsal }: ToldUpgrade,
+  upgrade: ToldUpgrade,
   { columns, stdout: paint }: Pick<Terminal, "columns" | "stdout">,
 ): string {
+  const report = forDisplay(upgrade.report);
   const picture = pictureOf(report);
-  const { strong, good, bad } = paint;
+  const rehearsed = upgrade.rehearsal && pictureOf(forDisplay(upgrade.rehearsal));
+  const facts = [
+    ...(rehearsed ? [["Rehearsed", describeRehearsed(picture, rehearsed)] as const] : []),
+    ...factsOf(report, picture),
+  ];
   const lines = [
-    strong(titleOf(report)),
-    isDone(report) ? good(outcomeOf(report)) : bad(outcomeOf(report)),
-    ...report.runs.map(
-      ({ began, ended, by }) =>
-        `${localTime(began)} to ${ended === undefined ? "its sudden end" : localTime(ended)} by ${by}`,
-    ),
+    ...wrap(titleOf(report), columns).map(paint.strong),
+    ...wrap(outcomeOf(report), columns).map(isDone(report) ? paint.good : paint.bad),
+    ...describeRuns(report).flatMap((run) => wrap(run, columns)),
     "",
     ...drawNodes(report, picture, columns),
     "",
-    ...(rehearsal === undefined
-      ? []
-      : [`${strong("Rehearsed")}: ${describeRehearsed(picture, pictureOf(rehearsal))}`]),
-    ...factsOf(report, picture).map(([name, text]) => `${strong(name)}: ${text}`),
+    ...facts.map(([name, text]) => {
+      const wrapped = wrap(`${name}: ${text}`, columns).join("\n");
+      return `${paint.strong(name)}${wrapped.slice(name.length)}`;
+    }),
   ];
   return `${lines.join("\n")}\n`;
+}
+
+/** Without control characters. Only errors and warnings keep their line breaks. */
+export function forDisplay(report: UpgradeReport): UpgradeReport {
+  const lines = (text: string): string => printable(text, { multiline: true });
+  return {
+    ...printableData(report),
+    runs: report.runs.map(({ problem, ...run }) => ({
+      ...printableData(run),
+      ...(problem !== undefined && { problem: lines(problem) }),
+    })),
+    warnings: report.warnings.map(lines),
+  };
+}
+
+/** Indents every line but the first. Never breaks a word, so that a path can be copied. */
+function wrap(text: string, columns: number): readonly string[] {
+  const lines: string[] = [];
+  for (const paragraph of text.split("\n")) {
+    const [first = "", ...words] = paragraph.split(" ");
+    let line = lines.length === 0 ? first : `  ${first}`;
+    for (const word of words) {
+      if (line.length + 1 + word.length <= columns) line += ` ${word}`;
+      else {
+        lines.push(line);
+        line = `  ${word}`;
+      }
+    }
+    lines.push(line);
+  }
+  return lines;
 }
 
 /** `production: Talos 1.12.4 → 1.13.9, Kubernetes 1.34.2 → 1.35.5`. */
@@ -56,42 +101,71 @@ export function outcomeOf(report: UpgradeReport): string {
   const interrupted = report.runs.length === 1 ? "" : ` in ${counted(report.runs.length, "run")}`;
   if (isDone(report)) return `Done after ${describeDuration(length)}${interrupted}.`;
   const { problem } = report.runs.at(-1) ?? {};
-  const [title] = (problem ?? "Its process was killed, or it is still at work.").split("\n");
+  const [title] = (problem ?? "The run was killed or is still running.").split("\n");
   return `Not done after ${describeDuration(length)}${interrupted}: ${title ?? ""}`;
 }
 
-/** In the time zone of this machine. */
-export function localTime(time: string): string {
-  return new Date(time).toLocaleString("sv-SE", { dateStyle: "short", timeStyle: "short" });
+/** A line for each run: when, and who started it. */
+export function describeRuns({ runs }: Pick<UpgradeReport, "runs">): readonly string[] {
+  return runs.map(
+    (run, index) => `${runs.length === 1 ? "" : `Run ${index + 1}: `}${periodOf(run)} by ${run.by}`,
+  );
 }
 
-function drawNodes({ nodes }: UpgradeReport, picture: Picture, columns: number): readonly string[] {
+/** `2026-01-03 22:00 to 22:10 UTC+1`, in the time zone of this machine. */
+function periodOf({ began, ended }: ReportedRun): string {
+  const from = localTime(began);
+  if (ended === undefined) return `started ${from.day} ${from.time} ${from.zone}`;
+  const to = localTime(ended);
+  const start = `${from.day} ${from.time}${from.zone === to.zone ? "" : ` ${from.zone}`}`;
+  return `${start} to ${from.day === to.day ? "" : `${to.day} `}${to.time} ${to.zone}`;
+}
+
+function localTime(at: string): Readonly<Record<"day" | "time" | "zone", string>> {
+  const date = new Date(at);
+  const east = -date.getTimezoneOffset();
+  const [day = "", time = ""] = new Date(date.getTime() + east * 60_000).toJSON().split("T");
+  const minutes = east % 60 === 0 ? "" : `:${String(Math.abs(east) % 60).padStart(2, "0")}`;
+  const offset = `${east < 0 ? "-" : "+"}${Math.floor(Math.abs(east) / 60)}${minutes}`;
+  return { day, time: time.slice(0, 5), zone: east === 0 ? "UTC" : `UTC${offset}` };
+}
+
+/** Narrower bars show nothing; they get a line of their own instead. */
+const narrowestBar = 16;
+
+function drawNodes(report: UpgradeReport, picture: Picture, columns: number): readonly string[] {
+  const noteOf = rowNotes(report);
   const rows = picture.rows.filter(({ of }) => of !== "cluster");
-  const labels = rows.map(({ name }) => name);
-  const texts = rows.map((row) => {
-    const node = nodes.find(({ name }) => row.of === "node" && name === row.name);
-    return node === undefined
-      ? `pauses ${describeDuration(timeSpent(row))}`
-      : `${describeMove(node.before, node.after)}${awayText(timeSpent(row, "reboots"))}`;
+  const widest = (text: (row: Row) => string): number =>
+    rows.reduce((most, row) => Math.max(most, text(row).length), 0);
+  const [names, notes] = [widest(({ name }) => name), widest(noteOf)];
+  const room = columns - names - notes - 6;
+  const drawn = rows.flatMap((row) => {
+    if (room >= narrowestBar)
+      return `  ${row.name.padEnd(names)}  ${noteOf(row).padEnd(notes)}  ${drawRow(row, picture.length, room)}`.trimEnd();
+    const bar = drawRow(row, picture.length, Math.max(columns - 4, narrowestBar));
+    const label = wrap(`${row.name}: ${noteOf(row)}`, columns - 2).map((line) => `  ${line}`);
+    return bar === "" ? label : [...label, `    ${bar}`];
   });
-  const width = (all: readonly string[]): number => Math.max(0, ...all.map(({ length }) => length));
-  const left = columns - width(labels) - width(texts) - 6;
-  const drawn = rows.map((row) => drawRow(row, picture.length, Math.max(left, 10)));
-  const legend = Object.entries(letters).map(([does, letter]) => `${letter} ${does}`);
-  return [
-    ...rows.map((_row, at) =>
-      `  ${(labels[at] ?? "").padEnd(width(labels))}  ${(texts[at] ?? "").padEnd(width(texts))}  ${drawn[at] ?? ""}`.trimEnd(),
-    ),
-    `  ${legend.slice(0, -1).join("   ")}`,
-  ];
+  const legend = Object.entries(letters).map(([does, letter]) => `${letter} ${phaseName(does)}`);
+  return [...drawn, `  ${legend.join("  ")}`];
 }
 
-function awayText(ms: number): string {
-  return ms === 0 ? "" : `, away ${describeDuration(ms)}`;
+/** The text next to a row's name: a node's versions and downtime, or how long a workload was unavailable. */
+export function rowNotes({ nodes }: Pick<UpgradeReport, "nodes">): (row: Row) => string {
+  const byName = new Map(nodes.map((node) => [node.name, node]));
+  return (row) => {
+    if (row.of === "workload") return `unavailable ${describeDuration(timeSpent(row))}`;
+    const node = byName.get(row.name);
+    if (node === undefined) return "";
+    const down = timeSpent(row, "reboots");
+    const move = describeMove(node.before, node.after);
+    return down === 0 ? move : `${move}, down ${describeDuration(down)}`;
+  };
 }
 
 /** `1.12.4 → 1.13.9`. */
-export function describeMove(before: NodeSystem, after: NodeSystem | null): string {
+function describeMove(before: NodeSystem, after: NodeSystem | null): string {
   if (after === null) return `${before.talosVersion} → ?`;
   const isOther = before.schematic !== after.schematic;
   const text =
@@ -120,34 +194,52 @@ export function describeRehearsed(real: Picture, rehearsed: Picture): string {
   ].join("; ");
 }
 
-/** All that is no picture, by its name. */
-export function factsOf(
-  { checks, backup, warnings, runs }: UpgradeReport,
-  { rows }: Picture,
-): readonly (readonly [name: string, text: string])[] {
+type Fact = readonly [name: string, text: string];
+
+/** Everything that the timeline does not show. */
+export function factsOf(report: UpgradeReport, { rows }: Picture): readonly Fact[] {
+  const { checks, warnings, runs } = report;
   const waits = rows.flatMap(({ of, name, bars }) =>
     bars
       .filter(({ from, until, why }) => why !== undefined && until - from >= longMs)
       .filter(({ does }) => does !== "installs" && does !== "reboots")
-      .map(({ from, until, does, why = "" }) => {
-        const who = of === "cluster" ? does : `${name} ${does}`;
-        return `${who}, ${describeDuration(until - from)}: ${why}`;
+      .map(({ from, until, does, why = "" }): Fact => {
+        const who = of === "cluster" ? does : `${name}, ${phaseName(does)}`;
+        return ["Waited", `${who}, ${describeDuration(until - from)}: ${why}`];
       }),
   );
-  const skipped = checks.filter((check) => check.skipped !== undefined);
-  const problems = runs.flatMap(({ problem }) => problem ?? []);
+  const passed = checks.flatMap(({ name, skipped }) => (skipped === undefined ? name : []));
+  const { problem } = runs.at(-1) ?? {};
   return [
-    ...problems.map((text) => ["Stopped", text] as const),
-    ...waits.map((text) => ["Waited", text] as const),
-    ...(backup === null ? [] : [["Backup", describeBackup(backup)] as const]),
-    ...(checks.length === 0
+    ...runs
+      .slice(0, -1)
+      .map((run, index): Fact => [
+        `Run ${index + 1} interrupted`,
+        run.problem ?? "It recorded no result, so it was probably killed.",
+      ]),
+    ...(problem === undefined ? [] : [["Stopped", problem] as const]),
+    ...waits,
+    ...backupFacts(report),
+    ...(passed.length === 0
       ? []
-      : [["Checks", `${counted(checks.length - skipped.length, "check")} passed`] as const]),
-    ...skipped.map(
-      ({ name, skipped: why = "" }) => ["Not checked", `${name}, because ${why}`] as const,
+      : [[`${counted(passed.length, "check")} passed`, passed.join(", ")] as const]),
+    ...checks.flatMap(({ name, skipped }): readonly Fact[] =>
+      skipped === undefined ? [] : [["Not checked", `${name}, because ${skipped}`]],
     ),
-    ...warnings.map((text) => ["Warning", text] as const),
+    ...warnings.map((text): Fact => ["Warning", text]),
   ];
+}
+
+function backupFacts({ backup, backups, runs }: UpgradeReport): readonly Fact[] {
+  if (backups !== undefined)
+    return backups.map((each) => [
+      each.beforeUpgrade ? "Backup before the upgrade" : "Backup when resumed",
+      describeBackup(each),
+    ]);
+  if (backup === null) return [];
+  // Reports of 0.2.0 name only the newest.
+  const hint = ". It may not be the one from before the upgrade: list-backups shows all.";
+  return [["Backup", `${describeBackup(backup)}${runs.length === 1 ? "" : hint}`]];
 }
 
 function describeBackup({
@@ -156,8 +248,8 @@ function describeBackup({
   size,
   proof,
   problem,
-}: NonNullable<UpgradeReport["backup"]>) {
-  const where = listed(places ?? [path], 5);
-  const proven = proof === undefined ? (problem ?? "not proven") : `proven by ${proof}`;
-  return `${where}, ${(size / 1_000_000).toFixed(1)} MB, ${proven}`;
+}: Omit<UpgradeBackup, "beforeUpgrade">): string {
+  if (size === undefined) return `${path} (recorded on the Lease, without details)`;
+  const verified = proof === undefined ? (problem ?? "not verified") : `verified (${proof})`;
+  return `${listed(places ?? [path], 5)}, ${(size / 1_000_000).toFixed(1)} MB, ${verified}`;
 }

@@ -1,3 +1,5 @@
+import { printable } from "../../provider/model/texts";
+
 /** Markup that this file has made. Everything else is text. */
 export class Html {
   constructor(readonly markup: string) {}
@@ -14,5 +16,9 @@ function markupOf(content: Content): string {
   if (content === undefined) return "";
   if (content instanceof Html) return content.markup;
   if (typeof content === "object") return content.map(markupOf).join("");
-  return String(content).replace(/[&<>"']/g, (letter) => `&#${letter.charCodeAt(0)};`);
+  // A bidirectional control would reorder the text around it, also in the title.
+  return printable(String(content), { multiline: true }).replace(
+    /[&<>"']/g,
+    (letter) => `&#${letter.charCodeAt(0)};`,
+  );
 }

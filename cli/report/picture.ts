@@ -21,10 +21,13 @@ export interface Bar extends Pick<Stretch, "does" | "why"> {
 /** The cluster first, then its nodes in their turn, also those that nothing was done to, then the workloads that paused. */
 export function pictureOf(report: Pick<UpgradeReport, "runs" | "tracks" | "nodes">): Picture {
   const spans = spansOf(report);
-  const drawn = (at: number): number =>
-    spans.reduce((sum, { from, until }) => sum + Math.min(Math.max(at - from, 0), until - from), 0);
+  const drawn = (at: number): number => {
+    const span = spans[lastAtOrBefore(spans, at)];
+    return span === undefined ? 0 : span.offset + Math.min(at - span.from, span.length);
+  };
+  const tracks = new Map(report.tracks.map((track) => [`${track.of} ${track.name}`, track]));
   const rowOf = (of: Track["of"], name: string): Row => {
-    const track = report.tracks.find((each) => each.of === of && each.name === name);
+    const track = tracks.get(`${of} ${name}`);
     const bars = (track?.stretches ?? []).map(({ does, why, from, until = from }) => ({
       ...{ does, from: drawn(Date.parse(from)), until: drawn(Date.parse(until)) },
       ...(why !== undefined && { why }),
@@ -34,7 +37,7 @@ export function pictureOf(report: Pick<UpgradeReport, "runs" | "tracks" | "nodes
   const beginningOf = ({ bars }: Row): number => bars[0]?.from ?? Infinity;
   const paused = report.tracks.filter(({ of }) => of === "workload");
   return {
-    length: spans.reduce((sum, { from, until }) => sum + until - from, 0),
+    length: spans.reduce((sum, { length }) => sum + length, 0),
     rows: [
       rowOf("cluster", ""),
       ...report.nodes
@@ -42,26 +45,49 @@ export function pictureOf(report: Pick<UpgradeReport, "runs" | "tracks" | "nodes
         .toSorted((left, right) => (beginningOf(left) < beginningOf(right) ? -1 : 1)),
       ...paused.map(({ name }) => rowOf("workload", name)),
     ],
-    seams: spans.slice(1).map(({ from }) => drawn(from)),
+    seams: spans.slice(1).map(({ offset }) => offset),
   };
 }
 
+/** The time during which a run was active. */
 interface Span {
+  /** Milliseconds since 1970. */
   readonly from: number;
-  readonly until: number;
+  length: number;
+  /** The length of all earlier runs. */
+  offset: number;
 }
 
-/** When a run was at work. One that was killed ends with the last that it has told. */
+/** A killed run ends with the last event that it recorded. */
 function spansOf({ runs, tracks }: Pick<UpgradeReport, "runs" | "tracks">): readonly Span[] {
-  const told = tracks
-    .flatMap(({ stretches }) => stretches)
-    .flatMap(({ from, until = from }) => [Date.parse(from), Date.parse(until)]);
-  return runs.map(({ began, ended }, index) => {
+  const spans = runs.map(({ began, ended = began }) => {
     const from = Date.parse(began);
-    const next = Date.parse(runs[index + 1]?.began ?? "9999-12-31");
-    const last = told.filter((at) => at >= from && at < next);
-    return { from, until: ended === undefined ? Math.max(from, ...last) : Date.parse(ended) };
+    return { from, length: Math.max(0, Date.parse(ended) - from), offset: 0 };
   });
+  for (const { from, until = from } of tracks.flatMap(({ stretches }) => stretches))
+    for (const at of [Date.parse(from), Date.parse(until)]) {
+      const index = lastAtOrBefore(spans, at);
+      const span = spans[index];
+      if (span !== undefined && runs[index]?.ended === undefined)
+        span.length = Math.max(span.length, at - span.from);
+    }
+  let offset = 0;
+  for (const span of spans) {
+    span.offset = offset;
+    offset += span.length;
+  }
+  return spans;
+}
+
+/** Index of the last span that began by then, or -1. A binary search: a CI job may retry thousands of times. */
+function lastAtOrBefore(spans: readonly Span[], at: number): number {
+  let [low, high] = [0, spans.length];
+  while (low < high) {
+    const middle = (low + high) >> 1;
+    if ((spans[middle]?.from ?? 0) <= at) low = middle + 1;
+    else high = middle;
+  }
+  return low - 1;
 }
 
 /** How long somebody did this, in milliseconds. */
@@ -78,7 +104,7 @@ export const letters: Readonly<Record<string, string>> = {
   installs: "▒",
   reboots: "█",
   settles: "─",
-  pauses: "█",
+  pauses: "×",
 };
 
 /** A row as letters. What is shorter than a letter is drawn all the same. */

@@ -138,13 +138,15 @@ export async function rehearsalOf(
   return isSame ? report : undefined;
 }
 
-/** The most recent report, the first among equals. State and directory can each be behind the other. */
-export function latestOf(reports: readonly UpgradeReport[]): UpgradeReport | undefined {
-  const timeOf = ({ runs }: UpgradeReport): number => {
-    const last = runs.at(-1);
+/** Sorted by when each was last written; equals keep their order. State and directory can each be behind the other. */
+export function newestFirst<Item extends { readonly report: UpgradeReport }>(
+  items: readonly Item[],
+): readonly Item[] {
+  const timeOf = ({ report }: Item): number => {
+    const last = report.runs.at(-1);
     return Date.parse(last?.ended ?? last?.began ?? "");
   };
-  return reports.toSorted((left, right) => timeOf(right) - timeOf(left))[0];
+  return items.toSorted((left, right) => timeOf(right) - timeOf(left));
 }
 
 /** The runs, with the error of each resumed one reduced to one line: its advice has been followed. */

@@ -11,6 +11,14 @@ describe("parseManifest", () => {
     assert.deepEqual(parseManifest(manifestText(uncounted)), uncounted);
     const sealed = buildManifest({ encryption: "age", sealedTo: "ab".repeat(32) });
     assert.deepEqual(parseManifest(manifestText(sealed)), sealed);
+    const highestVersions = { talos: "1.13.0", kubernetes: "1.35.1" };
+    const mixed = buildManifest({ highestVersions, upgrade: "resumed" });
+    assert.deepEqual(parseManifest(manifestText(mixed)), mixed);
+  });
+
+  it("ignores a label of a later release", () => {
+    const text = manifestText(buildManifest({ upgrade: "before" })).replace('"before"', '"after"');
+    assert.deepEqual(parseManifest(text), buildManifest());
   });
 
   it("takes nothing else for a manifest", () => {

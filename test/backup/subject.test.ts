@@ -10,6 +10,8 @@ describe("backupSubjectOf", () => {
     const nodes = [{ ...first, talosVersion: "1.11.9", kubeletVersion: "1.33.9" }, ...others];
     const subject = backupSubjectOf({ ...snapshot, nodes });
     assert.deepEqual(subject.versions, { talos: "1.11.9", kubernetes: "1.33.9" });
+    assert.deepEqual(subject.highestVersions, { talos: "1.12.0", kubernetes: "1.34.1" });
+    assert.equal(backupSubjectOf(snapshot).highestVersions, undefined);
     assert.equal(subject.clusterUid, snapshot.clusterUid);
     assert.equal(subject.etcd, snapshot.etcd);
     assert.equal(subject.nodes.length, nodes.length);

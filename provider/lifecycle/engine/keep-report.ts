@@ -13,7 +13,7 @@ import { toLiveState } from "../../observe/summary";
 import type { Reporter } from "../../ports";
 import { reportPath } from "../../record/cluster-files";
 import { holderOf } from "../../record/lease";
-import { isDone, latestOf, reportFiles, withoutStaleAdvice } from "../../record/report";
+import { isDone, newestFirst, reportFiles, withoutStaleAdvice } from "../../record/report";
 import { followRun, type Timeline, timeText } from "../../record/timeline";
 import { earlierBackups, type UnfinishedRun, withBackup } from "../../record/upgrade-backups";
 import type { RunResult } from "../../run/run-result";
@@ -141,8 +141,8 @@ async function unfinishedReport(
   const onDisk = await newestFile(request.backupDirectory, files, clusterUid).catch(
     () => undefined,
   );
-  const inState = stored?.clusterUid === clusterUid ? stored : undefined;
-  const report = latestOf([onDisk?.report ?? [], inState ?? []].flat());
+  const inState = stored?.clusterUid === clusterUid ? { report: stored } : [];
+  const report = newestFirst([onDisk ?? [], inState].flat())[0]?.report;
   if (report === undefined || isDone(report)) return undefined;
   const isSameUpgrade = onDisk?.report.runs[0]?.began === report.runs[0]?.began;
   return { report, path: isSameUpgrade ? onDisk?.path : undefined };

@@ -209,6 +209,8 @@ describe("chooseExpired", () => {
     taken(index + 1, talos),
   );
   const broken = (days: number, talos?: string) => ({ ...taken(days, talos), isWhole: false });
+  const highestVersions = { talos: "1.13.0", kubernetes: "1.35.1" };
+  const mixed = stored("d1", { ...taken(1).manifest, highestVersions });
   const newest = { newest: 1 };
   const pairs = { newest: 1, perVersionPair: true };
   const cases: readonly [string, typeof five, Partial<Retention>, string, string[]?][] = [
@@ -218,6 +220,12 @@ describe("chooseExpired", () => {
     ["the newest, however old", five, { youngerThanMs: day / 2 }, "d2 d3 d4 d5"],
     ["young ones, which a new run may count on", hours, newest, `d${6 / 24} d${7 / 24}`],
     ["the newest of each version pair", ofPairs, pairs, "d3 d4"],
+    [
+      "the one from before an upgrade next to one with mixed versions",
+      [mixed, taken(2), taken(3)],
+      pairs,
+      "d3",
+    ],
     ["what an unfinished run needs", five, newest, "d2 d3 d4", ["d5", "d9"]],
     ["the last whole one", [broken(1), broken(2), taken(3), taken(4)], newest, "d2 d4"],
     [

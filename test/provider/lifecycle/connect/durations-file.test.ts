@@ -7,6 +7,7 @@ import {
   writeDurations,
 } from "../../../../provider/lifecycle/connect/durations-file";
 import { systemFiles } from "../../../../provider/system/files";
+import { oldClusterUid, oldFile, oldReportName } from "../../../promise/old-files";
 
 describe("the durations file", () => {
   let folder: string;
@@ -52,6 +53,57 @@ describe("the durations file", () => {
       kubernetesMs: 1_000,
     });
   });
+
+  it("keeps the values of two clusters that write at the same time", async () => {
+    const clusters = ["a", "b"].map((clusterUid) => ({ directory: folder, clusterUid }));
+    await Promise.all(
+      clusters.map((each, index) => writeDurations(each, { workerMs: index + 1 }, systemFiles)),
+    );
+    assert.deepEqual(await Promise.all(clusters.map((each) => readDurations(each, systemFiles))), [
+      { workerMs: 1 },
+      { workerMs: 2 },
+    ]);
+  });
+
+  const report = { [oldReportName]: oldFile("report-resumed") };
+  const manifest = { "demo-1.manifest.json": oldFile("manifest") };
+  const ofAnother = (text: string): string => text.replaceAll(oldClusterUid, "another");
+  for (const [title, others, counts] of [
+    ["its report", report, true],
+    ["its manifest", manifest, true],
+    ["nothing else", {}, false],
+    [
+      "only another cluster's report",
+      { [oldReportName]: ofAnother(oldFile("report-resumed")) },
+      false,
+    ],
+    [
+      "another cluster's report too",
+      { ...manifest, [oldReportName]: ofAnother(oldFile("report-resumed")) },
+      false,
+    ],
+    [
+      "another cluster's manifest too",
+      { ...report, "x.manifest.json": ofAnother(oldFile("manifest")) },
+      false,
+    ],
+    ["a damaged report too", { ...manifest, [oldReportName]: "{" }, false],
+  ] as const)
+    it(`${counts ? "uses" : "ignores"} the durations.json of 0.2.0 next to ${title}`, async () => {
+      for (const [name, text] of Object.entries({
+        ...others,
+        "durations.json": oldFile("durations"),
+      }))
+        writeFileSync(join(folder, name), text);
+      const location = { directory: folder, clusterUid: oldClusterUid };
+      const expected = counts ? (JSON.parse(oldFile("durations")) as object) : {};
+      assert.deepEqual(await readDurations(location, systemFiles), expected);
+      await writeDurations(location, { kubernetesMs: 5 }, systemFiles);
+      assert.deepEqual(await readDurations(location, systemFiles), {
+        ...expected,
+        kubernetesMs: 5,
+      });
+    });
 
   for (const damaged of ["", "{", "[]", "null", '{"workerMs":"soon"}', '{"workerMs":-1}']) {
     it(`takes ${JSON.stringify(damaged)} for nothing, and writes over it`, async () => {
