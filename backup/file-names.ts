@@ -18,7 +18,7 @@ export function backupName({ clusterName, revision, takenAt }: BackupName): stri
 /** Clusters that share a directory may also share a name. */
 export interface NamedCluster {
   readonly clusterName: string;
-  readonly clusterUid?: string;
+  readonly clusterUid: string;
 }
 
 /**
@@ -30,7 +30,6 @@ export function workName(cluster: NamedCluster, nowMs: number): string {
 }
 
 function workPrefix({ clusterName, clusterUid }: NamedCluster): string {
-  if (clusterUid === undefined) return `${safeName(clusterName)}-`;
   return `${safeName(clusterName)}.${safeName(clusterUid).slice(0, 36)}-`;
 }
 

@@ -115,7 +115,7 @@ type ReadLocation =
 /** Reads the argument of a command. */
 export function readLocation(given: string | undefined, directory: string): ReadLocation {
   if (given === undefined || given === "") {
-    const reason = "is missing: write its path or URL";
+    const reason = "is missing: write its path or URL; list-backups shows them";
     return { kind: "mistakes", mistakes: [{ property: "the snapshot", reason }] };
   }
   const location = parseLocation(given, directory);

@@ -7,6 +7,7 @@ import { systemFiles } from "../../provider/system/files";
 import type { Answer, Command, Given, Prepared } from "../command-line/command";
 import type { Terminal } from "../command-line/terminal";
 import { anyVersions } from "../lease";
+import type { StackSource } from "../plan/find-stack";
 import { stackFlags } from "../plan/stack-flags";
 import type { ToldUpgrade } from "../report/describe-report";
 import type { FoundReport } from "../report/find-report";
@@ -30,6 +31,7 @@ export const reportCommand: Command = {
     ["report --page upgrade.html", "as an HTML page"],
     ["report state.json", "after pulumi stack export --file state.json, on any machine"],
   ],
+  exitCodes: "0 if the upgrade finished, 2 if it did not, 1 if there is no report or on failure.",
   prepare,
 };
 
@@ -42,32 +44,41 @@ async function prepare(given: Given, terminal: Terminal): Promise<Prepared> {
       answer: () => answerFrom(resolvePath(directory, file), given, terminal),
     };
   const folder = given.texts.get("directory");
-  if (folder !== undefined)
+  const namesStack = given.texts.has("stack") || given.texts.has("stack-file");
+  if (folder !== undefined && !namesStack)
     return {
       kind: "ready",
-      answer: () => answerIn(resolvePath(directory, folder), given, terminal),
+      answer: () => answerIn({ directory: resolvePath(directory, folder) }, given, terminal),
     };
-  // Loaded only here, because it takes the schema of all arguments.
-  const { readRequest } = await import("../plan/plan-request.js");
-  const read = await readRequest(given, {
+  // Loaded only here, because they take the schema of all arguments.
+  const { findStack } = await import("../plan/find-stack.js");
+  const { readRequestFrom } = await import("../plan/plan-request.js");
+  const place = {
     ...terminal,
     files: systemFiles,
     isStackWanted: true,
-    settings: ["backup"],
-    // No cluster is asked.
+    settings: folder === undefined ? ["backup"] : [],
+    // No cluster is contacted.
     defaults: { ...anyVersions, talosconfig: "none" },
-  });
+  };
+  const source = await findStack(given, place);
+  const read = await readRequestFrom(source, given, place);
   if (read.kind === "mistakes") return read;
-  const { backupDirectory } = read.request;
-  return { kind: "ready", answer: () => answerIn(backupDirectory, given, terminal) };
+  const backups =
+    folder === undefined ? read.request.backupDirectory : resolvePath(directory, folder);
+  return { kind: "ready", answer: () => answerIn({ directory: backups, source }, given, terminal) };
 }
 
-async function answerIn(directory: string, given: Given, terminal: Terminal): Promise<Answer> {
+async function answerIn(
+  { directory, source }: { readonly directory: string; readonly source?: StackSource | undefined },
+  given: Given,
+  terminal: Terminal,
+): Promise<Answer> {
   // Loaded only here, because they take a schema.
   const { rehearsalOf } = await import("../../provider/record/report.js");
   const { findReports } = await import("../report/find-report.js");
   const { readStack } = await import("../report/read-stack.js");
-  const wanted = await readStack(given, terminal);
+  const wanted = await readStack(source, given, terminal);
   if (wanted.kind === "empty") return refused("The stack has no resources, so it has no report.");
   const stack = wanted.kind === "stack" ? wanted.stack : undefined;
   const isInProject = wanted.kind === "stack" && isInside(wanted.projectDirectory, directory);

@@ -6,11 +6,10 @@ import { type ClusterDirectory, rehearsalPath } from "../../provider/record/clus
 
 /** Stores a simulated report next to the backups, for `report` to compare with. A failure to write is ignored. */
 export async function keepRehearsal(
-  location: ClusterDirectory | string,
+  location: ClusterDirectory,
   report: UpgradeReport,
   files: Files,
 ): Promise<void> {
-  if (typeof location === "string") return;
   // The simulated cluster has a UID of its own.
   const text = JSON.stringify({ ...report, clusterUid: location.clusterUid });
   try {

@@ -109,16 +109,21 @@ async function readReportFile(
   }
 }
 
-/** The cluster's newest report in a directory. Throws if the directory cannot be listed. */
-export async function newestReport(
+/** The cluster's newest report in a directory, with its path. Throws if the directory cannot be listed. */
+export async function newestReportFile(
   directory: string,
   files: Pick<Files, "list" | "readText">,
-  clusterUid?: string,
-): Promise<UpgradeReport | undefined> {
-  for await (const { report } of reportFiles(directory, files, clusterUid))
-    if (report !== undefined && (clusterUid ?? report.clusterUid) === report.clusterUid)
-      return report;
+  clusterUid: string,
+): Promise<{ readonly path: string; readonly report: UpgradeReport } | undefined> {
+  for await (const { path, report } of reportFiles(directory, files, clusterUid))
+    if (report?.clusterUid === clusterUid) return { path, report };
   return undefined;
+}
+
+export async function newestReport(
+  ...search: Parameters<typeof newestReportFile>
+): Promise<UpgradeReport | undefined> {
+  return (await newestReportFile(...search))?.report;
 }
 
 /**

@@ -13,7 +13,7 @@ import { toLiveState } from "../../observe/summary";
 import type { Reporter } from "../../ports";
 import { reportPath } from "../../record/cluster-files";
 import { holderOf } from "../../record/lease";
-import { isDone, newestFirst, reportFiles, withoutStaleAdvice } from "../../record/report";
+import { isDone, newestFirst, newestReportFile, withoutStaleAdvice } from "../../record/report";
 import { followRun, type Timeline, timeText } from "../../record/timeline";
 import { earlierBackups, type UnfinishedRun, withBackup } from "../../record/upgrade-backups";
 import type { RunResult } from "../../run/run-result";
@@ -138,7 +138,7 @@ async function unfinishedReport(
   { request, snapshot: { clusterUid }, stored }: ReportedUpgrade,
   files: Joints["files"],
 ): Promise<ResumedReport | undefined> {
-  const onDisk = await newestFile(request.backupDirectory, files, clusterUid).catch(
+  const onDisk = await newestReportFile(request.backupDirectory, files, clusterUid).catch(
     () => undefined,
   );
   const inState = stored?.clusterUid === clusterUid ? { report: stored } : [];
@@ -146,16 +146,6 @@ async function unfinishedReport(
   if (report === undefined || isDone(report)) return undefined;
   const isSameUpgrade = onDisk?.report.runs[0]?.began === report.runs[0]?.began;
   return { report, path: isSameUpgrade ? onDisk?.path : undefined };
-}
-
-async function newestFile(
-  directory: string,
-  files: Joints["files"],
-  clusterUid: string,
-): Promise<ResumedReport | undefined> {
-  for await (const { path, report } of reportFiles(directory, files, clusterUid))
-    if (report?.clusterUid === clusterUid) return { path, report };
-  return undefined;
 }
 
 /** What a killed run was writing: nobody else writes this report while we hold the lease. */

@@ -16,6 +16,7 @@ import { buildReport } from "./build-report";
 /** The stack `prod` is selected. No stack has settings, so no cluster can be reached. */
 const pulumi = `#!/bin/sh
 [ "$1" = config ] && echo '{}' && exit
+[ "$2" = --show-name ] && echo prod && exit
 stack=prod
 while [ $# -gt 0 ]; do [ "$1" = --stack ] && stack=$2; shift; done
 cat "$stack.state.json"
