@@ -1,9 +1,11 @@
 import type { Finding } from "../model/plan";
 import { extensionsWithout, ownRepositories } from "../model/images";
 import type { KubernetesImages } from "../model/node";
-import type { Version } from "../model/version";
+import type { SupportMatrix } from "../model/releases";
+import { isOlder, type Version } from "../model/version";
 import { askSchematicChanges, schematicExtensions } from "./ask-schematic-changes";
 import {
+  asIntermediate,
   droppedDigests,
   extensionMissing,
   imageMissing,
@@ -14,10 +16,20 @@ import {
   patchNewer,
   schematicNew,
   schematicUnknown,
+  versionBroken,
   versionMissing,
 } from "./image-findings";
 import { type PlannedImage, plannedImages, type ReleaseQuestion } from "./planned-images";
 import { type Asked, type ImagePorts, type Outcome, type Questions, questionsTo } from "./ask";
+
+interface ReleaseCheck extends ReleaseQuestion {
+  /** Requests that were made while planning, and are not repeated. */
+  readonly questions?: Questions | undefined;
+  /** The release data, for suggestions. */
+  readonly matrix?: SupportMatrix;
+  /** Whether a Talos version may be suggested. By default, every stable one. */
+  readonly isGood?: (version: Version) => boolean;
+}
 
 /**
  * Asks registries and factories whether all that the plan installs exists, and tells which extensions come and go
@@ -25,14 +37,14 @@ import { type Asked, type ImagePorts, type Outcome, type Questions, questionsTo 
  * time.
  */
 export async function askReleases(
-  question: ReleaseQuestion,
+  question: ReleaseCheck,
   ports: ImagePorts,
 ): Promise<readonly Finding[]> {
-  const questions = questionsTo(ports);
+  const { questions = questionsTo(ports) } = question;
   const images = plannedImages(question);
   const asked = await Promise.all([
     ...images.map((image) => askImage(image, question, questions)),
-    ...images.slice(-1).map((image) => askPatches(image, questions)),
+    ...images.slice(-1).map((image) => askPatches(image, question, questions)),
     askKubernetes(question, questions),
     askSchematicChanges(images, question.request, questions),
   ]);
@@ -44,7 +56,7 @@ export async function askReleases(
 /** A registry is not asked for an image of which the factory has said why it cannot be there yet, or ever. */
 async function askImage(
   image: PlannedImage,
-  question: ReleaseQuestion,
+  question: ReleaseCheck,
   questions: Questions,
 ): Promise<Asked> {
   const factory = await askFactory(image, question, questions);
@@ -62,9 +74,10 @@ const nothing: Asked = { findings: [], unknown: [] };
 
 async function askFactory(
   image: PlannedImage,
-  { request }: ReleaseQuestion,
+  question: ReleaseCheck,
   questions: Questions,
 ): Promise<Asked> {
+  const { request } = question;
   const { built, version } = image;
   if (built?.factory === undefined) return nothing;
   const { factory, schematic: id } = built;
@@ -74,7 +87,11 @@ async function askFactory(
     questions.extensions(factory, version),
   ]);
   if (versions.kind === "answer" && !versions.value.listed.includes(version)) {
-    return { findings: [versionMissing(factory, version, versions.value.listed)], unknown: [] };
+    const { listed, broken } = versions.value;
+    const describe = broken.includes(version) ? versionBroken : versionMissing;
+    const isRequested = version === question.plan.hops.findLast(({ kind }) => kind === "talos")?.to;
+    const finding = describe(factory, version, goodOnes(listed, question));
+    return { findings: [isRequested ? finding : asIntermediate(finding, version)], unknown: [] };
   }
   const reasons = [versions, schematic, extensions].flatMap(reasonOf);
   const unknown = [...new Set(reasons)].map((reason) => ({ what: `Talos ${version}`, reason }));
@@ -92,12 +109,25 @@ async function askFactory(
 }
 
 /** The last image is that of the requested version. */
-async function askPatches({ version, built }: PlannedImage, questions: Questions): Promise<Asked> {
+async function askPatches(
+  { version, built }: PlannedImage,
+  question: ReleaseCheck,
+  questions: Questions,
+): Promise<Asked> {
   if (built?.factory === undefined) return nothing;
   const versions = await questions.versions(built.factory);
   if (versions.kind === "unknown" || !versions.value.listed.includes(version)) return nothing;
-  const newest = newestPatch(version, versions.value.listed) ?? version;
-  return newest === version ? nothing : { findings: [patchNewer(version, newest)], unknown: [] };
+  const newest = newestPatch(version, goodOnes(versions.value.listed, question)) ?? version;
+  return !isOlder(version, newest)
+    ? nothing
+    : { findings: [patchNewer(version, newest)], unknown: [] };
+}
+
+function goodOnes(
+  versions: readonly Version[],
+  { isGood }: Pick<ReleaseCheck, "isGood">,
+): readonly Version[] {
+  return versions.filter(isGood ?? ((version) => !version.includes("-")));
 }
 
 function reasonOf(outcome: Outcome<unknown>): string[] {
@@ -139,13 +169,17 @@ function imagesOf(version: Version, own: KubernetesImages): readonly string[] {
 
 /** Whether the images of each hop's Kubernetes are there. */
 export async function askKubernetes(
-  { plan, snapshot }: Pick<ReleaseQuestion, "plan" | "snapshot">,
+  { plan, snapshot, matrix }: Pick<ReleaseCheck, "plan" | "snapshot" | "matrix">,
   questions: Questions,
 ): Promise<Asked> {
   const hops = plan.hops.filter(({ kind }) => kind === "kubernetes");
   const versions = [...new Set(hops.map(({ to }) => to))];
   const own = ownRepositories(snapshot.nodes);
-  const asked = await Promise.all(versions.map((version) => askVersion(version, own, questions)));
+  const known = (matrix?.kubernetes ?? []).map(({ latest }) => latest);
+  const released = goodOnes(known, {});
+  const asked = await Promise.all(
+    versions.map((version) => askVersion(version, { own, released }, questions)),
+  );
   return {
     findings: asked.flatMap(({ findings }) => findings),
     unknown: asked.flatMap(({ unknown }) => unknown),
@@ -154,7 +188,7 @@ export async function askKubernetes(
 
 async function askVersion(
   version: Version,
-  own: KubernetesImages,
+  { own, released }: { readonly own: KubernetesImages; readonly released: readonly Version[] },
   questions: Questions,
 ): Promise<Asked> {
   const answers = await Promise.all(
@@ -170,7 +204,7 @@ async function askVersion(
   const [ofOwn, stock] = [missing.filter(isOwn), missing.filter((image) => !isOwn(image))];
   return {
     findings: [
-      ...(stock.length === 0 ? [] : [kubernetesMissing(version, stock)]),
+      ...(stock.length === 0 ? [] : [kubernetesMissing(version, stock, released)]),
       ...(ofOwn.length === 0 ? [] : [ownImagesMissing(version, ofOwn)]),
     ],
     unknown: answers.flatMap(({ image, exists }) =>

@@ -34,7 +34,28 @@ export function versionMissing(
     remedy:
       newest === undefined
         ? `Request a Talos version that https://${factory}/versions lists.`
-        : `Write talosVersion: "${newest}", the newest ${minorOf(version)} that it has: ${configSetCommand("talosVersion", newest)}.`,
+        : `Write talosVersion: "${newest}", the newest good ${minorOf(version)} that it has: ${configSetCommand("talosVersion", newest)}.`,
+  };
+}
+
+export function versionBroken(
+  factory: string,
+  version: Version,
+  known: readonly Version[],
+): Finding {
+  return {
+    ...versionMissing(factory, version, known),
+    code: "talos-version-broken",
+    message: `The factory ${factory} marks Talos ${version} as broken and does not build it.`,
+  };
+}
+
+/** The same finding for a version that the plan only passes through, so that talosVersion is not what to change. */
+export function asIntermediate(finding: Finding, version: Version): Finding {
+  const minor = minorOf(version);
+  return {
+    ...finding,
+    remedy: `The upgrade passes through Talos ${minor}. If your supportMatrix file names ${minor}, set its latest to a patch that the factory lists. Otherwise add a patch of ${minor} to the factory.`,
   };
 }
 
@@ -106,13 +127,21 @@ export function overlayLost(loss: {
   };
 }
 
-export function kubernetesMissing(version: Version, images: readonly string[]): Finding {
+export function kubernetesMissing(
+  version: Version,
+  images: readonly string[],
+  released: readonly Version[] = [],
+): Finding {
+  const newest = newestPatch(version, released) ?? version;
   return {
     code: "kubernetes-version-missing",
     severity: "blocker",
     node: undefined,
     message: `Kubernetes ${version} does not exist: there is no ${listed(images)}.`,
-    remedy: "Write a released kubernetesVersion.",
+    remedy:
+      newest === version
+        ? "Write a released kubernetesVersion."
+        : `Write kubernetesVersion: "${newest}", the newest known patch of ${minorOf(version)}: ${configSetCommand("kubernetesVersion", newest)}.`,
   };
 }
 

@@ -1,5 +1,6 @@
 import { isAbsolute } from "node:path";
 import { type Fields, fieldsOf, parseJson } from "../model/fields";
+import { parseVersion, type Version } from "../model/version";
 import { type Holder, holderIdentity, holderOf, lineOf } from "./lease";
 
 /**
@@ -13,10 +14,11 @@ const longestMark = 8_192;
 const longestPath = 4_096;
 const mostBackups = 16;
 const mostUnread = 4;
+const mostPatches = 16;
 
 /**
  * What a run was doing, as far as neither the cluster nor Pulumi's state would tell it once the run is gone. It stands
- * on the lease, and can only hold a later plan back.
+ * on the lease. It can hold a later plan back and keep its patches, and nothing else.
  */
 export interface LeaseRecord {
   /** UID of the cluster's namespace `kube-system`. */
@@ -40,6 +42,8 @@ export interface LeaseRecord {
   /** A clause for each earlier record that could not be read and was written over. At most 4 are kept. */
   readonly unread: readonly string[];
   readonly nodes: readonly MarkedNode[];
+  /** The Talos patches of its intermediate hops, which a resumed run keeps. Absent if there are none. */
+  readonly patches?: readonly Version[];
 }
 
 /**
@@ -97,6 +101,7 @@ export function parseRecord(text: string | undefined): LeaseRecord | undefined {
   const startedAt = timeOf(told["startedAt"]);
   if (told["version"] !== 1 || clusterUid === undefined || startedAt === undefined)
     return undefined;
+  const patches = textsOf(told["patches"], mostPatches).flatMap((each) => parseVersion(each) ?? []);
   return {
     clusterUid,
     run: runOf(fieldsOf(told["run"])),
@@ -108,12 +113,13 @@ export function parseRecord(text: string | undefined): LeaseRecord | undefined {
     neededBackups: textsOf(told["neededBackups"], mostBackups),
     unread: textsOf(told["unread"], mostUnread),
     nodes: nodesOf(told["nodes"]),
+    ...(patches.length === 0 ? {} : { patches }),
   };
 }
 
 function render(record: LeaseRecord): string {
   const { clusterUid, run, startedAt, hasEndedWell, areHooksOpen } = record;
-  const { step, backup, neededBackups, unread, nodes } = record;
+  const { step, backup, neededBackups, unread, nodes, patches = [] } = record;
   const { who, host, stack, processId, runId } = run;
   const cut = (text: string): string => text.slice(0, longestName);
   const told = {
@@ -128,6 +134,7 @@ function render(record: LeaseRecord): string {
     neededBackups: neededBackups.slice(0, mostBackups).map(cut),
     unread: unread.slice(0, mostUnread).map(cut),
     nodes: nodes.map((node) => ({ ...node, since: timeText(node.since) })),
+    patches: patches.length === 0 ? undefined : patches.slice(0, mostPatches).map(cut),
   };
   return JSON.stringify(told);
 }

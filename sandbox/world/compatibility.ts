@@ -17,6 +17,8 @@ const table: Readonly<Record<string, { host: [number, number]; kubernetes: [numb
   "1.12": { host: [10, 14], kubernetes: [30, 36] },
   "1.13": { host: [11, 15], kubernetes: [31, 37] },
   "1.14": { host: [12, 16], kubernetes: [32, 38] },
+  // main at ad88231
+  "1.15": { host: [13, 17], kubernetes: [33, 39] },
 };
 
 function rangesOf(version: string, added: AddedReleases): (typeof table)[string] | undefined {

@@ -10,6 +10,7 @@ import { toUpgradeError } from "../../run/run-result";
 import { stopError } from "../../run/stopping";
 import { type EarlierRuns, observeAfterRuns } from "../../record/earlier-runs";
 import type { Joints, OpenCluster } from "../joints";
+import { type PatchChoice, type PatchDependencies, runPatches } from "./choose-patches";
 import { isRefusedForUnrest, mayBeAtWork } from "./explain-unrest";
 import { planFor } from "./preview";
 import type { StoredState } from "./outputs";
@@ -21,7 +22,7 @@ interface Planning extends Bystander {
 }
 
 /** What a run knows when it begins. */
-interface Outlook {
+interface Outlook extends Pick<PatchChoice, "matrix" | "patches"> {
   readonly snapshot: ClusterSnapshot;
   readonly earlier: EarlierRuns;
   /** Undefined also where state tells of another cluster. */
@@ -29,7 +30,7 @@ interface Outlook {
   readonly planned: Planned;
 }
 
-type Means = Pick<Joints, "clock" | "leaseClock" | "files">;
+type Means = Pick<Joints, "clock" | "leaseClock"> & PatchDependencies;
 
 /**
  * Observes and plans. Where the plan is refused for what another run's work brings about, that run comes first: it is
@@ -57,7 +58,8 @@ function isRestless(error: unknown): boolean {
   return error instanceof UpgradeError && error.code === "LEASE_TAKEOVER_UNSAFE";
 }
 
-async function observeAndPlan(planning: Planning, { files }: Means): Promise<Outlook> {
+async function observeAndPlan(planning: Planning, joints: Means): Promise<Outlook> {
+  const { files } = joints;
   const { request, cluster } = planning;
   const { leases, journals } = cluster;
   const { snapshot, earlier } = await observeAfterRuns(request, { leases, journals, files }, () =>
@@ -68,8 +70,12 @@ async function observeAndPlan(planning: Planning, { files }: Means): Promise<Out
   const stored = ofCluster(liveUid, planning.stored);
   const areHooksLeft = earlier.records.some(({ areHooksOpen }) => areHooksOpen);
   const left = { stored: stored?.fallbacks, recorded: earlier.nodes, areHooksLeft };
-  const planned = await planFor(snapshot, request, { files, ...left });
-  return { snapshot, earlier, stored, planned };
+  const { matrix, patches } = await runPatches(
+    { snapshot, request, records: earlier.records },
+    joints,
+  );
+  const planned = await planFor(snapshot, request, { files, matrix, ...left });
+  return { snapshot, earlier, stored, planned, matrix, patches };
 }
 
 /** What is stored of another cluster, in whose place this one was built, says nothing of this one. */

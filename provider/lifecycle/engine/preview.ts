@@ -1,5 +1,6 @@
 import { createHash } from "node:crypto";
 import type { Finding, Planned } from "../../model/plan";
+import type { SupportMatrix } from "../../model/releases";
 import type { Request } from "../../model/request";
 import type { ClusterSnapshot } from "../../model/snapshot";
 import { type Candidate, talosVersionIn } from "../../observe/find-candidates";
@@ -13,12 +14,15 @@ import { observeAfterRuns } from "../../record/earlier-runs";
 import { type FallbackSources, standingFallbacks } from "../../record/fallbacks";
 import type { MarkedNode } from "../../record/lease-record";
 import type { Joints, OpenCluster } from "../joints";
+import { previewPatches } from "./choose-patches";
 import { explainUnrest } from "./explain-unrest";
 
 /** The live cluster, what is pending on it, and what a rehearsal of that found. */
 export interface Preview {
   readonly snapshot: ClusterSnapshot;
   readonly planned: Planned;
+  /** The release data that it was planned with, including the chosen patches. */
+  readonly matrix?: SupportMatrix;
   /** Nodes in the records of runs. */
   readonly recorded: readonly MarkedNode[];
   readonly findings: readonly Finding[];
@@ -54,26 +58,21 @@ async function previewOn(cluster: OpenCluster, request: Request, joints: Joints)
     cluster.observe(onCandidates),
   );
   const recorded = earlier.nodes;
+  const choice = await previewPatches({ snapshot, request, records: earlier.records }, joints);
+  const { matrix, questions } = choice;
   const planned = await planFor(snapshot, request, {
-    ...{ files, recorded },
+    ...{ files, recorded, matrix },
     areHooksLeft: earlier.records.some(({ areHooksOpen }) => areHooksOpen),
   });
   const { plan } = planned;
   const ignored = await judgeProfileSchematic(request, snapshot.nodes, files);
   // A plan that moves nothing on the cluster needs no rehearsal.
-  if (plan.hops.length === 0) return { snapshot, planned, recorded, findings: ignored };
+  if (plan.hops.length === 0) return { snapshot, planned, matrix, recorded, findings: ignored };
   const inspection = { ...cluster.inspection, talos: volumes.talos };
   const rehearsed = { ...cluster, inspection };
-  const matrix = await readMatrix(request.supportMatrix, files);
-  const findings = await joints.rehearse({
-    cluster: rehearsed,
-    snapshot,
-    plan,
-    request,
-    matrix,
-    ahead,
-  });
-  return { snapshot, planned, recorded, findings: [...findings, ...ignored] };
+  const rehearsal = { cluster: rehearsed, snapshot, plan, request, matrix, ahead, questions };
+  const findings = [...(await joints.rehearse(rehearsal)), ...choice.findings, ...ignored];
+  return { snapshot, planned, matrix, recorded, findings };
 }
 
 /** As its Node tells it: an expectation, and no verdict. */
@@ -97,7 +96,7 @@ function runsOtherTalos({ osImage }: KubernetesNodeFacts, { talosVersion }: Requ
 }
 
 /** What earlier runs have left in state and records. */
-type Left = FallbackSources & Pick<PlanContext, "areHooksLeft">;
+type Left = FallbackSources & Pick<PlanContext, "areHooksLeft" | "matrix">;
 
 /**
  * What is pending between cluster, files, earlier runs and request. Throws PROFILE_UNUSABLE,
@@ -106,10 +105,14 @@ type Left = FallbackSources & Pick<PlanContext, "areHooksLeft">;
 export async function planFor(
   snapshot: ClusterSnapshot,
   request: Request,
-  { files, areHooksLeft = false, ...sources }: Pick<Joints, "files"> & Left,
+  { files, areHooksLeft = false, matrix, ...sources }: Pick<Joints, "files"> & Left,
 ): Promise<Planned> {
   const fallbacks = standingFallbacks(snapshot, sources);
-  const context = { ...(await planContext(request, snapshot, files)), fallbacks, areHooksLeft };
+  const context = {
+    ...(await planContext(request, snapshot, files, matrix)),
+    fallbacks,
+    areHooksLeft,
+  };
   return makePlan(snapshot, request, context);
 }
 
@@ -181,11 +184,12 @@ export async function planContext(
   request: Request,
   { clusterUid }: Pick<ClusterSnapshot, "clusterUid">,
   files: Pick<Files, "list" | "readText">,
+  chosen?: SupportMatrix,
 ): Promise<PlanContext> {
   const { profile, supportMatrix, backupDirectory } = request;
   return {
     ...(profile === undefined ? {} : { profile: await readProfileVersions(profile, files) }),
-    matrix: await readMatrix(supportMatrix, files),
+    matrix: chosen ?? (await readMatrix(supportMatrix, files)),
     durations: await readDurations({ directory: backupDirectory, clusterUid }, files),
   };
 }

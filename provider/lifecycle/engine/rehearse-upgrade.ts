@@ -6,8 +6,10 @@ import { previewChecks, previewPrograms } from "../../health-checks/preview-chec
 import type { ImagePorts } from "../../image-factory/ask";
 import { askReleases } from "../../image-factory/ask-releases";
 import type { Finding } from "../../model/plan";
+import type { Version } from "../../model/version";
 import { seenConfiguration } from "../../observe/configuration-reader";
 import { planDuration } from "../../plan/lines/estimate";
+import { isGoodPatch } from "../../plan/path/patches";
 import { type Clock, PortError, type Talosctl, timeOfDay } from "../../ports";
 import type { OwnPod } from "../../ports/inspection";
 import type { Outside } from "../../ports/outside";
@@ -41,9 +43,10 @@ export async function rehearseUpgrade(
 ): Promise<readonly Finding[]> {
   const { request, cluster } = rehearsal;
   const { outside } = means;
+  const isGood = (version: Version): boolean => isGoodPatch(rehearsal.matrix, version);
   const [onCluster, releases, ownChecks, programs, storage, advisories] = await Promise.all([
     rehearseWithTalosctl(rehearsal, means),
-    askReleases(rehearsal, means.images),
+    askReleases({ ...rehearsal, isGood }, means.images),
     previewChecks(request.healthChecks, { kubernetes: cluster.kubernetes, outside }),
     previewPrograms(request, outside),
     previewStorage({ ...rehearsal, now: timeOfDay(means.clock) }),

@@ -1,5 +1,6 @@
 import type { Request } from "../../model/request";
 import type { ClusterSnapshot } from "../../model/snapshot";
+import type { Version } from "../../model/version";
 import type { Clock, Ports, Reporter } from "../../ports";
 import type { Stopping } from "../../ports/outside";
 import type { LeasePorts } from "../../record/await-turn";
@@ -28,6 +29,8 @@ interface LoneRun {
   readonly cluster: Pick<OpenCluster, "leases" | "journals" | "observe">;
   readonly progress: Reporter;
   readonly stopping: Stopping;
+  /** The Talos patches of its intermediate hops. */
+  readonly patches?: readonly Version[];
 }
 
 /** What the work is given while the lease is ours. */
@@ -159,7 +162,10 @@ async function withRecord(
   return result;
 }
 
-function firstRecord({ snapshot, holder, earlier }: HeldRun, startedAt: number): LeaseRecord {
+function firstRecord(
+  { snapshot, holder, earlier, patches }: HeldRun,
+  startedAt: number,
+): LeaseRecord {
   return {
     clusterUid: snapshot.clusterUid,
     run: holder,
@@ -170,6 +176,7 @@ function firstRecord({ snapshot, holder, earlier }: HeldRun, startedAt: number):
     backup: undefined,
     neededBackups: toldBackups(earlier),
     unread: earlier.unread,
+    ...(patches && { patches }),
     nodes: earlier.nodes
       .filter((node) => isOpen(node, snapshot))
       .map((node) => ({ ...node, cordon: undefined })),
@@ -177,7 +184,13 @@ function firstRecord({ snapshot, holder, earlier }: HeldRun, startedAt: number):
 }
 
 function endedWell(record: LeaseRecord, nodes: LeaseRecord["nodes"]): LeaseRecord {
-  const nothing = { step: undefined, backup: undefined, neededBackups: [], unread: [] };
+  const nothing = {
+    step: undefined,
+    backup: undefined,
+    neededBackups: [],
+    unread: [],
+    patches: [],
+  };
   return { ...record, ...nothing, hasEndedWell: true, nodes };
 }
 

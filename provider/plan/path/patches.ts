@@ -1,3 +1,4 @@
+import semver from "semver";
 import type { Minor, SupportMatrix } from "../../model/releases";
 import { compareVersions, isInRange, minorOf, type Version } from "../../model/version";
 import { holdsWith, isPreRelease } from "../../releases/matrix";
@@ -30,6 +31,12 @@ export function patchesOf(minor: string, versions: readonly Version[]): readonly
   return [...new Set(versions)]
     .filter((version) => minorOf(version) === minor)
     .toSorted((left, right) => compareVersions(right, left));
+}
+
+/** A version and the patches before it, in no order. */
+export function withEarlierPatches(version: Version): readonly Version[] {
+  const patches = Array.from({ length: semver.patch(version) }, (_, patch) => patch);
+  return [...patches.map((patch) => `${minorOf(version)}.${patch}`), version];
 }
 
 /** The matrix in which hops that pass through these versions' minors end on these versions. */

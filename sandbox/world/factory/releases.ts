@@ -31,7 +31,9 @@ export function changeFactory(world: World, change: FactoryState): void {
 }
 
 /** The newest patch of each minor of siderolabs/talos in December 2026. */
-const builtInTalos = "1.7.7 1.8.4 1.9.6 1.10.9 1.11.6 1.12.12 1.13.14 1.14.8".split(" ");
+const builtInTalos = "1.7.7 1.8.4 1.9.6 1.10.9 1.11.6 1.12.12 1.13.14 1.14.8 1.15.0-beta.1".split(
+  " ",
+);
 
 const builtInReleases = withEarlierPatches(builtInTalos);
 

@@ -13,6 +13,7 @@ import {
   openStopping,
   type StopSource,
 } from "../../../provider/lifecycle/connect/provider-process";
+import { patchCache } from "../../../provider/lifecycle/connect/patch-cache";
 import { publishSchematic } from "../../../provider/image-factory/ask-schematic-changes";
 import type { Request } from "../../../provider/model/request";
 import { assertSameCluster } from "../../../provider/observe/identity";
@@ -161,6 +162,7 @@ function joinInMemory(
     assertCanHoldBackups: () => Promise.resolve(),
     missingMount: () => Promise.resolve(undefined),
     placeOf: (path) => Promise.resolve({ path, mode: 0o644 }),
+    ...{ images, patchCache: patchCache("/cache", { files, clock }) },
     publishSchematic: (question) => publishSchematic(question, images.factory),
     run: runUpgrade,
   };

@@ -1,0 +1,28 @@
+import type { SupportMatrix, TalosMinor } from "../../model/releases";
+import { minorDistance, minorOf } from "../../model/version";
+import { passingVersion } from "../../releases/matrix";
+import { findPath } from "./find-path";
+import type { PathRequest } from "./ground";
+
+/**
+ * The Talos minors in which a hop ends on the way to the requested one. Includes minors in between of which the
+ * matrix knows no stable release, since one may have appeared.
+ */
+export function intermediateMinors(
+  request: PathRequest,
+  matrix: SupportMatrix,
+): readonly TalosMinor[] {
+  const { talos } = request;
+  if (talos === undefined) return [];
+  const running = [
+    ...new Set(request.nodes.flatMap((node) => (node.isRequested ? node.talos : []))),
+  ];
+  if (running.every((version) => minorOf(version) === minorOf(talos))) return [];
+  const hops = findPath(request, matrix).hops.filter(({ kind }) => kind === "talos");
+  const passed = new Set(hops.flatMap(({ to }) => (to === talos ? [] : minorOf(to))));
+  const isBetween = ({ latest }: TalosMinor): boolean =>
+    minorDistance(latest, talos) > 0 && running.some((from) => minorDistance(from, latest) > 0);
+  return matrix.talos.filter(
+    (entry) => passed.has(entry.minor) || (passingVersion(entry) === undefined && isBetween(entry)),
+  );
+}
