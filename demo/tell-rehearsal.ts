@@ -36,7 +36,7 @@ export async function tellRehearsal(story: Story, stage: RealStage): Promise<num
     say(`\nHow will the upgrade to ${describeVersions(story.to)} go?`);
     const access = ["--stack-file", stack.configFile, "--talosconfig", sandbox.talosconfigPath];
     const rehearsal = join(folder, "rehearsal.html");
-    await command("rehearse", ...access, "--stories", "40", "--page", rehearsal);
+    await command("rehearse", ...access, "--page", rehearsal);
     await up();
     const report = join(folder, "report.html");
     const backups = ["--directory", join(folder, "backups")];

@@ -107,7 +107,16 @@ async function upgrade(story: Story, { stack, sandbox, say }: Scene): Promise<vo
 // Backups of earlier demos stay: we never delete one. The old state and the durations measured in the fast sandbox
 // go.
 async function clear(folder: string): Promise<void> {
-  for (const name of ["state", "home", "stack", "sandbox", join("backups", "durations.json")]) {
+  const stored = await readdir(backupsIn(folder)).catch(() => []);
+  const durations = stored.filter((name) => /^durations.*\.json$/.test(name));
+  const old = [
+    "state",
+    "home",
+    "stack",
+    "sandbox",
+    ...durations.map((name) => join("backups", name)),
+  ];
+  for (const name of old) {
     await rm(join(folder, name), { recursive: true, force: true });
   }
   await mkdir(folder, { recursive: true, mode: 0o700 });

@@ -27,6 +27,7 @@ import { readOwnPod } from "./lifecycle/connect/read-access";
 import { rehearseUpgrade } from "./lifecycle/engine/rehearse-upgrade";
 import { prepareTalosctl, withTalosctl } from "./lifecycle/connect/with-talosctl";
 import { countingSuspension, pacedClock, systemClock } from "./system/clock";
+import { withDetailedDiff } from "./system/detailed-diff";
 import {
   newHolder,
   ownVersion,
@@ -82,6 +83,7 @@ export const joints: Joints = {
   files,
   inputContext: readInputContext,
   openProgress: (urn) => openProgress({ urn }),
+  withDetailedDiff,
   openRunLog,
   openStopping: (request, reporter) => openStopping(request, { clock, reporter, source }),
   openCluster: (request) => openCluster(request, { clock, files }),

@@ -336,14 +336,15 @@ export function timeOfDay(clock: Pick<Clock, "now" | "timeOfDay">): number {
 export interface Reporter {
   /** A state change; transient in the terminal, one line each elsewhere. */
   status(line: string): void;
-  info(line: string): void;
+  /** `progress` marks a step that is of no interest once the run is over: it is left out of the final diagnostics. */
+  info(line: string, kind?: "progress"): void;
   warn(line: string): void;
   /** Receives every line that the program prints, for the log of the run. Without it, they are dropped. */
   detail?(line: string): void;
-  /** What a node does, where each has a place of its own: takes the lines about it in place of `status`. */
-  readonly row?: (node: string, line: string) => void;
   /** What the cluster, a node or a workload does from now on, for the picture of the run. */
   begins?(beginning: Beginning): void;
+  /** Names a wait from its start, until the returned function is called. Nothing is printed for a short one. */
+  waits?(wait: { readonly what: string; readonly node?: string | undefined }): () => void;
 }
 
 export interface FileFacts {

@@ -6,13 +6,16 @@ import type { SupportMatrix } from "../model/releases";
 import type { Request } from "../model/request";
 import type { ClusterSnapshot } from "../model/snapshot";
 import type { OnCandidates } from "../observe/observe";
+import type { RowName } from "../plan/lines/row-names";
 import type { Clock, Files, KubernetesApi, Reporter, TalosApi, Talosctl } from "../ports";
 import type { BackupStores, Restorations } from "../../backup/ports";
 import type { KubernetesInspection, TalosInspection } from "../ports/inspection";
 import type { Journals, Leases } from "../ports/leases";
 import type { Outside, Stopping } from "../ports/outside";
+import type { Activity } from "../record/activity";
 import type { Holder } from "../record/lease";
 import type { runUpgrade } from "../run/run";
+import type { ChangedInputs } from "../system/detailed-diff";
 import type { RunLog } from "../system/run-log";
 import type { VersionsAhead } from "../talosctl/find-talosctl";
 import type { FilePlace } from "./connect/profile-file";
@@ -60,6 +63,10 @@ export interface ClusterAccess {
 export interface Progress extends Reporter {
   /** How far the run is as a whole, which stands before each `status` from now on. */
   overview(text: string): void;
+  /** Gives each of these nodes a row, if the display has rows. */
+  addRows?(rows: ReadonlyMap<string, RowName>): void;
+  /** From now on shows this, with moving clocks, in place of each `status`. */
+  follow?(activity: () => Activity): void;
   end(): Promise<void>;
 }
 
@@ -92,6 +99,8 @@ export interface Joints {
   /** Asked anew for each call. */
   readonly inputContext: () => InputContext;
   readonly openProgress: (urn: string | undefined) => Progress;
+  /** A result of `diff` with changes, of which Pulumi shows these. Left out, Pulumi compares the inputs itself. */
+  readonly withDetailedDiff?: (inputs: ChangedInputs) => { readonly changes: boolean };
   /** Keeps what programs print in a run; left out, that is lost. */
   readonly openRunLog?: (path: string) => RunLog;
   /** Listens to all who may ask a run to stop; its time begins now. */

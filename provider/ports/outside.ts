@@ -18,6 +18,8 @@ export interface OutsideProgram {
   readonly environment: Readonly<Record<string, string>>;
   readonly deadlineMs: number;
   readonly signal?: AbortSignal;
+  /** Receives each line that it prints, redacted. */
+  readonly onLine?: (line: string) => void;
   /** What is to be removed should we be killed meanwhile. */
   readonly secretsFolder?: string;
 }

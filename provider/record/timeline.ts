@@ -22,9 +22,6 @@ interface Doing {
   longestMs: number;
 }
 
-/** A row that stays as it is tells its time this often. */
-const heartbeatMs = 30_000;
-
 /** Follows a run by what it reports, without the secrets in that. `earlier` are the tracks of the same upgrade before it was interrupted. */
 export function followRun(
   reporter: Reporter,
@@ -71,18 +68,6 @@ export function followRun(
     if (now !== undefined) return describeDoing(now, tracks, clock.now());
     return lastWords.get(name) ?? `stopped where it ${stretches.at(-1)?.does ?? "was"}`;
   };
-  const shown = new Map<string, { readonly news: string; readonly at: number }>();
-  const showRow = (node: string): void => {
-    const track = byKey.get(keyOf({ of: "node", name: node }));
-    if (track === undefined || reporter.row === undefined) return;
-    const row = rowOf(track);
-    // In a log each row stays: the time alone is news only now and then.
-    const news = row.replace(/\d+ (?:s|min|h)\b/g, "");
-    const { news: old, at = 0 } = shown.get(node) ?? {};
-    if (old === news && clock.now() - at < heartbeatMs) return;
-    shown.set(node, { news, at: clock.now() });
-    reporter.row(node, row);
-  };
   return {
     tracks,
     warnings,
@@ -94,13 +79,12 @@ export function followRun(
         const { node = "", reason } = told.exec(redact(line))?.groups ?? {};
         const key = keyOf({ of: node === "" ? "cluster" : "node", name: node });
         wait(key, reason);
-        if (reporter.row !== undefined && node !== "" && doing.has(key)) showRow(node);
-        else reporter.status(line);
+        reporter.status(line);
       },
-      info: (line) => {
+      info: (line, kind) => {
         const { node, text } = ofNode.exec(redact(line))?.groups ?? {};
         if (node !== undefined && text !== undefined) lastWords.set(node, text);
-        reporter.info(line);
+        reporter.info(line, kind);
       },
       warn: (line) => {
         warnings.push(redact(line));
@@ -109,7 +93,6 @@ export function followRun(
       begins: (beginning) => {
         if (!isNew(beginning)) return;
         begin(beginning);
-        if (beginning.of === "node") showRow(beginning.name);
         reporter.begins?.(beginning);
       },
     },

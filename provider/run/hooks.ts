@@ -81,21 +81,24 @@ async function runCommand(
   const isBefore = facts.moment.startsWith("before");
   const subject = facts.node === undefined ? "" : `${facts.node}: `;
   const what = `${facts.moment} hook ${programIn(command)}`;
-  reporter.status(`${subject}${what}`);
+  const endWait = reporter.waits?.({ node: facts.node, what: `the ${what}` });
+  reporter.status(`${subject}waiting for the ${what}`);
   const environment = variablesOf(facts);
   const start = () =>
     outside.run({
       ...{ command, environment, deadlineMs: timeoutMs },
+      onLine: (line) => reporter.detail?.(`${subject}${what}: ${line}`),
       // What cleans up is not interrupted.
       ...(isBefore && { signal: run.stopping.signal }),
     });
   let { exitCode, outcome } = await start();
   // What cleans up often needs a pod that the drain has just moved.
   for (let again = 0; again < mostRepeats && !isBefore && (exitCode ?? 0) !== 0; again += 1) {
-    reporter.status(`${subject}the ${what} failed; trying again: ${outcome}`);
+    reporter.status(`${subject}waiting for the ${what}: it failed, retrying: ${outcome}`);
     await clock.sleep(repeatMs);
     ({ exitCode, outcome } = await start());
   }
+  endWait?.();
   if (exitCode === 0) return;
   if (isBefore) {
     requireGoingOn(run, `while the ${what} ran`);

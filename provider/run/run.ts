@@ -98,7 +98,7 @@ function tellHop({ record, planned, ports }: RunState, hop: Hop): void {
   if (all === 1) return;
   const move = hop.from === hop.to ? hop.to : `${hop.from} → ${hop.to}`;
   const place = `Hop ${record.hops + 1} of ${all}`;
-  ports.reporter.info(`${place}: ${nameOf(hop)} ${move} (${hop.reason}).`);
+  ports.reporter.info(`${place}: ${nameOf(hop)} ${move} (${hop.reason}).`, "progress");
 }
 
 function nameOf({ kind }: Hop): string {
@@ -109,7 +109,7 @@ async function runStep(run: RunState, step: Step): Promise<void> {
   requireAllowed(run.planned);
   const { reporter } = run.ports;
   if (step.isDue(run)) {
-    reporter.info(`${step.title}.`);
+    reporter.info(`${step.title}.`, "progress");
     reporter.begins?.({ of: "cluster", name: "", does: step.title });
   }
   while (step.isDue(run)) {

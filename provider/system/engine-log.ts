@@ -4,7 +4,9 @@ import type * as grpc from "@grpc/grpc-js";
 import type * as engineClient from "@pulumi/pulumi/proto/engine_grpc_pb";
 import type * as engineMessages from "@pulumi/pulumi/proto/engine_pb";
 import { redact } from "../errors/redact";
+import { printable } from "../model/texts";
 import type { Reporter } from "../ports";
+import { systemClock } from "./clock";
 
 export interface EngineLogOptions {
   /** The resource's URN, to which the lines belong that stay. */
@@ -15,10 +17,20 @@ export interface EngineLogOptions {
   readonly print?: (line: string) => void;
 }
 
+/** A row of Pulumi's table that belongs to no resource: its Type and Name columns. */
+interface ExtraRow {
+  readonly label: string;
+  readonly target: string;
+}
+
 /** A Reporter to the Pulumi engine. No method throws. */
-export interface EngineLog extends Reporter {
-  /** A status in a row of its own, below the resources. Only its name is left of the row in the end. */
-  row(name: string, line: string): void;
+export interface EngineLog extends Pick<Reporter, "status" | "info" | "warn"> {
+  /** Like `status`, but in the resource's own row. */
+  resourceStatus(line: string): void;
+  /** Adds the rows that are new, in this order, below the resource's own. */
+  addRows(rows: readonly ExtraRow[]): void;
+  /** Sets the text of such a row. When the run is over, only its name is left. */
+  row(row: ExtraRow, line: string): void;
   /**
    * False when there was an engine and it does not answer within the time, in milliseconds, 5000 by default: then
    * what this process does is recorded nowhere.
@@ -31,6 +43,20 @@ export interface EngineLog extends Reporter {
 
 /** Longest wait for the engine to take one line, in milliseconds. */
 const takeMs = 5_000;
+
+/**
+ * Rows are ordered by the frame in which they first appear, and randomly within one frame. A frame takes 16 ms
+ * (pulumi/pulumi pkg/backend/display/progress.go, filterOutUnnecessaryNodesAndSetDisplayTimes; tree.go).
+ */
+const betweenRowsMs = 50;
+
+/**
+ * Makes text safe to hand to the engine: no secrets, no control characters, and none of Pulumi's color directives,
+ * since an unknown one crashes the CLI (pulumi/pulumi sdk/go/common/diag/colors/colors.go, writeDirective).
+ */
+export function engineText(text: string, { multiline = true } = {}): string {
+  return printable(redact(text), { multiline }).replaceAll("<{%", "<{ %");
+}
 
 /**
  * Progress in the CLI: `status` is shown while the step runs and left out of the final diagnostics, `info` and
@@ -56,8 +82,10 @@ function printingLog(print: (line: string) => void): EngineLog {
     warn: (line) => {
       print(`warning: ${line}`);
     },
-    row: (name, line) => {
-      if (line !== "") print(`${name}: ${line}`);
+    resourceStatus: print,
+    addRows: () => undefined,
+    row: ({ label }, line) => {
+      if (line !== "") print(`${label}: ${line}`);
     },
     answers: () => Promise.resolve(true),
     flush: () => Promise.resolve(),
@@ -76,9 +104,12 @@ function connectedLog(address: string, urn: string, print: (line: string) => voi
       if (!(await isTaken(client, request))) orElse();
     });
   };
+  const added = new Set<string>();
+  const transient = (row: string, line: string): engineMessages.LogRequest =>
+    requestOf(line, { urn: row, severity: LogSeverity.INFO, isTransient: true });
   return {
     status: (line) => {
-      send(requestOf(line, { urn: "", severity: LogSeverity.INFO, isTransient: true }), () => {
+      send(transient("", line), () => {
         fallback.status(line);
       });
     },
@@ -92,10 +123,22 @@ function connectedLog(address: string, urn: string, print: (line: string) => voi
         fallback.warn(line);
       });
     },
-    row: (name, line) => {
-      const kind = { urn: rowOf(name, urn), severity: LogSeverity.INFO, isTransient: true };
-      send(requestOf(line, kind), () => {
-        fallback.row(name, line);
+    resourceStatus: (line) => {
+      send(transient(urn, line), () => {
+        fallback.status(line);
+      });
+    },
+    addRows: (rows) => {
+      for (const row of [urn, ...rows.map((each) => rowOf(each, urn))]) {
+        if (added.has(row)) continue;
+        added.add(row);
+        send(transient(row, ""), () => undefined);
+        sent = sent.then(() => systemClock.sleep(betweenRowsMs));
+      }
+    },
+    row: (row, line) => {
+      send(transient(rowOf(row, urn), line), () => {
+        fallback.row(row, line);
       });
     },
     answers: (withinMs = takeMs) =>
@@ -115,8 +158,10 @@ function connectedLog(address: string, urn: string, print: (line: string) => voi
  * Pulumi draws a row for each URN that a line names, also where there is no such resource; neither state nor counts know
  * of it (pulumi/pulumi pkg/backend/display/progress.go, getRowForURN).
  */
-function rowOf(name: string, urn: string): string {
-  return `${urn.split("::").slice(0, 2).join("::")}::talos:node::${name}`;
+function rowOf({ label, target }: ExtraRow, urn: string): string {
+  return [...urn.split("::").slice(0, 2), engineText(label, { multiline: false }), target].join(
+    "::",
+  );
 }
 
 /**
@@ -143,7 +188,7 @@ function requestOf(
 ): engineMessages.LogRequest {
   const { LogRequest } = loadEngine();
   return new LogRequest()
-    .setMessage(redact(line))
+    .setMessage(engineText(line, { multiline: !kind.isTransient }))
     .setUrn(kind.urn)
     .setSeverity(kind.severity)
     .setStreamid(0)
@@ -176,7 +221,7 @@ const stderrFile = 2;
  */
 export function printLine(line: string): void {
   try {
-    writeSync(stderrFile, `${redact(line)}\n`);
+    writeSync(stderrFile, `${engineText(line)}\n`);
   } catch {
     // The reader has gone, or is too slow.
   }

@@ -59,7 +59,7 @@ const wanted =
   /^(?:HOME|PATH|TMPDIR|LANG|LC_ALL|SSL_CERT_(?:FILE|DIR)|(?:https?|no|all)_proxy|XDG_\w+)$/i;
 
 async function run(
-  { command, environment, deadlineMs, signal, secretsFolder }: OutsideProgram,
+  { command, environment, deadlineMs, signal, onLine, secretsFolder }: OutsideProgram,
   variables: OutsideOptions["variables"],
 ): Promise<ProgramEnd> {
   const { runChild } = await import("./run-child.js");
@@ -71,7 +71,7 @@ async function run(
       ...{ path, arguments: argv, supervision: { ...(secretsFolder && { secretsFolder }) } },
       environment: { ...Object.fromEntries(kept), ...environment },
     },
-    { deadlineMs, ...(signal && { signal }) },
+    { deadlineMs, ...(signal && { signal }), ...(onLine && { onLine }) },
   );
   const words = ownWords(end.stderr || end.stdout, 2)
     .join(" | ")

@@ -68,6 +68,18 @@ export async function waitFor<T>(
   ports: { readonly clock: Clock; readonly reporter: Reporter },
   wait: Wait<T>,
 ): Promise<WaitResult<T>> {
+  const endWait = ports.reporter.waits?.(wait);
+  try {
+    return await poll(ports, wait);
+  } finally {
+    endWait?.();
+  }
+}
+
+async function poll<T>(
+  ports: Pick<Ports, "clock" | "reporter">,
+  wait: Wait<T>,
+): Promise<WaitResult<T>> {
   const { clock } = ports;
   const started = clock.now();
   const tell = createTeller(ports, wait, started);

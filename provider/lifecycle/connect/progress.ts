@@ -1,71 +1,202 @@
+import type { RowName } from "../../plan/lines/row-names";
+import { type Activity, withNode } from "../../record/activity";
 import { beforeSignalEnd } from "../../system/before-signal-end";
-import { startHeartbeat } from "../../system/clock";
-import { engineLog, type EngineLogOptions, printLine } from "../../system/engine-log";
+import { systemClock } from "../../system/clock";
+import { providerScript } from "../../system/engine";
+import {
+  type EngineLog,
+  engineLog,
+  type EngineLogOptions,
+  printLine,
+} from "../../system/engine-log";
+import { liveTableWidth } from "../../system/terminal";
 import type { Progress } from "../joints";
 
-/** The resources of which this process tells progress: where there are several, each status names its own. */
-const told = new Set<object>();
+interface ProgressOptions extends EngineLogOptions {
+  /** See `liveTableWidth`. Called at most once, and only if there is progress to show. */
+  readonly tableWidth?: () => number | undefined;
+  readonly now?: () => number;
+  /** Milliseconds between two updates of the clocks. */
+  readonly tickMs?: number;
+}
+
+/** One of Pulumi's two ways to show progress. */
+interface Display {
+  addRows(rows: ReadonlyMap<string, RowName>): void;
+  /** A finished step, which needs no place in the final diagnostics. */
+  step(line: string): void;
+  update(activity: Activity): void;
+}
+
+/** The resources of this process that report progress. If there are several, each status names its own. */
+const reporting = new Set<object>();
 
 /**
- * Progress into the rows of the CLI: one line a state change, and the last one again while nothing is said. A signal
- * that ends us meets what was under way.
+ * Sends progress to the Pulumi CLI, in the form that suits its display. If a signal ends the process, prints what was
+ * in progress.
  */
-export function openProgress(
-  options: EngineLogOptions & { readonly heartbeatMs?: number },
-): Progress {
+export function openProgress(options: ProgressOptions): Progress {
+  const { urn = "", tableWidth = widthUnderPulumi, now = () => systemClock.now() } = options;
   const log = engineLog(options);
   const self = {};
-  told.add(self);
-  const name = options.urn?.split("::").at(-1) ?? "";
+  reporting.add(self);
   let overview = "";
   let last: string | undefined;
-  let isQuiet = false;
-  // The beginning is all that a narrow terminal shows.
+  let read: (() => Activity) | undefined;
+  let timer: NodeJS.Timeout | undefined;
+  let opened: Display | undefined;
+  // A narrow terminal shows only the beginning.
   const inContext = (line: string): string =>
-    [overview, told.size > 1 ? name : "", line].filter((part) => part !== "").join(" · ");
-  const remember = (line: string): string => {
-    isQuiet = false;
-    return (last = line);
+    [overview, reporting.size > 1 ? namesIn(urn).resource : "", line]
+      .filter((part) => part !== "")
+      .join(" · ");
+  const display = (): Display => {
+    if (opened !== undefined) return opened;
+    const width = tableWidth();
+    return (opened =
+      width === undefined
+        ? logDisplay(log, { inContext, now })
+        : tableDisplay(log, { inContext, room: width - infoColumnOf(urn) }));
   };
-  const stopHeartbeat = startHeartbeat({
-    reporter: log,
-    line: () => {
-      const wasQuiet = isQuiet;
-      isQuiet = true;
-      return wasQuiet && last !== undefined ? inContext(`still at: ${last}`) : undefined;
-    },
-    ...(options.heartbeatMs === undefined ? {} : { everyMs: options.heartbeatMs }),
-  });
+  const refresh = (): void => {
+    if (read === undefined) return;
+    const activity = read();
+    last = activity.headline || last;
+    display().update(activity);
+  };
   const unwatch = beforeSignalEnd((signal) => {
-    // Nothing that waits for an answer would be done in time; the engine passes on what stands on stderr.
+    // There is no time for a call to the engine, but it forwards stderr.
     if (last !== undefined) printLine(`Ended by ${signal} at: ${last}`);
   });
   return {
     status: (line) => {
-      log.status(inContext(remember(line)));
+      if (read === undefined) log.status(inContext((last = line)));
+      else refresh();
     },
-    row: (name, line) => {
-      // Behind the node's name stands what its row promises.
-      remember(`${name.replace(/ .*/, "")}: ${line}`);
-      log.row(name, line);
+    begins: refresh,
+    addRows: (rows) => {
+      if (rows.size > 0) display().addRows(rows);
+    },
+    follow: (activity) => {
+      read = activity;
+      timer = setInterval(refresh, options.tickMs ?? 2_000).unref();
     },
     overview: (text) => {
-      // What goes on has rows of its own.
-      if (text !== overview) log.status(text);
       overview = text;
+      refresh();
     },
-    info: (line) => {
-      log.info(remember(line));
+    info: (line, kind) => {
+      last = line;
+      if (kind === "progress") display().step(line);
+      else log.info(line);
     },
     warn: (line) => {
       log.warn(line);
     },
     end: async () => {
-      told.delete(self);
-      stopHeartbeat();
+      reporting.delete(self);
+      clearInterval(timer);
+      read = undefined;
       unwatch();
       await log.flush();
       log.close();
     },
   };
+}
+
+function widthUnderPulumi(): number | undefined {
+  return providerScript() === undefined ? undefined : liveTableWidth();
+}
+
+/** Well below the silence after which CI systems end a job. */
+const heartbeatMs = 30_000;
+
+/** Every message stays as a line, without its row's name. So each names its node, and a clock alone is rarely news. */
+function logDisplay(
+  log: EngineLog,
+  { inContext, now }: { inContext: (line: string) => string; now: () => number },
+): Display {
+  const printed = new Map<string, { readonly news: string; readonly at: number }>();
+  let printedAt = now();
+  let context = inContext("");
+  const print = (line: string): void => {
+    printedAt = now();
+    context = inContext("");
+    log.status(inContext(line));
+  };
+  return {
+    addRows: () => undefined,
+    step: print,
+    update: ({ active, headline }) => {
+      for (const node of printed.keys()) if (!active.has(node)) printed.delete(node);
+      for (const [node, text] of active) {
+        const news = text.replace(/(?: ?\d+ (?:ms|s|min|h)\b)+/g, "");
+        const before = printed.get(node);
+        if (before?.news === news && now() - before.at < heartbeatMs) continue;
+        printed.set(node, { news, at: now() });
+        print(withNode(node, text));
+      }
+      if (context !== inContext("") && inContext("") !== "") print("");
+      if (headline !== "" && now() - printedAt >= heartbeatMs) print(headline);
+    },
+  };
+}
+
+/** With less room, the Info column shows no more than the name of a phase. */
+const leastRoom = 20;
+
+/** Rows, because the Type column is the only one that such a terminal is sure to show. */
+const watchHint: readonly RowName[] = [
+  { label: "For details, run: npx", target: "" },
+  { label: "pulumi-talos-upgrade status", target: "--watch" },
+];
+
+/** Each message replaces the text of its row. */
+function tableDisplay(
+  log: EngineLog,
+  { inContext, room }: { inContext: (line: string) => string; room: number },
+): Display {
+  let names: ReadonlyMap<string, RowName> = new Map();
+  let needsHint = room < leastRoom;
+  const shown = new Map<string, string>();
+  const isChanged = (node: string, text: string): boolean => {
+    const before = shown.get(node) ?? "";
+    shown.set(node, text);
+    return before !== text;
+  };
+  return {
+    addRows: (rows) => {
+      names = rows;
+      log.addRows([...rows.values()]);
+    },
+    step: (line) => {
+      log.resourceStatus(line);
+    },
+    update: ({ headline, active, rows }) => {
+      // The name of a node that has its own row would only push the text off the screen.
+      const [latest = "", latestText = ""] = [...active].at(-1) ?? [];
+      const line = inContext(names.has(latest) ? latestText : headline);
+      if (isChanged("", line)) log.status(line);
+      for (const [node, name] of names) {
+        const text = rows.get(node) ?? "";
+        if (isChanged(node, text)) log.row(name, text);
+      }
+      if (!needsHint || headline === "") return;
+      needsHint = false;
+      log.addRows(watchHint);
+    },
+  };
+}
+
+/** Where the Info column starts, unless other resources widen the table (pulumi/pulumi pkg/backend/display/rows.go). */
+function infoColumnOf(urn: string): number {
+  const { stack, resource } = namesIn(urn);
+  const widest = ` +   ├─ pulumi-nodejs:dynamic:Talos    creating (100s)...  `;
+  return widest.length + Math.max(stack.length, resource.length, "→1.13.10".length);
+}
+
+/** The Name column of the stack's row and of the resource's row. */
+function namesIn(urn: string): { readonly stack: string; readonly resource: string } {
+  const [prefix = "", project = "", , resource = ""] = urn.split("::");
+  return { stack: `${project}-${prefix.replace("urn:pulumi:", "")}`, resource };
 }

@@ -1,6 +1,6 @@
 import { takingNoBackup } from "../../../backup/folder/folder-mistakes";
 import { tellLastingBackup } from "../../../backup/folder/lasting-folder";
-import { redact, rememberSecrets } from "../../errors/redact";
+import { rememberSecrets } from "../../errors/redact";
 import { UpgradeError } from "../../errors/upgrade-error";
 import { mistakesError } from "../../inputs/mistake";
 import { parseRequest } from "../../inputs/parse-request";
@@ -12,12 +12,14 @@ import { toLiveState } from "../../observe/summary";
 import { timeOfDay } from "../../ports";
 import { rehearseAccess } from "../../rehearse/rehearse";
 import { hasClusterChanges } from "../../run/progress";
+import { engineText } from "../../system/engine-log";
 import { toWire } from "../../system/to-wire";
 import { authorityOf } from "../../talos/credentials";
 import { accessFacts } from "../../talos/facts";
 import { completedByProfile } from "../connect/profile-file";
 import { readTalosconfig } from "../connect/read-access";
 import type { Joints } from "../joints";
+import { changedInputs } from "./changed-inputs";
 import { withLastBackup } from "./explain-silence";
 import { isUnderWay } from "./explain-unrest";
 import {
@@ -61,9 +63,20 @@ export interface Lifecycle {
 /** The answers to the engine's calls, in a world that is reached through the joints. */
 export function createLifecycle(joints: Joints): Lifecycle {
   const cache = previewCache(joints.clock);
+  // By URN. `diff` gets only the old outputs; the `check` before it gets the old inputs.
+  const oldInputs = new Map<unknown, Properties>();
   return {
-    check: keepingSecrets((olds, news) => check(olds, news, { joints, cache })),
-    diff: keepingSecrets((_id, olds, news) => diff(olds, news, { joints, cache })),
+    check: keepingSecrets((olds, news) => {
+      oldInputs.set(news["__urn"], olds);
+      return check(olds, news, { joints, cache });
+    }),
+    diff: keepingSecrets(async (_id, olds, news) => {
+      const before = oldInputs.get(news["__urn"]);
+      oldInputs.delete(news["__urn"]);
+      const result = await diff(olds, news, { joints, cache });
+      if (!result.changes || before === undefined) return result;
+      return joints.withDetailedDiff?.(changedInputs(before, news)) ?? result;
+    }),
     create: keepingSecrets(async (inputs) => {
       cache.forget();
       const { id, outputs } = await upgrade({ inputs, stored: undefined, id: undefined }, joints);
@@ -90,8 +103,8 @@ function keepingSecrets<Given extends readonly unknown[], Answer>(
       return await answer(...given);
     } catch (error) {
       if (!(error instanceof Error)) throw error;
-      error.message = redact(error.message);
-      error.stack = redact(error.stack ?? "");
+      error.message = engineText(error.message);
+      error.stack = engineText(error.stack ?? "");
       throw error;
     }
   };
@@ -124,8 +137,7 @@ async function check(olds: Properties, news: Properties, parts: AnswerParts): Pr
     if (!(error instanceof UpgradeError)) throw error;
     return { inputs: news, failures: [failureOfError(error)] };
   }
-  const { clusterUid, plan: lastPlan } = olds;
-  const answer = await answerTo(given, textIn(clusterUid), { ...parts, lastPlan });
+  const answer = await answerTo(given, textIn(olds["clusterUid"]), parts);
   if (answer.kind === "failures") return { inputs: news, failures: answer.failures };
   return { inputs: toWire({ ...given, ...answer.computed }) as Properties, failures: [] };
 }
@@ -133,7 +145,7 @@ async function check(olds: Properties, news: Properties, parts: AnswerParts): Pr
 async function answerTo(
   given: Properties,
   storedUid: string | undefined,
-  parts: AnswerParts & { readonly lastPlan: unknown },
+  parts: AnswerParts,
 ): Promise<Answer> {
   const parsed = parseRequest(given, parts.joints.inputContext());
   switch (parsed.kind) {
@@ -150,7 +162,7 @@ async function answerTo(
 async function answerToRequest(
   request: Request,
   storedUid: string | undefined,
-  { joints, cache, lastPlan }: AnswerParts & { readonly lastPlan: unknown },
+  { joints, cache }: AnswerParts,
 ): Promise<Answer> {
   const progress = joints.openProgress(request.urn);
   try {
@@ -162,7 +174,7 @@ async function answerToRequest(
     await joints.assertCanHoldBackups(request.backupDirectory);
     if (request.backupProof === "restore") await joints.restorations.assertReady();
     const preview = await cache.get(request, () => previewUpgrade(request, joints));
-    tellPending(progress, preview, { storedUid, lastPlan });
+    tellPending(progress, preview, { storedUid });
     tellFindings(progress, preview.findings);
     await tellBackup(request, preview, { joints, progress, talosAuthority: authorityOf(access) });
     if (hasClusterChanges(preview.planned.plan)) await tellLastingBackup(request, joints, progress);
@@ -193,7 +205,7 @@ function answerToPreview(
   );
   const failures = [...failuresOfRefusals(refusals), ...failuresOfBlockers(others)];
   if (failures.length > 0) return { kind: "failures", failures };
-  const { lines } = planned.plan;
+  const lines = planned.plan.lines.map((line) => engineText(line, { multiline: false }));
   return { kind: "computed", computed: { plan: lines, clusterUid: snapshot.clusterUid } };
 }
 

@@ -6,6 +6,7 @@ import type { Mistake } from "../../inputs/mistake";
 import type { Finding, Refusal } from "../../model/plan";
 import { toldOnce } from "../../model/texts";
 import { PortError, type Reporter } from "../../ports";
+import { engineText } from "../../system/engine-log";
 
 /**
  * What the engine shows before anything is touched. It names no property, since the engine would print its value,
@@ -18,7 +19,7 @@ export interface Failure {
 }
 
 function failure(reason: string): Failure {
-  return { property: "", reason: redact(reason) };
+  return { property: "", reason: engineText(reason) };
 }
 
 export function failuresOfMistakes(mistakes: readonly Mistake[]): Failure[] {
@@ -78,6 +79,6 @@ export function tellFindings(
 
 /** One line that stands alone: where, what, what to do. */
 export function describeFinding({ code, node, message, remedy }: Finding): string {
-  const where = node === undefined ? "" : `[${node}] `;
+  const where = node === undefined || message.startsWith(`${node}: `) ? "" : `[${node}] `;
   return `${where}${message} ${remedy} (${code})`;
 }

@@ -24,9 +24,9 @@ import type { Properties, StoredState } from "./outputs";
  * upgrade a cluster that already runs.
  */
 export function tellPending(
-  progress: Pick<Progress, "info" | "warn" | "row">,
+  progress: Pick<Progress, "info" | "warn" | "addRows">,
   { snapshot, planned, findings }: Pick<Preview, "snapshot" | "planned" | "findings">,
-  { storedUid, lastPlan }: { readonly storedUid: string | undefined; readonly lastPlan: unknown },
+  { storedUid }: { readonly storedUid: string | undefined },
 ): void {
   const areHooksLeft = planned.plan.changes.some(({ kind }) => kind === "finish-hooks");
   if (planned.kind === "refused" && areHooksLeft && !isSomebodyAtWork(findings))
@@ -35,20 +35,14 @@ export function tellPending(
     );
   const isBlocked = findings.some(({ severity }) => severity === "blocker");
   if (planned.kind === "refused" || isBlocked || planned.plan.hops.length === 0) return;
-  for (const name of rowNames(planned.plan).values()) progress.row?.(name, "");
-  const [summary = "", ...steps] = planned.plan.lines;
+  progress.addRows?.(rowNames(planned.plan));
+  const [summary = ""] = planned.plan.lines;
   const all = "Every step: pulumi preview --diff";
-  // The engine shows the difference of two lists line by line, which hides the new plan.
-  const isMixed = Array.isArray(lastPlan) && lastPlan.length > 0;
-  if (isMixed && JSON.stringify(lastPlan) !== JSON.stringify(planned.plan.lines)) {
-    progress.info([`Pending: ${summary}`, ...steps].join("\n"));
-    return;
-  }
+  // The engine shows these again when the run is over, so they must still be true then.
   if (storedUid !== undefined || findings.some(({ code }) => code === windowsClosed)) {
-    progress.info(`Pending: ${summary}. ${all}`);
+    progress.info(`Plan: ${summary}. ${all}`);
     return;
   }
-  // The engine shows it once more when the run is over: it must be true then, too.
   progress.warn(
     `The first pulumi up UPGRADES A CLUSTER THAT ALREADY RUNS: ${summary}. ${all}.${adoptionOf(snapshot)}`,
   );

@@ -1,4 +1,3 @@
-import { join } from "node:path";
 import { UpgradeError } from "../../errors/upgrade-error";
 import { mistakesError } from "../../inputs/mistake";
 import { parseRequest } from "../../inputs/parse-request";
@@ -20,11 +19,14 @@ import type { Stopping } from "../../ports/outside";
 import { hasClusterChanges } from "../../run/progress";
 import { type RunResult, toUpgradeError } from "../../run/run-result";
 import { requireGoingOn, withinWindows } from "../../run/stopping";
+import { engineText } from "../../system/engine-log";
 import { goingByEndpoint } from "../connect/endpoint-for-talosctl";
 import { requireLastingBackup } from "../../../backup/folder/lasting-folder";
 import { withAccess } from "../connect/program-access";
 import { type ClusterDirectory, readDurations, writeDurations } from "../connect/durations-file";
 import { writeProfileVersions } from "../connect/profile-file";
+import { type ActivityTracker, trackActivity } from "../../record/activity";
+import { talosctlLogPath } from "../../record/cluster-files";
 import { neededBackups } from "../../record/earlier-runs";
 import { standingFallbacks } from "../../record/fallbacks";
 import { nodeIdReader } from "../../observe/node-ids";
@@ -41,6 +43,7 @@ import {
   withoutComputed,
 } from "./outputs";
 import { keepReport } from "./keep-report";
+import { describeSuccess } from "./summary";
 import { type Bystander, outwaitOthers, planAtRest } from "./plan-at-rest";
 
 interface UpgradeCall {
@@ -65,13 +68,16 @@ interface Upgraded {
 export async function upgrade(call: UpgradeCall, joints: Joints): Promise<Upgraded> {
   const inputs = withoutComputed(call.inputs);
   const request = readRequest(inputs, joints);
-  const progress = joints.openProgress(request.urn);
+  const display = joints.openProgress(request.urn);
+  const activity = trackActivity(display, joints.clock);
+  display.follow?.(activity.current);
+  const progress = { ...display, ...activity.reporter };
   const stopping = joints.openStopping(request, progress);
   try {
     const cluster = await joints.openCluster(request);
     try {
-      const open = { ...call, inputs, request, cluster: withNodeIds(cluster), progress, stopping };
-      return await upgradeCluster(open, joints);
+      const open = { ...call, inputs, request, progress, activity, stopping };
+      return await upgradeCluster({ ...open, cluster: withNodeIds(cluster) }, joints);
     } finally {
       cluster.close();
     }
@@ -109,6 +115,7 @@ interface OpenUpgrade extends UpgradeCall {
   readonly request: Request;
   readonly cluster: OpenCluster;
   readonly progress: Progress;
+  readonly activity: ActivityTracker;
   readonly stopping: Stopping;
 }
 
@@ -148,8 +155,14 @@ async function upgradeCluster(call: OpenUpgrade, joints: Joints): Promise<Upgrad
   const result = await runUpgrade(open, { snapshot, plan: planned.plan, stopping }, joints);
   await keepDurations({ location, progress: open.progress }, result, joints);
   const outputs = outputsAfterRun(inputs, result, stored, earlier.records);
-  if (result.kind === "done") return { id, outputs };
-  throw failureAfter({ id, outputs, provider: inputs["__provider"], cause: result.error });
+  if (result.kind === "failed") {
+    // The failure copies the message, and must know its final size.
+    result.error.message = engineText(result.error.message);
+    throw failureAfter({ id, outputs, provider: inputs["__provider"], cause: result.error });
+  }
+  if (result.changed.length > 0 || earlier.records.length > 0)
+    open.progress.info(describeSuccess(result));
+  return { id, outputs };
 }
 
 // Estimates are not worth the loss of a run's result.
@@ -176,7 +189,7 @@ interface Begun {
 }
 
 async function runUpgrade(
-  { request, cluster, progress, stopping, stored }: OpenUpgrade,
+  { request, cluster, progress, activity, stopping, stored }: OpenUpgrade,
   { snapshot, plan, stopping: stoppingOfChanges }: Begun,
   joints: Joints,
 ): Promise<ReportedResult> {
@@ -188,7 +201,7 @@ async function runUpgrade(
   const estimate = (left: Pick<Plan, "hops">) =>
     planDuration(left, { snapshot, request, durations });
   let report: UpgradeReport | undefined;
-  const log = joints.openRunLog?.(join(request.backupDirectory, "talosctl.log"));
+  const log = joints.openRunLog?.(talosctlLogPath(location));
   const running = joints.withTalosctl({ request, snapshot }, (talosctl) =>
     withLease({ request, snapshot, cluster, progress, stopping }, joints, async (recorded) => {
       const { guard, onStep, onHooks, nodes, earlier, holder, tell } = recorded;
@@ -196,27 +209,27 @@ async function runUpgrade(
       if (stoppingOfChanges.reason() === undefined)
         await joints.publishSchematic({ plan, request, snapshot });
       const isResumed = earlier.records.length > 0;
-      const told = { overview: "", doing: "", rows: (): ReadonlyMap<string, string> => new Map() };
-      const { isNews } = tell(() => ({ ...told, rows: told.rows() }));
+      let overview = "";
+      const { isNews } = tell(() => {
+        const { headline, rows } = activity.current();
+        return { overview, doing: headline, rows };
+      });
+      const rows = rowNames(plan);
+      progress.addRows?.(rows);
       const reporter: Reporter = {
-        ...inRows(progress, plan),
-        status: (line) => {
-          told.doing = line;
-          progress.status(line);
-        },
-        begins: ({ of }) => {
-          if (of === "cluster") told.doing = "";
+        ...activity.reporter,
+        begins: (beginning) => {
+          activity.reporter.begins?.(beginning);
           isNews();
         },
       };
       const keeping = await keepReport(
         {
           ...{ request, cluster: cluster.name, snapshot, holder, isResumed },
-          ...{ reporter, stored: stored?.report },
+          ...{ reporter, stored: stored?.report, unfinished: earlier.records },
         },
         joints,
       );
-      told.rows = keeping.rows;
       const overviewOf = followPlans(estimate, doneAlready(plan, snapshot, keeping.nodes));
       let areHooksLeft = earlier.records.some(({ areHooksOpen }) => areHooksOpen);
       const result = await joints.run({
@@ -227,7 +240,10 @@ async function runUpgrade(
         }),
         request,
         stopping: stoppingOfChanges,
-        onStep,
+        onStep: (name, facts) => {
+          keeping.noteBackup(facts.backup);
+          onStep(name, facts);
+        },
         areHooksLeft,
         onHooks: async (areOpen) => {
           areHooksLeft = areOpen && areHooksLeft;
@@ -243,8 +259,9 @@ async function runUpgrade(
         plan: async (seen) => {
           const left = { stored: stored?.fallbacks, recorded: nodes(), areHooksLeft };
           const planned = await planFor(seen, request, { files, ...left });
-          told.overview = overviewOf(planned.plan);
-          progress.overview(told.overview);
+          activity.setPlan(planned.plan, [...rows.keys()]);
+          overview = overviewOf(planned.plan);
+          progress.overview(overview);
           return planned;
         },
         updateProfile: (path, versions) =>
@@ -256,18 +273,6 @@ async function runUpgrade(
   );
   const result = await running.finally(() => log?.end());
   return { ...result, report };
-}
-
-/** Lines about a node in the row that a preview has for it. Without rows there they stay in that of the stack. */
-function inRows({ row, ...progress }: Progress, plan: Plan): Reporter {
-  const names = rowNames(plan);
-  if (row === undefined || names.size === 0) return progress;
-  return {
-    ...progress,
-    row: (node, line) => {
-      row(names.get(node) ?? node, line);
-    },
-  };
 }
 
 /** A profile that cannot be committed is written all the same. */

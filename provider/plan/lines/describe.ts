@@ -65,6 +65,7 @@ function describeWith({ changes, hops, pace, setting }: Story, detail: Detail): 
     backupLine(setting.request),
     ...cordonLines(changes, detail),
     ...liftLines(changes, detail),
+    ...leaderLines(hops),
     ...hops.flatMap((place) => describeHop(place, { ...setting, pace }, detail)),
     ...hookLines(changes),
     ...profileLines(changes),
@@ -77,6 +78,14 @@ function backupLine({ backupKeeping: { maxAgeMs } }: DescribeSetting["request"])
   return maxAgeMs === undefined
     ? line
     : `${line}, unless a backup is younger than ${String(maxAgeMs / 1000)} s`;
+}
+
+/** Which node leads changes by itself, so the plan cannot list the nodes in the order in which they will go. */
+function leaderLines(hops: readonly HopPlace[]): readonly string[] {
+  const hasSeveral = hops.some(
+    ({ hop }) => hop.changes.filter(({ kind }) => kind === "upgrade-control-plane-node").length > 1,
+  );
+  return hasSeveral ? ["upgrade control-plane nodes one at a time, the etcd leader last"] : [];
 }
 
 function places(hops: readonly Hop[], { snapshot, request }: DescribeSetting): readonly HopPlace[] {

@@ -3,16 +3,39 @@ import type { Plan } from "../../model/plan";
 /** More rows than a terminal has lines help nobody. */
 const mostRows = 30;
 
+/** The width of the resource's own type, `pulumi-nodejs:dynamic:Talos`. A longer label would widen the table. */
+const longestLabel = 27;
+
 /**
- * How the row of each node is called in the display of a preview and of the run after it: `cp-1 →1.13.0`, short, since
- * what it does stands behind it. In the order of the plan.
+ * A row of Pulumi's table. The node goes into the Type column, which is wide anyway, so that the Name column stays
+ * narrow and leaves room for the progress text.
  */
-export function rowNames({ changes }: Pick<Plan, "changes">): ReadonlyMap<string, string> {
-  const names = new Map<string, string>();
+export interface RowName {
+  /** For the Type column. */
+  readonly label: string;
+  /** For the Name column: `→1.13.0`. */
+  readonly target: string;
+}
+
+/** The row of each node that gets a Talos upgrade, in the order of the plan. */
+export function rowNames({ changes }: Pick<Plan, "changes">): ReadonlyMap<string, RowName> {
+  const targets = new Map<string, string>();
   for (const change of changes)
-    if (change.kind === "upgrade-control-plane-node" || change.kind === "upgrade-worker") {
-      const { node, from, to } = change;
-      names.set(node, from === to ? (names.get(node) ?? node) : `${node} →${to}`);
-    }
-  return names.size > mostRows ? new Map() : names;
+    if (change.kind === "upgrade-control-plane-node" || change.kind === "upgrade-worker")
+      targets.set(change.node, `→${change.to}`);
+  if (targets.size > mostRows) return new Map();
+  const isUnique = new Set([...targets.keys()].map(shorten)).size === targets.size;
+  return new Map(
+    [...targets].map(([node, target]) => [
+      node,
+      { label: isUnique ? shorten(node) : node, target },
+    ]),
+  );
+}
+
+/** Drops the domain, then the beginning: generated names differ at their end. */
+function shorten(node: string): string {
+  if (node.length <= longestLabel) return node;
+  const [host = node] = node.split(".");
+  return host.length <= longestLabel ? host : `…${host.slice(1 - longestLabel)}`;
 }

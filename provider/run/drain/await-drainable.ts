@@ -54,7 +54,10 @@ export async function awaitDrainable(
   if (delays.length === 0) return;
   const what = phase === "start" ? "the nodes to be drainable" : "it to be drainable";
   const limit = describeDuration(Math.max(...delays.map(({ limitMs }) => limitMs)));
-  ports.reporter.info(`${subject}: waiting up to ${limit} for ${what}: ${describe(delays)}`);
+  ports.reporter.info(
+    `${subject}: waiting up to ${limit} for ${what}: ${describe(delays)}`,
+    "progress",
+  );
   const result = await waitFor(ports, {
     node: subject,
     what,

@@ -199,7 +199,7 @@ function createHoldTeller(
     since ??= clock.now();
     if (isTold || clock.now() - since < longHeldMs) return;
     isTold = true;
-    reporter.info(`${node}: its drain waits: ${reason}`);
+    reporter.info(`${node}: its drain waits: ${reason}`, "progress");
   };
 }
 

@@ -58,7 +58,7 @@ export async function requireWhole(run: RunState, change: UpgradeNode): Promise<
   }
   const deadlineMs = Math.max(0, verifyMs - (clock.now() - started));
   await waitForChecks(run, { node: change.node, what, checks, deadlineMs });
-  reporter.info(`${change.node}: runs Talos ${change.to}`);
+  reporter.info(`${change.node}: runs Talos ${change.to}`, "progress");
 }
 
 async function judgeReady(

@@ -66,7 +66,10 @@ async function awaitStorage(
   let risks = found;
   if (!risks.some(isAwaited)) return risks;
   const reason = describeRisks(risks.filter(isAwaited));
-  ports.reporter.info(`${node}: waiting up to ${describeDuration(waitMs)} for storage: ${reason}`);
+  ports.reporter.info(
+    `${node}: waiting up to ${describeDuration(waitMs)} for storage: ${reason}`,
+    "progress",
+  );
   const result = await waitFor(ports, {
     node,
     what: "the storage to recover",

@@ -157,7 +157,7 @@ async function drainUnlessSingle(run: RunState, node: string): Promise<ReplacedP
   const { ports } = run;
   const ask = (): ReturnType<KubernetesApi["nodes"]> => ports.kubernetes.nodes();
   if (isSingleNode(await patiently(ports, { node, what: "the nodes to be listed", ask }))) {
-    ports.reporter.info(`${node}: is the only node, so its pods shut down with it`);
+    ports.reporter.info(`${node}: is the only node, so its pods shut down with it`, "progress");
     return new Map();
   }
   ports.reporter.begins?.({ of: "node", name: node, does: "drains" });

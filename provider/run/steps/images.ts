@@ -29,7 +29,7 @@ function tellImages(run: RunState): Promise<void> {
   for (const { node, image } of pendingImages(run))
     nodesOf.set(image, [...(nodesOf.get(image) ?? []), node]);
   for (const [image, nodes] of nodesOf)
-    run.ports.reporter.info(`${listed(nodes, mostNames)}: will install ${image}`);
+    run.ports.reporter.info(`${listed(nodes, mostNames)}: will install ${image}`, "progress");
   return Promise.resolve();
 }
 

@@ -74,7 +74,10 @@ async function recordAll(run: RunState): Promise<void> {
   for (const { name, talosVersion, kubeletVersion, schematic } of before.nodes) {
     const image =
       schematic === undefined ? "no schematic" : `schematic ${schematic.id.slice(0, 12)}`;
-    ports.reporter.info(`${name}: Talos ${talosVersion}, Kubernetes ${kubeletVersion}, ${image}`);
+    ports.reporter.info(
+      `${name}: Talos ${talosVersion}, Kubernetes ${kubeletVersion}, ${image}`,
+      "progress",
+    );
   }
   await noteBelongings(
     run,
@@ -147,6 +150,7 @@ async function backUp(run: RunState, deadlineMs: number): Promise<void> {
       keeping: run.request.backupKeeping,
       needed: run.neededBackups,
       tool: run.toolVersion,
+      upgrade: run.isUnverified ? "resumed" : "before",
       countObjects: () => countObjects(run),
       restorations: run.ports.restorations,
       signal: run.stopping.signal,

@@ -168,13 +168,17 @@ export async function soak(run: RunState, after: string): Promise<void> {
   await noteBelongings(run, nodes, { withReplicas: true });
   const before = await readRestarts(run);
   const until = clock.now() + request.soakMs;
-  for (let left = request.soakMs; left > 0; left = until - clock.now()) {
-    requireGoingOn(run, `while the pods of ${after} were watched`);
-    reporter.status(
-      `${after}: watching its pods for ${describeDuration(left)} more before the next node`,
-    );
-    await clock.sleep(Math.min(lookMs, left));
-    await requireOwnChecks(run, `while the pods of ${after} were watched`);
+  const what = "the soak period to end";
+  const endWait = reporter.waits?.({ node: after, what });
+  try {
+    for (let left = request.soakMs; left > 0; left = until - clock.now()) {
+      requireGoingOn(run, `while the pods of ${after} were watched`);
+      reporter.status(`${after}: waiting for ${what}: ${describeDuration(left)} left`);
+      await clock.sleep(Math.min(lookMs, left));
+      await requireOwnChecks(run, `while the pods of ${after} were watched`);
+    }
+  } finally {
+    endWait?.();
   }
   await requireBelongings(run, nodes, "SOAK_FAILED");
   const restarted = [...(await readRestarts(run))].filter(

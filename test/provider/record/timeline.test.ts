@@ -5,20 +5,18 @@ import { followRun } from "../../../provider/record/timeline";
 describe("followRun", () => {
   const node = (name: string, does: string | undefined): Beginning => ({ of: "node", name, does });
 
-  function stage(earlier?: Parameters<typeof followRun>[2], { hasRows = false } = {}) {
+  function stage(earlier?: Parameters<typeof followRun>[2]) {
     let now = Date.parse("2026-01-01T00:00:00.400Z");
     const passed: string[] = [];
     const pass = (line: string) => void passed.push(line);
-    const rows: string[] = [];
-    const row = (name: string, line: string) => void rows.push(`${name} ${line}`);
-    const reporter = { status: pass, info: pass, warn: pass, ...(hasRows && { row }) };
+    const reporter = { status: pass, info: pass, warn: pass };
     const timeline = followRun(reporter, { now: () => now }, earlier);
     const { reporter: told } = timeline;
     const after = (seconds: number, tell: (reporter: typeof told) => void) => {
       now += seconds * 1000;
       tell(told);
     };
-    return { timeline, passed, rows, after };
+    return { timeline, passed, after };
   }
 
   it("notes what each did, and what it waited for longest", () => {
@@ -80,16 +78,6 @@ describe("followRun", () => {
         ["w-3", "drains, 5 s: 2 still there"],
       ],
     );
-  });
-
-  it("shows a row when it changes, and its time every half a minute", () => {
-    const { rows, after } = stage([], { hasRows: true });
-    after(0, ({ begins }) => begins?.(node("w-1", "reboots")));
-    for (const reason of ["it does not answer", "it is booting", "it does not answer", "other"])
-      after(15, ({ status }) => {
-        status(`w-1: waiting for it to boot Talos 1.13.0: ${reason}`);
-      });
-    assert.deepEqual(rows, ["w-1 reboots, 0 s", "w-1 reboots, 30 s", "w-1 reboots, 1 min"]);
   });
 
   it("keeps no secret that it is told", () => {

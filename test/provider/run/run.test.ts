@@ -428,7 +428,7 @@ describe("a run that soaks", () => {
       let isSoaking = false;
       const { reporter } = upgrade.ports;
       const status = (line: string): void => {
-        isSoaking ||= line.includes(": watching its pods for 20 min more");
+        isSoaking ||= line.includes("soak period to end: 20 min left");
         reporter.status(line);
       };
       const pods = withObjects((kind) => {
@@ -458,7 +458,7 @@ describe("a run that soaks", () => {
       message,
       /Still missing: demo-worker-1: Pod a\/x: pod x is not ready[^]*SOAK_FAILED$/,
     );
-    const told = "demo-worker-1: watching its pods for 10 min more before the next node";
+    const told = "demo-worker-1: waiting for the soak period to end: 10 min left";
     assert.ok(lines.some(({ text }) => text === told));
   });
 

@@ -2,44 +2,9 @@ import assert from "node:assert/strict";
 import { spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { join } from "node:path";
-import { Server, ServerCredentials } from "@grpc/grpc-js";
-import { EngineService, type IEngineServer } from "@pulumi/pulumi/proto/engine_grpc_pb";
-import { type LogRequest, LogSeverity } from "@pulumi/pulumi/proto/engine_pb";
-import { Empty } from "google-protobuf/google/protobuf/empty_pb";
+import { LogSeverity } from "@pulumi/pulumi/proto/engine_pb";
 import { type EngineLog, engineLog } from "../../../provider/system/engine-log";
-
-interface Engine {
-  readonly address: string;
-  readonly received: readonly LogRequest.AsObject[];
-  stop(): void;
-}
-
-function startEngine(): Promise<Engine> {
-  const received: LogRequest.AsObject[] = [];
-  const server = new Server();
-  const implementation: Partial<IEngineServer> = {
-    log: (call, done) => {
-      received.push(call.request.toObject());
-      done(null, new Empty());
-    },
-  };
-  server.addService(EngineService, implementation as IEngineServer);
-  return new Promise((resolve, reject) => {
-    server.bindAsync("127.0.0.1:0", ServerCredentials.createInsecure(), (error, port) => {
-      if (error !== null) {
-        reject(error);
-        return;
-      }
-      resolve({
-        address: `127.0.0.1:${String(port)}`,
-        received,
-        stop: () => {
-          server.forceShutdown();
-        },
-      });
-    });
-  });
-}
+import { type Engine, startEngine } from "./support/fake-engine";
 
 describe("engineLog", () => {
   const urn = "urn:pulumi:dev::p::pulumi-nodejs:dynamic/talos:Cluster::prod";
@@ -77,11 +42,22 @@ describe("engineLog", () => {
   });
 
   it("gives what has no resource a row of its own", async () => {
-    log.row("cp-1 →1.13.0", "reboots, 40 s");
+    log.row({ label: "cp-1", target: "→1.13.0" }, "reboots, 40 s");
     await log.flush();
     const [told] = engine.received;
-    assert.equal(told?.urn, "urn:pulumi:dev::p::talos:node::cp-1 →1.13.0");
+    assert.equal(told?.urn, "urn:pulumi:dev::p::cp-1::→1.13.0");
     assert.deepEqual([told.message, told.ephemeral], ["reboots, 40 s", true]);
+  });
+
+  it("sends neither control characters nor Pulumi's color directives", async () => {
+    const text = "a\u001b[31m<{%boom%}>\nb";
+    log.warn(text);
+    log.status(text);
+    await log.flush();
+    assert.deepEqual(
+      engine.received.map(({ message }) => message),
+      ["a\\u001b[31m<{ %boom%}>\nb", "a\\u001b[31m<{ %boom%}>\\nb"],
+    );
   });
 
   it("keeps the order of many lines", async () => {

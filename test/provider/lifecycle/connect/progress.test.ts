@@ -1,57 +1,118 @@
 import assert from "node:assert/strict";
 import { openProgress } from "../../../../provider/lifecycle/connect/progress";
+import { trackActivity } from "../../../../provider/record/activity";
+import { startEngine, type Engine } from "../../system/support/fake-engine";
+
+const urnOf = (name: string, stack = "dev") =>
+  `urn:pulumi:${stack}::p::pulumi-nodejs:dynamic:Talos::${name}`;
+const rows = new Map([["w-1", { label: "w-1", target: "→1.13.0" }]]);
+const draining = { of: "node", name: "w-1", does: "drains" } as const;
 
 describe("openProgress", () => {
-  it("tells every line in order", async () => {
-    const lines: string[] = [];
-    const print = (line: string) => void lines.push(line);
-    const progress = openProgress({ urn: undefined, address: "", print });
-    progress.status("one");
-    progress.info("two");
-    progress.warn("three");
-    await progress.end();
-    assert.deepEqual(lines, ["one", "two", "warning: three"]);
+  let engine: Engine;
+  beforeEach(async () => {
+    engine = await startEngine();
+  });
+  afterEach(() => {
+    engine.stop();
   });
 
-  it("repeats the last line while nothing is said, and stops with the end", async () => {
-    const lines: string[] = [];
-    let heard: () => void = () => undefined;
-    const repeated = new Promise<void>((resolve) => {
-      heard = resolve;
+  function start(width: number | undefined, { urn = urnOf("cluster"), tickMs = 1e9 } = {}) {
+    const time = { ms: 0 };
+    const now = () => time.ms;
+    const { address } = engine;
+    const progress = openProgress({ urn, address, now, tickMs, tableWidth: () => width });
+    const { reporter, current } = trackActivity(progress, { now });
+    progress.follow?.(current);
+    progress.addRows?.(rows);
+    return { progress, reporter, time };
+  }
+  /** The Type column of the row, and the text. */
+  const received = () => engine.received.map(({ urn, message }) => [urn.split("::")[2], message]);
+
+  it("names the node in each line of a log, prints no empty line, and repeats a clock only every 30 s", async () => {
+    const { progress, reporter, time } = start(undefined);
+    progress.overview("2/5 done");
+    reporter.begins?.(draining);
+    for (time.ms = 1_000; time.ms <= 65_000; time.ms += 1_000)
+      reporter.status("w-1: waiting for its pods to leave: 2 left");
+    await progress.end();
+    assert.deepEqual(
+      engine.received.map(({ message }) => message),
+      [
+        "2/5 done",
+        "2/5 done · w-1: Draining, 0 s",
+        ...["1 s", "31 s", "1 min 1 s"].map(
+          (clock) => `2/5 done · w-1: Draining, ${clock}: waiting for its pods to leave: 2 left`,
+        ),
+      ],
+    );
+  });
+
+  it("keeps a log alive during a silent step", async () => {
+    const { progress, reporter, time } = start(undefined);
+    reporter.begins?.({ of: "cluster", name: "", does: "Back up etcd" });
+    for (time.ms of [29_000, 30_000, 31_000]) progress.overview("");
+    await progress.end();
+    assert.deepEqual(received(), [[undefined, "Back up etcd, 30 s"]]);
+  });
+
+  it("moves the clock in a table while nothing is reported", async () => {
+    const { progress, reporter, time } = start(120, { tickMs: 1 });
+    reporter.begins?.(draining);
+    time.ms = 4_000;
+    while (engine.received.length < 6) await new Promise((resolve) => setTimeout(resolve, 5));
+    await progress.end();
+    assert.deepEqual(received(), [
+      ["pulumi-nodejs:dynamic:Talos", ""],
+      ["w-1", ""],
+      [undefined, "Draining, 0 s"],
+      ["w-1", "Draining, 0 s"],
+      [undefined, "Draining, 4 s"],
+      ["w-1", "Draining, 4 s"],
+    ]);
+  });
+
+  for (const [width, stack, hints] of [
+    [80, "dev", 1],
+    [100, "dev", 0],
+    [100, "production-in-frankfurt-west", 1],
+    [undefined, "dev", 0],
+  ] as const)
+    it(`gives ${hints} hints at status --watch at width ${width} for stack ${stack}`, async () => {
+      const { progress, reporter } = start(width, { urn: urnOf("cluster", stack) });
+      reporter.begins?.(draining);
+      reporter.status("w-1: drained");
+      await progress.end();
+      assert.equal(engine.received.filter(({ urn }) => urn.endsWith("--watch")).length, hints);
     });
-    const print = (line: string) => {
-      lines.push(line);
-      if (line.startsWith("still")) heard();
-    };
-    const progress = openProgress({ urn: undefined, address: "", print, heartbeatMs: 5 });
-    progress.status("waiting for the node");
-    // The heartbeat does not keep the process alive; this does, for as long as the test lasts.
-    const alive = setInterval(() => undefined, 1_000);
-    await repeated;
-    clearInterval(alive);
-    await progress.end();
-    assert.equal(lines[1], "still at: waiting for the node");
-  });
 
-  it("tells the whole run when it gets further, and puts it before each status, and the resource's name where there are several", async () => {
-    const lines: string[] = [];
-    const print = (line: string) => void lines.push(line);
-    const urnOf = (name: string) => `urn:pulumi:dev::p::pulumi-nodejs:dynamic/talos:T::${name}`;
-    const progress = openProgress({ urn: urnOf("blue"), address: "", print });
-    progress.overview("2/5 done, ~4 min");
-    progress.status("cp-3: drained");
-    const other = openProgress({ urn: urnOf("green"), address: "", print });
+  for (const width of [undefined, 120])
+    it(`leaves past steps out of the final diagnostics at width ${width}`, async () => {
+      const { progress, reporter } = start(width);
+      reporter.info("Back up etcd.", "progress");
+      reporter.warn("careful");
+      reporter.info("Done.");
+      await progress.end();
+      const kept = engine.received.filter(({ ephemeral }) => !ephemeral);
+      assert.deepEqual(
+        kept.map(({ message }) => message),
+        ["careful", "Done."],
+      );
+      assert.ok(engine.received.some(({ message }) => message === "Back up etcd."));
+    });
+
+  it("names the resource in each status while there are several", async () => {
+    const { address } = engine;
+    const progress = openProgress({ urn: urnOf("blue"), address });
+    const other = openProgress({ urn: urnOf("green"), address });
     progress.status("cp-3: upgrading");
-    progress.info("Upgrade the workers.");
     await other.end();
     progress.status("cp-3: back");
     await progress.end();
-    assert.deepEqual(lines, [
-      "2/5 done, ~4 min",
-      "2/5 done, ~4 min · cp-3: drained",
-      "2/5 done, ~4 min · blue · cp-3: upgrading",
-      "Upgrade the workers.",
-      "2/5 done, ~4 min · cp-3: back",
-    ]);
+    assert.deepEqual(
+      engine.received.map(({ message }) => message),
+      ["blue · cp-3: upgrading", "cp-3: back"],
+    );
   });
 });

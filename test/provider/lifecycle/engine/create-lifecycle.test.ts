@@ -77,7 +77,7 @@ describe("check", () => {
   it("adds the pending plan and the cluster's identity to the inputs", async () => {
     const { inputs, failures } = await check({ talosVersion });
     assert.deepEqual(failures, []);
-    assert.equal((inputs.plan as string[]).length, 8);
+    assert.equal((inputs.plan as string[]).length, 9);
     const { plan } = inputs;
     assert.deepEqual(inputs, { ...world.inputs, talosVersion, plan, clusterUid });
   });
@@ -93,19 +93,26 @@ describe("check", () => {
     const summary = "5 reboots, ~10 min: Talos 1.12.0 → 1.13.0. Every step: pulumi preview --diff";
     const backup = `info: Before it changes anything, pulumi up backs up etcd to ${join(world.folder, "backups")}, without backup.encryption.`;
     assert.deepEqual(world.told, [
-      `info: Pending: ${summary}`,
+      `info: Plan: ${summary}`,
       backup,
       `warning: The first pulumi up UPGRADES A CLUSTER THAT ALREADY RUNS: ${summary}. To only adopt the cluster, set the versions from before the upgrade: talosVersion: 1.12.0 and kubernetesVersion: 1.34.1.`,
       backup,
     ]);
   });
 
-  it("tells every step itself where the engine would mix them with those of the last run", async () => {
-    const { inputs } = await check({ talosVersion }, { clusterUid, plan: ["5 hops"] });
-    const [told = ""] = world.told.splice(0);
-    assert.equal(told, `info: Pending: ${(inputs["plan"] as string[]).join("\n")}`);
-    await check({ talosVersion }, { clusterUid, plan: inputs["plan"] });
-    assert.match(world.told[0] ?? "", /Every step: pulumi preview --diff$/);
+  it("has Pulumi show the plan of a second upgrade as an addition", async () => {
+    const shown: unknown[] = [];
+    const withDetailedDiff = (changed: ReadonlyMap<string, string>) => {
+      shown.push(Object.fromEntries(changed));
+      return { changes: true };
+    };
+    const lifecycle = createLifecycle({ ...world.joints, withDetailedDiff });
+    const olds = { ...world.inputs, clusterUid, plan: ["5 hops"] };
+    const { inputs } = await lifecycle.check(olds, { ...world.inputs, talosVersion });
+    await lifecycle.diff(clusterUid, olds, inputs);
+    // A refresh compares other values, without a check.
+    await lifecycle.diff(clusterUid, olds, inputs);
+    assert.deepEqual(shown, [{ talosVersion: "UPDATE", plan: "ADD" }]);
   });
 
   for (const [code, severity] of [
@@ -322,7 +329,7 @@ describe("read", () => {
     const props = await read();
     assert.equal(props["talosVersion"], "1.11.5");
     assert.deepEqual(props["requested"], { talosVersion: "1.12.0", kubernetesVersion: "1.34.1" });
-    assert.equal((props["plan"] as string[]).length, 8);
+    assert.equal((props["plan"] as string[]).length, 9);
   });
 
   it("changes nothing in outputs that are true, nor in those without a request", async () => {

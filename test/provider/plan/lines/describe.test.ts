@@ -59,6 +59,7 @@ describe("describePlan", () => {
       [
         "10 hops, 20 reboots of 5 nodes, ~1 h 10 min: Kubernetes 1.30.4 → 1.36.1, Talos 1.9.5 → 1.13.0",
         "back up etcd before the first change",
+        "upgrade control-plane nodes one at a time, the etcd leader last",
         "hop 1 of 10: Kubernetes 1.30.4 → 1.31.14 (one minor at a time, before Talos where both orders are allowed), ~5 min",
         "hop 2 of 10: Kubernetes 1.31.14 → 1.32.13 (one minor at a time, before Talos where both orders are allowed), ~5 min",
         "hop 3 of 10: Talos 1.9.5 → 1.10.9 (Talos 1.9 accepts Kubernetes only up to 1.32), ~10 min",
@@ -72,7 +73,7 @@ describe("describePlan", () => {
         "hop 10 of 10: Kubernetes 1.35.9 → 1.36.1 (the requested version), ~5 min",
       ],
     );
-    assert.equal(lines.length, 13 + 4 * 5);
+    assert.equal(lines.length, 14 + 4 * 5);
   });
 
   it("needs no heading for a single hop, and tells another image at the same version", () => {
@@ -146,7 +147,7 @@ describe("describePlan", () => {
       linesFor(buildSnapshot({ workers: 1 }), {}, { durations: measured }).map(
         (line) => /~[^:]*$/.exec(line)?.[0] ?? "",
       ),
-      ["", "", "~20 min", "~7 min", "~2 min", "~2 min", "~2 min", "~1 min"],
+      ["", "", "", "~20 min", "~7 min", "~2 min", "~2 min", "~2 min", "~1 min"],
     );
   });
 });
@@ -157,7 +158,7 @@ describe("the lines of a large cluster", () => {
   it("fold equal moves into counts", () => {
     const percent = { kind: "percent", percent: 10 } as const;
     const lines = linesFor(buildSnapshot(large), { ...farRequest, workersParallel: percent });
-    assert.deepEqual(lines.slice(4, 7), [
+    assert.deepEqual(lines.slice(5, 8), [
       "hop 3 of 10: Talos 1.9.5 → 1.10.9 (Talos 1.9 accepts Kubernetes only up to 1.32), ~32 min",
       "5 control-plane nodes: Talos 1.9.5 → 1.10.9, reboot, one at a time, ~10 min",
       "495 workers: Talos 1.9.5 → 1.10.9, reboot, 49 at a time, ~22 min",

@@ -14,8 +14,28 @@ describe("rowNames", () => {
       change("w-2", "1.13.0", "1.13.0"),
       change("w-1", "1.13.0", "1.14.0"),
     ];
-    assert.deepEqual([...rowNames({ changes }).values()], ["w-1 →1.14.0", "w-2"]);
+    assert.deepEqual(
+      [...rowNames({ changes }).values()],
+      [
+        { label: "w-1", target: "→1.14.0" },
+        { label: "w-2", target: "→1.13.0" },
+      ],
+    );
   });
+
+  for (const [nodes, labels] of [
+    [["ip-10-0-1-23.eu-west-1.compute.internal"], ["ip-10-0-1-23"]],
+    [["production-frankfurt-workers-x7k2p"], ["…on-frankfurt-workers-x7k2p"]],
+    [["worker.frankfurt.example.internal", "worker.stockholm.example.internal"], undefined],
+  ] as const)
+    it(`shorten ${nodes.join(" and ")} only as far as they stay distinct`, () => {
+      const changes = nodes.map((node) => change(node, "1.12.0", "1.13.0"));
+      const names = [...rowNames({ changes }).values()];
+      assert.deepEqual(
+        names.map(({ label }) => label),
+        labels ?? nodes,
+      );
+    });
 
   it("are none where a terminal has no lines for them", () => {
     const nodes = Array.from({ length: 31 }, (_, index) => `w-${index}`);
