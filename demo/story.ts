@@ -2,7 +2,7 @@ import { parseArgs } from "node:util";
 import { defaultBackupProof } from "../provider/inputs/defaults";
 import { type ProofLevel, proofLevels } from "../backup/settings";
 import { isAtLeastMinor, parseVersion } from "../provider/model/version";
-import { talosReleases } from "../sandbox/world/factory/registry";
+import { talosReleases } from "../sandbox/world/factory/releases";
 import type { WorkloadOptions } from "../sandbox/world/types";
 import type { Role } from "../provider/model/node";
 import { builtInMatrix } from "../provider/releases/matrix";

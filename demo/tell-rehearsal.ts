@@ -2,7 +2,7 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { join } from "node:path";
 import { isOlder } from "../provider/model/version";
-import { talosReleases } from "../sandbox/world/factory/registry";
+import { talosReleases } from "../sandbox/world/factory/releases";
 import { projectRoot } from "../tools/project-root";
 import { describeVersions, type Story } from "./story";
 import { openSandbox, openStack, type RealStage } from "./tell-with-real-tools";

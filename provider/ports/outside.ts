@@ -1,5 +1,3 @@
-import type { Version } from "../model/version";
-
 /** What a run asks and tells outside of the cluster, because the user wants it to. */
 export interface Outside {
   /** Runs a program without a shell, with few variables beside those given. However it ended is a value. */
@@ -43,32 +41,6 @@ export interface OutsideRequest {
 export interface OutsideResponse {
   readonly status: number;
   readonly text: string;
-}
-
-/** An extension that a factory can build into an image of one Talos version. */
-export interface FactoryExtension {
-  /** Such as `siderolabs/iscsi-tools`. */
-  readonly name: string;
-}
-
-/** Questions to image factories over HTTPS. `factory` is a host, with its port where it has one. */
-export interface ImageFactory {
-  /** The customization in canonical YAML; undefined when the factory does not know the schematic. */
-  schematic(factory: string, id: string): Promise<string | undefined>;
-  /** Makes a schematic known to the factory and gives its id. Changes no cluster. */
-  createSchematic(factory: string, canonicalYaml: string): Promise<string>;
-  /** Talos versions that the factory can build. */
-  versions(factory: string): Promise<readonly Version[]>;
-  extensions(factory: string, talosVersion: Version): Promise<readonly FactoryExtension[]>;
-}
-
-/** Questions to container registries over HTTPS. */
-export interface ImageRegistry {
-  /**
-   * Whether the reference leads to an image. Throws PortError `unreachable` where the registry cannot be asked from
-   * here.
-   */
-  exists(reference: string): Promise<boolean>;
 }
 
 /**
