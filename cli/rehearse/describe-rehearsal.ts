@@ -1,6 +1,7 @@
 import { counted, describeDuration, groupBy, listed } from "../../provider/model/texts";
 import { approximately } from "../../provider/plan/lines/estimate";
 import type { Paint, Terminal } from "../command-line/terminal";
+import { wrapLine } from "../command-line/wrap";
 import { failures } from "./scenarios";
 import type { FailureOutcome, Pause } from "./summary";
 import { predictsPause, type Rehearsal, type RehearsalFinding } from "./verdict";
@@ -161,14 +162,7 @@ export function describeFailure({ kind, role, nodes, code, losesQuorum }: Failur
   return `${failure}: the upgrade stops${quorum} (${code}).`;
 }
 
-/** Breaks only at spaces, so that names and commands can be copied. Later lines are indented as far as `prefix`. */
+/** Continuation lines are indented as far as `prefix`. */
 function wrap(text: string, prefix: string, width: number): readonly string[] {
-  const lines: string[] = [];
-  for (const word of text.split(/\s+/).filter((each) => each !== "")) {
-    const last = lines.at(-1);
-    if (last === undefined) lines.push(`${prefix}${word}`);
-    else if (last.length + 1 + word.length <= width) lines[lines.length - 1] = `${last} ${word}`;
-    else lines.push(`${" ".repeat(prefix.length)}${word}`);
-  }
-  return lines;
+  return text === "" ? [] : wrapLine(`${prefix}${text}`, width, prefix.length);
 }

@@ -108,7 +108,8 @@ function finding(
   message: string,
   remedy = "",
 ): RehearsalFinding {
-  return { severity, code, node: null, message, remedy };
+  const oneLine = (text: string): string => text.trim().split(/\s+/).join(" ");
+  return { severity, code, node: null, message: oneLine(message), remedy: oneLine(remedy) };
 }
 
 const preflightSkipped = finding(

@@ -129,7 +129,7 @@ describe("the command rehearse", () => {
     it("does not let text from the file control the terminal or forge a line", async () => {
       const from = saved({ notSimulated: ["\u001B[31mx\nReady."] });
       const { stdout } = await run("rehearse", ...from, "--runs", "1");
-      assert.match(stdout, /\\u001b\[31mx\\nReady\./);
+      assert.match(stdout, /\\u001b\[31mx Ready\./);
     });
 
     it("keeps the finished runs when it is cancelled", async () => {
