@@ -14,7 +14,13 @@ const nodePhases: Readonly<Record<string, readonly (keyof Durations)[]>> = {
 };
 
 const kubernetesStep = "Upgrade Kubernetes";
-const kubernetesDurations: readonly (keyof Durations)[] = ["staticPodRestart", "kubeletRestart"];
+
+/** Half of a Kubernetes upgrade is spent pulling images. Where there is one, it overrides the scale of `pullImage`. */
+const kubernetesDurations: readonly (keyof Durations)[] = [
+  "pullImage",
+  "staticPodRestart",
+  "kubeletRestart",
+];
 
 /** Workloads account for most of a run's cost and little of its duration, so calibration uses a sample. */
 const sampledWorkloads = 10;
@@ -36,7 +42,9 @@ export async function calibrate(
   { durations, report }: Measurements,
 ): Promise<ClusterCopy["durations"]> {
   const stride = Math.ceil(copy.workloads.length / sampledWorkloads);
-  const workloads = copy.workloads.filter((_, index) => index % stride === 0);
+  // On a single node, Talos 1.12 waits five minutes for any PDB. Scaling that away would shorten the reboot.
+  const workloads =
+    copy.nodes.length === 1 ? [] : copy.workloads.filter((_, index) => index % stride === 0);
   // If this crashes or fails, so does the simulation proper, which reports it.
   const baseline = await tellStory(
     { ...copy, workloads, durations: {} },

@@ -53,7 +53,8 @@ export function describeRehearsal(
 }
 
 export function describeFinding({ severity, code, node, message }: RehearsalFinding): string {
-  return `${node === null ? "" : `${node}: `}${message}${severity === "passed" ? "" : ` (${code})`}`;
+  const sentence = /[.…]$/.test(message) ? message : `${message}.`;
+  return `${node === null ? "" : `${node}: `}${sentence}${severity === "passed" ? "" : ` (${code})`}`;
 }
 
 function findingLines(
@@ -116,7 +117,7 @@ function describeTime(upgrade: Upgrade): string {
   const sentences = [`${simulated}${range}.`];
   if (planEstimateMs !== null && approximately(planEstimateMs) !== simulated) {
     sentences.push(
-      `The plan says ${approximately(planEstimateMs)}: it adds up average times per node and hop, while the simulation times every step, including the backup, image pulls and checks.`,
+      `The plan says ${approximately(planEstimateMs)}: it adds up average times per node and hop, while the simulation times every step, including the backup, image pulls, drains and checks.`,
     );
   }
   if (windowMs !== null && longestMs <= windowMs) {

@@ -6,7 +6,7 @@ import type { Story } from "./tell-story";
 export const failures = {
   "node-stays-down": "does not come back",
   "boot-fallback": "falls back to its old version",
-  "pull-fails": "cannot pull its image",
+  "pull-fails": "cannot pull images",
   "eviction-refused": "cannot be drained",
 } as const satisfies Partial<Record<NodeFaultKind, string>>;
 

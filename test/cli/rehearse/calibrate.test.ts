@@ -27,6 +27,13 @@ describe("calibrate", () => {
     assertNear(await simulatedMs(copy, { durations, report: undefined }), 30 * minute);
   });
 
+  it("makes a Kubernetes upgrade take as long as the plan estimates", async () => {
+    const versions = { talosVersion: "1.12.4", kubernetesVersion: "1.35.4" };
+    const durations = { ...defaultDurations, kubernetesMs: 20 * minute };
+    const measurements = { durations, report: undefined };
+    assertNear(await simulatedMs({ ...copy, arguments: versions }, measurements), 20 * minute);
+  });
+
   it("does not let a stuck drain in the last report change the total or block the drains", async () => {
     const { report } = await tellStory(copy, run);
     for (const stretch of report.tracks.flatMap(({ stretches }) => stretches))
