@@ -143,8 +143,8 @@ describe("pulumi up on real Talos nodes", function () {
     upgrades.request(older, { allow: ["downgrade"] });
     await judged(older, async () => {
       // Not the first one: Kubernetes is reached through it.
-      await killUpAt(/talos:node controlplane-[23] .* reboots,/);
-      assert.match(await interruptUpAt(/talos:node .* reboots,/), /Code: RUN_STOPPED/);
+      await killUpAt(/controlplane-[23]: Rebooting,/);
+      assert.match(await interruptUpAt(/: Rebooting,/), /Code: RUN_STOPPED/);
       succeed(await upgrades.up().ended);
     });
   });

@@ -133,7 +133,7 @@ type Told = Pick<Joints, "files" | "openProgress">;
  * that fell back and has lost its annotation, and which `retry-fallback` in `allow` lifts nothing.
  */
 export async function tellFallbacks(
-  preview: Pick<Preview, "snapshot" | "planned" | "recorded">,
+  preview: Pick<Preview, "snapshot" | "planned" | "recorded" | "matrix">,
   { request, stored, joints }: { request: Request; stored: StoredState; joints: Told },
 ): Promise<void> {
   const hidden = await hiddenRefusals(preview, { request, stored, joints });
@@ -148,13 +148,18 @@ export async function tellFallbacks(
 }
 
 async function hiddenRefusals(
-  { snapshot, planned, recorded }: Pick<Preview, "snapshot" | "planned" | "recorded">,
+  {
+    snapshot,
+    planned,
+    recorded,
+    matrix,
+  }: Pick<Preview, "snapshot" | "planned" | "recorded" | "matrix">,
   { request, stored, joints }: { request: Request; stored: StoredState; joints: Told },
 ): Promise<readonly Refusal[]> {
   if (stored.fallbacks.length === 0) return [];
   const known = new Set(planned.kind === "refused" ? planned.refusals.map(textOf) : []);
   const left = { stored: stored.fallbacks, recorded };
-  const whole = await planFor(snapshot, request, { files: joints.files, ...left });
+  const whole = await planFor(snapshot, request, { files: joints.files, matrix, ...left });
   if (whole.kind === "plan") return [];
   return whole.refusals.filter(
     (refusal) => refusal.code === "NODE_FELL_BACK_BEFORE" && !known.has(textOf(refusal)),

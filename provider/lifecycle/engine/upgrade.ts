@@ -33,6 +33,7 @@ import { nodeIdReader } from "../../observe/node-ids";
 import { withLastBackup } from "./explain-silence";
 import { withLease } from "./with-lease";
 import type { Joints, OpenCluster, Progress } from "../joints";
+import type { PatchChoice } from "./choose-patches";
 import { planFor } from "./preview";
 import {
   failureAfter,
@@ -121,7 +122,7 @@ interface OpenUpgrade extends UpgradeCall {
 
 async function upgradeCluster(call: OpenUpgrade, joints: Joints): Promise<Upgraded> {
   const { inputs, request } = call;
-  const { snapshot, earlier, stored, planned } = await planAtRest(call, joints);
+  const { snapshot, earlier, stored, planned, matrix, patches } = await planAtRest(call, joints);
   const open = { ...call, stored };
   // An update was told by the `diff` before it.
   if (stored === undefined) {
@@ -152,7 +153,11 @@ async function upgradeCluster(call: OpenUpgrade, joints: Joints): Promise<Upgrad
     if (!areHooksLeft) requireGoingOn({ stopping }, "before it changed anything");
     await requireLastingBackup(request, joints);
   }
-  const result = await runUpgrade(open, { snapshot, plan: planned.plan, stopping }, joints);
+  const result = await runUpgrade(
+    open,
+    { snapshot, plan: planned.plan, stopping, matrix, patches },
+    joints,
+  );
   await keepDurations({ location, progress: open.progress }, result, joints);
   const outputs = outputsAfterRun(inputs, result, stored, earlier.records);
   if (result.kind === "failed") {
@@ -181,7 +186,7 @@ async function keepDurations(
 
 type ReportedResult = RunResult & { readonly report: UpgradeReport | undefined };
 
-interface Begun {
+interface Begun extends Pick<PatchChoice, "matrix" | "patches"> {
   readonly snapshot: ClusterSnapshot;
   readonly plan: Plan;
   /** Of what changes the cluster: it heeds the maintenance windows as well. */
@@ -190,7 +195,7 @@ interface Begun {
 
 async function runUpgrade(
   { request, cluster, progress, activity, stopping, stored }: OpenUpgrade,
-  { snapshot, plan, stopping: stoppingOfChanges }: Begun,
+  { snapshot, plan, stopping: stoppingOfChanges, matrix, patches }: Begun,
   joints: Joints,
 ): Promise<ReportedResult> {
   const { clock, files, restorations, backupStores, toolVersion } = joints;
@@ -203,73 +208,77 @@ async function runUpgrade(
   let report: UpgradeReport | undefined;
   const log = joints.openRunLog?.(talosctlLogPath(location));
   const running = joints.withTalosctl({ request, snapshot }, (talosctl) =>
-    withLease({ request, snapshot, cluster, progress, stopping }, joints, async (recorded) => {
-      const { guard, onStep, onHooks, nodes, earlier, holder, tell } = recorded;
-      // A factory keeps what it gets for good: a run that cannot begin sends it nothing.
-      if (stoppingOfChanges.reason() === undefined)
-        await joints.publishSchematic({ plan, request, snapshot });
-      const isResumed = earlier.records.length > 0;
-      let overview = "";
-      const { isNews } = tell(() => {
-        const { headline, rows } = activity.current();
-        return { overview, doing: headline, rows };
-      });
-      const rows = rowNames(plan);
-      progress.addRows?.(rows);
-      const reporter: Reporter = {
-        ...activity.reporter,
-        begins: (beginning) => {
-          activity.reporter.begins?.(beginning);
-          isNews();
-        },
-      };
-      const keeping = await keepReport(
-        {
-          ...{ request, cluster: cluster.name, snapshot, holder, isResumed },
-          ...{ reporter, stored: stored?.report, unfinished: earlier.records },
-        },
-        joints,
-      );
-      const overviewOf = followPlans(estimate, doneAlready(plan, snapshot, keeping.nodes));
-      let areHooksLeft = earlier.records.some(({ areHooksOpen }) => areHooksOpen);
-      const result = await joints.run({
-        ports: guard({
-          talosctl: goingByEndpoint(talosctl, cluster),
-          ...{ talos, kubernetes, clock, files, restorations, backupStores, outside },
-          reporter: { ...keeping.reporter, ...(log && { detail: log.write }) },
-        }),
-        request,
-        stopping: stoppingOfChanges,
-        onStep: (name, facts) => {
-          keeping.noteBackup(facts.backup);
-          onStep(name, facts);
-        },
-        areHooksLeft,
-        onHooks: async (areOpen) => {
-          areHooksLeft = areOpen && areHooksLeft;
-          await onHooks(areOpen);
-        },
-        clusterName: cluster.name,
-        talosAuthority: cluster.talosAuthority,
-        toolVersion,
-        neededBackups: () => neededBackups(earlier),
-        isUnverified: isResumed,
-        leftStep: earlier.records[0]?.step?.name,
-        observe: () => cluster.observe(),
-        plan: async (seen) => {
-          const left = { stored: stored?.fallbacks, recorded: nodes(), areHooksLeft };
-          const planned = await planFor(seen, request, { files, ...left });
-          activity.setPlan(planned.plan, [...rows.keys()]);
-          overview = overviewOf(planned.plan);
-          progress.overview(overview);
-          return planned;
-        },
-        updateProfile: (path, versions) =>
-          writeProfile({ path, versions }, { request, progress }, joints),
-      });
-      report = await keeping.end(result);
-      return result;
-    }),
+    withLease(
+      { request, snapshot, cluster, progress, stopping, patches },
+      joints,
+      async (recorded) => {
+        const { guard, onStep, onHooks, nodes, earlier, holder, tell } = recorded;
+        // A factory keeps what it gets for good: a run that cannot begin sends it nothing.
+        if (stoppingOfChanges.reason() === undefined)
+          await joints.publishSchematic({ plan, request, snapshot });
+        const isResumed = earlier.records.length > 0;
+        let overview = "";
+        const { isNews } = tell(() => {
+          const { headline, rows } = activity.current();
+          return { overview, doing: headline, rows };
+        });
+        const rows = rowNames(plan);
+        progress.addRows?.(rows);
+        const reporter: Reporter = {
+          ...activity.reporter,
+          begins: (beginning) => {
+            activity.reporter.begins?.(beginning);
+            isNews();
+          },
+        };
+        const keeping = await keepReport(
+          {
+            ...{ request, cluster: cluster.name, snapshot, holder, isResumed },
+            ...{ reporter, stored: stored?.report, unfinished: earlier.records },
+          },
+          joints,
+        );
+        const overviewOf = followPlans(estimate, doneAlready(plan, snapshot, keeping.nodes));
+        let areHooksLeft = earlier.records.some(({ areHooksOpen }) => areHooksOpen);
+        const result = await joints.run({
+          ports: guard({
+            talosctl: goingByEndpoint(talosctl, cluster),
+            ...{ talos, kubernetes, clock, files, restorations, backupStores, outside },
+            reporter: { ...keeping.reporter, ...(log && { detail: log.write }) },
+          }),
+          request,
+          stopping: stoppingOfChanges,
+          onStep: (name, facts) => {
+            keeping.noteBackup(facts.backup);
+            onStep(name, facts);
+          },
+          areHooksLeft,
+          onHooks: async (areOpen) => {
+            areHooksLeft = areOpen && areHooksLeft;
+            await onHooks(areOpen);
+          },
+          clusterName: cluster.name,
+          talosAuthority: cluster.talosAuthority,
+          toolVersion,
+          neededBackups: () => neededBackups(earlier),
+          isUnverified: isResumed,
+          leftStep: earlier.records[0]?.step?.name,
+          observe: () => cluster.observe(),
+          plan: async (seen) => {
+            const left = { stored: stored?.fallbacks, recorded: nodes(), areHooksLeft };
+            const planned = await planFor(seen, request, { files, matrix, ...left });
+            activity.setPlan(planned.plan, [...rows.keys()]);
+            overview = overviewOf(planned.plan);
+            progress.overview(overview);
+            return planned;
+          },
+          updateProfile: (path, versions) =>
+            writeProfile({ path, versions }, { request, progress }, joints),
+        });
+        report = await keeping.end(result);
+        return result;
+      },
+    ),
   );
   const result = await running.finally(() => log?.end());
   return { ...result, report };
