@@ -1,10 +1,11 @@
-import { type Document, isAlias, isMap, isScalar, Scalar } from "yaml";
+import { type Document, isAlias, isMap, isScalar, type Scalar } from "yaml";
 import { UpgradeError } from "../errors/upgrade-error";
 import type { ErrorValues } from "../errors/error-entry";
 import { invisibleInYaml } from "../model/invisible-characters";
 import { fromYaml, longestFile, unreadableYaml, yamlDocuments } from "../model/parse-yaml";
 import type { ProfileVersions } from "../model/plan";
 import { parseVersion, type Version } from "../model/version";
+import { versionInStyleOf } from "../model/version-scalar";
 
 /** A version in the profile's text: where it stands and how it is written. */
 interface WrittenVersion {
@@ -12,10 +13,7 @@ interface WrittenVersion {
   /** Offsets of the scalar in the text, quotes included. */
   readonly start: number;
   readonly end: number;
-  /** `"`, `'` or nothing. */
-  readonly quote: string;
-  /** `v` or nothing. */
-  readonly prefix: string;
+  readonly node: Scalar;
 }
 
 /** One step of a way through the document: a key, or a pattern where people spell it differently. */
@@ -71,9 +69,9 @@ export function updateProfile(
     .map((name) => ({ requested: versions[name], written: findVersion(profile, name) }))
     .toSorted((left, right) => right.written.start - left.written.start)
     .reduce((updated, { requested, written }) => {
-      const { start, end, quote, prefix } = written;
-      if (requested === undefined || requested === written.version) return updated;
-      return `${updated.slice(0, start)}${quote}${prefix}${requested}${quote}${updated.slice(end)}`;
+      const { start, end, node } = written;
+      const scalar = requested && versionInStyleOf(node, requested);
+      return scalar ? `${updated.slice(0, start)}${scalar}${updated.slice(end)}` : updated;
     }, text);
 }
 
@@ -147,22 +145,14 @@ function fits(name: string, key: Key): boolean {
 }
 
 function readWritten(node: Scalar, text: string): WrittenVersion | undefined {
-  const quote = quotes[node.type ?? ""];
-  if (quote === undefined || !node.range || typeof node.value !== "string") return undefined;
+  if (!node.range || typeof node.value !== "string") return undefined;
   const [start, end] = node.range;
   const version = parseVersion(node.value);
-  const prefix = node.value.startsWith("v") ? "v" : "";
-  // What an escape or a line break wrote another way cannot be replaced as it is written.
   if (version === undefined) return undefined;
-  if (text.slice(start, end) !== `${quote}${prefix}${version}${quote}`) return undefined;
-  return { version, start, end, quote, prefix };
+  // What an escape or a line break wrote another way cannot be replaced as it is written.
+  if (text.slice(start, end) !== versionInStyleOf(node, version)) return undefined;
+  return { version, start, end, node };
 }
-
-const quotes: Readonly<Record<string, string>> = {
-  [Scalar.PLAIN]: "",
-  [Scalar.QUOTE_SINGLE]: "'",
-  [Scalar.QUOTE_DOUBLE]: '"',
-};
 
 function unusable(path: string, problem: string, advice: ErrorValues): UpgradeError {
   return new UpgradeError("PROFILE_UNUSABLE", { values: { path, problem, ...advice } });

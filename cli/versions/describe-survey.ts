@@ -1,0 +1,170 @@
+import { allowCommand } from "../../provider/errors/config-command";
+import { counted, groupBy, listed } from "../../provider/model/texts";
+import type { Version } from "../../provider/model/version";
+import { approximately } from "../../provider/plan/lines/estimate";
+import { hazardMeanings } from "../../provider/plan/refusal";
+import type { Paint } from "../command-line/terminal";
+import { wrapLine } from "../command-line/wrap";
+import { mergeAdvisories, neededHazards, type Option, type Row, type Survey } from "./survey";
+import type { Level } from "./targets";
+
+export interface Layout {
+  readonly paint: Paint;
+  readonly columns: number;
+}
+
+const labels: Readonly<Record<Level, string>> = {
+  patch: "Patch",
+  minor: "Next minor",
+  newest: "Newest",
+};
+
+const labelWidth = 13;
+
+/** The table, then what each row needs, then the advisories. */
+export function describeSurvey(survey: Survey, layout: Layout): string {
+  const wrap = (line: string): readonly string[] => wrapLine(line, layout.columns, 2);
+  const options = withoutRepeats(survey.rows).filter((row) => row.kind === "option");
+  const pending = options.some(({ hops }) => hops > 0);
+  const sections = [
+    [
+      ...table(survey, layout),
+      ...survey.notYet.flatMap((line) => wrap(`Not yet: ${line}`)),
+      ...reasons(survey.rows).flatMap(wrap),
+    ],
+    needs(options, survey, layout),
+    advisories(options, survey, layout),
+    [
+      ...survey.notes,
+      `Release data of ${survey.updated}.${pending ? " Run plan for the full preflight checks." : ""}`,
+    ].flatMap(wrap),
+  ];
+  return sections
+    .filter((lines) => lines.length > 0)
+    .map((lines) => `${lines.join("\n")}\n`)
+    .join("\n");
+}
+
+function isSame(left: Row, right: Row): boolean {
+  if (left.kind === "none" || right.kind === "none") return false;
+  return left.talos === right.talos && left.kubernetes === right.kubernetes;
+}
+
+function withoutRepeats(rows: readonly Row[]): readonly Row[] {
+  return rows.filter((row, index) => !rows.slice(0, index).some((other) => isSame(row, other)));
+}
+
+function table(
+  { running, rows, isComplete }: Survey,
+  { paint, columns }: Layout,
+): readonly string[] {
+  const talos = `Talos ${span(running.talos)}`;
+  const talosWidth = Math.max(15, talos.length + 3);
+  const header = `${"Running".padEnd(labelWidth)}${talos.padEnd(talosWidth)}Kubernetes ${span(running.kubernetes)}`;
+  if (rows.every((row) => row.kind === "none")) return [paint.strong(header)];
+  if (isComplete && rows.every((row) => row.kind === "option" && isCurrent(row)))
+    return [paint.strong(header), paint.good("Up to date: there is no newer version to take.")];
+  const lines = rows.flatMap((row) => {
+    const label = labels[row.level].padEnd(labelWidth);
+    if (row.kind === "none") return `${label}none`;
+    const start = `${label}${row.talos.padEnd(talosWidth)}${`${row.kubernetes} `.padEnd(11)}`;
+    const first = rows.find((other) => isSame(row, other)) ?? row;
+    const isRepeat = first !== row && !isCurrent(row);
+    const clauses = isRepeat ? [`same as ${labels[first.level]}`] : summary(row);
+    return fill(clauses, columns - start.length).map(
+      (line, index) => `${index === 0 ? start : " ".repeat(start.length)}${line}`,
+    );
+  });
+  return [paint.strong(header), ...lines];
+}
+
+function isCurrent({ hops, refusals }: Option): boolean {
+  return hops === 0 && refusals.length === 0;
+}
+
+function span(versions: readonly Version[]): string {
+  return versions.length > 1 ? `${versions[0]} to ${versions.at(-1)}` : (versions[0] ?? "unknown");
+}
+
+function summary(option: Option): readonly string[] {
+  const { hops, reboots, durationMs, advisories, isBlocked } = option;
+  const blockers = advisories.filter(({ advisory }) => advisory.severity === "blocker");
+  const count = advisories.length;
+  return [
+    hops === 0 && "already running",
+    hops > 1 && counted(hops, "hop"),
+    hops > 0 && (reboots === 0 ? "no reboot" : counted(reboots, "reboot")),
+    hops > 0 && approximately(durationMs),
+    count > 0 && `${count} ${count === 1 ? "advisory" : "advisories"}`,
+    ...neededHazards(option).map((hazard) => `needs ${hazard}`),
+    isBlocked ? "blocked" : blockers.length > 0 && "may be blocked",
+  ].filter((clause) => clause !== false);
+}
+
+/** Joins clauses into lines, breaking only between them. */
+function fill(clauses: readonly string[], width: number): readonly string[] {
+  const lines: string[] = [];
+  for (const clause of clauses) {
+    const last = lines.pop();
+    if (last === undefined) lines.push(clause);
+    else if (last.length + clause.length + 3 <= width) lines.push(`${last}, ${clause}`);
+    else lines.push(`${last},`, clause);
+  }
+  return lines;
+}
+
+function reasons(rows: readonly Row[]): readonly string[] {
+  const missing = rows.filter((row) => row.kind === "none");
+  return [...groupBy(missing, ({ reason }) => reason)].map(([reason, same]) =>
+    same.length === rows.length ? reason : `${labelsOf(same)}: ${reason}`,
+  );
+}
+
+function labelsOf(rows: readonly { readonly level: Level }[]): string {
+  return [...new Set(rows.map(({ level }) => labels[level]))].join(", ");
+}
+
+/** A heading line, and indented paragraphs below it. */
+function entry(heading: string, paragraphs: readonly string[], { columns }: Layout): string[] {
+  return [
+    ...wrapLine(heading, columns, 2),
+    ...paragraphs.flatMap((text) => wrapLine(`  ${text}`, columns, 2)),
+  ];
+}
+
+function needs(options: readonly Option[], { allowed, isLive }: Survey, layout: Layout): string[] {
+  const { doubtful, bad } = layout.paint;
+  const hazards = [...new Set(options.flatMap(neededHazards))].flatMap((hazard) => {
+    const rows = options.filter((option) => neededHazards(option).includes(hazard));
+    const remedy = isLive ? allowCommand(allowed, hazard) : `--allow ${hazard}`;
+    return entry(
+      `${doubtful("hazard")} ${hazard} (${labelsOf(rows)})`,
+      [`${hazardMeanings[hazard].means}. To accept this:`, remedy],
+      layout,
+    );
+  });
+  const all = options.flatMap(({ level, refusals }) =>
+    refusals.filter(({ hazard }) => hazard === undefined).map((each) => ({ ...each, level })),
+  );
+  const refusals = [...groupBy(all, ({ message }) => message)].flatMap(([message, same]) =>
+    entry(`${bad("refused")} ${same[0]?.code} (${labelsOf(same)})`, [message], layout),
+  );
+  return [...refusals, ...hazards];
+}
+
+function advisories(
+  options: readonly Option[],
+  { isLive }: Survey,
+  layout: Layout,
+): readonly string[] {
+  const { bad, doubtful, faint } = layout.paint;
+  const colours = { blocker: bad, warning: doubtful, note: faint };
+  return mergeAdvisories(options).flatMap((match) => {
+    const { code, severity, message, remedy, source } = match.advisory;
+    const rows = `${match.isCertain ? "" : "may apply to "}${labelsOf(match.levels.map((level) => ({ level })))}`;
+    const evidence = match.evidence.length > 0 && isLive;
+    const found = evidence ? ` Found on ${listed(match.nodes)}: ${listed(match.evidence)}.` : "";
+    const heading = `${colours[severity](severity)} ${code} (${rows})`;
+    return entry(heading, [`${message}${found} ${remedy}`, source], layout);
+  });
+}

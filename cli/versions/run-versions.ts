@@ -1,0 +1,87 @@
+import { UpgradeError } from "../../provider/errors/upgrade-error";
+import type { Joints } from "../../provider/lifecycle/joints";
+import type { Request } from "../../provider/model/request";
+import { systemFiles } from "../../provider/system/files";
+import type { Answer } from "../command-line/command";
+import type { Terminal } from "../command-line/terminal";
+import { wrapLine } from "../command-line/wrap";
+import { describeSurvey } from "./describe-survey";
+import type { Query } from "./read-flags";
+import { surveyCluster, surveyHypothetical } from "./subjects";
+import type { Option, Survey } from "./survey";
+import { surveyAsJson } from "./survey-json";
+import { type Level, requestFor } from "./targets";
+import { describeSettings, type Written, writeStackVersions } from "./write-stack-file";
+
+interface RunOptions {
+  readonly asJson: boolean;
+  readonly isOffline: boolean;
+  readonly terminal: Terminal;
+}
+
+export async function runVersions(query: Query, options: RunOptions): Promise<Answer> {
+  const survey = await surveyFor(query, options);
+  if (query.kind !== "live" || query.write === undefined) return respond(survey, options);
+  const option = optionToWrite(survey, query.write.level);
+  const written = await writeStackVersions(query.write.target, versionsOf(option, query.request));
+  return respond(survey, options, { option, written });
+}
+
+async function surveyFor(query: Query, { isOffline }: RunOptions): Promise<Survey> {
+  // Loaded only here: `--from --offline` needs no network client.
+  const load = async (): Promise<Joints> => (await import("../../provider/lifecycle.js")).joints;
+  const images = isOffline ? undefined : (await load()).images;
+  return query.kind === "live"
+    ? surveyCluster(query.request, { ...(await load()), images })
+    : surveyHypothetical(query.cluster, { files: systemFiles, images });
+}
+
+function optionToWrite({ rows, isComplete }: Survey, level: Level): Option {
+  const row = rows.find((each) => each.level === level);
+  if (row?.kind === "option" && isComplete) return row;
+  const reason =
+    row?.kind === "none"
+      ? row.reason
+      : "A node cannot be read, and it may run a newer version than the others.";
+  const list = `--write ${level} has no versions to set. ${reason}`;
+  throw new UpgradeError("PLAN_REFUSED", { values: { list } });
+}
+
+function versionsOf(option: Option, request: Request): Written["versions"] {
+  const { talosVersion, kubernetesVersion } = requestFor(request, option);
+  return { ...(talosVersion && { talosVersion }), ...(kubernetesVersion && { kubernetesVersion }) };
+}
+
+function respond(
+  survey: Survey,
+  { asJson, terminal }: RunOptions,
+  write?: { readonly option: Option; readonly written: Written },
+): Answer {
+  const exitCode = write === undefined ? exitCodeOf(survey) : 0;
+  if (asJson) {
+    const stdout = `${JSON.stringify(surveyAsJson(survey, write?.written))}\n`;
+    return { exitCode, stdout, stderr: "" };
+  }
+  const columns = Math.min(terminal.columns, 80);
+  const result = write && describeWrite(write.option, write.written);
+  const lines = (result ?? []).flatMap((line) => wrapLine(line, columns, 2));
+  const table = describeSurvey(survey, { paint: terminal.stdout, columns });
+  return { exitCode, stdout: result ? `${table}\n${lines.join("\n")}\n` : table, stderr: "" };
+}
+
+function describeWrite(option: Option, { file, versions, changed }: Written): readonly string[] {
+  const settings = describeSettings(versions);
+  const isRefused = option.isBlocked || option.refusals.length > 0;
+  return [
+    changed ? `Wrote ${settings} to ${file}.` : `${file} already has ${settings}.`,
+    ...(isRefused ? ["pulumi up refuses these versions until you resolve the items above."] : []),
+  ];
+}
+
+function exitCodeOf({ rows, isComplete }: Survey): Answer["exitCode"] {
+  const options = rows.filter((row) => row.kind === "option");
+  if (options.some(({ hops }) => hops > 0)) return 2;
+  if (rows.at(-1)?.kind === "none" || options.some(({ isBlocked }) => isBlocked)) return 1;
+  // An unreadable node that blocks nothing is being upgraded by another run.
+  return isComplete ? 0 : 2;
+}

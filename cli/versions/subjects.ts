@@ -1,0 +1,128 @@
+import type { ImagePorts } from "../../provider/image-factory/ask";
+import { readDurations } from "../../provider/lifecycle/connect/durations-file";
+import { factoryMatrix } from "../../provider/lifecycle/connect/factory-matrix";
+import { readReleaseData } from "../../provider/lifecycle/connect/matrix-file";
+import {
+  choosePatches,
+  clusterFactories,
+  type PatchDependencies,
+} from "../../provider/lifecycle/engine/choose-patches";
+import { clusterAdvisories } from "../../provider/lifecycle/engine/cluster-advisories";
+import { explainUnrest } from "../../provider/lifecycle/engine/explain-unrest";
+import type { Joints } from "../../provider/lifecycle/joints";
+import type { Finding, VersionPair } from "../../provider/model/plan";
+import type { SupportMatrix } from "../../provider/model/releases";
+import type { Hazard, Request } from "../../provider/model/request";
+import { makePlan } from "../../provider/plan/make-plan";
+import type { Files } from "../../provider/ports";
+import { observeAfterRuns } from "../../provider/record/earlier-runs";
+import { standingFallbacks } from "../../provider/record/fallbacks";
+import { matchAdvisories } from "../../provider/releases/advisories";
+import { imaginedCluster, imaginedRequest } from "../path/imagined-cluster";
+import type { ClusterSize } from "../path/journey";
+import { type Subject, type Survey, surveyVersions } from "./survey";
+
+interface ReleaseSources {
+  readonly files: Pick<Files, "readText">;
+  /** Without them, no image factory is queried. */
+  readonly images?: ImagePorts | undefined;
+}
+
+/** The cluster that `--from` describes. */
+export interface Hypothetical {
+  readonly from: VersionPair;
+  readonly size: ClusterSize;
+  readonly allow: readonly Hazard[];
+  readonly upgradeType: Request["upgradeType"];
+  readonly supportMatrix: string | undefined;
+  readonly factory: string;
+}
+
+/** Throws SUPPORT_MATRIX_UNUSABLE. */
+export async function surveyHypothetical(
+  { from, size, allow, upgradeType, supportMatrix, factory }: Hypothetical,
+  sources: ReleaseSources,
+): Promise<Survey> {
+  const snapshot = imaginedCluster(from, size);
+  const releases = await readReleases(supportMatrix, () => [factory], sources);
+  const { matrix } = releases;
+  const nodes = snapshot.nodes.map(({ name, role }) => ({
+    name,
+    role,
+    extensions: undefined,
+    documents: undefined,
+  }));
+  return surveyVersions({
+    ...releases,
+    snapshot,
+    request: {
+      ...imaginedRequest(from, allow),
+      upgradeType,
+      ...(upgradeType === "k8s" && { talosVersion: undefined }),
+      ...(upgradeType === "os" && { kubernetesVersion: undefined }),
+    },
+    isLive: false,
+    durations: {},
+    plan: (request) => Promise.resolve(makePlan(snapshot, request, { matrix })),
+    advisories: ({ plan }) => Promise.resolve(matchAdvisories(matrix.advisories, plan.hops, nodes)),
+  });
+}
+
+/** Observes the cluster once and changes nothing. The request's versions are ignored. Throws UpgradeError. */
+export async function surveyCluster(
+  request: Request,
+  dependencies: Pick<Joints, "openCluster" | "clock"> & PatchDependencies,
+): Promise<Survey> {
+  const { clock, files } = dependencies;
+  const cluster = await dependencies.openCluster(request);
+  try {
+    const lease = cluster.leases.read(request.lease);
+    const leases = { read: () => lease };
+    const { snapshot, earlier } = await observeAfterRuns(
+      request,
+      { leases, journals: cluster.journals, files },
+      () => cluster.observe(),
+    );
+    // Nodes with installers from ghcr.io use a factory only from Talos 1.14 on.
+    const factories = (matrix: SupportMatrix): readonly string[] =>
+      clusterFactories(snapshot, request, matrix.talos.at(-1)?.latest ?? "");
+    const [releases, durations] = await Promise.all([
+      readReleases(request.supportMatrix, factories, dependencies),
+      readDurations({ directory: request.backupDirectory, clusterUid: snapshot.clusterUid }, files),
+    ]);
+    const { matrix } = releases;
+    // A factory that did not respond is not waited for again.
+    const images = releases.notes.length === 0 ? dependencies.images : undefined;
+    const fallbacks = standingFallbacks(snapshot, { recorded: earlier.nodes });
+    // While another run is active, a node that is down is no fault for the user to repair.
+    const activeRun = new Set<string>();
+    const survey = await surveyVersions({
+      ...{ ...releases, snapshot, request, durations, isLive: true },
+      plan: async (each) => {
+        const upgrade = { snapshot, request: each, records: earlier.records };
+        const chosen = await choosePatches(upgrade, { ...dependencies, images });
+        const planned = makePlan(snapshot, each, { matrix: chosen.matrix, durations, fallbacks });
+        const seen = { snapshot, planned, findings: [] as readonly Finding[] };
+        const explained = await explainUnrest(seen, { leases, clock, request });
+        for (const { message } of explained.findings) activeRun.add(message);
+        return explained.planned;
+      },
+      advisories: ({ plan }) => clusterAdvisories({ cluster, snapshot, plan, matrix }),
+    });
+    return { ...survey, notes: [...[...activeRun].slice(0, 1), ...survey.notes] };
+  } finally {
+    cluster.close();
+  }
+}
+
+async function readReleases(
+  supportMatrix: string | undefined,
+  factoriesFor: (matrix: SupportMatrix) => readonly string[],
+  { files, images }: ReleaseSources,
+): Promise<Pick<Subject, "matrix" | "broken" | "notes">> {
+  const data = await readReleaseData(supportMatrix, files);
+  if (images === undefined) return { matrix: data.matrix, broken: [], notes: [] };
+  const { matrix, broken, problem } = await factoryMatrix(data, factoriesFor(data.matrix), images);
+  const notes = problem === undefined ? [] : [`Newer patches may exist: ${problem}.`];
+  return { matrix, broken, notes };
+}

@@ -1,0 +1,88 @@
+import type { Severity, VersionPair } from "../../provider/model/plan";
+import type { Failure } from "../command-line/command";
+import { mergeAdvisories, neededHazards, type Row, type Survey } from "./survey";
+import type { Level } from "./targets";
+import type { Written } from "./write-stack-file";
+
+/** What `versions --json` prints. A level is null if it has no pair; `unavailable` then says why. */
+export interface SurveyAsJson extends Readonly<Record<Level, OptionAsJson | null>> {
+  readonly running: Survey["running"] | null;
+  readonly unavailable: readonly { readonly level: Level; readonly reason: string }[];
+  readonly advisories: readonly AdvisoryAsJson[];
+  readonly notYet: readonly string[];
+  readonly notes: readonly string[];
+  readonly dataUpdated: string | null;
+  readonly written: Written | null;
+  /** Why the command failed. */
+  readonly refusals: readonly Failure[];
+}
+
+interface OptionAsJson extends VersionPair {
+  /** What `plan` says, as far as the planner and the advisories decide it. */
+  readonly verdict: "nothing" | "pending" | "refused";
+  readonly hops: number;
+  readonly reboots: number;
+  readonly seconds: number;
+  /** The hazards that `allow` lacks. */
+  readonly needsAllow: readonly string[];
+  readonly refusals: readonly Failure[];
+  /** Codes. */
+  readonly advisories: readonly string[];
+}
+
+interface AdvisoryAsJson {
+  readonly code: string;
+  readonly severity: Severity;
+  readonly levels: readonly Level[];
+  /** False if its condition could not be checked. */
+  readonly certain: boolean;
+  /** Empty without a cluster. */
+  readonly nodes: readonly string[];
+  readonly message: string;
+  readonly remedy: string;
+  readonly source: string;
+}
+
+export function surveyAsJson(
+  { running, rows, notYet, notes, updated, isLive }: Survey,
+  written: Written | undefined,
+): SurveyAsJson {
+  const [patch = null, minor = null, newest = null] = rows.map(optionAsJson);
+  return {
+    running,
+    patch,
+    minor,
+    newest,
+    unavailable: rows.flatMap((row) =>
+      row.kind === "none" ? { level: row.level, reason: row.reason } : [],
+    ),
+    advisories: mergeAdvisories(rows.filter((row) => row.kind === "option")).map(
+      ({ advisory: { code, severity, message, remedy, source }, levels, isCertain, nodes }) => ({
+        ...{ code, severity, levels, certain: isCertain, nodes: isLive ? nodes : [] },
+        ...{ message, remedy, source },
+      }),
+    ),
+    notYet,
+    notes,
+    dataUpdated: updated,
+    written: written ?? null,
+    refusals: [],
+  };
+}
+
+function optionAsJson(row: Row): OptionAsJson | null {
+  if (row.kind === "none") return null;
+  const { talos, kubernetes, hops, reboots, durationMs, refusals, advisories } = row;
+  const isRefused = refusals.length > 0 || row.isBlocked;
+  return {
+    talos,
+    kubernetes,
+    verdict: isRefused ? "refused" : hops === 0 ? "nothing" : "pending",
+    hops,
+    reboots,
+    seconds: Math.round(durationMs / 1000),
+    needsAllow: neededHazards(row),
+    refusals: refusals.map(({ code, message }) => ({ code, message })),
+    advisories: advisories.map(({ advisory }) => advisory.code),
+  };
+}

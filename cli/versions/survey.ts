@@ -1,0 +1,188 @@
+import type { Planned, Refusal, Severity, VersionPair } from "../../provider/model/plan";
+import type { Hazard, Request } from "../../provider/model/request";
+import { kubernetesVersionsOf, talosVersionsOf } from "../../provider/model/snapshot";
+import type { StepDurations } from "../../provider/model/state";
+import { groupBy, listed } from "../../provider/model/texts";
+import {
+  compareVersions,
+  highestVersion,
+  isOlder,
+  type Version,
+} from "../../provider/model/version";
+import { planDuration } from "../../provider/plan/lines/estimate";
+import type { AdvisoryMatch } from "../../provider/releases/advisories";
+import { kubernetesMinorOf, talosMinorOf } from "../../provider/releases/matrix";
+import {
+  type Cluster,
+  describeUnsupported,
+  findTarget,
+  type Level,
+  levels,
+  limitsOf,
+  requestFor,
+  runningVersions,
+} from "./targets";
+
+/** A live or hypothetical cluster, with the ways to plan for it. */
+export interface Subject extends Cluster {
+  /** False for `--from`, whose nodes are made up. */
+  readonly isLive: boolean;
+  readonly durations: StepDurations;
+  /** Talos versions that an image factory marks as broken. */
+  readonly broken: readonly Version[];
+  readonly notes: readonly string[];
+  readonly plan: (request: Request) => Promise<Planned>;
+  readonly advisories: (planned: Planned) => Promise<readonly AdvisoryMatch[]>;
+}
+
+/** A pair of versions, and the plan that leads to it. */
+export interface Option extends VersionPair {
+  readonly kind: "option";
+  readonly level: Level;
+  /** 0 if the cluster runs the pair. */
+  readonly hops: number;
+  readonly reboots: number;
+  readonly durationMs: number;
+  /** What `plan` refuses for this pair, missing hazards included. */
+  readonly refusals: readonly Refusal[];
+  readonly advisories: readonly AdvisoryMatch[];
+  /** True if `plan` refuses it for more than missing hazards. */
+  readonly isBlocked: boolean;
+}
+
+export type Row =
+  Option | { readonly kind: "none"; readonly level: Level; readonly reason: string };
+
+/** The versions that a cluster can be upgraded to. */
+export interface Survey {
+  readonly isLive: boolean;
+  /** False if a node could not be read. */
+  readonly isComplete: boolean;
+  /** Each version once, in ascending order. */
+  readonly running: Readonly<Record<keyof VersionPair, readonly Version[]>>;
+  readonly allowed: readonly string[];
+  /** One for each level. */
+  readonly rows: readonly Row[];
+  /** Why newer stable releases are in no row. */
+  readonly notYet: readonly string[];
+  readonly notes: readonly string[];
+  /** The date of the release data. */
+  readonly updated: string;
+}
+
+export async function surveyVersions(subject: Subject): Promise<Survey> {
+  const { snapshot, request, matrix } = subject;
+  const rows = await Promise.all(levels.map((level) => planRow(level, subject)));
+  const newest = rows.at(-1);
+  const retries = request.retryFallback.map((node) => `retry-fallback:${node}`);
+  return {
+    isLive: subject.isLive,
+    isComplete: snapshot.unreadable.length === 0,
+    running: {
+      talos: distinct(talosVersionsOf(snapshot)),
+      kubernetes: distinct(kubernetesVersionsOf(snapshot)),
+    },
+    allowed: [...request.allow, ...retries],
+    rows,
+    notYet: newest?.kind === "option" ? limitsOf(newest, subject) : [],
+    notes: [...scopeNotes(subject), ...runningNotes(subject), ...subject.notes],
+    updated: matrix.updated,
+  };
+}
+
+async function planRow(level: Level, subject: Subject): Promise<Row> {
+  const target = findTarget(level, subject);
+  if (target.kind === "none") return { ...target, level };
+  const planned = await subject.plan(requestFor(subject.request, target.pair));
+  const { hops } = planned.plan;
+  const changes = hops.flatMap((hop) => hop.changes);
+  const refusals = planned.kind === "refused" ? planned.refusals : [];
+  const advisories = await subject.advisories(planned);
+  // A live cluster whose configuration cannot be checked is refused, too.
+  const blocks = ({ advisory, isCertain }: AdvisoryMatch): boolean =>
+    advisory.severity === "blocker" && (isCertain || subject.isLive);
+  return {
+    kind: "option",
+    level,
+    ...target.pair,
+    hops: hops.length,
+    reboots: changes.filter(({ kind }) => kind !== "upgrade-kubernetes").length,
+    durationMs: planDuration(planned.plan, subject),
+    refusals,
+    advisories,
+    isBlocked: refusals.some(({ hazard }) => hazard === undefined) || advisories.some(blocks),
+  };
+}
+
+/** The hazards that `allow` lacks for this option. */
+export function neededHazards({ refusals }: Option): readonly Hazard[] {
+  return [...new Set(refusals.flatMap(({ hazard }) => hazard ?? []))];
+}
+
+const severities: readonly Severity[] = ["blocker", "warning", "note"];
+
+interface MergedAdvisory extends AdvisoryMatch {
+  readonly levels: readonly Level[];
+}
+
+/** Each advisory once, with the rows that it applies to. Blockers come first. */
+export function mergeAdvisories(options: readonly Option[]): readonly MergedAdvisory[] {
+  const all = options.flatMap(({ level, advisories }) =>
+    advisories.map((match) => ({ ...match, level })),
+  );
+  const rank = ({ advisory }: AdvisoryMatch): number => severities.indexOf(advisory.severity);
+  return [...groupBy(all, ({ advisory }) => advisory.code).values()]
+    .flatMap((same) =>
+      same.slice(0, 1).map(({ advisory }) => ({
+        advisory,
+        levels: same.map(({ level }) => level),
+        nodes: [...new Set(same.flatMap(({ nodes }) => nodes))].sort(),
+        evidence: [...new Set(same.flatMap(({ evidence }) => evidence))].sort(),
+        isCertain: same.some(({ isCertain }) => isCertain),
+      })),
+    )
+    .sort((left, right) => rank(left) - rank(right));
+}
+
+function distinct(versions: readonly Version[]): readonly Version[] {
+  return [...new Set(versions)].sort(compareVersions);
+}
+
+function scopeNotes({ request: { upgradeType, nodes }, snapshot }: Cluster): readonly string[] {
+  const locked = snapshot.nodes.filter(({ lock }) => lock !== undefined).map(({ name }) => name);
+  if (upgradeType === "k8s") return ["upgradeType is k8s, so Talos stays as it is."];
+  return [
+    ...(upgradeType === "os" ? ["upgradeType is os, so Kubernetes stays as it is."] : []),
+    ...(nodes === undefined ? [] : [`Talos is upgraded only on ${listed(nodes)}.`]),
+    ...(locked.length === 0 ? [] : [`Talos is not upgraded on locked nodes: ${listed(locked)}.`]),
+  ];
+}
+
+function runningNotes(cluster: Subject): readonly string[] {
+  const talos = runningVersions("talos", cluster);
+  const kubernetes = runningVersions("kubernetes", cluster);
+  const newer = (
+    name: string,
+    versions: readonly Version[],
+    entryOf: typeof kubernetesMinorOf | typeof talosMinorOf,
+  ): string[] => {
+    const running = highestVersion(versions);
+    const latest = running && entryOf(cluster.matrix, running)?.latest;
+    return running && latest && isOlder(latest, running)
+      ? [`${name} ${running} is newer than ${latest}, the newest known good release of its minor.`]
+      : [];
+  };
+  const isMixed = [talos, kubernetes].some((versions) => new Set(versions).size > 1);
+  const unsupported = describeUnsupported(cluster);
+  return [
+    ...(unsupported === undefined ? [] : [unsupported]),
+    ...(isMixed
+      ? ["The nodes run different versions. The rows start from the newest of them."]
+      : []),
+    ...distinct(talos)
+      .filter((version) => cluster.broken.includes(version))
+      .map((version) => `The image factory marks the running Talos ${version} as broken.`),
+    ...newer("Talos", talos, talosMinorOf),
+    ...newer("Kubernetes", kubernetes, kubernetesMinorOf),
+  ];
+}

@@ -1,0 +1,136 @@
+import { dirname, extname, join, relative } from "node:path";
+import { UpgradeError } from "../../provider/errors/upgrade-error";
+import { placeOf } from "../../provider/lifecycle/connect/profile-file";
+import { type Fields, fieldsOf } from "../../provider/model/fields";
+import { fromYaml, longestFile, yamlValue } from "../../provider/model/parse-yaml";
+import { FileError } from "../../provider/ports/file-error";
+import { readProgramSources } from "../../provider/settings/program-sources";
+import { systemFiles } from "../../provider/system/files";
+import type { StackSource } from "../plan/find-stack";
+import {
+  findProject,
+  nearestProjectFile,
+  readStackSettings,
+  type StackSetting,
+  useOf,
+} from "../plan/stack-file";
+import {
+  type StackVersions,
+  type VersionSetting,
+  versionSettings,
+  withStackVersions,
+} from "./edit-stack-file";
+
+export interface StackTarget {
+  readonly source: StackSource;
+  /** True if `source` is the file itself, false if it is the output of `pulumi config`. */
+  readonly isFile: boolean;
+  /** The stack's `profile`, which supplies the versions that the stack leaves out. */
+  readonly profile: string | undefined;
+  /** The working directory. */
+  readonly directory: string;
+}
+
+export interface Written {
+  /** Relative to the working directory. */
+  readonly file: string;
+  readonly versions: StackVersions;
+  /** False if the file already had these versions. */
+  readonly changed: boolean;
+}
+
+/** Sets versions in a stack's file, atomically. Throws STACK_FILE_UNUSABLE, and then the file is unchanged. */
+export async function writeStackVersions(
+  target: StackTarget,
+  versions: StackVersions,
+): Promise<Written> {
+  const { source, isFile, directory } = target;
+  const project = await findProject(source.path, systemFiles);
+  const projectFile = await nearestProjectFile(dirname(source.path), systemFiles);
+  const projectFields = fieldsIn(projectFile?.text ?? "");
+  const path = isFile
+    ? source.path
+    : stackFilePath(source.name, projectFile?.path ?? source.path, projectFields);
+  const file = relative(directory, path);
+  const refuse = (problem: string): UpgradeError =>
+    new UpgradeError("STACK_FILE_UNUSABLE", {
+      values: { path: file, problem, cause: "write", versions: describeSettings(versions) },
+    });
+  try {
+    const text = await systemFiles.readText(path);
+    if (text === undefined) throw refuse("there is no such file");
+    const edited = withStackVersions(text, project.name, versions);
+    if (edited.kind === "refused") throw refuse(edited.problem);
+    const program = readProgramSources(project.directory);
+    for (const name of versionSettings.filter((each) => versions[each] !== undefined)) {
+      if (useOf(name, program) !== "argument")
+        throw refuse(`the program does not take ${name} from the stack's settings`);
+      const origin = otherOrigin(name, { ...target, text, project: project.name, projectFields });
+      if (origin !== undefined) throw refuse(`${name} ${origin}`);
+    }
+    if (edited.text === text) return { file, versions, changed: false };
+    const place = await placeOf(path);
+    // An atomic rename would replace it regardless.
+    if ((place.mode & 0o222) === 0) throw refuse("it is read-only");
+    await systemFiles.writeText(place.path, edited.text, place.mode);
+    return { file, versions, changed: true };
+  } catch (error) {
+    throw error instanceof FileError ? refuse(error.message) : error;
+  }
+}
+
+/** `talosVersion: 1.14.8 and kubernetesVersion: 1.37.4`. */
+export function describeSettings(versions: StackVersions): string {
+  return versionSettings
+    .flatMap((name) => (versions[name] === undefined ? [] : `${name}: ${versions[name]}`))
+    .join(" and ");
+}
+
+/** Pulumi, sdk/go/common/workspace/paths.go, ProjectStackPath. `config` is the former name of `stackConfigDir`. */
+function stackFilePath(stack: string, projectPath: string, project: Fields): string {
+  const directory = [project["stackConfigDir"], project["config"]].find(
+    (each) => typeof each === "string",
+  );
+  const name = `Pulumi.${stack.replace(/^.*\//, "")}${extname(projectPath)}`;
+  return join(dirname(projectPath), directory ?? "", name);
+}
+
+interface Origins extends StackTarget {
+  /** Of the stack's file. */
+  readonly text: string;
+  readonly project: string;
+  /** The contents of Pulumi.yaml. */
+  readonly projectFields: Fields;
+}
+
+/** Where else the setting is defined. A value in the stack's file would silently override that definition. */
+function otherOrigin(name: VersionSetting, origins: Origins): string | undefined {
+  const { source, isFile, profile, text, project, projectFields } = origins;
+  const inFile = settingIn(text, project, name);
+  if (inFile !== undefined) return undefined;
+  if (Object.keys(fieldsOf(projectFields["config"])).some((key) => key.split(":").at(-1) === name))
+    return "comes from Pulumi.yaml";
+  if (settingIn(source.text, project, name) !== undefined)
+    return "comes from outside this file, such as an ESC environment";
+  if (profile !== undefined) return `comes from the profile ${profile}`;
+  return isFile && fieldsIn(text)["environment"] !== undefined
+    ? "may come from an ESC environment, which only --stack can read"
+    : undefined;
+}
+
+function settingIn(text: string, project: string, name: string): StackSetting | undefined {
+  const read = readStackSettings(text, project);
+  return read.kind === "settings" ? read.settings.get(name) : undefined;
+}
+
+function fieldsIn(text: string): Fields {
+  const read = fromYaml(text, longestFile, (yaml) => yamlValue(yaml));
+  return read.kind === "value" ? fieldsOf(read.value) : {};
+}
+
+/** The source with an empty `config` if it has none yet, so that it reads as a stack without settings. */
+export function withConfigSection(source: StackSource): StackSource {
+  const read = fromYaml(source.text, longestFile, (yaml) => yamlValue(yaml));
+  const isMissing = read.kind === "value" && (fieldsOf(read.value)["config"] ?? null) === null;
+  return isMissing ? { ...source, text: "config: {}" } : source;
+}
