@@ -2,6 +2,7 @@ import { isAbsolute, relative } from "node:path";
 import { parseJson } from "../../provider/model/fields";
 import { resolvePath } from "../../provider/model/home-directory";
 import { printable } from "../../provider/model/texts";
+import { FileError } from "../../provider/ports/file-error";
 import { describeLimit, fileLimits } from "../../provider/ports/file-limits";
 import { systemFiles } from "../../provider/system/files";
 import type { Answer, Command, Given, Prepared } from "../command-line/command";
@@ -9,7 +10,7 @@ import type { Terminal } from "../command-line/terminal";
 import { anyVersions } from "../lease";
 import type { StackSource } from "../plan/find-stack";
 import { stackFlags } from "../plan/stack-flags";
-import type { ToldUpgrade } from "../report/describe-report";
+import type { ReportWithRehearsal } from "../report/describe-report";
 import type { FoundReport } from "../report/find-report";
 
 export const reportCommand: Command = {
@@ -41,14 +42,15 @@ async function prepare(given: Given, terminal: Terminal): Promise<Prepared> {
   if (file !== undefined)
     return {
       kind: "ready",
-      answer: () => answerFrom(resolvePath(directory, file), given, terminal),
+      answer: () => answerFrom(resolvePath(directory, file), given, terminal).catch(refuseFile),
     };
   const folder = given.texts.get("directory");
   const namesStack = given.texts.has("stack") || given.texts.has("stack-file");
   if (folder !== undefined && !namesStack)
     return {
       kind: "ready",
-      answer: () => answerIn({ directory: resolvePath(directory, folder) }, given, terminal),
+      answer: () =>
+        answerIn({ directory: resolvePath(directory, folder) }, given, terminal).catch(refuseFile),
     };
   // Loaded only here, because they take the schema of all arguments.
   const { findStack } = await import("../plan/find-stack.js");
@@ -66,7 +68,10 @@ async function prepare(given: Given, terminal: Terminal): Promise<Prepared> {
   if (read.kind === "mistakes") return read;
   const backups =
     folder === undefined ? read.request.backupDirectory : resolvePath(directory, folder);
-  return { kind: "ready", answer: () => answerIn({ directory: backups, source }, given, terminal) };
+  return {
+    kind: "ready",
+    answer: () => answerIn({ directory: backups, source }, given, terminal).catch(refuseFile),
+  };
 }
 
 async function answerIn(
@@ -120,12 +125,18 @@ async function answerFrom(file: string, given: Given, terminal: Terminal): Promi
     : answer({ report, rehearsal: undefined }, given, terminal);
 }
 
+/** A file that is too large or cannot be read or written is no crash. */
+function refuseFile(error: unknown): Answer {
+  if (!(error instanceof FileError)) throw error;
+  return refused(`${error.message.replace(/^c/, "C")}.`);
+}
+
 function refused(reason: string): Answer {
   return { exitCode: 1, stdout: "", stderr: `${reason}\n` };
 }
 
 async function answer(
-  { report: stored, rehearsal }: ToldUpgrade,
+  { report: stored, rehearsal }: ReportWithRehearsal,
   { texts, switches }: Given,
   terminal: Terminal,
 ): Promise<Answer> {

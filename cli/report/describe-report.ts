@@ -4,13 +4,7 @@ import type {
   UpgradeBackup,
   UpgradeReport,
 } from "../../provider/model/state";
-import {
-  counted,
-  describeDuration,
-  listed,
-  printable,
-  printableData,
-} from "../../provider/model/texts";
+import { counted, describeDuration, printable, printableData } from "../../provider/model/texts";
 import { phaseName } from "../../provider/model/timeline";
 import { isDone } from "../../provider/record/report";
 import type { Terminal } from "../command-line/terminal";
@@ -20,14 +14,14 @@ import { drawRow, letters, type Picture, pictureOf, type Row, timeSpent } from "
 const longMs = 30_000;
 
 /** An upgrade, and its rehearsal where there was one. */
-export interface ToldUpgrade {
+export interface ReportWithRehearsal {
   readonly report: UpgradeReport;
   readonly rehearsal: UpgradeReport | undefined;
 }
 
 /** The report for a terminal of so many columns. */
 export function describeReport(
-  upgrade: ToldUpgrade,
+  upgrade: ReportWithRehearsal,
   { columns, stdout: paint }: Pick<Terminal, "columns" | "stdout">,
 ): string {
   const report = forDisplay(upgrade.report);
@@ -182,14 +176,14 @@ export function describeRehearsed(real: Picture, rehearsed: Picture): string {
   const nodes = [real, rehearsed].map((picture) => namesIn(picture, "node").join());
   const pauseIn = ({ rows }: Picture, workload: string): string => {
     const row = rows.find(({ of, name }) => of === "workload" && name === workload);
-    return row === undefined ? "none" : describeDuration(timeSpent(row));
+    return describeDuration(row === undefined ? 0 : timeSpent(row));
   };
   const paused = new Set([...namesIn(real, "workload"), ...namesIn(rehearsed, "workload")]);
   return [
     describeDuration(rehearsed.length),
     `nodes in ${nodes[0] === nodes[1] ? "the same" : "another"} order`,
     ...[...paused].map(
-      (name) => `pause of ${name} ${pauseIn(rehearsed, name)}, was ${pauseIn(real, name)}`,
+      (name) => `${name} unavailable ${pauseIn(rehearsed, name)} (actual: ${pauseIn(real, name)})`,
     ),
   ].join("; ");
 }
@@ -238,10 +232,11 @@ function backupFacts({ backup, backups, runs }: UpgradeReport): readonly Fact[] 
     ]);
   if (backup === null) return [];
   // Reports of 0.2.0 name only the newest.
-  const hint = ". It may not be the one from before the upgrade: list-backups shows all.";
+  const hint = "\nIt may not be the one from before the upgrade: list-backups shows all.";
   return [["Backup", `${describeBackup(backup)}${runs.length === 1 ? "" : hint}`]];
 }
 
+/** Each location has its own line, to be copied. */
 function describeBackup({
   path,
   places,
@@ -249,7 +244,7 @@ function describeBackup({
   proof,
   problem,
 }: Omit<UpgradeBackup, "beforeUpgrade">): string {
-  if (size === undefined) return `${path} (recorded on the Lease, without details)`;
+  if (size === undefined) return `known only from the Lease\n${path}`;
   const verified = proof === undefined ? (problem ?? "not verified") : `verified (${proof})`;
-  return `${listed(places ?? [path], 5)}, ${(size / 1_000_000).toFixed(1)} MB, ${verified}`;
+  return [`${(size / 1_000_000).toFixed(1)} MB, ${verified}`, ...(places ?? [path])].join("\n");
 }

@@ -10,7 +10,7 @@ import {
   outcomeOf,
   rowNotes,
   titleOf,
-  type ToldUpgrade,
+  type ReportWithRehearsal,
 } from "./describe-report";
 import { Html, html } from "./html";
 import { type Bar, type Picture, pictureOf } from "./picture";
@@ -34,7 +34,7 @@ export function page(title: string, content: Html): string {
 }
 
 /** The report of an upgrade, below it the rehearsal where there was one. */
-export function reportPage(upgrade: ToldUpgrade): string {
+export function reportPage(upgrade: ReportWithRehearsal): string {
   const report = forDisplay(upgrade.report);
   const rehearsal = upgrade.rehearsal && forDisplay(upgrade.rehearsal);
   const title = titleOf(report);
@@ -84,13 +84,15 @@ export function drawPicture(
     >`;
   };
   const ticks = ticksFor(width);
+  // Every row draws each seam, so those within one percent of the width are drawn once.
+  const drawnSeams = [...new Map(seams.map((at) => [Math.round((100 * at) / width), at])).values()];
   return html`<div class="picture">
       ${rows.map(
         (row) =>
           html`<b>${row.of === "cluster" ? "cluster" : row.name}</b
             ><span>${row.of === "cluster" ? describeDuration(length) : noteOf(row)}</span>
             <div>
-              ${row.bars.map(drawBar)}${seams.map((at) => html`<u style="left:${percent(at)}" title="Resumed by the next run"></u>`)}
+              ${row.bars.map(drawBar)}${drawnSeams.map((at) => html`<u style="left:${percent(at)}" title="Resumed by the next run"></u>`)}
             </div> `,
       )}<b></b><span></span>
       <div class="time">
@@ -142,8 +144,8 @@ i.step { background: var(--line); box-shadow: inset 1px 0 var(--faint); } ${kind
 .legend { color: var(--faint); font-size: .85rem; display: flex; flex-wrap: wrap; gap: .1rem 1rem; } .legend span { white-space: nowrap; }
 .legend i, .legend u { display: inline-block; height: .8rem; margin-right: .35rem; vertical-align: -.1rem; } .legend i { width: .8rem; border-radius: 2px; }
 dl { display: grid; grid-template-columns: max-content minmax(0, 1fr); gap: .35rem 1rem; margin: 1.5rem 0; } dt { font-weight: 600; } dd { margin: 0; white-space: pre-line; }
-@media screen and (max-width: 56rem) { .picture { grid-template-columns: auto auto; } .picture > div { grid-column: 1 / -1; min-height: 1.8rem; }
-  .picture > b, .picture > span { border: 0; padding: .3rem 0 0; } .picture > span { text-align: right; padding-left: .5rem; } .picture > b:empty, .picture > b:empty + span { display: none; }
+@media screen and (max-width: 56rem) { .picture { display: flex; flex-wrap: wrap; align-items: baseline; column-gap: .75rem; } .picture > div { width: 100%; min-height: 1.8rem; }
+  .picture > b, .picture > span { border: 0; padding: 0; } .picture > b { padding-top: .3rem; } .picture > b:empty, .picture > b:empty + span { display: none; }
   dl { grid-template-columns: minmax(0, 1fr); gap: 0; } dd { margin-bottom: .6rem; } }
 @media print { :root { color-scheme: light; } i { print-color-adjust: exact; -webkit-print-color-adjust: exact; } main { padding: 0; } .picture > * { break-inside: avoid; } }
 `);

@@ -35,7 +35,7 @@ interface ReportedUpgrade {
   readonly stored: UpgradeReport | undefined;
 }
 
-export interface ReportKeeping extends Pick<Timeline, "reporter" | "rows"> {
+export interface ReportKeeping extends Pick<Timeline, "reporter"> {
   /** As the first run of the upgrade found them. */
   readonly nodes: readonly ReportedNode[];
   /** Records the backup as soon as it exists, so that the report of a killed run names it. */
@@ -107,7 +107,6 @@ export async function keepReport(
   timeline.warnings.unshift(...(earlier?.warnings ?? []));
   return {
     reporter: timeline.reporter,
-    rows: timeline.rows,
     nodes: report.nodes,
     noteBackup,
     end: async (result) => {

@@ -24,7 +24,7 @@ describe("describeReport", () => {
     const text = lines.join("\n");
     for (const told of [
       "Waited: cp-1, Draining, 2 min: budget shop/web holds web-1",
-      "Backup: /backups/production.snapshot, 4.2 MB, verified (read)",
+      "Backup: 4.2 MB, verified (read)\n  /backups/production.snapshot\n",
       "1 check passed: nodes-ready",
       "Not checked: coredns, because the cluster runs none",
       "Warning: w-1: runs the last ready replica",
@@ -50,7 +50,7 @@ describe("describeReport", () => {
     ];
     assert.match(
       describeIt({ backups }),
-      /^Backup before the upgrade: first.*\nBackup when resumed: second/m,
+      /^Backup before the upgrade: .*\n {2}first\nBackup when resumed: .*\n {2}second/m,
     );
   });
 
@@ -65,12 +65,12 @@ describe("describeReport", () => {
   it("tells how near the rehearsal came", () => {
     assert.match(
       describeIt({}, {}).replaceAll("\n  ", " "),
-      /^Rehearsed: 20 min; nodes in the same order; pause of shop\/checkout 2 min, was 2 min$/m,
+      /^Rehearsed: 20 min; nodes in the same order; shop\/checkout unavailable 2 min \(actual: 2 min\)$/m,
     );
     const runs = [{ began: "2026-01-03T22:00:00Z", ended: "2026-01-03T22:10:00Z", by: "ana" }];
     assert.match(
       describeIt({}, { runs, tracks: [] }).replaceAll("\n  ", " "),
-      /^Rehearsed: 10 min; nodes in another order; pause of shop\/checkout none, was 2 min$/m,
+      /^Rehearsed: 10 min; nodes in another order; shop\/checkout unavailable 0 s \(actual: 2 min\)$/m,
     );
   });
 

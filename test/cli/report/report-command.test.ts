@@ -177,6 +177,7 @@ describe("the report command", () => {
     const { exitCode, stderr } = await run(big);
     assert.equal(exitCode, 1);
     assert.match(stderr, /64 MiB/);
+    assert.doesNotMatch(stderr, /COMMAND_BROKE/);
     store(prod);
     assert.deepEqual(await shown("--directory", directory), prod);
   });
