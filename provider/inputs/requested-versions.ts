@@ -1,6 +1,7 @@
 import { configSetCommand } from "../errors/config-command";
 import type { UpgradeType } from "../model/request";
-import { isOlder, parseBuildVersion, parseVersion, type Version } from "../model/version";
+import { isOlder, minorOf, parseBuildVersion, parseVersion, type Version } from "../model/version";
+import releases from "../releases/releases.json";
 import type { Mistake } from "./mistake";
 import type { Known } from "./unknown-values";
 import { defaultUpgradeType } from "./defaults";
@@ -10,7 +11,27 @@ export const oldestTargets = { talosVersion: "1.9.0", kubernetesVersion: "1.27.0
 
 type VersionName = keyof typeof oldestTargets;
 
-const examples = { talosVersion: "1.13.0", kubernetesVersion: "1.35.1" } as const;
+// Read without validation, which every Pulumi program would pay for when it loads this package.
+const stableMinors = {
+  talosVersion: releases.talos.filter(({ latest }) => !latest.includes("-")),
+  kubernetesVersion: releases.kubernetes.filter(({ latest }) => !latest.includes("-")),
+};
+
+/** The newest good patch of a minor such as `1.13`; undefined if the bundled data has none. */
+function newestPatch(name: VersionName, minor: string | undefined): Version | undefined {
+  return stableMinors[name].find((entry) => entry.minor === minor)?.latest;
+}
+
+const newestTalos = stableMinors.talosVersion.at(-1);
+
+/** The newest pair of versions that work together. */
+const examples: Readonly<Record<VersionName, string>> = {
+  talosVersion: newestTalos?.latest ?? "",
+  kubernetesVersion:
+    newestPatch("kubernetesVersion", newestTalos?.kubernetes.to) ??
+    stableMinors.kubernetesVersion.at(-1)?.latest ??
+    "",
+};
 
 const productNames = { talosVersion: "Talos", kubernetesVersion: "Kubernetes" } as const;
 
@@ -70,7 +91,8 @@ function versionProblem(name: VersionName, value: unknown): string | undefined {
   }
   const minor = /^\s*v?(\d+\.\d+)\s*$/.exec(value)?.[1];
   if (minor !== undefined) {
-    return `"${value}" names a minor release line, not a version: write a full version such as "${minor}.0"`;
+    const patch = newestPatch(name, minor) ?? examples[name];
+    return `"${value}" names a minor release line, not a version: write a full version such as "${patch}"`;
   }
   if (/^\s*(?:latest|stable|newest)\s*$/i.test(value)) {
     return `"${value}" changes its meaning over time: write a full version such as ${example}`;
@@ -82,7 +104,7 @@ function rangeProblem(name: VersionName, version: Version): string | undefined {
   const oldest = oldestTargets[name];
   const product = productNames[name];
   if (!version.startsWith("1.")) {
-    return `"${version}" is not a known version of ${product}: write one from "${oldest}" on`;
+    return `"${version}" is not a known version of ${product}: write one such as "${examples[name]}"`;
   }
   if (isOlder(version, oldest)) {
     return `"${version}" is older than ${product} ${oldest}, the oldest supported: write a newer version such as "${examples[name]}"`;
@@ -92,7 +114,8 @@ function rangeProblem(name: VersionName, version: Version): string | undefined {
     return `"${version}" has a build suffix, which no published release has: write "${release}"${name === "talosVersion" ? ", and name a custom build's image in installerImage" : ""}`;
   }
   if (version.includes("-")) {
-    return `"${version}" is a pre-release, and later releases do not promise an upgrade from it: write a released version such as "${examples[name]}"`;
+    const patch = newestPatch(name, minorOf(version)) ?? examples[name];
+    return `"${version}" is a pre-release, and later releases do not promise an upgrade from it: write a released version such as "${patch}"`;
   }
   return undefined;
 }

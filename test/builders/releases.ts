@@ -28,3 +28,15 @@ export function bundledPatch(component: "talos" | "kubernetes", minor: string): 
   if (entry === undefined) throw new Error(`The bundled data has no ${component} ${minor}.`);
   return entry.latest;
 }
+
+const newestTalos = builtInMatrix.talos.findLast(({ latest }) => !latest.includes("-"));
+
+/** The newest stable Talos in the bundled data and the newest Kubernetes that it accepts, as messages suggest them. */
+export const newestPair = {
+  talos: newestTalos?.latest ?? "",
+  kubernetes:
+    builtInMatrix.kubernetes.findLast(
+      (entry) =>
+        !entry.latest.includes("-") && minorNumber(entry) <= (newestTalos?.kubernetes.to ?? 0),
+    )?.latest ?? "",
+};

@@ -1,6 +1,6 @@
 import type { Properties } from "../../provider/lifecycle/engine/outputs";
 import { runInVirtualTime, type ToldLine } from "../../sandbox/in-process";
-import { memoryFiles } from "../../sandbox/in-process/memory-files";
+import { type MemoryFiles, memoryFiles } from "../../sandbox/in-process/memory-files";
 import { createWorld, type CreateWorldOptions } from "../../sandbox/world/create-world";
 import type { World } from "../../sandbox/world/types";
 import { virtualClock, type VirtualClock } from "../../sandbox/world/clocks";
@@ -13,6 +13,8 @@ import { talosconfig } from "../simulation/play/stage";
 export interface CaseCluster {
   readonly world: World;
   readonly clock: VirtualClock;
+  /** The disk of the machine that runs Pulumi. */
+  readonly files: MemoryFiles;
   /** The pending plan or the refusal, as `pulumi preview` shows it. */
   readonly preview: (request?: Properties) => Promise<string>;
   readonly up: (request?: Properties) => Promise<Outcome>;
@@ -46,6 +48,7 @@ export function caseCluster(options: CreateWorldOptions = {}): CaseCluster {
   return {
     world,
     clock,
+    files,
     lines,
     preview: async (request = {}) => {
       const news = await complete(request);

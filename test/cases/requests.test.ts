@@ -24,7 +24,10 @@ describe("an upgrade of one side alone that does not fit the other", () => {
     const [{ reason } = { reason: "" }, ...more] = failures;
     assert.deepEqual(more, []);
     assert.match(reason, /\(TALOS_REFUSES_KUBERNETES\)$/);
-    assert.match(reason, /, or write upgradeType: "both" and kubernetesVersion: "1\.31\.14"\./);
+    assert.match(
+      reason,
+      /, or write upgradeType: "both" and kubernetesVersion: "1\.31\.14" \(pulumi config set /,
+    );
     const advised = { ...request, upgradeType: "both", kubernetesVersion: "1.31.14" };
     assert.deepEqual((await previewOn(tooOld, advised)).failures, []);
   });

@@ -32,7 +32,7 @@ export const inputsErrors = {
         case "schematic":
           return "Set the schematic in the stack instead: pulumi config rm profileSchematic && pulumi config set schematicId <id>";
         default:
-          return `Write both versions in full into ${path}, such as ${talosKey}: v1.13.0 and ${kubernetesKey}: v1.35.1, or remove the argument profile (pulumi config rm profile).`;
+          return `Write both versions in full into ${path}, such as ${talosKey}: v1.13.14 and ${kubernetesKey}: v1.35.12, or remove the argument profile (pulumi config rm profile).`;
       }
     },
     blame: "operator",

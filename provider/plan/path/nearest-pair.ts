@@ -1,3 +1,4 @@
+import { configSetCommand } from "../../errors/config-command";
 import { layGround, type PathNode, type PathRequest, stateOf } from "./ground";
 import { highestVersion, isOlder, minorDistance, minorOf, type Version } from "../../model/version";
 import type { SupportMatrix } from "../../model/releases";
@@ -27,8 +28,20 @@ export function adviceFor(request: PathRequest, matrix: SupportMatrix, otherwise
     request.nodes.every((node) =>
       node.kubernetes.every((version) => version === nearest.kubernetes),
     );
+  const commands = setCommands(nearest, request);
   const where = isHere ? "which runs already" : "the nearest that works";
-  return { text: `Write ${writePair(nearest, request)}, ${where}`, nearest };
+  return {
+    text: `Write ${writePair(nearest, request)}, ${where}${commands === "" ? "" : ` (${commands})`}`,
+    nearest,
+  };
+}
+
+/** The commands that turn the request into the pair. */
+function setCommands(pair: VersionPair, request: PathRequest): string {
+  return (["talos", "kubernetes"] as const)
+    .filter((side) => request[side] !== undefined && request[side] !== pair[side])
+    .map((side) => configSetCommand(`${side}Version`, pair[side]))
+    .join(" && ");
 }
 
 /** The arguments to write for a pair, only those that the request gives: `talosVersion: "1.13.9"`. */

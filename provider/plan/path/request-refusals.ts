@@ -1,3 +1,4 @@
+import { configSetCommand } from "../../errors/config-command";
 import {
   accepts,
   type ClusterState,
@@ -147,7 +148,13 @@ function orMove(other: Partial<VersionPair>, request: PathRequest, matrix: Suppo
   const isWay = nearest?.talos === both.talos && nearest?.kubernetes === both.kubernetes;
   if (nearest === undefined || !isWay) return "";
   const { talos, kubernetes } = other;
-  return `, or write upgradeType: "both" and ${writePair(nearest, { talos, kubernetes })}`;
+  const commands = [
+    configSetCommand("upgradeType", "both"),
+    talos === undefined
+      ? configSetCommand("kubernetesVersion", nearest.kubernetes)
+      : configSetCommand("talosVersion", nearest.talos),
+  ];
+  return `, or write upgradeType: "both" and ${writePair(nearest, { talos, kubernetes })} (${commands.join(" && ")})`;
 }
 
 /** The newest patch of the minor in the range that is nearest to what would run. */
@@ -155,9 +162,10 @@ function fitting(
   { kubernetes: { from, to } }: TalosMinor,
   { minor }: KubernetesPoint,
   matrix: SupportMatrix,
-): Version {
+): Version | undefined {
   const nearest = `1.${String(Math.min(to, Math.max(from, minor)))}`;
-  return matrix.kubernetes.find((entry) => entry.minor === nearest)?.latest ?? `${nearest}.0`;
+  const entry = matrix.kubernetes.find((each) => each.minor === nearest);
+  return entry && passingVersion(entry);
 }
 
 /** The newest patch of the first minor above the one that runs which accepts the version. */

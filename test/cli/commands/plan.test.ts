@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { answerTo } from "../../../cli/command-line/run-command-line";
 import { plainTerminal } from "../../../cli/command-line/terminal";
 import { planCommand } from "../../../cli/commands/plan";
+import { bundledPatch } from "../../builders/releases";
 
 const folder = mkdtempSync(join(tmpdir(), "plan-command-"));
 const request = ["--talos", "1.13.0", "--kubernetes", "1.35.1"];
@@ -31,7 +32,7 @@ describe("plan", () => {
       [
         '  "now" is not expected after plan',
         "  --talosconfg is not a flag of plan: did you mean --talosconfig?",
-        '  --talos "1.13" names a minor release line, not a version: write a full version such as "1.13.0"',
+        `  --talos "1.13" names a minor release line, not a version: write a full version such as "${bundledPatch("talos", "1.13")}"`,
         '  --upgrade-type must be "k8s", "os" or "both"',
         "  --talosconfig is required: write --talosconfig <file>, or --stack with a stack that has it",
       ],

@@ -9,6 +9,7 @@ import { UpgradeError } from "../../../provider/errors/upgrade-error";
 import type { Request } from "../../../provider/model/request";
 import { given } from "../command-line/given";
 import { memoryFiles } from "./memory-files";
+import { bundledPatch, newestPair } from "../../builders/releases";
 
 const project = { "/srv/Pulumi.yaml": "name: cluster" };
 
@@ -119,8 +120,8 @@ config:
     const texts = { ...stackFile, kubernetes: "latest", "upgrade-type": "all" };
     assert.deepEqual(await mistakesOf(texts, wrong, { allow: ["downgrad"] }), [
       "stacks/Pulumi.dev.yaml: talosconfig is a secret, which only Pulumi can read: pass --talosconfig <file>",
-      'stacks/Pulumi.dev.yaml: talosVersion "1.13" names a minor release line, not a version: write a full version such as "1.13.0"',
-      '--kubernetes "latest" changes its meaning over time: write a full version such as "1.35.1"',
+      `stacks/Pulumi.dev.yaml: talosVersion "1.13" names a minor release line, not a version: write a full version such as "${bundledPatch("talos", "1.13")}"`,
+      `--kubernetes "latest" changes its meaning over time: write a full version such as "${newestPair.kubernetes}"`,
       '--upgrade-type must be "k8s", "os" or "both"',
       'stacks/Pulumi.dev.yaml: workers.parallel must be a whole number from 1 on, or a share from "1%" to "100%"',
       '--allow names no hazard: the hazards are control-plane-downtime, skip-talos-minor, downgrade, etcd-minor-crossing, force-drain, unproven-backup, generic-image, prune-manifests, downgrade-manifests, cluster-changed, and retry-fallback:<node name>; did you mean "downgrade"?',

@@ -89,7 +89,7 @@ describe("askReleases", () => {
     ]);
     assert.equal(
       findings.at(-1)?.remedy,
-      'Write talosVersion: "1.13.14", the newest 1.13 that it has: pulumi config set talosVersion 1.13.14.',
+      'Write talosVersion: "1.13.14", the newest good 1.13 that it has: pulumi config set talosVersion 1.13.14.',
     );
   });
 

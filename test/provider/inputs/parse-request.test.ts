@@ -9,6 +9,7 @@ import { buildRequest } from "../../builders/request-builder";
 import { rowsOf } from "../../builders/rows-of";
 import { vanillaSchematicId } from "../../builders/snapshot-builder";
 import { inputContext, leastInputs } from "./least-inputs";
+import { bundledPatch } from "../../builders/releases";
 
 describe("parse request", () => {
   function requestOf(raw: Record<string, unknown>): Request {
@@ -160,8 +161,7 @@ describe("parse request", () => {
         },
         {
           property: "kubernetesVersion",
-          reason:
-            '"1.36.0-rc.1" is a pre-release, and later releases do not promise an upgrade from it: write a released version such as "1.35.1"',
+          reason: `"1.36.0-rc.1" is a pre-release, and later releases do not promise an upgrade from it: write a released version such as "${bundledPatch("kubernetes", "1.36")}"`,
         },
         {
           property: "schematic",

@@ -6,33 +6,41 @@ import {
   versionMistakes,
 } from "../../../provider/inputs/requested-versions";
 import { builtInMatrix } from "../../../provider/releases/matrix";
+import { bundledPatch, newestPair } from "../../builders/releases";
 
 describe("findVersionMistake", () => {
   const cases: readonly [unknown, string][] = [
     [
       "1.3.1",
-      '"1.3.1" is older than Talos 1.9.0, the oldest supported: write a newer version such as "1.13.0"',
+      `"1.3.1" is older than Talos 1.9.0, the oldest supported: write a newer version such as "${newestPair.talos}"`,
     ],
-    ["latest", '"latest" changes its meaning over time: write a full version such as "1.13.0"'],
+    [
+      "latest",
+      `"latest" changes its meaning over time: write a full version such as "${newestPair.talos}"`,
+    ],
     [
       "1.13",
-      '"1.13" names a minor release line, not a version: write a full version such as "1.13.0"',
+      `"1.13" names a minor release line, not a version: write a full version such as "${bundledPatch("talos", "1.13")}"`,
     ],
     [
       "v1.12",
-      '"v1.12" names a minor release line, not a version: write a full version such as "1.12.0"',
+      `"v1.12" names a minor release line, not a version: write a full version such as "${bundledPatch("talos", "1.12")}"`,
     ],
-    [1.13, 'must be text with a full version: write it in quotes, such as "1.13.0"'],
-    ["", 'is not a version: write a full version such as "1.13.0"'],
-    ["one", 'is not a version: write a full version such as "1.13.0"'],
-    ["2.0.0", '"2.0.0" is not a known version of Talos: write one from "1.9.0" on'],
+    [
+      "1.99",
+      `"1.99" names a minor release line, not a version: write a full version such as "${newestPair.talos}"`,
+    ],
+    [1.13, `must be text with a full version: write it in quotes, such as "${newestPair.talos}"`],
+    ["", `is not a version: write a full version such as "${newestPair.talos}"`],
+    ["one", `is not a version: write a full version such as "${newestPair.talos}"`],
+    ["2.0.0", `"2.0.0" is not a known version of Talos: write one such as "${newestPair.talos}"`],
     [
       "1.13.0+abc",
       '"1.13.0+abc" has a build suffix, which no published release has: write "1.13.0"',
     ],
     [
       "1.14.0-rc.1",
-      '"1.14.0-rc.1" is a pre-release, and later releases do not promise an upgrade from it: write a released version such as "1.13.0"',
+      `"1.14.0-rc.1" is a pre-release, and later releases do not promise an upgrade from it: write a released version such as "${bundledPatch("talos", "1.14")}"`,
     ],
   ];
   for (const [value, reason] of cases) {
@@ -73,7 +81,7 @@ describe("needed versions", () => {
       versionMistakes({ upgradeType }, () => false).map(({ reason }) => reason);
     assert.match(
       reasonsFor("both")[0] ?? "",
-      /write talosVersion: "1\.13\.0" .*config set talosVersion.*, or set upgradeType: "k8s"/,
+      /write talosVersion: "1\.\d+\.\d+" .*config set talosVersion.*, or set upgradeType: "k8s"/,
     );
     assert.match(reasonsFor("k8s")[0] ?? "", /set upgradeType: "os"/);
   });

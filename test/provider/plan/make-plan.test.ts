@@ -184,7 +184,7 @@ describe("a long journey", () => {
   const request = buildRequest(farRequest);
 
   it("is planned in hops whose changes start from what the hops before leave", () => {
-    const { plan, kind } = makePlan(buildSnapshot(farStart), request);
+    const { plan, kind } = makePlan(buildSnapshot(farStart), request, { matrix: fixedMatrix });
     assert.equal(kind, "plan");
     assert.deepEqual(
       plan.hops.map((hop) => `${hop.kind} ${hop.from} → ${hop.to}`),

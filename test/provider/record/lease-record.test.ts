@@ -35,6 +35,7 @@ const record: fc.Arbitrary<LeaseRecord> = fc.record(
     neededBackups: fc.array(word, { maxLength: 16 }),
     unread: fc.array(word, { maxLength: 4 }),
     nodes: fc.uniqueArray(node, { maxLength: 20, selector: (each) => each.node }),
+    patches: fc.subarray(["1.12.12", "1.13.14"], { minLength: 1 }),
   },
   plain,
 );

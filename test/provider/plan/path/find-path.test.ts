@@ -337,7 +337,7 @@ describe("paths of mixed clusters", function () {
 describe("unknownRefusals", () => {
   const nearest = { talos: "1.14.4", kubernetes: "1.37.2" };
   const write =
-    'Write talosVersion: "1.14.4" and kubernetesVersion: "1.37.2", the nearest that works.';
+    'Write talosVersion: "1.14.4" and kubernetesVersion: "1.37.2", the nearest that works (pulumi config set ';
   const runs = "The cluster runs it, so no path from there is known.";
   const cases = [
     [
