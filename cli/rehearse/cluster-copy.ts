@@ -1,186 +1,160 @@
-import { z } from "zod";
-import { fieldsOf, parseJson } from "../../provider/model/fields";
+import type { OpenCluster } from "../../provider/lifecycle/joints";
+import { type Fields, fieldsOf, listOf } from "../../provider/model/fields";
+import type { Node } from "../../provider/model/node";
 import type { PendingChange, Plan } from "../../provider/model/plan";
+import type { SupportMatrix } from "../../provider/model/releases";
 import type { Request } from "../../provider/model/request";
 import type { ClusterSnapshot } from "../../provider/model/snapshot";
-import { parseVersion } from "../../provider/model/version";
-import { groupBy, nameOf } from "../../provider/model/texts";
-import type { BudgetFacts } from "../../provider/ports";
-import {
-  hasFinished,
-  isGuardedBy,
-  type PersistentVolumeFacts,
-  type PlacedPodFacts,
-} from "../../provider/ports/inspection";
+import { nameOf } from "../../provider/model/texts";
 import type { Arguments } from "../plan/stack-file";
+import { saveReleases } from "../saved-releases";
+import {
+  copyWorkloads,
+  isTainted,
+  type LiveWorkloads,
+  type Rollout,
+  rollingOut,
+} from "./copy/copy-workloads";
+import { describeGaps } from "./copy/not-simulated";
+import type { ClusterCopy, CopiedNode } from "./copy/schema";
 
-const version = z.string().refine((text) => parseVersion(text) !== undefined);
-const most = 2_000;
+export type { ClusterCopy };
 
-const schema = z.object({
-  version: z.literal(1),
-  cluster: z.string(),
-  /** Of the resource, as far as they shape an upgrade. */
-  arguments: z.record(z.string(), z.unknown()),
-  nodes: z
-    .array(
-      z.object({
-        name: z.string().min(1),
-        role: z.enum(["controlplane", "worker"]),
-        talosVersion: version,
-        kubernetesVersion: version,
-        platform: z.string(),
-        bootloader: z.enum(["grub", "systemd-boot"]),
-        schematic: z
-          .object({
-            id: z.string(),
-            factory: z.string(),
-            extensions: z.array(z.object({ name: z.string(), version: z.string() })),
-          })
-          .optional(),
-        /** Those that choose groups of workers. */
-        labels: z.record(z.string(), z.string()),
-        unschedulable: z.boolean(),
-        /** Its control plane comes last. */
-        leadsEtcd: z.boolean().optional(),
-      }),
-    )
-    .min(1)
-    .max(most),
-  workloads: z.array(
-    z.object({
-      kind: z.enum(["Deployment", "StatefulSet"]),
-      namespace: z.string().min(1),
-      name: z.string().min(1),
-      replicas: z.number().int().min(1).max(most),
-      /** How many of them a budget keeps ready. */
-      minAvailable: z.number().int().optional(),
-      /** The only node where its volume can be reached. */
-      node: z.string().optional(),
-    }),
-  ),
-  /** What the live cluster has and the simulation lacks, one sentence each. */
-  notSimulated: z.array(z.string()).readonly().optional(),
-  /** What an upgrade of the live cluster would do, in its order. */
-  plan: z.array(z.string()),
-  /** How long one step took in the last upgrade, in milliseconds. */
-  durations: z.record(z.string(), z.number().positive()),
-});
-
-/** A cluster as far as a rehearsal needs it. Nothing in it is secret. */
-export type ClusterCopy = z.output<typeof schema>;
-
-/** Undefined for what is no copy. */
-export function parseCopy(text: string): ClusterCopy | undefined {
-  return schema.safeParse(parseJson(text)).data;
-}
-
-/** What is read of a live cluster. */
-interface Live {
-  readonly cluster: string;
+/** The upgrade that is rehearsed. */
+interface PendingUpgrade {
   readonly snapshot: ClusterSnapshot;
   readonly plan: Plan;
   readonly request: Request;
+  /** That the plan was made with; the built-in one by default. */
+  readonly matrix?: SupportMatrix | undefined;
+  /** The arguments as the user wrote them. */
   readonly given: Arguments;
-  readonly pods: readonly PlacedPodFacts[];
-  readonly budgets: readonly BudgetFacts[];
-  readonly volumes: readonly PersistentVolumeFacts[];
-  readonly durations: ClusterCopy["durations"];
 }
 
-export function copyCluster(live: Live): ClusterCopy {
-  const { cluster, snapshot, request, durations } = live;
+type Cluster = Pick<OpenCluster, "name" | "kubernetes" | "inspection">;
+
+/** Reads the workloads of a live cluster and copies it, without measured durations. Throws PortError. */
+export async function readCopy(cluster: Cluster, upgrade: PendingUpgrade): Promise<ClusterCopy> {
+  const { snapshot, request, plan, matrix } = upgrade;
+  const live = await readWorkloads(cluster, upgrade);
+  const { workloads, pdbs, gaps } = copyWorkloads(live);
   const leader = snapshot.etcd.find(({ memberId, leaderId }) => memberId === leaderId)?.node;
-  const labels = new Set(
-    request.workerGroups.flatMap((selector) => selector.match(/[A-Za-z0-9][\w./-]*/g) ?? []),
-  );
+  const tainted = new Set(live.nodes.filter(isTainted).map(({ node }) => node));
   return {
-    version: 1,
-    cluster,
-    arguments: shaping(live),
+    version: 2,
+    cluster: cluster.name,
+    arguments: shapingArguments(upgrade),
     nodes: snapshot.nodes.map((node) => ({
-      name: node.name,
-      role: node.role,
-      talosVersion: node.talosVersion,
-      kubernetesVersion: node.kubeletVersion,
-      platform: node.platform,
-      bootloader: node.bootedWithUki ? ("systemd-boot" as const) : ("grub" as const),
-      ...(node.schematic && {
-        schematic: {
-          id: node.schematic.id,
-          factory: node.schematic.factory ?? "factory.talos.dev",
-          extensions: node.extensions.map(({ name, version: built }) => ({ name, version: built })),
-        },
-      }),
-      labels: Object.fromEntries(Object.entries(node.labels).filter(([key]) => labels.has(key))),
-      unschedulable: node.unschedulable,
+      ...copyNode(node, request),
+      isTainted: tainted.has(node.name),
       ...(node.name === leader && { leadsEtcd: true }),
     })),
-    workloads: workloadsOf(live),
-    plan: live.plan.changes.flatMap(describeChange),
-    durations,
+    workloads,
+    pdbs,
+    notSimulated: describeGaps({
+      ...gaps,
+      autoscaler: autoscalersIn(live),
+      ownSteps: ownSteps(request),
+    }),
+    ...(matrix && { releases: saveReleases(matrix) }),
+    plan: plan.changes.flatMap(describeChange),
+    durations: {},
+  };
+}
+
+async function readWorkloads(
+  { kubernetes, inspection }: Cluster,
+  { snapshot, request }: PendingUpgrade,
+): Promise<LiveWorkloads> {
+  const [pods, volumes, capacities, budgets] = await Promise.all([
+    inspection.kubernetes.pods(),
+    inspection.kubernetes.persistentVolumes(),
+    inspection.kubernetes.capacities(),
+    kubernetes.budgets(),
+  ]);
+  const rollouts = new Map<string, Rollout>();
+  for (const { kind, namespace, name } of rollingOut(pods)) {
+    const found = await inspection.kubernetes.object({
+      apiVersion: "apps/v1",
+      kind,
+      namespace,
+      name,
+    });
+    if (found !== undefined) rollouts.set(nameOf({ namespace, name }), rolloutOf(found));
+  }
+  const names = new Set(snapshot.nodes.map(({ name }) => name));
+  const nodes = capacities.filter(({ node }) => names.has(node));
+  return { pods, volumes, budgets, nodes, rollouts, request };
+}
+
+function rolloutOf({ spec, status }: Fields): Rollout {
+  const conditions = listOf(fieldsOf(status)["conditions"]).map(fieldsOf);
+  return {
+    replicas: Number(fieldsOf(spec)["replicas"] ?? 1),
+    isStuck: conditions.some(({ reason }) => reason === "ProgressDeadlineExceeded"),
+  };
+}
+
+function copyNode(node: Node, { workerGroups }: Request): CopiedNode {
+  const keys = new Set(workerGroups.flatMap((text) => text.match(/[A-Za-z0-9][\w./-]*/g) ?? []));
+  return {
+    name: node.name,
+    role: node.role,
+    talosVersion: node.talosVersion,
+    kubernetesVersion: node.kubeletVersion,
+    platform: node.platform,
+    bootloader: node.bootedWithUki ? "systemd-boot" : "grub",
+    ...(node.schematic && {
+      schematic: {
+        id: node.schematic.id,
+        factory: node.schematic.factory ?? "factory.talos.dev",
+        extensions: node.extensions.map(({ name, version }) => ({ name, version })),
+      },
+    }),
+    labels: Object.fromEntries(Object.entries(node.labels).filter(([key]) => keys.has(key))),
+    // A run first removes the cordon that an interrupted one has left.
+    unschedulable: node.unschedulable && node.cordonMark !== "false",
+    ...(node.lock !== undefined && { isLocked: true }),
   };
 }
 
 const shapingNames = [
   ...["upgradeType", "installerImage", "factory", "workers", "rebootMode", "canaryRebootMode"],
-  ...["drain", "timeouts", "allow"],
+  ...["timeouts", "allow"],
 ];
 
-function shaping({ given, request, snapshot }: Live): Arguments {
-  const { talosVersion, kubernetesVersion, schematicId, nodes } = request;
-  const names = nodes?.map(
+function shapingArguments({ given, request, snapshot }: PendingUpgrade): Arguments {
+  const { talosVersion, kubernetesVersion, schematicId } = request;
+  const nodes = request.nodes?.map(
     (node) => snapshot.nodes.find(({ address }) => address === node)?.name ?? node,
   );
-  const wanted = { talosVersion, kubernetesVersion, schematicId, nodes: names };
+  // Pod labels are not copied: `isLeft` marks the workloads that `drain.leave` selects.
+  const { leave: _, ...drain } = fieldsOf(given["drain"]);
   return Object.fromEntries(
     [
       ...Object.entries(given).filter(([name]) => shapingNames.includes(name)),
-      ...Object.entries(wanted),
+      ...Object.entries({ talosVersion, kubernetesVersion, schematicId, nodes, drain }),
     ].filter(([, value]) => value !== undefined),
   );
 }
 
-/** Of the pods that a drain moves. Those of Jobs and of other controllers are left out. */
-function workloadsOf({ pods, budgets, volumes }: Live): ClusterCopy["workloads"] {
-  const onlyNode = (pod: PlacedPodFacts): string | undefined => {
-    const claims = pod.claims.map((name) => nameOf({ namespace: pod.namespace, name }));
-    const bound = volumes.find(
-      ({ claim, nodes }) => nodes?.length === 1 && claim && claims.includes(nameOf(claim)),
-    );
-    return bound?.nodes?.[0];
-  };
-  const movable = pods.filter(
-    (pod) =>
-      ["ReplicaSet", "StatefulSet"].includes(pod.controller?.kind ?? "") && !hasFinished(pod),
-  );
-  // One whose volume stays on its node stands for itself.
-  const groups = groupBy(movable, (pod) => {
-    const { kind = "", name = "" } = pod.controller ?? {};
-    return `${kind} ${pod.namespace}/${name} ${onlyNode(pod) === undefined ? "" : pod.name}`;
-  });
-  return [...groups.values()].flatMap((group) => {
-    const [pod] = group;
-    // The simulator has its own.
-    if (pod?.controller === undefined || isCoreDns(pod)) return [];
-    const { kind, name } = pod.controller;
-    const node = onlyNode(pod);
-    const budget = budgets.find((each) => isGuardedBy(pod, each));
-    const isSet = kind === "StatefulSet";
-    return {
-      kind: isSet ? ("StatefulSet" as const) : ("Deployment" as const),
-      namespace: pod.namespace,
-      name: node === undefined ? (isSet ? name : name.replace(/-[a-z0-9]{5,10}$/, "")) : pod.name,
-      replicas: group.length,
-      ...(budget &&
-        node === undefined && { minAvailable: Math.min(budget.desiredHealthy, group.length) }),
-      ...(node !== undefined && { node }),
-    };
-  });
+function autoscalersIn({ pods, nodes }: LiveWorkloads): readonly string[] {
+  const hasKarpenter = nodes.some(({ labels }) => "karpenter.sh/nodepool" in labels);
+  const images = pods.flatMap((pod) => pod.images);
+  return [
+    ...(hasKarpenter ? ["Karpenter"] : []),
+    ...(images.some((image) => image.includes("cluster-autoscaler")) ? ["Cluster Autoscaler"] : []),
+  ];
 }
 
-function isCoreDns({ namespace, controller }: PlacedPodFacts): boolean {
-  return namespace === "kube-system" && controller?.name.startsWith("coredns-") === true;
+function ownSteps({ healthChecks, hooks }: Request): readonly string[] {
+  const commands = Object.entries(hooks).filter(([, all]) =>
+    all.some(({ kind }) => kind === "command"),
+  );
+  return [
+    ...(healthChecks.length > 0 ? ["healthChecks"] : []),
+    ...commands.map(([moment]) => `hooks.${moment}`),
+  ];
 }
 
 /** One change of the cluster without what a copy has of its own, such as images; none for the rest. */
@@ -188,51 +162,4 @@ export function describeChange(change: PendingChange): string[] {
   if (!("from" in change)) return [];
   const subject = "node" in change ? change.node : "Kubernetes";
   return [`${subject}: ${change.from} → ${change.to}`];
-}
-
-/** The same cluster without its names. */
-export function anonymized(copy: ClusterCopy): ClusterCopy {
-  const nodes = numbered(
-    copy.nodes.map(({ name }) => name),
-    "node",
-  );
-  const spaces = numbered(
-    copy.workloads.map(({ namespace }) => namespace),
-    "namespace",
-  );
-  const { nodes: asked, allow, drain, ...others } = copy.arguments;
-  return {
-    ...copy,
-    cluster: "cluster",
-    arguments: {
-      ...others,
-      ...(Array.isArray(asked) && { nodes: asked.map((name) => nodes(String(name))) }),
-      // `retry-fallback:<node>`
-      ...(Array.isArray(allow) && {
-        allow: allow.map((hazard) => String(hazard).replace(/(?<=:).+/, nodes)),
-      }),
-      // Its other settings choose pods by their names and labels.
-      ...(drain !== undefined && {
-        drain: Object.fromEntries(
-          Object.entries(fieldsOf(drain)).filter(([, value]) => typeof value !== "object"),
-        ),
-      }),
-    },
-    nodes: copy.nodes.map((node) => ({ ...node, name: nodes(node.name) })),
-    workloads: copy.workloads.map((workload, index) => ({
-      ...workload,
-      namespace: spaces(workload.namespace),
-      name: `workload-${String(index + 1)}`,
-      ...(workload.node !== undefined && { node: nodes(workload.node) }),
-    })),
-    plan: copy.plan.map((line) => {
-      const subject = line.slice(0, line.indexOf(": "));
-      return subject === "Kubernetes" ? line : `${nodes(subject)}${line.slice(subject.length)}`;
-    }),
-  };
-}
-
-function numbered(names: readonly string[], word: string): (name: string) => string {
-  const all = [...new Set(names)];
-  return (name) => `${word}-${String(all.indexOf(name) + 1)}`;
 }

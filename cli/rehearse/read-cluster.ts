@@ -9,7 +9,7 @@ import { timeOfDay } from "../../provider/ports";
 import { newestReport } from "../../provider/record/report";
 import type { Arguments } from "../plan/stack-file";
 import { calibrate } from "./calibrate";
-import { type ClusterCopy, copyCluster } from "./cluster-copy";
+import { type ClusterCopy, readCopy } from "./cluster-copy";
 import { tryOutside } from "./try-outside";
 import type { Preflight } from "./verdict";
 
@@ -65,18 +65,12 @@ async function inspect(
 ): Promise<{ readonly copy: ClusterCopy } & Pick<Preflight, "tried">> {
   const cluster = await joints.openCluster(request);
   try {
-    const { name, kubernetes, inspection } = cluster;
+    const { name, kubernetes } = cluster;
     const now = timeOfDay(joints.clock);
-    const [pods, volumes, budgets, tried] = await Promise.all([
-      inspection.kubernetes.pods(),
-      inspection.kubernetes.persistentVolumes(),
-      kubernetes.budgets(),
+    const [copy, tried] = await Promise.all([
+      readCopy(cluster, { snapshot, plan: planned.plan, request, given }),
       tryOutside(request, { cluster: name, now, kubernetes, outside: joints.outside }),
     ]);
-    const copy = copyCluster({
-      ...{ cluster: name, snapshot, plan: planned.plan, request, given },
-      ...{ pods, budgets, volumes, durations: {} },
-    });
     return { copy, tried };
   } finally {
     cluster.close();

@@ -5,7 +5,8 @@ import { fileLimits } from "../../provider/ports/file-limits";
 import { systemFiles } from "../../provider/system/files";
 import type { Answer } from "../command-line/command";
 import type { Terminal } from "../command-line/terminal";
-import { anonymized, type ClusterCopy, parseCopy } from "./cluster-copy";
+import { anonymized } from "./copy/anonymize";
+import { type ClusterCopy, parseSavedCluster } from "./copy/schema";
 import { describeRehearsal } from "./describe-rehearsal";
 import { keepRehearsal } from "./keep-rehearsal";
 import type { Settings } from "./read-cluster";
@@ -37,11 +38,12 @@ const exitCodes: Readonly<Record<Verdict, Answer["exitCode"]>> = {
 export async function rehearseFile(from: string, options: RehearsalOptions): Promise<Answer> {
   const path = resolvePath(options.terminal.directory, from);
   const text = await systemFiles.readText(path, fileLimits.savedCluster);
-  const copy = text === undefined ? undefined : parseCopy(text);
-  if (copy === undefined) {
-    const problem = text === undefined ? "there is no such file" : "it holds no saved cluster";
-    return { exitCode: 1, stdout: "", stderr: `${from}: ${problem}.\n` };
-  }
+  if (text === undefined)
+    return { exitCode: 1, stdout: "", stderr: `${from}: there is no such file.\n` };
+  const saved = parseSavedCluster(text);
+  if (saved.kind === "invalid")
+    return { exitCode: 1, stdout: "", stderr: `${from}: ${printableData(saved.problem)}.\n` };
+  const { copy } = saved;
   await saveCopy(copy, options);
   const simulation = await simulateUntilInterrupted(copy, options);
   return respond(assess({ preflight: undefined, simulated: { copy, simulation } }), copy, options);

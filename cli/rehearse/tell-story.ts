@@ -1,7 +1,6 @@
 import { catalogue } from "../../provider/errors/catalogue";
 import type { ErrorEntry } from "../../provider/errors/error-entry";
-import { UpgradeError, withSingleStops } from "../../provider/errors/upgrade-error";
-import { parseRequest } from "../../provider/inputs/parse-request";
+import { type UpgradeError, withSingleStops } from "../../provider/errors/upgrade-error";
 import { keepReport } from "../../provider/lifecycle/engine/keep-report";
 import type { Request } from "../../provider/model/request";
 import type { ClusterSnapshot } from "../../provider/model/snapshot";
@@ -17,12 +16,14 @@ import { type InProcess, inProcessPorts, runInVirtualTime } from "../../sandbox/
 import { appointReferee } from "../../sandbox/invariants";
 import { neverBelowQuorum } from "../../sandbox/invariants/quorum";
 import { virtualClock } from "../../sandbox/world/clocks";
-import { createWorld, defaultDurations } from "../../sandbox/world/create-world";
 import type { Fault, NodeFaultKind } from "../../sandbox/world/fault";
 import { armFault } from "../../sandbox/world/faults";
-import { seededRandom } from "../../sandbox/world/seeded-random";
-import type { Durations, World } from "../../sandbox/world/types";
+import type { World } from "../../sandbox/world/types";
+import { restoreReleases } from "../saved-releases";
 import { type ClusterCopy, describeChange } from "./cluster-copy";
+import { buildWorld } from "./copy/build-world";
+import { requestOf } from "./copy/copy-request";
+import { leftLabels } from "./copy/install-workloads";
 
 /** What happens to one upgrade of the copy. */
 export interface Story {
@@ -106,27 +107,11 @@ interface Stage {
 
 function play(copy: ClusterCopy, seed: number): Stage {
   const clock = virtualClock();
-  const [first] = copy.nodes;
-  const { talosVersion = "", kubernetesVersion = "" } = first ?? {};
-  const world = createWorld(
-    {
-      ...{ talosVersion, kubernetesVersion, seed },
-      clusterName: copy.cluster,
-      controllerLagMs: 100,
-      controlPlanes: copy.nodes.filter(({ role }) => role === "controlplane").length,
-      workers: copy.nodes.filter(({ role }) => role === "worker").length,
-      nodes: copy.nodes.map(({ labels: _, unschedulable: __, leadsEtcd: ___, ...node }) => node),
-      workloads: copy.workloads.map((workload) => ({ minAvailable: undefined, ...workload })),
-      durations: drawDurations(copy, seed),
-    },
-    clock,
-  );
-  const leader = copy.nodes.find(({ leadsEtcd }) => leadsEtcd)?.name;
-  const leading = world.etcd.members.find(({ node }) => node === leader);
-  if (leading !== undefined) world.etcd.leader = leading.id;
-  const request = requestOf(copy);
+  const request = simulatedRequest(copy);
+  const { matrix, releases } = restoreReleases(copy);
+  const world = buildWorld(copy, { request, releases, seed, clock });
   const simulated = inProcessPorts(world, {
-    talosctlVersion: request.talosVersion ?? talosVersion,
+    talosctlVersion: request.talosVersion ?? world.options.talosVersion,
   });
   const pace = readPace(readEnvironment().variables["PULUMI_TALOS_UPGRADE_PACE"]);
   const changed = whereChanged(world);
@@ -153,7 +138,7 @@ function play(copy: ClusterCopy, seed: number): Stage {
   return {
     ...{ world, ports, request, look },
     settle: (promise) => runInVirtualTime({ clock }, promise),
-    observed: async () => makePlan(await look(), request),
+    observed: async () => makePlan(await look(), request, { matrix }),
   };
 }
 
@@ -195,27 +180,8 @@ function quickClock(clock: Clock, pace: number): Clock {
   return pacedClock(quick, pace);
 }
 
-function requestOf({ arguments: given }: ClusterCopy): Request {
-  const backup = { directory: "/rehearsal" };
-  const parsed = parseRequest(
-    { ...given, talosconfig: "none", backup },
-    { environment: {}, programDirectory: "/", temporaryDirectories: [] },
-  );
-  if (parsed.kind === "request") return parsed.request;
-  const mistakes = parsed.kind === "mistakes" ? parsed.mistakes : [];
-  const list = mistakes.map(({ property, reason }) => `${property} ${reason}`).join("; ");
-  throw new UpgradeError("STACK_FILE_UNUSABLE", { values: { path: "the copy", problem: list } });
-}
-
-/** As the last upgrade had them, a little quicker or slower each time. */
-function drawDurations({ durations }: ClusterCopy, seed: number): Durations {
-  const random = seededRandom(seed);
-  const drawn = Object.entries({ ...defaultDurations, ...durations }).map(([name, ms]) => [
-    name,
-    // The first is a setting, not a matter of luck; the story with seed 0 is for measuring.
-    name === "nodeMonitorGrace" || seed === 0
-      ? ms
-      : Math.round(ms * (0.8 + random.integer(41) / 100)),
-  ]);
-  return Object.fromEntries(drawn) as Durations;
+function simulatedRequest(copy: ClusterCopy): Request {
+  const request = requestOf(copy);
+  const leaves = copy.workloads.some(({ isLeft }) => isLeft);
+  return leaves ? { ...request, leftPods: { matchLabels: leftLabels } } : request;
 }

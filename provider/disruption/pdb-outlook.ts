@@ -86,7 +86,7 @@ export function isManaged(budget: BudgetFacts, pods: readonly PodFacts[]): boole
 }
 
 /** The monitors' PDB has no owner reference. */
-function isRook({ name, controller }: BudgetFacts): boolean {
+export function isRook({ name, controller }: BudgetFacts): boolean {
   return controller?.kind === "CephCluster" || /^rook-ceph-(?:mon-pdb$|osd)/.test(name);
 }
 

@@ -15,6 +15,7 @@ import {
   type NodeCapacityFacts,
   type PersistentVolumeFacts,
   type PlacedPodFacts,
+  type PlacementFacts,
 } from "../ports/inspection";
 
 const controlPlaneLabel = "node-role.kubernetes.io/control-plane";
@@ -186,6 +187,7 @@ const defaultGracePeriodSeconds = 30;
 export function placedPodFacts(pod: V1Pod): PlacedPodFacts {
   const { spec } = pod;
   const name = pod.metadata?.name ?? "";
+  const placement = placementOf(pod);
   return {
     ...podFacts(pod),
     requests: podRequests(spec),
@@ -193,6 +195,35 @@ export function placedPodFacts(pod: V1Pod): PlacedPodFacts {
     claims: claimsOf(name, spec?.volumes ?? []),
     nodeSelector: spec?.nodeSelector ?? {},
     tolerations: (spec?.tolerations ?? []).map(({ key }) => key ?? "*"),
+    ...(Object.keys(placement).length > 0 && { placement }),
+  };
+}
+
+function placementOf({ metadata, spec }: V1Pod): PlacementFacts {
+  const { nodeAffinity, podAffinity, podAntiAffinity } = spec?.affinity ?? {};
+  const terms = nodeAffinity?.requiredDuringSchedulingIgnoredDuringExecution?.nodeSelectorTerms;
+  const hasSelectorsOnly = (terms ?? []).every(
+    ({ matchFields = [], matchExpressions = [] }) =>
+      matchFields.length === 0 &&
+      matchExpressions.every(({ operator }) => !["Gt", "Lt"].includes(operator)),
+  );
+  const repelled = podAntiAffinity?.requiredDuringSchedulingIgnoredDuringExecution ?? [];
+  const own = repelled.filter(
+    ({ topologyKey, labelSelector }) =>
+      topologyKey === "kubernetes.io/hostname" && isSelected(labelSelector, metadata?.labels ?? {}),
+  );
+  const ports = (spec?.containers ?? []).flatMap((container) => container.ports ?? []);
+  const hasOtherRules =
+    !hasSelectorsOnly ||
+    own.length < repelled.length ||
+    (podAffinity?.requiredDuringSchedulingIgnoredDuringExecution ?? []).length > 0 ||
+    (spec?.topologySpreadConstraints ?? []).some(
+      (rule) => rule.whenUnsatisfiable === "DoNotSchedule",
+    );
+  return {
+    ...(terms && hasSelectorsOnly && { nodeAffinity: terms }),
+    ...((own.length > 0 || ports.some(({ hostPort }) => hostPort)) && { isOnePerNode: true }),
+    ...(hasOtherRules && { hasOtherRules }),
   };
 }
 
@@ -216,10 +247,12 @@ export function persistentVolumeFacts({
   const namespace = spec?.claimRef?.namespace;
   const name = spec?.claimRef?.name;
   const terms = spec?.nodeAffinity?.required?.nodeSelectorTerms;
+  const nodes = terms && nodesOf(terms);
   return {
     name: metadata?.name ?? "",
     claim: namespace === undefined || name === undefined ? undefined : { namespace, name },
-    nodes: terms && nodesOf(terms),
+    nodes,
+    ...(terms && nodes === undefined && { isZonal: true }),
   };
 }
 

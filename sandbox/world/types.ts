@@ -1,3 +1,4 @@
+import type { TalosMinor } from "../../provider/model/releases";
 import type { MachineStage, Role } from "../../provider/model/node";
 import type { WorldClock } from "./clocks";
 import type { Defect } from "./defects/defect";
@@ -62,6 +63,15 @@ export interface WorkloadOptions {
   readonly node?: string;
 }
 
+/** Releases that a simulated cluster has in addition to those built in. */
+export interface AddedReleases {
+  /** Each version adds the earlier patches of its minor too. */
+  readonly talos?: readonly string[];
+  readonly kubernetes?: readonly string[];
+  /** Compatibility of Talos minors. For a minor that the simulator knows, its own table is used. */
+  readonly talosMinors?: readonly Pick<TalosMinor, "minor" | "hosts" | "kubernetes" | "etcd">[];
+}
+
 /** A node of a world that copies another cluster. What it leaves out is as in the whole world. */
 export interface NodeOptions extends Partial<
   Pick<WorldOptions, "talosVersion" | "kubernetesVersion" | "schematic" | "platform" | "bootloader">
@@ -116,6 +126,8 @@ export interface WorldOptions {
   readonly etcdWritesBetweenLooks: number;
   /** Controllers handle the changes of this many milliseconds in one pass, which makes large clusters cheaper. */
   readonly controllerLagMs: number;
+  /** Releases and Talos minors in addition to those built in. */
+  readonly releases?: AddedReleases;
   readonly clientAccess: ClientAccess;
   readonly durations: Durations;
   readonly seed: number;

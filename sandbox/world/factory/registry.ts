@@ -139,7 +139,8 @@ function findInKubernetes(world: World, path: string, tag: string): RegistryImag
   return { kind: "kubernetes", component: path, version };
 }
 
-const platforms = new Set(
+/** The platforms that the image factory builds installers for. */
+export const platforms: ReadonlySet<string> = new Set(
   (
     "akamai aws azure cloudstack digital-ocean equinixMetal exoscale gcp hcloud metal nocloud openstack oracle " +
     "scaleway upcloud vmware vultr"

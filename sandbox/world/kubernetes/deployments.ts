@@ -220,8 +220,17 @@ export function placeDeployment(
   wanted: KubernetesObject,
   node: PodOptions["node"],
 ): void {
-  const deployment = internalsOf(world).store.create(wanted);
-  startReplica(world, ensureReplicaSet(world, deployment), node);
+  placeReplicas(world, internalsOf(world).store.create(wanted), [node]);
+}
+
+/** Starts a pod of a Deployment on each of the nodes. The scheduler places one without a node. */
+export function placeReplicas(
+  world: World,
+  deployment: KubernetesObject,
+  nodes: readonly PodOptions["node"][],
+): void {
+  const set = ensureReplicaSet(world, deployment);
+  for (const node of nodes) startReplica(world, set, node);
 }
 
 /** Plays the garbage collector: what a deleted DaemonSet or Deployment owned goes too. */

@@ -108,12 +108,25 @@ export function reconcileStatefulSets(world: World): void {
   for (const set of store.peekAll("StatefulSet"))
     unlessSettled(world, { object: set, seen: [changes.within(set.metadata.namespace)] }, () => {
       const { replicas = 1 } = (set.spec ?? {}) as { replicas?: number };
-      for (let ordinal = 0; ordinal < replicas; ordinal += 1) ensurePod(world, set, ordinal);
+      for (let ordinal = 0; ordinal < replicas; ordinal += 1) ensurePod(world, set, { ordinal });
       writeNumbers(world, set);
     });
 }
 
-function ensurePod(world: World, set: KubernetesObject, ordinal: number): void {
+/** Starts the pods of a StatefulSet on these nodes, by ordinal. The scheduler places one without a node. */
+export function placeOrdinals(
+  world: World,
+  set: KubernetesObject,
+  nodes: readonly (WorldNode | undefined)[],
+): void {
+  for (const [ordinal, node] of nodes.entries()) ensurePod(world, set, { ordinal, node });
+}
+
+function ensurePod(
+  world: World,
+  set: KubernetesObject,
+  { ordinal, node }: { readonly ordinal: number; readonly node?: WorldNode | undefined },
+): void {
   const { namespace = "default" } = set.metadata;
   const name = `${set.metadata.name}-${String(ordinal)}`;
   const existing = internalsOf(world).store.peek("Pod", namespace, name);
@@ -129,7 +142,7 @@ function ensurePod(world: World, set: KubernetesObject, ordinal: number): void {
     },
     owner: referenceTo(set),
     template,
-    node: chooseNode(world, { ...set, spec: { template } }, podsOf(world, set)),
+    node: node ?? chooseNode(world, { ...set, spec: { template } }, podsOf(world, set)),
   });
 }
 

@@ -1,7 +1,7 @@
 import { parseAllDocuments } from "yaml";
 import { imageVersion, judgesKubernetesInConfiguration, kubernetesProblem } from "../compatibility";
 import { isJsonObject, isSameJson, type JsonObject } from "../json";
-import type { ControlPlaneComponentName, WorldNode } from "../types";
+import type { ControlPlaneComponentName, WorldNode, AddedReleases } from "../types";
 import { WorldError } from "../world-error";
 
 /** The setting that disables each component (v1.13.0 …/controllers/k8s/control_plane.go). */
@@ -140,8 +140,16 @@ export function sectionOf(parent: JsonObject, key: string): JsonObject {
 }
 
 /** Why a node refuses a configuration; empty when it does not. */
-export function configurationProblems(node: WorldNode, wanted: Configuration): string[] {
-  return [...typeProblems(wanted), ...argumentProblems(wanted), ...imageProblems(node, wanted)];
+export function configurationProblems(
+  node: WorldNode,
+  wanted: Configuration,
+  releases?: AddedReleases,
+): string[] {
+  return [
+    ...typeProblems(wanted),
+    ...argumentProblems(wanted),
+    ...imageProblems(node, wanted, releases),
+  ];
 }
 
 function typeProblems({ type }: Configuration): string[] {
@@ -156,12 +164,12 @@ function argumentProblems({ extraKernelArgs, grubUseUkiCmdline }: Configuration)
 }
 
 /** Every Kubernetes image must fit the Talos that runs, from 1.11 on (talos.md §2.5). */
-function imageProblems(node: WorldNode, wanted: Configuration): string[] {
+function imageProblems(node: WorldNode, wanted: Configuration, releases?: AddedReleases): string[] {
   if (!judgesKubernetesInConfiguration(node.running.talosVersion)) return [];
   const images = { kubelet: wanted.kubeletImage, ...componentImages(node, wanted) };
   return Object.entries(images).flatMap(([name, image]) => {
     if (image === undefined) return [];
-    const problem = imageProblem(node, image);
+    const problem = imageProblem(node, image, releases);
     return problem === undefined ? [] : [`${name} image is not valid: ${problem}`];
   });
 }
@@ -173,11 +181,15 @@ function componentImages(
   return node.role === "controlplane" ? wanted.componentImages : undefined;
 }
 
-function imageProblem(node: WorldNode, image: string): string | undefined {
+function imageProblem(
+  node: WorldNode,
+  image: string,
+  releases?: AddedReleases,
+): string | undefined {
   const version = imageVersion(image);
   if (version === undefined)
     return `failed to parse Kubernetes version from image reference "${image}": invalid image reference: "${image}"`;
-  return kubernetesProblem(node.running.talosVersion, version);
+  return kubernetesProblem(node.running.talosVersion, version, releases);
 }
 
 /** True when the change needs no reboot. */

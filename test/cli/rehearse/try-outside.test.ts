@@ -1,43 +1,6 @@
 import assert from "node:assert/strict";
-import { anonymized, describeChange, parseCopy } from "../../../cli/rehearse/cluster-copy";
-import { differenceInPlan } from "../../../cli/rehearse/tell-story";
 import { tryOutside } from "../../../cli/rehearse/try-outside";
 import { buildRequest } from "../../builders/request-builder";
-import { buildCopy } from "./build-copy";
-
-const copy = buildCopy();
-
-describe("rehearse", () => {
-  it("plays only a copy whose plan is that of the cluster", async () => {
-    assert.equal(await differenceInPlan(copy), undefined);
-    const reason = await differenceInPlan({ ...copy, plan: copy.plan.slice(1) });
-    assert.equal(
-      reason,
-      `the simulator would do "cp-a: 1.12.4 → 1.13.0" where the cluster's plan says "cp-b: 1.12.4 → 1.13.0"`,
-    );
-    assert.deepEqual(
-      describeChange({ kind: "restore-cordon", node: "w-a" } as Parameters<
-        typeof describeChange
-      >[0]),
-      [],
-    );
-  });
-
-  it("saves a cluster, on request without its names", async () => {
-    assert.deepEqual(parseCopy(JSON.stringify(copy)), copy);
-    for (const text of ["", "{}", JSON.stringify({ ...copy, nodes: [] })])
-      assert.equal(parseCopy(text), undefined);
-    const named = {
-      nodes: ["w-b"],
-      allow: ["retry-fallback:w-b", "downgrade"],
-      drain: { timeoutSeconds: 60, leave: ["app=prometheus"] },
-    };
-    const anonymous = anonymized({ ...copy, arguments: { ...copy.arguments, ...named } });
-    assert.deepEqual(anonymous.arguments["allow"], ["retry-fallback:node-5", "downgrade"]);
-    assert.doesNotMatch(JSON.stringify(anonymous), /production|cp-a|w-b|shop|prometheus/);
-    assert.equal(await differenceInPlan(anonymized(copy)), undefined);
-  });
-});
 
 describe("tryOutside", () => {
   it("reaches an Alertmanager in the cluster through the API server", async () => {

@@ -1,0 +1,181 @@
+import type { Request } from "../../../provider/model/request";
+import { nameOf } from "../../../provider/model/texts";
+import { parseBuildVersion } from "../../../provider/model/version";
+import { groupReader } from "../../../provider/plan/requested";
+import { defaultDurations } from "../../../sandbox/world/create-world";
+import { platforms } from "../../../sandbox/world/factory/registry";
+import type { SavedReleases } from "../../saved-releases";
+import { publicFactory } from "./build-world";
+import { requestOf } from "./copy-request";
+import { isCoreDns } from "./install-workloads";
+import { withoutNames } from "./not-simulated";
+import type { ClusterCopy, CopiedNode, CopiedWorkload } from "./schema";
+
+type Rename = (name: string) => string;
+
+type Names = Readonly<Record<"node" | "namespace" | "workload" | "pdb" | "schematic", Rename>>;
+
+/**
+ * The same cluster without its names. The result is built field by field: every text is
+ * a constant of ours, a numbered placeholder or an upstream version, and a field added later stays out until it is
+ * listed here.
+ */
+export function anonymized(copy: ClusterCopy): ClusterCopy {
+  const request = requestOf(copy);
+  const names = placeholders(copy);
+  const anonymous: ClusterCopy = {
+    version: copy.version,
+    cluster: "cluster",
+    arguments: anonymousArguments(request, names),
+    nodes: copy.nodes.map((node) => anonymousNode(node, request, names)),
+    workloads: copy.workloads.map((workload) => anonymousWorkload(workload, names)),
+    pdbs: copy.pdbs?.map((pdb) => ({
+      namespace: names.namespace(pdb.namespace),
+      name: names.pdb(pdb.name),
+      allowedDisruptions: pdb.allowedDisruptions,
+      releasesOnCordon: pdb.releasesOnCordon,
+      letsUnreadyGo: pdb.letsUnreadyGo,
+    })),
+    notSimulated: copy.notSimulated?.map(withoutNames),
+    releases: copy.releases && anonymousReleases(copy.releases),
+    plan: copy.plan.map((line) => {
+      const [, subject = "", from = "", to = ""] = /^(.*): (\S+) → (\S+)$/.exec(line) ?? [];
+      const name = subject === "Kubernetes" ? "Kubernetes" : names.node(subject);
+      return `${name}: ${release(from)} → ${release(to)}`;
+    }),
+    durations: Object.fromEntries(
+      Object.entries(copy.durations).filter(([step]) => Object.hasOwn(defaultDurations, step)),
+    ),
+  };
+  // Drops the fields that are undefined.
+  return JSON.parse(JSON.stringify(anonymous)) as ClusterCopy;
+}
+
+function placeholders({ nodes }: ClusterCopy): Names {
+  // Nodes are upgraded in the order of their names, which the placeholders must keep.
+  const digits = String(nodes.length).length;
+  const node = numbering((number) => `node-${number.padStart(digits, "0")}`);
+  for (const name of nodes.map((each) => each.name).sort()) node(name);
+  const namespace = numbering((number) => `namespace-${number}`);
+  return {
+    node,
+    namespace: (name) => (name === "kube-system" ? "kube-system" : namespace(name)),
+    workload: numbering((number) => `workload-${number}`),
+    pdb: numbering((number) => `pdb-${number}`),
+    // Anyone who knows a schematic's ID can download its content from the factory.
+    schematic: numbering((number) => number.padStart(64, "0")),
+  };
+}
+
+function numbering(format: (number: string) => string): Rename {
+  const known = new Map<string, string>();
+  return (name) => {
+    const placeholder = known.get(name) ?? format(String(known.size + 1));
+    known.set(name, placeholder);
+    return placeholder;
+  };
+}
+
+/** Without the suffix of a custom build. */
+function release(version: string): string {
+  return parseBuildVersion(version)?.release ?? "0.0.0";
+}
+
+const upstreamRange = /^(?:[\d\s.<>=*x|^~]|-(?:alpha|beta|rc)\b|-)*$/;
+
+/** Their schema allows text in versions and ranges only, where a user's support matrix may name custom builds. */
+function anonymousReleases({ talos, kubernetes, badReleases }: SavedReleases): SavedReleases {
+  return {
+    talos: talos.map((entry) => ({ ...entry, latest: release(entry.latest) })),
+    kubernetes: kubernetes.map(({ minor, latest, kubeletSkew }) => ({
+      minor,
+      latest: release(latest),
+      kubeletSkew,
+    })),
+    badReleases: badReleases.filter(({ from, to, kubernetes = "" }) =>
+      [from, to, kubernetes].every((range) => upstreamRange.test(range)),
+    ),
+  };
+}
+
+function anonymousArguments(request: Request, names: Names): ClusterCopy["arguments"] {
+  const { workersParallel: parallel, workerGroups, drain, timeouts } = request;
+  const seconds = (ms: number | undefined): number | undefined => (ms ? ms / 1_000 : undefined);
+  return {
+    upgradeType: request.upgradeType,
+    talosVersion: request.talosVersion && release(request.talosVersion),
+    kubernetesVersion: request.kubernetesVersion && release(request.kubernetesVersion),
+    schematicId: request.schematicId && names.schematic(request.schematicId),
+    nodes: request.nodes?.map(names.node),
+    workers: {
+      parallel: parallel.kind === "count" ? parallel.count : `${parallel.percent}%`,
+      groups:
+        workerGroups.length === 0 ? undefined : workerGroups.map((_, index) => `group=${index}`),
+      soakSeconds: seconds(request.soakMs),
+    },
+    rebootMode: request.rebootMode,
+    canaryRebootMode: request.canaryRebootMode,
+    drain: {
+      timeoutSeconds: seconds(drain.timeoutMs),
+      waitSeconds: seconds(drain.waitMs),
+      barePods: drain.barePods,
+      localData: drain.localData,
+    },
+    timeouts: {
+      healthSeconds: seconds(timeouts.healthMs),
+      backupSeconds: seconds(timeouts.backupMs),
+      kubernetesSeconds: seconds(timeouts.kubernetesMs),
+      nodeSeconds: seconds(timeouts.nodeMs),
+      verifySeconds: seconds(timeouts.verifyMs),
+      recoverySeconds: seconds(timeouts.recoveryMs),
+      runSeconds: seconds(timeouts.runMs),
+    },
+    allow: [
+      ...request.allow,
+      ...request.retryFallback.map((node) => `retry-fallback:${names.node(node)}`),
+    ],
+  };
+}
+
+function anonymousNode(node: CopiedNode, { workerGroups }: Request, names: Names): CopiedNode {
+  return {
+    name: names.node(node.name),
+    role: node.role,
+    talosVersion: release(node.talosVersion),
+    kubernetesVersion: release(node.kubernetesVersion),
+    platform: platforms.has(node.platform) ? node.platform : "metal",
+    bootloader: node.bootloader,
+    schematic: node.schematic && {
+      id: names.schematic(node.schematic.id),
+      factory: publicFactory,
+      extensions: [],
+    },
+    labels: workerGroups.length === 0 ? {} : { group: String(groupReader(workerGroups)(node)) },
+    unschedulable: node.unschedulable,
+    isTainted: node.isTainted,
+    isLocked: node.isLocked,
+    leadsEtcd: node.leadsEtcd,
+  };
+}
+
+function anonymousWorkload(workload: CopiedWorkload, names: Names): CopiedWorkload {
+  return {
+    kind: workload.kind,
+    namespace: names.namespace(workload.namespace),
+    name: isCoreDns(workload) ? "coredns" : names.workload(nameOf(workload)),
+    replicas: workload.replicas,
+    pods: workload.pods?.map(({ node, volumeNodes, pdbs }) => ({
+      node: node && names.node(node),
+      volumeNodes: volumeNodes?.map(names.node),
+      pdbs: pdbs?.map(names.pdb),
+    })),
+    minAvailable: workload.minAvailable,
+    node: workload.node && names.node(workload.node),
+    allowedNodes: workload.allowedNodes?.map(names.node),
+    isOnePerNode: workload.isOnePerNode,
+    toleratesCordon: workload.toleratesCordon,
+    hasLocalData: workload.hasLocalData,
+    isLeft: workload.isLeft,
+    isFailing: workload.isFailing,
+  };
+}

@@ -1,0 +1,95 @@
+import { lockMark } from "../../../provider/model/node";
+import type { Request } from "../../../provider/model/request";
+import { disableComponent } from "../../../sandbox/world/add-ons/disabled-components";
+import type { VirtualClock } from "../../../sandbox/world/clocks";
+import { createWorld, defaultDurations } from "../../../sandbox/world/create-world";
+import { platforms } from "../../../sandbox/world/factory/registry";
+import { internalsOf } from "../../../sandbox/world/internals";
+import { changeAtOnce } from "../../../sandbox/world/reconcile";
+import { seededRandom } from "../../../sandbox/world/seeded-random";
+import type { AddedReleases, Durations, NodeOptions, World } from "../../../sandbox/world/types";
+import { installPdbs } from "./install-pdbs";
+import { installWorkloads, isCoreDns, taintKeys } from "./install-workloads";
+import type { ClusterCopy, CopiedNode } from "./schema";
+
+export const publicFactory = "factory.talos.dev";
+
+interface Simulation {
+  readonly request: Request;
+  readonly releases: AddedReleases;
+  readonly seed: number;
+  readonly clock: VirtualClock;
+}
+
+/** The simulated cluster of a copy. */
+export function buildWorld(
+  copy: ClusterCopy,
+  { request, releases, seed, clock }: Simulation,
+): World {
+  const { talosVersion = "", kubernetesVersion = "" } = copy.nodes[0] ?? {};
+  const world = createWorld(
+    {
+      ...{ talosVersion, kubernetesVersion, seed },
+      clusterName: copy.cluster,
+      controlPlanes: copy.nodes.filter(({ role }) => role === "controlplane").length,
+      workers: copy.nodes.filter(({ role }) => role === "worker").length,
+      nodes: copy.nodes.map(nodeOptions),
+      workloads: [],
+      durations: drawDurations(copy, seed),
+      controllerLagMs: 100,
+      releases,
+    },
+    clock,
+  );
+  if (request.schematicId !== undefined && !world.schematics.has(request.schematicId))
+    world.schematics.set(request.schematicId, []);
+  const leader = copy.nodes.find(({ leadsEtcd }) => leadsEtcd)?.name;
+  world.etcd.leader =
+    world.etcd.members.find(({ node }) => node === leader)?.id ?? world.etcd.leader;
+  if (copy.version > 1 && !copy.workloads.some(isCoreDns)) disableComponent(world, "coredns");
+  changeAtOnce(world, () => {
+    for (const node of copy.nodes) patchNode(world, node);
+    installWorkloads(world, copy.workloads);
+    installPdbs(world, copy);
+  });
+  return world;
+}
+
+/** Extensions are left out: the preview has compared them with the target, and they change nothing else. */
+function nodeOptions(node: CopiedNode): NodeOptions {
+  const { name, role, talosVersion, kubernetesVersion, bootloader, schematic } = node;
+  return {
+    ...{ name, role, talosVersion, kubernetesVersion, bootloader },
+    platform: platforms.has(node.platform) ? node.platform : "metal",
+    schematic: schematic && { id: schematic.id, factory: publicFactory, extensions: [] },
+  };
+}
+
+function patchNode(world: World, node: CopiedNode): void {
+  const { store } = internalsOf(world);
+  const object = store.get("Node", undefined, node.name);
+  if (object === undefined) return;
+  const { metadata } = object;
+  metadata.labels = { ...metadata.labels, ...node.labels };
+  if (node.isLocked === true) metadata.annotations = { ...metadata.annotations, [lockMark]: "" };
+  const taints =
+    node.isTainted === true ? [{ key: taintKeys[node.role], effect: "NoSchedule" }] : [];
+  const spec = {
+    ...(node.isTainted === undefined ? (object.spec as object) : { taints }),
+    ...(node.unschedulable && { unschedulable: true }),
+  };
+  store.write({ ...object, spec });
+}
+
+/** As in the last upgrade, a little faster or slower for each seed. Seed 0 takes them as they are. */
+function drawDurations({ durations }: ClusterCopy, seed: number): Durations {
+  const random = seededRandom(seed);
+  const drawn = Object.entries({ ...defaultDurations, ...durations }).map(([name, ms]) => [
+    name,
+    // `nodeMonitorGrace` is a setting, so it does not vary.
+    name === "nodeMonitorGrace" || seed === 0
+      ? ms
+      : Math.round(ms * (0.8 + random.integer(41) / 100)),
+  ]);
+  return Object.fromEntries(drawn) as Durations;
+}

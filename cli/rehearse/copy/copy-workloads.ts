@@ -1,0 +1,283 @@
+import { blockingPdbs, isRook, isStalled } from "../../../provider/disruption/pdb-outlook";
+import { isSelected } from "../../../provider/model/kubernetes-objects";
+import type { Request } from "../../../provider/model/request";
+import { groupBy, nameOf } from "../../../provider/model/texts";
+import type { BudgetFacts } from "../../../provider/ports";
+import {
+  mustLeave,
+  type NodeCapacityFacts,
+  type PersistentVolumeFacts,
+  type PlacedPodFacts,
+  workloadOf,
+} from "../../../provider/ports/inspection";
+import { policyObstacle } from "../../../provider/run/drain/obstacles";
+import type { Gaps } from "./not-simulated";
+import type { CopiedPdb, CopiedPod, CopiedWorkload } from "./schema";
+
+/** What is read of the workloads of a live cluster. */
+export interface LiveWorkloads {
+  readonly pods: readonly PlacedPodFacts[];
+  readonly budgets: readonly BudgetFacts[];
+  readonly volumes: readonly PersistentVolumeFacts[];
+  /** Of the nodes that are copied. */
+  readonly nodes: readonly NodeCapacityFacts[];
+  /** By `namespace/name`, of the Deployments that `rollingOut` returns. */
+  readonly rollouts: ReadonlyMap<string, Rollout>;
+  readonly request: Pick<Request, "drain" | "leftPods" | "brokenPods">;
+}
+
+export interface Rollout {
+  readonly replicas: number;
+  /** It has passed its progress deadline. */
+  readonly isStuck: boolean;
+}
+
+type Identity = Pick<CopiedWorkload, "kind" | "namespace" | "name">;
+
+/** The pods of one controller. */
+interface Group extends Identity {
+  readonly pods: readonly PlacedPodFacts[];
+}
+
+interface SortedGroup extends Group {
+  /** Ready or expected to be. */
+  readonly replicas: readonly PlacedPodFacts[];
+  readonly failing: readonly PlacedPodFacts[];
+  /** The surge of a rollout. */
+  readonly surplus: readonly PlacedPodFacts[];
+}
+
+interface Index {
+  readonly pdbsOf: (pod: PlacedPodFacts) => readonly BudgetFacts[];
+  readonly volumesOf: (pod: PlacedPodFacts) => readonly PersistentVolumeFacts[];
+}
+
+interface CopiedWorkloads {
+  readonly workloads: CopiedWorkload[];
+  readonly pdbs: CopiedPdb[];
+  readonly gaps: Gaps;
+}
+
+/** Copies the pods that a drain moves, and their PodDisruptionBudgets. Pods that run to completion are left out. */
+export function copyWorkloads(live: LiveWorkloads): CopiedWorkloads {
+  const index = indexOf(live);
+  const groups = groupPods(live.pods).map((group) => sortPods(group, live));
+  const workloads = groups.flatMap((group) => {
+    // A failing pod affects a drain only through a PDB.
+    const held = group.failing.filter(
+      (pod) => pod.phase === "Running" && index.pdbsOf(pod).length > 0,
+    );
+    const failing = copyWorkload({ ...group, pods: held }, live, index);
+    return [
+      ...copyWorkload({ ...group, pods: group.replicas }, live, index),
+      ...failing.map((workload) => ({ ...workload, isFailing: true })),
+    ];
+  });
+  const covered = coveredPods(groups, index);
+  const pdbs = [...covered].map(([budget, pods]) => copyPdb(budget, pods));
+  const assumed = [...covered].filter(([budget, { all }]) => isOperatorUnknown(budget, all));
+  const operatorPdb = assumed.map(([budget]) => nameOf(budget));
+  return { workloads, pdbs, gaps: { ...findGaps(groups, live, index), operatorPdb } };
+}
+
+/** The Deployments with pods of more than one ReplicaSet. */
+export function rollingOut(pods: readonly PlacedPodFacts[]): readonly Identity[] {
+  return groupPods(pods).filter(isRollingOut);
+}
+
+function isRollingOut({ kind, pods }: Group): boolean {
+  const active = pods.filter(({ terminating }) => !terminating);
+  return kind === "Deployment" && new Set(active.map((pod) => pod.controller?.name)).size > 1;
+}
+
+function groupPods(pods: readonly PlacedPodFacts[]): readonly Group[] {
+  const lasting = pods.filter((pod) => mustLeave(pod) && pod.runsToCompletion !== true);
+  const groups = groupBy(lasting, (pod) => JSON.stringify(identityOf(pod)));
+  return [...groups.values()].flatMap((all) => {
+    // Shorter names first, so that the pods of a StatefulSet keep their ordinals.
+    const sorted = all.toSorted(
+      (a, b) => a.name.length - b.name.length || (a.name < b.name ? -1 : 1),
+    );
+    return all[0] === undefined ? [] : [{ ...identityOf(all[0]), pods: sorted }];
+  });
+}
+
+function identityOf(pod: PlacedPodFacts): Identity {
+  const { namespace } = pod;
+  const { kind, name } = workloadOf(pod) ?? { kind: "Pod", name: pod.name };
+  if (kind === "Deployment" || kind === "StatefulSet" || kind === "Pod")
+    return { kind, namespace, name };
+  // Such as those of Argo Rollouts. Reports name them without their hash, too.
+  if (kind === "ReplicaSet")
+    return { kind: "Deployment", namespace, name: name.replace(/-[a-z0-9]{5,10}$/, "") };
+  return { kind: "Operator", namespace, name };
+}
+
+function sortPods(group: Group, live: LiveWorkloads): SortedGroup {
+  const active = group.pods.filter((pod) => !pod.terminating && !isOutside(pod, live));
+  const rollout = group.kind === "Deployment" ? live.rollouts.get(nameOf(group)) : undefined;
+  const failing = active.filter(
+    (pod) => !pod.ready && (rollout?.isStuck === true || isStalled(pod, live.request.brokenPods)),
+  );
+  const others = active.filter((pod) => !failing.includes(pod));
+  if (rollout === undefined) return { ...group, replicas: others, failing, surplus: [] };
+  const replicas = others.toSorted((a, b) => Number(b.ready) - Number(a.ready));
+  const surplus = replicas.splice(rollout.replicas);
+  return { ...group, replicas, failing, surplus };
+}
+
+function isOutside(pod: PlacedPodFacts, { nodes }: LiveWorkloads): boolean {
+  return pod.node !== "" && !nodes.some(({ node }) => node === pod.node);
+}
+
+function indexOf({ budgets, volumes }: LiveWorkloads): Index {
+  const covering = budgets.flatMap((budget) => {
+    const names = new Set([...budget.pods, ...(budget.unreadyPods ?? []).map(({ name }) => name)]);
+    return [...names].map((name) => ({ namespace: budget.namespace, name, budget }));
+  });
+  const byPod = groupBy(covering, nameOf);
+  const byClaim = groupBy(volumes, ({ claim }) => (claim === undefined ? "" : nameOf(claim)));
+  return {
+    pdbsOf: (pod) => (byPod.get(nameOf(pod)) ?? []).map(({ budget }) => budget),
+    volumesOf: ({ namespace, name: pod, claims }) =>
+      claims
+        // An ephemeral volume is created again wherever the next pod runs.
+        .filter((name) => !name.startsWith(`${pod}-`) || !/-[a-z0-9]{5}$/.test(pod))
+        .flatMap((name) => byClaim.get(nameOf({ namespace, name })) ?? []),
+  };
+}
+
+function copyWorkload(
+  { kind, namespace, name, pods }: Group,
+  { nodes, request }: LiveWorkloads,
+  index: Index,
+): CopiedWorkload[] {
+  if (pods.length === 0) return [];
+  const copies = pods.map((pod) => copyPod(pod, index));
+  const allowed = nodes.filter((node) => pods.some((pod) => mayRunOn(pod, node)));
+  const isUsual = nodes.every((node) => allowed.includes(node) !== isTainted(node));
+  const [only, ...others] = new Set(
+    copies.flatMap(({ volumeNodes }) => volumeNodes ?? [undefined]),
+  );
+  const workload: CopiedWorkload = {
+    ...{ kind, namespace, name, replicas: pods.length, pods: copies },
+    ...(only !== undefined && others.length === 0 && { node: only }),
+    ...(!isUsual && { allowedNodes: allowed.map(({ node }) => node) }),
+    ...(pods.every((pod) => pod.placement?.isOnePerNode) && { isOnePerNode: true }),
+    ...(pods.some((pod) => pod.toleratesCordon) && { toleratesCordon: true }),
+    ...(pods.some((pod) => pod.hasLocalData) && { hasLocalData: true }),
+    ...(pods.every((pod) => isSelected(request.leftPods, pod.labels)) && { isLeft: true }),
+  };
+  return [workload];
+}
+
+function copyPod(pod: PlacedPodFacts, { pdbsOf, volumesOf }: Index): CopiedPod {
+  const [first, ...others] = volumesOf(pod).flatMap(({ nodes }) => (nodes ? [nodes] : []));
+  const volumeNodes = first?.filter((node) => others.every((nodes) => nodes.includes(node)));
+  const pdbs = pdbsOf(pod).map(({ name }) => name);
+  return {
+    ...(pod.node !== "" && { node: pod.node }),
+    ...(volumeNodes && { volumeNodes }),
+    ...(pdbs.length > 0 && { pdbs }),
+  };
+}
+
+/** Kubernetes sets its own taints for a cordon or an outage, and so does the simulator. */
+function lastingTaints({ taints }: NodeCapacityFacts): readonly string[] {
+  return taints.filter((key) => !key.startsWith("node.kubernetes.io/"));
+}
+
+export function isTainted(node: NodeCapacityFacts): boolean {
+  return lastingTaints(node).length > 0;
+}
+
+function mayRunOn(pod: PlacedPodFacts, node: NodeCapacityFacts): boolean {
+  const { nodeSelector, tolerations = [], placement } = pod;
+  return (
+    isSelected({ matchLabels: nodeSelector }, node.labels) &&
+    (placement?.nodeAffinity?.some((term) => isSelected(term, node.labels)) ?? true) &&
+    lastingTaints(node).every((key) => tolerations.includes(key) || tolerations.includes("*"))
+  );
+}
+
+interface Covered {
+  readonly all: PlacedPodFacts[];
+  /** How many more ready pods it has in the copy than now. */
+  gained: number;
+}
+
+function coveredPods(groups: readonly SortedGroup[], { pdbsOf }: Index): Map<BudgetFacts, Covered> {
+  const covered = new Map<BudgetFacts, Covered>();
+  const add = (pod: PlacedPodFacts, gained: number): void => {
+    for (const budget of pdbsOf(pod)) {
+      const entry = covered.get(budget) ?? { all: [], gained: 0 };
+      entry.all.push(pod);
+      entry.gained += gained;
+      covered.set(budget, entry);
+    }
+  };
+  for (const { replicas, failing, surplus } of groups) {
+    for (const pod of replicas) add(pod, pod.ready ? 0 : 1);
+    for (const pod of failing) add(pod, 0);
+    for (const pod of surplus) add(pod, pod.ready ? -1 : 0);
+  }
+  return covered;
+}
+
+/** The status has `maxUnavailable` and percentages resolved, and no workload is scaled during a simulation. */
+function copyPdb(budget: BudgetFacts, { all, gained }: Covered): CopiedPdb {
+  const { namespace, name, currentHealthy, desiredHealthy, letsUnreadyGo } = budget;
+  const isSatisfied = desiredHealthy > 0 && currentHealthy >= desiredHealthy;
+  return {
+    ...{ namespace, name, allowedDisruptions: currentHealthy + gained - desiredHealthy },
+    ...(isReleased(budget, all) && { releasesOnCordon: true }),
+    ...(letsUnreadyGo && !isSatisfied && { letsUnreadyGo }),
+  };
+}
+
+/** Rook replaces the PDB of its OSDs by ones that leave out the node that is drained. */
+function isReleased(budget: BudgetFacts, pods: readonly PlacedPodFacts[]): boolean {
+  if (isRook(budget)) return !budget.name.endsWith("-pdb");
+  return (
+    blockingPdbs(pods, [budget])[0]?.outlook === "on-cordon" || isOperatorUnknown(budget, pods)
+  );
+}
+
+function isOperatorUnknown(budget: BudgetFacts, pods: readonly PlacedPodFacts[]): boolean {
+  return blockingPdbs(pods, [budget])[0]?.outlook === "operator";
+}
+
+function findGaps(groups: readonly SortedGroup[], live: LiveWorkloads, index: Index): Gaps {
+  const where = (has: (group: SortedGroup) => boolean): string[] => groups.filter(has).map(nameOf);
+  const isConstrained = (pod: PlacedPodFacts): boolean =>
+    pod.placement?.hasOtherRules === true || index.volumesOf(pod).some(({ isZonal }) => isZonal);
+  const isAwaited = (pod: PlacedPodFacts): boolean =>
+    index.pdbsOf(pod).length > 0 || policyObstacle([pod], live.request.drain) !== undefined;
+  const finishing = live.pods.filter((pod) => mustLeave(pod) && pod.runsToCompletion === true);
+  const pdbNames = (pod: PlacedPodFacts): string => index.pdbsOf(pod).map(nameOf).join();
+  const hasStorage = ({ budgets }: LiveWorkloads, name: RegExp) =>
+    budgets.some((each) => name.test(each.name));
+  return {
+    rollout: where(isRollingOut),
+    starting: where(({ replicas }) => replicas.some(({ ready }) => !ready)),
+    failing: where(({ failing }) => failing.length > 0),
+    outside: where(({ pods }) => pods.some((pod) => isOutside(pod, live))),
+    finishing: finishing.filter(isAwaited).map(nameOf),
+    placement: where(({ replicas }) => replicas.some(isConstrained)),
+    untracked: where(isUntracked),
+    partialPdb: where(
+      ({ kind, replicas }) => kind === "Deployment" && new Set(replicas.map(pdbNames)).size > 1,
+    ),
+    storage: [
+      ...(hasStorage(live, /^rook-ceph-osd/) ? ["Ceph"] : []),
+      ...(hasStorage(live, /^instance-manager-/) ? ["Longhorn"] : []),
+    ],
+  };
+}
+
+/** A run reports the pauses of Deployments and StatefulSets only. Longhorn's instance managers serve just their node. */
+function isUntracked({ kind, replicas }: SortedGroup): boolean {
+  if (kind === "Deployment" || kind === "StatefulSet") return false;
+  if (replicas[0]?.controller?.kind === "InstanceManager") return false;
+  return new Set(replicas.map(({ node }) => node)).size === 1;
+}

@@ -1,0 +1,138 @@
+import { groupBy, nameOf } from "../../../provider/model/texts";
+import {
+  addController,
+  applyObject,
+  isNodeCordoned,
+  ownerOf,
+  pdbObject,
+} from "../../../sandbox/world/add-ons/stateful-operators";
+import { internalsOf } from "../../../sandbox/world/internals";
+import {
+  isPodReady,
+  isTerminating,
+  nodeNameOf,
+} from "../../../sandbox/world/kubernetes/read-objects";
+import type { KubernetesObject } from "../../../sandbox/world/object-store";
+import type { World } from "../../../sandbox/world/types";
+import {
+  isCoreDns,
+  operatorKind,
+  ordinalLabel,
+  replicasOf,
+  workloadLabel,
+} from "./install-workloads";
+import type { ClusterCopy, CopiedPdb } from "./schema";
+
+/** Pods of one workload that a PDB covers. */
+interface Member {
+  readonly namespace: string;
+  /** Of the PDB. */
+  readonly name: string;
+  /** The value of their `workloadLabel`. */
+  readonly workload: string;
+  /** Undefined for all pods of the workload. */
+  readonly ordinal: string | undefined;
+  readonly healthy: number;
+  readonly isCoreDns: boolean;
+}
+
+interface Pdb extends CopiedPdb {
+  readonly members: readonly Member[];
+  /** On each pod that it covers, unless the pod's workload is enough to select it. */
+  readonly label: string | undefined;
+}
+
+/** Creates the PodDisruptionBudgets of the copied workloads, and stands in for the operators that release them. */
+export function installPdbs(world: World, copy: ClusterCopy): void {
+  const pdbs = resolvePdbs(copy);
+  for (const pdb of pdbs) applyPdb(world, pdb);
+  const managed = pdbs.filter(
+    ({ label, releasesOnCordon }) => label !== undefined || releasesOnCordon,
+  );
+  addController(world, () => {
+    for (const pdb of managed) reconcilePdb(world, pdb);
+  });
+}
+
+function resolvePdbs({ workloads, pdbs = [] }: ClusterCopy): readonly Pdb[] {
+  const own: CopiedPdb[] = [];
+  const members = workloads.flatMap((workload, index): Member[] => {
+    const { kind, namespace, name, replicas, minAvailable } = workload;
+    const all = { namespace, workload: String(index), isCoreDns: isCoreDns(workload) };
+    const share = workload.isFailing === true ? 0 : 1;
+    const whole = { ...all, ordinal: undefined, healthy: share * replicas };
+    if (minAvailable !== undefined) {
+      const isTaken = own.some((pdb) => pdb.namespace === namespace && pdb.name === name);
+      const ownName = isTaken ? `${name}-${index}` : name;
+      own.push({ namespace, name: ownName, allowedDisruptions: replicas - minAvailable });
+      return [{ ...whole, name: ownName }];
+    }
+    const pods = replicasOf(workload);
+    return [...new Set(pods.flatMap((pod) => pod.pdbs ?? []))].flatMap((pdb): Member[] => {
+      const ordinals = [...pods.keys()].filter((ordinal) => pods[ordinal]?.pdbs?.includes(pdb));
+      if (kind === "Deployment" || ordinals.length === replicas) return [{ ...whole, name: pdb }];
+      return ordinals.map((at) => ({ ...all, name: pdb, ordinal: String(at), healthy: share }));
+    });
+  });
+  const byPdb = groupBy(members, nameOf);
+  return [...pdbs, ...own].flatMap((pdb, index) => {
+    const covered = byPdb.get(nameOf(pdb)) ?? [];
+    const needsLabel = covered.some((each) => each.isCoreDns || each.ordinal !== undefined);
+    const label = needsLabel ? `rehearsal/pdb-${index}` : undefined;
+    return covered.length === 0 ? [] : [{ ...pdb, members: covered, label }];
+  });
+}
+
+function healthyCount({ members }: Pdb): number {
+  return members.reduce((sum, { healthy }) => sum + healthy, 0);
+}
+
+function applyPdb(world: World, pdb: Pdb): void {
+  const { namespace, name, members, label, allowedDisruptions } = pdb;
+  const expression =
+    label === undefined
+      ? { key: workloadLabel, operator: "In", values: members.map(({ workload }) => workload) }
+      : { key: label, operator: "Exists" };
+  const spec = {
+    minAvailable: Math.max(0, healthyCount(pdb) - allowedDisruptions),
+    selector: { matchExpressions: [expression] },
+    ...(pdb.letsUnreadyGo === true && { unhealthyPodEvictionPolicy: "AlwaysAllow" }),
+  };
+  // The owner shows the run that the PDB may be released, as in the live cluster.
+  const owners =
+    pdb.releasesOnCordon === true ? [ownerOf({ ...operatorKind, metadata: { name } })] : [];
+  applyObject(world, pdbObject({ namespace, name, ownerReferences: owners }, spec));
+}
+
+function covers({ members }: Pdb, { metadata: { labels = {} } }: KubernetesObject): boolean {
+  return members.some((member) =>
+    member.isCoreDns
+      ? labels["k8s-app"] === "kube-dns"
+      : labels[workloadLabel] === member.workload &&
+        (member.ordinal === undefined || labels[ordinalLabel] === member.ordinal),
+  );
+}
+
+function reconcilePdb(world: World, pdb: Pdb): void {
+  const { store } = internalsOf(world);
+  const { namespace, name, label } = pdb;
+  const pods = store.peekAll("Pod", namespace).filter((pod) => covers(pdb, pod));
+  const isReleased = pdb.releasesOnCordon === true && mayRelease(world, pods);
+  const exists = store.peek("PodDisruptionBudget", namespace, name) !== undefined;
+  if (isReleased && exists) store.delete("PodDisruptionBudget", namespace, name);
+  if (!isReleased && !exists) applyPdb(world, pdb);
+  for (const pod of pods) {
+    const { metadata } = pod;
+    if (label === undefined || metadata.labels?.[label] !== undefined) continue;
+    store.write({ ...pod, metadata: { ...metadata, labels: { ...metadata.labels, [label]: "" } } });
+  }
+}
+
+/** One node at a time: the pods of a cordoned node may go while those that run elsewhere are ready. */
+function mayRelease(world: World, pods: readonly KubernetesObject[]): boolean {
+  const placed = pods.filter((pod) => nodeNameOf(pod) !== undefined);
+  const cordoned = new Set(placed.map(nodeNameOf).filter((node) => isNodeCordoned(world, node)));
+  return [...cordoned].some((node) =>
+    placed.every((pod) => nodeNameOf(pod) === node || (isPodReady(pod) && !isTerminating(pod))),
+  );
+}

@@ -1,0 +1,192 @@
+import { pauseImage } from "../../../sandbox/world/add-ons/install-objects";
+import {
+  addController,
+  applyObject,
+  bindClaim,
+  claimObject,
+  namespaceObject,
+  ownerOf,
+} from "../../../sandbox/world/add-ons/stateful-operators";
+import { internalsOf } from "../../../sandbox/world/internals";
+import { activePodsOf, placeReplicas } from "../../../sandbox/world/kubernetes/deployments";
+import { behaviorAnnotations } from "../../../sandbox/world/kubernetes/pod-behavior";
+import { freshPodName, type PodTemplate, startPod } from "../../../sandbox/world/kubernetes/pods";
+import { placeOrdinals } from "../../../sandbox/world/kubernetes/sets";
+import type { KubernetesObject } from "../../../sandbox/world/object-store";
+import type { World, WorldNode } from "../../../sandbox/world/types";
+import type { CopiedPod, CopiedWorkload } from "./schema";
+
+/** Each pod has the index of its workload in the copy, and all but those of a Deployment their own ordinal. */
+export const workloadLabel = "rehearsal/workload";
+export const ordinalLabel = "apps.kubernetes.io/pod-index";
+
+/** On the pods that `drain.leave` selects. */
+export const leftLabels = { "rehearsal/left": "true" } as const;
+
+export const taintKeys = {
+  controlplane: "node-role.kubernetes.io/control-plane",
+  worker: "rehearsal/tainted",
+} as const;
+
+export const operatorKind = { apiVersion: "rehearsal.example.org/v1", kind: "Operator" } as const;
+
+/** The simulator deploys it as Talos does, so the copy only places its pods. */
+export function isCoreDns({ kind, namespace, name, isFailing }: CopiedWorkload): boolean {
+  return (
+    kind === "Deployment" && namespace === "kube-system" && name === "coredns" && isFailing !== true
+  );
+}
+
+/** One entry for each replica. */
+export function replicasOf({ replicas, pods = [] }: CopiedWorkload): readonly CopiedPod[] {
+  return Array.from({ length: replicas }, (_, ordinal) => pods[ordinal] ?? {});
+}
+
+/** Creates the workloads with each pod on the node that it has in the live cluster. Call it within `changeAtOnce`. */
+export function installWorkloads(world: World, workloads: readonly CopiedWorkload[]): void {
+  const { store } = internalsOf(world);
+  const recreators: (() => void)[] = [];
+  for (const [index, workload] of workloads.entries()) {
+    const { kind, namespace } = workload;
+    if (store.peek("Namespace", undefined, namespace) === undefined)
+      store.create(namespaceObject(namespace));
+    const template = templateOf(workload, index);
+    if (isCoreDns(workload)) placeCoreDns(world, workload);
+    else if (kind === "Deployment") installDeployment(world, workload, template);
+    else if (kind === "StatefulSet") installStatefulSet(world, workload, template);
+    else recreators.push(installPods(world, workload, template));
+  }
+  addController(world, () => {
+    for (const recreate of recreators) recreate();
+  });
+}
+
+function nodesOf(world: World, workload: CopiedWorkload): readonly (WorldNode | undefined)[] {
+  return replicasOf(workload).map(({ node }) => world.nodes.get(node ?? ""));
+}
+
+function placeCoreDns(world: World, workload: CopiedWorkload): void {
+  const { store } = internalsOf(world);
+  const { namespace, name, replicas } = workload;
+  const deployed = store.peek("Deployment", namespace, name);
+  if (deployed === undefined) return;
+  for (const { metadata } of activePodsOf(world, deployed))
+    store.delete("Pod", namespace, metadata.name);
+  const scaled = store.write({ ...deployed, spec: { ...(deployed.spec as object), replicas } });
+  placeReplicas(world, scaled, nodesOf(world, workload));
+}
+
+function installDeployment(world: World, workload: CopiedWorkload, template: PodTemplate): void {
+  // Its pods share their claims, so any of them stands for all.
+  const volumeNodes = workload.pods?.find((pod) => pod.volumeNodes)?.volumeNodes;
+  const spec = specOf(workload, boundTo(template, workload, volumeNodes));
+  const deployment = createOwner(world, workload, {
+    apiVersion: "apps/v1",
+    kind: "Deployment",
+    spec,
+  });
+  placeReplicas(world, deployment, nodesOf(world, workload));
+}
+
+function installStatefulSet(world: World, workload: CopiedWorkload, template: PodTemplate): void {
+  const pods = replicasOf(workload);
+  const hasVolumes = pods.some(({ volumeNodes }) => volumeNodes !== undefined);
+  const spec = {
+    ...specOf(workload, boundTo(template, workload, undefined)),
+    ...(hasVolumes && { volumeClaimTemplates: [{ metadata: { name: "data" }, spec: {} }] }),
+  };
+  const set = createOwner(world, workload, { apiVersion: "apps/v1", kind: "StatefulSet", spec });
+  for (const [ordinal, { volumeNodes }] of pods.entries()) {
+    if (volumeNodes === undefined) continue;
+    const claim = { namespace: workload.namespace, name: `data-${set.metadata.name}-${ordinal}` };
+    bindClaim(world, applyObject(world, claimObject(claim, {})), () => ({
+      nodeAffinity: { required: nodeSelectorOf(volumeNodes) },
+    }));
+  }
+  placeOrdinals(world, set, nodesOf(world, workload));
+}
+
+/** Returns the controller of these pods, which recreates a missing one under its name unless it was bare. */
+function installPods(world: World, workload: CopiedWorkload, template: PodTemplate): () => void {
+  const { store } = internalsOf(world);
+  const { kind, namespace, name: prefix } = workload;
+  const owner = kind === "Pod" ? undefined : ownerOf(createOwner(world, workload, operatorKind));
+  const pods = replicasOf(workload).map(({ node, volumeNodes }, ordinal) => {
+    const pod = {
+      ...{ namespace, owner, name: owner ? freshPodName(world, { namespace, prefix }) : prefix },
+      labels: { [ordinalLabel]: String(ordinal) },
+      template: boundTo(template, workload, volumeNodes),
+    };
+    if (store.peek("Pod", namespace, pod.name) === undefined)
+      startPod(world, { ...pod, node: world.nodes.get(node ?? "") });
+    return pod;
+  });
+  return () => {
+    for (const pod of owner === undefined ? [] : pods)
+      if (store.peek("Pod", namespace, pod.name) === undefined)
+        startPod(world, { ...pod, node: undefined });
+  };
+}
+
+/** A name is taken by the healthy pods of a failing workload, and in version 1 by the other half of a rollout. */
+function createOwner(
+  world: World,
+  { namespace, name: wanted, isFailing }: CopiedWorkload,
+  object: { readonly apiVersion: string; readonly kind: string; readonly spec?: object },
+): KubernetesObject {
+  const { store } = internalsOf(world);
+  const base = isFailing === true ? `${wanted}-failing` : wanted;
+  const isTaken = store.peek(object.kind, namespace, base) !== undefined;
+  const name = isTaken ? `${base}-${world.random.uuid().slice(0, 8)}` : base;
+  return store.create({ ...object, metadata: { namespace, name } });
+}
+
+function specOf({ replicas }: CopiedWorkload, template: PodTemplate): object {
+  return { replicas, selector: { matchLabels: template.metadata?.labels }, template };
+}
+
+function templateOf(workload: CopiedWorkload, index: number): PodTemplate {
+  const { allowedNodes, node, toleratesCordon, hasLocalData, isOnePerNode } = workload;
+  const own = { [workloadLabel]: String(index) };
+  const tolerated = [
+    ...(allowedNodes === undefined && node === undefined ? [] : Object.values(taintKeys)),
+    ...(toleratesCordon === true ? ["node.kubernetes.io/unschedulable"] : []),
+  ];
+  const apart = { labelSelector: { matchLabels: own }, topologyKey: "kubernetes.io/hostname" };
+  const podAntiAffinity = { requiredDuringSchedulingIgnoredDuringExecution: [apart] };
+  return {
+    metadata: {
+      // The `drain.leave` of version 1 can select by `app`.
+      labels: { app: workload.name, ...own, ...(workload.isLeft === true && leftLabels) },
+      ...(workload.isFailing === true && {
+        annotations: behaviorAnnotations({ isNeverReady: true }),
+      }),
+    },
+    spec: {
+      containers: [{ name: "main", image: pauseImage }],
+      tolerations: tolerated.map((key) => ({ key, operator: "Exists" })),
+      ...(hasLocalData === true && { volumes: [{ name: "scratch", emptyDir: {} }] }),
+      ...(isOnePerNode === true && { affinity: { podAntiAffinity } }),
+    },
+  };
+}
+
+/** Limits the pods to the nodes that the workload allows and that reach their volumes. */
+function boundTo(
+  { metadata = {}, spec }: PodTemplate,
+  { allowedNodes, node }: CopiedWorkload,
+  volumeNodes: readonly string[] | undefined,
+): PodTemplate {
+  const reaching = volumeNodes ?? (node === undefined ? undefined : [node]);
+  const nodes = reaching?.filter((name) => allowedNodes?.includes(name) ?? true) ?? allowedNodes;
+  if (nodes === undefined) return { metadata, spec: { ...spec } };
+  const nodeAffinity = { requiredDuringSchedulingIgnoredDuringExecution: nodeSelectorOf(nodes) };
+  return { metadata, spec: { ...spec, affinity: { ...(spec?.affinity as object), nodeAffinity } } };
+}
+
+/** By name: the `kubernetes.io/hostname` label of a copied node can differ from it. */
+function nodeSelectorOf(values: readonly string[]): object {
+  return {
+    nodeSelectorTerms: [{ matchFields: [{ key: "metadata.name", operator: "In", values }] }],
+  };
+}
