@@ -1,5 +1,4 @@
 import type { KubernetesObject, MemoryObjectStore } from "../object-store";
-import { controllerOf } from "./read-objects";
 
 /**
  * Counts changes by what they can affect, so that a controller skips everything else. A change of one pod then costs
@@ -41,7 +40,7 @@ export function indexChanges(store: MemoryObjectStore): ChangeIndex {
 
 /** Whether the object's controller no longer exists. */
 export function isOrphan(store: MemoryObjectStore, object: KubernetesObject): boolean {
-  const owner = controllerOf(object);
+  const owner = object.metadata.ownerReferences?.find(({ controller }) => controller === true);
   if (owner === undefined || owner.kind === "Node") return false;
   const existing = store.peek(owner.kind, object.metadata.namespace, owner.name);
   return existing?.metadata.uid !== owner.uid;
