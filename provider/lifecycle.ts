@@ -17,6 +17,7 @@ import {
   processEvents,
   stopsOfProcess,
 } from "./lifecycle/connect/provider-process";
+import { patchCache } from "./lifecycle/connect/patch-cache";
 import { openProgress } from "./lifecycle/connect/progress";
 import { placeOf } from "./lifecycle/connect/profile-file";
 import { expandHome } from "./model/home-directory";
@@ -40,7 +41,7 @@ import { outside } from "./system/outside";
 import { openRunLog } from "./system/run-log";
 
 const clock = systemClock;
-const { variables, searchPath } = readEnvironment();
+const { variables, searchPath, cacheFolder } = readEnvironment();
 const temporaryFoldersVariable = "PULUMI_TALOS_UPGRADE_TEMPORARY_FOLDERS";
 // Names of folders in it need not be UTF-8.
 const readMounts = () => readFile("/proc/self/mountinfo", "utf8").catch(() => undefined);
@@ -108,6 +109,7 @@ export const joints: Joints = {
   outside: ownWorld,
   toolVersion: ownVersion(),
   images,
+  patchCache: patchCache(cacheFolder, { files: systemFiles, clock }),
   publishSchematic: (question) => publishSchematic(question, images.factory),
   // A preview runs nothing, and the steps are a sixth of all that there is to load.
   run: async (upgrade) => (await import("./run/run.js")).runUpgrade(upgrade),

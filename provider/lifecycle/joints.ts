@@ -1,4 +1,4 @@
-import type { ImagePorts } from "../image-factory/ask";
+import type { ImagePorts, Questions } from "../image-factory/ask";
 import type { ReleaseQuestion } from "../image-factory/planned-images";
 import type { InputContext } from "../../backup/folder/folder-mistakes";
 import type { Finding, Plan } from "../model/plan";
@@ -18,6 +18,7 @@ import type { runUpgrade } from "../run/run";
 import type { ChangedInputs } from "../system/detailed-diff";
 import type { RunLog } from "../system/run-log";
 import type { VersionsAhead } from "../talosctl/find-talosctl";
+import type { PatchCache } from "./connect/patch-cache";
 import type { FilePlace } from "./connect/profile-file";
 import type { TalosctlLoan } from "./connect/with-talosctl";
 
@@ -78,6 +79,8 @@ export interface Rehearsal {
   readonly request: Request;
   /** The release data that the plan was made with. */
   readonly matrix: SupportMatrix;
+  /** The responses of factories and registries that planning already has. */
+  readonly questions?: Questions | undefined;
   /** What was read of talosctl meanwhile. */
   readonly ahead?: Promise<VersionsAhead> | undefined;
 }
@@ -143,6 +146,8 @@ export interface Joints {
   readonly commitFile?: (path: string, message: string) => Promise<string | undefined>;
   /** Image factories and registries. Without them, plans use the release data alone. */
   readonly images?: ImagePorts;
+  /** Keeps the patches that previews chose. Without it, each preview and run chooses again. */
+  readonly patchCache?: PatchCache;
   /** Makes the request's own schematic known to the factories of the plan's images. Throws UpgradeError. */
   readonly publishSchematic: (question: ReleaseQuestion) => Promise<void>;
   readonly run: typeof runUpgrade;

@@ -17,9 +17,9 @@ import { installerImage } from "../../plan/images/installer-image";
 import { intermediateMinors } from "../../plan/path/intermediate-minors";
 import { isGoodPatch, patchesOf, withEarlierPatches, withPatches } from "../../plan/path/patches";
 import { pathRequest, requestedNodes } from "../../plan/requested";
-import type { Files } from "../../ports";
 import { readReleaseData } from "../connect/matrix-file";
-import type { CachedPatches, PatchCache, PatchKey } from "../connect/patch-cache";
+import type { CachedPatches, PatchKey } from "../connect/patch-cache";
+import type { Joints } from "../joints";
 import { patchDropped, patchesFromData, patchKept, patchOlder } from "./patch-findings";
 
 /** An upgrade whose intermediate hops need a Talos patch each. */
@@ -30,10 +30,9 @@ interface Upgrade {
   readonly records: readonly { readonly patches?: readonly Version[] | undefined }[];
 }
 
-export interface PatchDependencies {
-  readonly files: Files;
+export interface PatchDependencies extends Pick<Joints, "files" | "patchCache"> {
+  /** Undefined to query no factory or registry. */
   readonly images?: ImagePorts | undefined;
-  readonly patchCache?: PatchCache | undefined;
 }
 
 export interface PatchChoice extends CachedPatches {

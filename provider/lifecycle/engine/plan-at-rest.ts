@@ -10,7 +10,7 @@ import { toUpgradeError } from "../../run/run-result";
 import { stopError } from "../../run/stopping";
 import { type EarlierRuns, observeAfterRuns } from "../../record/earlier-runs";
 import type { Joints, OpenCluster } from "../joints";
-import { type PatchChoice, type PatchDependencies, runPatches } from "./choose-patches";
+import { type PatchChoice, runPatches } from "./choose-patches";
 import { isRefusedForUnrest, mayBeAtWork } from "./explain-unrest";
 import { planFor } from "./preview";
 import type { StoredState } from "./outputs";
@@ -30,7 +30,7 @@ interface Outlook extends Pick<PatchChoice, "matrix" | "patches"> {
   readonly planned: Planned;
 }
 
-type Means = Pick<Joints, "clock" | "leaseClock"> & PatchDependencies;
+type Means = Pick<Joints, "clock" | "leaseClock" | "files" | "images" | "patchCache">;
 
 /**
  * Observes and plans. Where the plan is refused for what another run's work brings about, that run comes first: it is

@@ -23,6 +23,8 @@ const official: readonly OfficialExtension[] = [
   { name: "siderolabs/intel-ucode", version: "20250812", minors: always },
   { name: "siderolabs/iscsi-tools", version: "v0.2.0", minors: always },
   { name: "siderolabs/netbird", version: "0.59.3", minors: [11, 99] },
+  { name: "siderolabs/nonfree-kmod-nvidia-lts", version: "580.95.05", minors: [7, 14] },
+  { name: "siderolabs/nvidia-open-gpu-kernel-modules-lts", version: "580.95.05", minors: always },
   { name: "siderolabs/qemu-guest-agent", version: "10.0.2", minors: always },
   { name: "siderolabs/util-linux-tools", version: "2.41.2", minors: always },
   { name: "siderolabs/xdma-driver", version: "v1.0.0", minors: [7, 12] },
@@ -38,10 +40,17 @@ export function officialExtensions(world: World, talosVersion: string): readonly
     .filter(([id]) => !storedSchematics(world).has(id))
     .flatMap(([, extensions]) => extensions)
     .map(({ name, version }) => ({ name: officialName(name), version }))
-    .filter(({ name }) => !names.has(name));
+    .filter(({ name }) => !names.has(name) && replacementOf(name, talosVersion) === undefined);
   return [...present.map(({ name, version }) => ({ name, version })), ...first]
     .filter(({ name }) => !isExtensionMissing(world, { extension: name, talosVersion }))
     .sort(byName);
+}
+
+/** What the factory builds in place of an extension, under the same schematic ID (siderolabs/extensions discussion 1365). */
+export function replacementOf(name: string, talosVersion: string): string | undefined {
+  const isReplaced =
+    officialName(name) === "siderolabs/nonfree-kmod-nvidia-lts" && semver.minor(talosVersion) >= 15;
+  return isReplaced ? "siderolabs/nvidia-open-gpu-kernel-modules-lts" : undefined;
 }
 
 function byName(left: WorldExtension, right: WorldExtension): number {
@@ -63,7 +72,10 @@ export function builtExtensions(
   const present = new Map(
     officialExtensions(world, talosVersion).map((extension) => [extension.name, extension]),
   );
-  const built = extensions.map((name) => present.get(name) ?? present.get(aliases[name] ?? ""));
+  const built = extensions.map(
+    (name) =>
+      present.get(name) ?? present.get(replacementOf(name, talosVersion) ?? aliases[name] ?? ""),
+  );
   if (!built.every((extension) => extension !== undefined)) return undefined;
   return built.map(({ name, version }) => ({ name: name.replace("siderolabs/", ""), version }));
 }

@@ -162,7 +162,8 @@ function joinInMemory(
     assertCanHoldBackups: () => Promise.resolve(),
     missingMount: () => Promise.resolve(undefined),
     placeOf: (path) => Promise.resolve({ path, mode: 0o644 }),
-    ...{ images, patchCache: patchCache("/cache", { files, clock }) },
+    images,
+    patchCache: patchCache("/cache", { files, clock }),
     publishSchematic: (question) => publishSchematic(question, images.factory),
     run: runUpgrade,
   };
