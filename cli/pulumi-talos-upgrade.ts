@@ -1,29 +1,5 @@
 #!/usr/bin/env node
+import { allCommands } from "./all-commands";
 import { runCommandLine } from "./command-line/run-command-line";
-import { completionCommand } from "./commands/completion";
-import { backupCommand } from "../backup/commands/backup";
-import { listBackupsCommand } from "../backup/commands/list-backups";
-import { pathCommand } from "./commands/path";
-import { planCommand } from "./commands/plan";
-import { restoreHelpCommand } from "../backup/commands/restore-help";
-import { rehearseCommand } from "./commands/rehearse";
-import { reportCommand } from "./commands/report";
-import { statusCommand } from "./commands/status";
-import { stopCommand } from "./commands/stop";
-import { unlockCommand } from "./commands/unlock";
-import { verifyBackupCommand } from "../backup/commands/verify-backup";
 
-void runCommandLine([
-  pathCommand,
-  planCommand,
-  rehearseCommand,
-  statusCommand,
-  reportCommand,
-  backupCommand,
-  listBackupsCommand,
-  restoreHelpCommand,
-  stopCommand,
-  unlockCommand,
-  verifyBackupCommand,
-  completionCommand,
-]);
+void runCommandLine(allCommands);

@@ -1,9 +1,16 @@
 import { type ClusterSnapshot, kubernetesVersionsOf } from "../provider/model/snapshot";
 import { describeUnfinishedRun, type LeaseRecord } from "../provider/record/lease-record";
-import { counted, describeDuration, listed, printable } from "../provider/model/texts";
+import {
+  counted,
+  describeDuration,
+  indentContinuation,
+  listed,
+  printable,
+} from "../provider/model/texts";
 import { describeFailures } from "../backup/commands/list-backups";
 import { storesOf } from "../backup/settings";
-import { observeAfterRuns } from "../provider/record/earlier-runs";
+import { type EarlierRuns, observeAfterRuns } from "../provider/record/earlier-runs";
+import { choosePatches, type PatchDependencies } from "../provider/lifecycle/engine/choose-patches";
 import { planFor } from "../provider/lifecycle/engine/preview";
 import type { Joints } from "../provider/lifecycle/joints";
 import type { Planned } from "../provider/model/plan";
@@ -62,9 +69,9 @@ function pendingText(status: Status, now: number): string {
   if (planned === undefined)
     return "Pending: unknown without the requested versions. Pass --stack, or --talos and --kubernetes.\n";
   if (planned.kind === "refused" && verdictOf(status, now) === "pending")
-    return "Pending: the rest of the running upgrade.\n";
+    return "Pending: cannot be planned while an upgrade is running.\n";
   if (planned.kind === "refused")
-    return `Refused: ${planned.refusals.map(({ message }) => message).join(" ")}\n`;
+    return `Refused: ${indentContinuation(planned.refusals.map(({ message }) => message).join(" "))}\n`;
   const [summary] = planned.plan.lines;
   return summary === undefined ? "Nothing is pending.\n" : `Pending: ${summary}.\n`;
 }
@@ -102,15 +109,15 @@ export function statusAsJson(status: Status, now: number): object {
   };
 }
 
-/** `unknown` without the requested versions. A node that a live run is rebooting is no reason to report a refusal. */
+/** `unknown` without the requested versions. A live run takes nodes and etcd members down, which is no refusal. */
 export function verdictOf(
-  { planned, lease, snapshot }: Status,
+  { planned, lease }: Status,
   now: number,
 ): "nothing" | "pending" | "refused" | "unknown" {
   if (planned === undefined) return "unknown";
   if (planned.kind !== "refused") return planned.plan.changes.length === 0 ? "nothing" : "pending";
   const isRunning = lease !== undefined && holderState(lease, now) === "running";
-  return isRunning && snapshot.unreadable.length > 0 ? "pending" : "refused";
+  return isRunning ? "pending" : "refused";
 }
 
 /** A cluster, and the runs that upgrade it, at one moment. */
@@ -132,7 +139,7 @@ export interface Status {
 export async function readStatus(
   request: Request,
   isAsked: boolean,
-  joints: Pick<Joints, "openCluster" | "files" | "backupStores">,
+  joints: Pick<Joints, "openCluster" | "files" | "backupStores"> & PatchDependencies,
 ): Promise<Status> {
   const cluster = await joints.openCluster(request);
   try {
@@ -146,14 +153,26 @@ export async function readStatus(
       snapshot,
       lease: isHeld(lease) ? lease : undefined,
       unfinished: earlier.records,
-      planned: isAsked
-        ? await planFor(snapshot, request, { files, recorded: earlier.nodes })
-        : undefined,
+      planned: isAsked ? await planOffline({ snapshot, request, earlier }, joints) : undefined,
       ...(await newestBackup(request, snapshot, joints)),
     };
   } finally {
     cluster.close();
   }
+}
+
+/** With the Talos patches that the run or the last preview chose, and without asking the image factory. */
+async function planOffline(
+  {
+    snapshot,
+    request,
+    earlier,
+  }: { snapshot: ClusterSnapshot; request: Request; earlier: EarlierRuns },
+  { files, patchCache }: PatchDependencies,
+): Promise<Planned> {
+  const { records, nodes: recorded } = earlier;
+  const { matrix } = await choosePatches({ snapshot, request, records }, { files, patchCache });
+  return planFor(snapshot, request, { files, matrix, recorded });
 }
 
 async function newestBackup(

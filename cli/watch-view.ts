@@ -63,7 +63,10 @@ function nodeRows({ nodes, lease, state }: Frame, { columns, rows }: Size): read
     const text = [live, isActive && isOutdated ? `Last reported: ${row}` : row].filter(Boolean);
     const start = `${printable(name).padEnd(nameWidth)}  ${printable(talos ?? "?").padEnd(versionWidth)}  `;
     const indent = Math.min(start.length, Math.floor(columns / 2));
-    return wrapLine(`${start}${text.join("; ")}`.trimEnd(), columns, indent);
+    return wrapLine(`${start}${text.join("; ")}`.trimEnd(), columns, indent).map((line) =>
+      // A long name gives up its indentation rather than its end.
+      line.length > columns ? line.trimStart().padStart(columns) : line,
+    );
   };
   const all = new Map(nodes.map((node) => [node.name, linesOf(node)]));
   if ([...all.values()].flat().length <= rows) return [...all.values()].flat();

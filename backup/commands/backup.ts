@@ -1,6 +1,7 @@
 import type { Mistake } from "../../provider/inputs/mistake";
 import type { Request } from "../../provider/model/request";
 import type { BackupState } from "../../provider/model/state";
+import { indentContinuation } from "../../provider/model/texts";
 import { readEnvironment } from "../../provider/system/environment";
 import { systemFiles } from "../../provider/system/files";
 import type { Answer, Command, Failure, Given, Prepared } from "../../cli/command-line/command";
@@ -160,7 +161,7 @@ async function answer({ switches }: Given, taking: () => Promise<TakenBackup>): 
   const { backup, told } = await taking();
   const stdout = switches.has("json")
     ? `${JSON.stringify(backupAsJson(backup))}\n`
-    : told.map((line) => `${line}\n`).join("");
+    : told.map((line) => `${indentContinuation(line)}\n`).join("");
   return { exitCode: 0, stdout, stderr: "" };
 }
 

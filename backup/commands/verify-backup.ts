@@ -9,6 +9,7 @@ import type {
 import type { Terminal } from "../../cli/command-line/terminal";
 import { stackFlags } from "../../cli/plan/stack-flags";
 import type { Mistake } from "../../provider/inputs/mistake";
+import { printable } from "../../provider/model/texts";
 import type { Files } from "../../provider/ports";
 import { UpgradeError } from "../../provider/errors/upgrade-error";
 import { type ProofLevel, proofLevels } from "../settings";
@@ -154,7 +155,7 @@ export function describeVerification({ place, level, manifest, found }: Verifica
   const restored =
     restoreMs === undefined ? "" : `, restored in ${(restoreMs / 1000).toFixed(1)} s`;
   return [
-    `${place} is good (proof level ${level}): ${String(size)} bytes, revision ${String(revision)}${counted}${restored}.`,
+    `${printable(place)} is good (proof level ${level}): ${String(size)} bytes, revision ${String(revision)}${counted}${restored}.`,
     `SHA-256 ${sha256}.`,
     manifest === "same" ? "It matches its manifest." : "There is no readable manifest beside it.",
     "",

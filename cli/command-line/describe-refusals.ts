@@ -1,6 +1,7 @@
 import { type Hazard, hazards } from "../../provider/model/request";
 import type { Refusal, VersionPair } from "../../provider/model/plan";
 import { closestName, type Mistake } from "../../provider/inputs/mistake";
+import { indentContinuation } from "../../provider/model/texts";
 import type { Paint } from "./terminal";
 
 /** What the command line adds to refusals, which speak of the stack's configuration. */
@@ -21,7 +22,7 @@ export function describeRefusals(
   if (refusals.length === 0) return "";
   const lines = [
     bad("Refused."),
-    ...refusals.map(({ code, message }) => `[${code}] ${message}`),
+    ...refusals.map(({ code, message }) => `[${code}] ${indentContinuation(message)}`),
     ...nearestLines(refusals, hints),
     ...allowLines(refusals, hints),
   ];

@@ -5,6 +5,8 @@ import type { ErrorEntry } from "../../provider/errors/error-entry";
 import { redact, redactJson, rememberSecrets } from "../../provider/errors/redact";
 import { adviceOf, UpgradeError } from "../../provider/errors/upgrade-error";
 import type { Mistake } from "../../provider/inputs/mistake";
+import { indentContinuation } from "../../provider/model/texts";
+import { FileError } from "../../provider/ports/file-error";
 import { askPerson, openTerminal, type Terminal } from "./terminal";
 import type { Answer, Command, Given } from "./command";
 import { forTerminal } from "./output";
@@ -145,7 +147,11 @@ async function run(
 
 /** The answer to a failure. */
 function failed(error: unknown, { stderr }: Terminal): Answer {
-  const [title = "", ...rest] = toUpgradeError(error).message.split("\n");
+  const { message, values } = toUpgradeError(error);
+  const [title = "", ...rest] = Object.values(values)
+    .map(String)
+    .reduce((text, value) => text.replaceAll(value, () => indentContinuation(value)), message)
+    .split("\n");
   return { exitCode: 1, stdout: "", stderr: `${[stderr.bad(title), ...rest].join("\n")}\n` };
 }
 
@@ -165,6 +171,11 @@ function wrong(mistakes: readonly Mistake[], command?: Command): UpgradeError {
 function toUpgradeError(error: unknown): UpgradeError {
   if (error instanceof UpgradeError) return error;
   const reason = error instanceof Error ? error.message : String(error);
+  if (error instanceof FileError)
+    return new UpgradeError("COMMAND_FILE_UNUSABLE", {
+      values: { reason, cause: error.code },
+      cause: error,
+    });
   return new UpgradeError("COMMAND_BROKE", { values: { reason }, cause: error });
 }
 

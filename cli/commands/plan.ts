@@ -28,7 +28,7 @@ export const planCommand: Command = {
   examples: [
     ["plan", "with the settings of the selected stack"],
     [
-      "plan --talosconfig talosconfig --talos 1.13.0 --kubernetes 1.35.1",
+      "plan --talosconfig talosconfig --talos 1.13.14 --kubernetes 1.35.12",
       "what an upgrade of this cluster would do",
     ],
     ["plan --stack prod --json", "for programs"],

@@ -9,7 +9,7 @@ import { nodeLabel } from "../../provider/plan/lines/fit-line";
 import type { Paint } from "../command-line/terminal";
 import type { Failure } from "../command-line/command";
 import type { RefusalAsJson } from "../path/journey";
-import { counted } from "../../provider/model/texts";
+import { counted, indentContinuation } from "../../provider/model/texts";
 
 /** What is seen of a live cluster and of the ask for it. */
 export interface View {
@@ -54,7 +54,7 @@ export function describeView(view: View, paint: Paint): string {
   ];
   const lines = sections
     .filter((section) => section.length > 0)
-    .map((section) => section.join("\n"));
+    .map((section) => section.map(indentContinuation).join("\n"));
   return lines.length === 0 ? "" : `${lines.join("\n\n")}\n`;
 }
 

@@ -1,5 +1,4 @@
 import { createPrivateKey, X509Certificate } from "node:crypto";
-import { readFile } from "node:fs/promises";
 import type { Agent as HttpAgent } from "node:http";
 import { Agent, type AgentOptions } from "node:https";
 import { createSecureContext, type SecureContext } from "node:tls";
@@ -7,7 +6,8 @@ import type { KubeConfig, User } from "@kubernetes/client-node";
 import { redact, rememberSecrets } from "../errors/redact";
 import { programIn } from "../model/texts";
 import { answerWithin } from "../ports/waiting";
-import { codeOf } from "../ports/file-error";
+import { codeOf, FileError } from "../ports/file-error";
+import { fileLimits, readUpTo } from "../ports/file-limits";
 import { tunnelAgent } from "../ports/proxies";
 import { KubeconfigError, type KubeconfigAccess, type PlainCredentials } from "./kubeconfig";
 
@@ -146,7 +146,8 @@ function fetchedAuthentication(
       if (tokenFile === undefined) return fetched;
       // The client passes over this field; it counts before a token in the kubeconfig (Kubernetes: client-go
       // tools/clientcmd/api/types.go).
-      const token = (await answerWithin(longestMs, readFile(tokenFile, "utf8"))).trim();
+      const bytes = await answerWithin(longestMs, readUpTo(tokenFile, fileLimits.default));
+      const token = bytes.toString().trim();
       return { ...fetched, headers: { ...fetched.headers, Authorization: `Bearer ${token}` } };
     } catch (error) {
       if (error instanceof KubeconfigError) throw error;
@@ -187,6 +188,7 @@ async function fetchAuthentication(
 ): Promise<Authentication> {
   const { HttpMethod, RequestContext } = await import("@kubernetes/client-node");
   const request = new RequestContext("https://kubernetes", HttpMethod.GET);
+  await refuseLargeFiles(config);
   await config.applySecurityAuthentication(request);
   const agent = request.getAgent();
   if (agent === undefined) throw new Error("it does not say how to reach the API server");
@@ -195,6 +197,17 @@ async function fetchAuthentication(
     agent: isProxied ? agentFor(agent.options, proxy) : agent,
     headers: request.getHeaders(),
   };
+}
+
+/** The client reads these files whole, whatever their size. It reports their other problems itself. */
+async function refuseLargeFiles(config: KubeConfig): Promise<void> {
+  const { certFile, keyFile } = config.getCurrentUser() ?? {};
+  for (const path of [config.getCurrentCluster()?.caFile, certFile, keyFile]) {
+    if (!path) continue;
+    await readUpTo(path, fileLimits.default).catch((error: unknown) => {
+      if (codeOf(error) === "EFBIG") throw new FileError("read", path, error);
+    });
+  }
 }
 
 /** The client cannot renew an OpenID token, and says so in words of its own code. */

@@ -99,3 +99,8 @@ export function printableData<Data>(data: Data): Data {
     Object.entries(data).map(([key, value]) => [printable(key), printableData(value)]),
   ) as Data;
 }
+
+/** For text that may have several lines: only the first starts at the margin, so the others cannot pass for our own. */
+export function indentContinuation(text: string): string {
+  return text.replace(/\n(?=[^ \n])/g, "\n  ");
+}

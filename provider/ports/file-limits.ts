@@ -1,3 +1,6 @@
+import { createReadStream } from "node:fs";
+import { stat } from "node:fs/promises";
+
 const mebibyte = 1024 * 1024;
 
 /** The largest input files, in bytes. A larger file is refused before it is read. Listed in docs/command-line.md. */
@@ -13,4 +16,24 @@ export const fileLimits = {
 /** `4 MiB`. */
 export function describeLimit(bytes: number): string {
   return bytes % mebibyte === 0 ? `${bytes / mebibyte} MiB` : `${bytes} bytes`;
+}
+
+/**
+ * Throws an error with the code EFBIG for a file above the limit. Pipes and devices report no size, and a file may
+ * grow, so the bytes are also counted as they arrive.
+ */
+export async function readUpTo(path: string, maxBytes: number): Promise<Buffer> {
+  const tooLarge = (): Error =>
+    Object.assign(new Error(`it is larger than the limit of ${describeLimit(maxBytes)}`), {
+      code: "EFBIG",
+    });
+  if ((await stat(path)).size > maxBytes) throw tooLarge();
+  const pieces: Uint8Array[] = [];
+  let size = 0;
+  for await (const piece of createReadStream(path) as AsyncIterable<Uint8Array>) {
+    size += piece.length;
+    if (size > maxBytes) throw tooLarge();
+    pieces.push(piece);
+  }
+  return Buffer.concat(pieces);
 }

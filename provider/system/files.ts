@@ -3,7 +3,7 @@ import { createReadStream } from "node:fs";
 import { chmod, mkdir, open, readdir, rename, rm, stat, writeFile } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
 import type { FileFacts, Files } from "../ports";
-import { describeLimit, fileLimits } from "../ports/file-limits";
+import { fileLimits, readUpTo } from "../ports/file-limits";
 import { answerWhileFed, answerWithin, piecesWithin } from "../ports/waiting";
 import { codeOf, FileError, withFileError } from "../ports/file-error";
 
@@ -65,23 +65,6 @@ async function unlessAbsent<T>(read: Promise<T>): Promise<T | undefined> {
     if (codeOf(error) === "ENOENT") return undefined;
     throw error;
   }
-}
-
-/** Pipes and devices report no size, and a file may grow, so the bytes are also counted as they arrive. */
-async function readUpTo(path: string, maxBytes: number): Promise<Buffer> {
-  const tooLarge = (): Error =>
-    Object.assign(new Error(`it is larger than the limit of ${describeLimit(maxBytes)}`), {
-      code: "EFBIG",
-    });
-  if ((await stat(path)).size > maxBytes) throw tooLarge();
-  const pieces: Uint8Array[] = [];
-  let size = 0;
-  for await (const piece of piecesIn(path)) {
-    size += piece.length;
-    if (size > maxBytes) throw tooLarge();
-    pieces.push(piece);
-  }
-  return Buffer.concat(pieces);
 }
 
 /** What the content fails with is thrown as it is: it is not the file that failed. */

@@ -1,36 +1,14 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
+import { allCommands as commands } from "../../cli/all-commands";
 import { parseCommandLine } from "../../cli/command-line/parse-command-line";
-import { completionCommand } from "../../cli/commands/completion";
-import { backupCommand } from "../../backup/commands/backup";
-import { listBackupsCommand } from "../../backup/commands/list-backups";
-import { pathCommand } from "../../cli/commands/path";
-import { planCommand } from "../../cli/commands/plan";
-import { restoreHelpCommand } from "../../backup/commands/restore-help";
-import { rehearseCommand } from "../../cli/commands/rehearse";
-import { reportCommand } from "../../cli/commands/report";
-import { statusCommand } from "../../cli/commands/status";
-import { stopCommand } from "../../cli/commands/stop";
-import { unlockCommand } from "../../cli/commands/unlock";
-import { verifyBackupCommand } from "../../backup/commands/verify-backup";
+import { longestManifest } from "../../backup/manifest";
+import { longestFile } from "../../provider/model/parse-yaml";
+import { describeLimit, fileLimits } from "../../provider/ports/file-limits";
 import { projectRoot } from "../../tools/project-root";
 
 const page = readFileSync(join(projectRoot(process.cwd()), "docs", "command-line.md"), "utf8");
-const commands = [
-  pathCommand,
-  planCommand,
-  rehearseCommand,
-  statusCommand,
-  reportCommand,
-  backupCommand,
-  listBackupsCommand,
-  restoreHelpCommand,
-  stopCommand,
-  unlockCommand,
-  verifyBackupCommand,
-  completionCommand,
-];
 const program = { commands, version: "1.2.3", columns: 80 };
 
 /** The words behind the program's name, without what the shell takes for itself. */
@@ -50,6 +28,21 @@ describe("the page of the command line", () => {
     for (const line of lines) assert.deepEqual(mistakesOf(wordsOf(line)), [], line);
   });
 
+  it("states every file size limit", () => {
+    const limits = [
+      ...Object.values(fileLimits).map(describeLimit),
+      `${longestManifest / 1024} KiB`,
+      `${longestFile.toLocaleString("en")} characters`,
+    ];
+    for (const limit of limits) assert.ok(page.includes(` ${limit}`), limit);
+  });
+
+  it("lists exactly the commands that have --json", () => {
+    const row = /^\| `--json` .*one line of JSON.*/m.exec(page)?.[0] ?? "";
+    for (const { name, flags } of commands)
+      assert.equal(row.includes(`\`${name}\``), "json" in flags, name);
+  });
+
   it("names every command and every flag", () => {
     for (const { name, flags } of commands) {
       assert.ok(page.includes(`## ${name}\n`), name);
@@ -59,6 +52,14 @@ describe("the page of the command line", () => {
 });
 
 describe("the help of each command", () => {
+  it("fits 80 columns", () => {
+    for (const words of [[], ...commands.map(({ name }) => [name, "--help"])]) {
+      const help = parseCommandLine(words, program);
+      assert.equal(help.kind, "text");
+      for (const line of help.text.split("\n")) assert.ok(line.length <= 80, line);
+    }
+  });
+
   it("holds only examples that can be typed", () => {
     for (const { name, examples } of commands) {
       assert.ok(examples.length > 0, name);

@@ -11,12 +11,23 @@ export const commandLineErrors = {
   STACK_FILE_UNUSABLE: {
     title: "The stack's configuration file cannot be used.",
     why: ({ path = "the file", problem = "it cannot be read" }) => `${path}: ${problem}.`,
-    next: ({ cause }) => {
+    next: ({ cause, versions }) => {
+      if (cause === "write")
+        return `Set ${String(versions)} where the stack gets its versions, in an editor or with pulumi config set.`;
       if (cause === "content") return "Correct the file, or pass the settings as flags.";
       if (cause === undefined)
         return "Pass the Pulumi.<stack>.yaml of a project with --stack-file, or pass the settings as flags.";
       return "Make pulumi config work without prompts (log in, set PULUMI_CONFIG_PASSPHRASE), or choose another stack with --stack. To run without pulumi, pass --stack-file, or --talosconfig and the other settings as flags.";
     },
+    blame: "operator",
+  },
+  COMMAND_FILE_UNUSABLE: {
+    title: "The command cannot use a file.",
+    why: ({ reason = "it cannot be read" }) => `${reason}.`,
+    next: ({ cause }) =>
+      cause === "EFBIG"
+        ? "Check that the path names the right file. docs/command-line.md lists the size limits."
+        : "Check the path, its permissions and the free disk space.",
     blame: "operator",
   },
   BACKUP_UNREADABLE: {

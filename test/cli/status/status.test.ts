@@ -1,5 +1,11 @@
 import assert from "node:assert/strict";
-import { describeStatus, readStatus, type Status, statusAsJson } from "../../../cli/status";
+import {
+  describeStatus,
+  readStatus,
+  type Status,
+  statusAsJson,
+  verdictOf,
+} from "../../../cli/status";
 import { fieldsOf } from "../../../provider/model/fields";
 import type { Leases } from "../../../provider/ports/leases";
 import {
@@ -105,6 +111,18 @@ describe("status", () => {
       assert.equal(/In flight|~8 min/.test(text), state === "running", text);
     });
   }
+
+  it("reports no refusal for a cluster that a live run is changing", async () => {
+    world.snapshot = { ...world.snapshot, etcd: world.snapshot.etcd.slice(1) };
+    const verdictAt = async (renewedAt: number) => {
+      const { leases } = await heldLease({ renewedAt });
+      return verdictOf(await read(true, buildRequest(), leases), world.now);
+    };
+    assert.deepEqual(
+      [await verdictAt(world.now), await verdictAt(world.now - 3_600_000)],
+      ["pending", "refused"],
+    );
+  });
 
   it("counts the nodes of each version, and names those that are unreachable", async () => {
     const status = await read();

@@ -71,6 +71,12 @@ describe("authentication", () => {
     }
   });
 
+  for (const field of ["tokenFile", "client-key"]) {
+    it(`refuses an endless file as ${field}`, async () => {
+      await assert.rejects(authenticationOf({ [field]: "/dev/zero" })("kept"), /limit of 4 MiB/);
+    });
+  }
+
   it("runs a credential plugin once for as long as its credential holds", async () => {
     const folder = await mkdtemp(join(tmpdir(), "credential-plugin-"));
     try {
