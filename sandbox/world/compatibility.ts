@@ -1,7 +1,6 @@
 import semver from "semver";
 import { remembered } from "../../provider/model/remembered";
-import { type AddedReleases, addedReleases } from "./factory/releases";
-import type { WorldOptions } from "./types";
+import type { AddedReleases, WorldOptions } from "./types";
 
 /**
  * From which Talos minors a release may be installed, and which Kubernetes minors it accepts: first, and first that
@@ -94,10 +93,10 @@ const defaults: readonly (readonly [talos: string, etcd: string])[] = [
 /** The etcd of a Talos version, unless the machine configuration names another. */
 export function etcdVersion(
   talosVersion: string,
-  options: Partial<Pick<WorldOptions, "etcdImage">> = {},
+  options: Partial<Pick<WorldOptions, "etcdImage" | "releases">> = {},
 ): { server: string; storage: string } {
   const [, brought = "3.5.17"] = defaults.find(([talos]) => semver.gte(talosVersion, talos)) ?? [];
-  const added = addedMinor(talosVersion, addedReleases(options))?.etcd;
+  const added = addedMinor(talosVersion, options.releases ?? {})?.etcd;
   const server =
     imageVersion(options.etcdImage ?? "") ?? (added === undefined ? brought : `${added}.0`);
   return { server, storage: server.replace(/\.\d+$/, ".0") };
@@ -109,7 +108,7 @@ export function etcdVersion(
  */
 export function takesFlags(
   talosVersion: string,
-  options: Pick<WorldOptions, "etcdImage">,
+  options: Pick<WorldOptions, "etcdImage" | "releases">,
 ): boolean {
   const { server } = etcdVersion(talosVersion, options);
   return semver.gte(talosVersion, "1.14.0-0")

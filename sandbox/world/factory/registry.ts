@@ -4,7 +4,13 @@ import { isExtensionMissing } from "../defects/seen-defects";
 import { isImageMissing } from "../faults/install-faults";
 import type { InstalledSystem, World, WorldExtension } from "../types";
 import { factoryVersions, isKubernetesRelease, talosReleases } from "./releases";
-import { builtExtensions, factoryHosts, officialName, storedSchematics } from "./schematics";
+import {
+  builtExtensions,
+  factoryHosts,
+  officialName,
+  replacementOf,
+  storedSchematics,
+} from "./schematics";
 
 export function isFactoryRepository(repository: string): boolean {
   return /^(?:[A-Za-z-]+-)?installer(?:-secureboot)?\/[0-9a-f]{64}$/.test(repository);
@@ -184,7 +190,10 @@ function extensionsOf(
   if (!factoryHosts(world).has(host)) return undefined;
   const stored = storedSchematics(world).get(schematicId);
   if (stored !== undefined) return builtExtensions(world, stored.extensions, version);
-  const first = world.schematics.get(schematicId);
+  const first = world.schematics.get(schematicId)?.map((extension) => {
+    const name = replacementOf(extension.name, version)?.replace("siderolabs/", "");
+    return name === undefined ? extension : { ...extension, name };
+  });
   const lacks = (name: string): boolean =>
     isExtensionMissing(world, { extension: officialName(name), talosVersion: version });
   return first?.some(({ name }) => lacks(name)) === true ? undefined : first;
@@ -199,5 +208,3 @@ export function pinned(reference: string): string {
 export function withoutDigest(reference: string): string {
   return reference.replace(/@sha256:[0-9a-f]+$/, "");
 }
-
-export { talosReleases };

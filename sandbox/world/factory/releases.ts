@@ -1,15 +1,6 @@
 import semver from "semver";
-import type { TalosMinor } from "../../../provider/model/releases";
+import { remembered } from "../../../provider/model/remembered";
 import type { World } from "../types";
-
-/** Releases that a simulated cluster has in addition to those built in. */
-export interface AddedReleases {
-  /** Each version adds the earlier patches of its minor too. */
-  readonly talos?: readonly string[];
-  readonly kubernetes?: readonly string[];
-  /** Compatibility of Talos minors. For a minor that the simulator knows, its own table is used. */
-  readonly talosMinors?: readonly Pick<TalosMinor, "minor" | "hosts" | "kubernetes" | "etcd">[];
-}
 
 /** How the image factory differs from one that offers every release. */
 export interface FactoryState {
@@ -31,29 +22,26 @@ export function changeFactory(world: World, change: FactoryState): void {
 }
 
 /** The newest patch of each minor of siderolabs/talos in December 2026. */
-const builtInTalos = "1.7.7 1.8.4 1.9.6 1.10.9 1.11.6 1.12.12 1.13.14 1.14.8 1.15.0-beta.1".split(
-  " ",
-);
+const builtInTalos = "1.7.7 1.8.4 1.9.6 1.10.9 1.11.6 1.12.12 1.13.14 1.14.8 1.15.0-beta.1";
 
-const builtInReleases = withEarlierPatches(builtInTalos);
-
-function withEarlierPatches(versions: readonly string[]): readonly string[] {
-  const all = versions.flatMap((version) => {
-    const { major, minor, patch } = new semver.SemVer(version);
-    const earlier = Array.from({ length: patch }, (_, each) => [major, minor, each].join("."));
-    return [...earlier, version];
-  });
+/** Versions separated by spaces, each with the patches before it, ascending. Every image pull needs this list. */
+const withEarlierPatches = remembered(100, (versions): readonly string[] => {
+  const all = versions
+    .split(" ")
+    .filter(Boolean)
+    .flatMap((version) => {
+      const { major, minor, patch } = new semver.SemVer(version);
+      const earlier = Array.from({ length: patch }, (_, each) => [major, minor, each].join("."));
+      return [...earlier, version];
+    });
   return semver.sort([...new Set(all)]);
-}
+});
 
 /** Every Talos release that the registries have, ascending. Without a world, those built in. */
 export function talosReleases(world?: World): readonly string[] {
-  if (world === undefined) return builtInReleases;
-  const added = [
-    ...(addedReleases(world.options).talos ?? []),
-    ...(factoryStates.get(world)?.published ?? []),
-  ];
-  return added.length === 0 ? builtInReleases : withEarlierPatches([...builtInTalos, ...added]);
+  const added = world?.options.releases?.talos ?? [];
+  const published = (world && factoryStates.get(world)?.published) ?? [];
+  return withEarlierPatches([builtInTalos, ...added, ...published].join(" "));
 }
 
 /** `GET /versions`: the releases that the factory builds. */
@@ -75,9 +63,9 @@ export function isKubernetesRelease(world: World, version: string): boolean {
   const { oldest, newest, patches } = builtInKubernetes;
   const { major, minor, patch } = new semver.SemVer(version);
   if (major === 1 && minor >= oldest && minor <= newest && patch <= patches) return true;
-  return withEarlierPatches(addedReleases(world.options).kubernetes ?? []).includes(version);
+  return withEarlierPatches(world.options.releases?.kubernetes?.join(" ") ?? "").includes(version);
 }
 
-export function addedReleases(options: object): AddedReleases {
-  return (options as { readonly releases?: AddedReleases }).releases ?? {};
+export function addedReleases({ releases }: World["options"]): World["options"]["releases"] {
+  return releases;
 }

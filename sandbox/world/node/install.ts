@@ -5,7 +5,6 @@ import {
   judgesKubernetesInConfiguration,
   kubernetesProblem,
 } from "../compatibility";
-import { addedReleases } from "../factory/releases";
 import { emptySchematic, findImage, pinned, withoutDigest } from "../factory/registry";
 import { armedOn, noteFiredOnce, strikes } from "../faults/armed";
 import { pullTimeout } from "../faults/install-faults";
@@ -72,7 +71,7 @@ export function prepareInstall(
     return { kind: "refused", line: `${image} holds no installer`, exitCode: 1 };
   const target = found.system.talosVersion;
   const problem =
-    hostProblem(node.running.talosVersion, target, addedReleases(world.options)) ??
+    hostProblem(node.running.talosVersion, target, world.options.releases) ??
     kubernetesOldInstallersRefuse(node, target);
   if (problem !== undefined)
     return {

@@ -5,9 +5,9 @@ import {
   isFactoryRepository,
   isPublished,
   pinned,
-  talosReleases,
   withoutDigest,
 } from "../../../../sandbox/world/factory/registry";
+import { talosReleases } from "../../../../sandbox/world/factory/releases";
 import { armFault } from "../../../../sandbox/world/faults";
 import { imageOf, smallWorld } from "../fixtures/small-world";
 

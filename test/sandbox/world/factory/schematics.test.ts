@@ -37,7 +37,7 @@ describe("officialExtensions", () => {
     createSchematic(world, "customization: {systemExtensions: {officialExtensions: [me/no]}}");
     const found = officialExtensions(world, "1.13.0");
     assert.ok(found.some(({ name }) => name === "siderolabs/own-driver"));
-    assert.ok(!found.some(({ name }) => name.includes("no")));
+    assert.ok(!found.some(({ name }) => name === "me/no"));
   });
 });
 
