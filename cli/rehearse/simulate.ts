@@ -74,6 +74,12 @@ async function runOnThreads(
       crashes.push(message.crash);
       return;
     }
+    const { faults, problem } = message.result;
+    // An internal error is not what the injected fault would do to a real cluster.
+    if (faults.length > 0 && problem?.code === "RUN_BROKE") {
+      crashes.push(problem.why);
+      return;
+    }
     finished.set(message.index, message.result);
     onProgress?.(finished.size);
     if (isFailedUpgrade(message.result)) stop();

@@ -136,7 +136,8 @@ function outcomesOf(
         role: isVoter ? "controlplane" : "worker",
         nodes: [node],
         code: problem?.code ?? null,
-        remedy: problem?.next ?? "",
+        // The simulated node's address means nothing in the real cluster.
+        remedy: problem?.next.replace(/(?<= -n )\d+(?:\.\d+){3}/g, () => node) ?? "",
         // The invariant checker reports only avoidable losses, and counts the planned reboots of two members among them.
         losesQuorum: isRedundant ? lostQuorum : isVoter && kind === "node-stays-down",
       };

@@ -72,6 +72,7 @@ describe("the command rehearse", () => {
           ["w-a", "DRAIN_TIMED_OUT", false],
         ],
       );
+      assert.doesNotMatch(JSON.stringify(failures), /NODE\b(?!_)|-n \d/);
       assert.deepEqual(readdirSync(directory).sort(), ["cluster.json", "upgrade-rehearsal.html"]);
     });
 
