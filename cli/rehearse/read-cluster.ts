@@ -59,7 +59,7 @@ export async function readCluster(settings: Settings, joints: Joints): Promise<L
 }
 
 async function inspect(
-  { snapshot, planned }: Preview,
+  { snapshot, planned, matrix }: Preview,
   { request, given }: Settings,
   joints: Joints,
 ): Promise<{ readonly copy: ClusterCopy } & Pick<Preflight, "tried">> {
@@ -68,7 +68,7 @@ async function inspect(
     const { name, kubernetes } = cluster;
     const now = timeOfDay(joints.clock);
     const [copy, tried] = await Promise.all([
-      readCopy(cluster, { snapshot, plan: planned.plan, request, given }),
+      readCopy(cluster, { snapshot, plan: planned.plan, request, given, matrix }),
       tryOutside(request, { cluster: name, now, kubernetes, outside: joints.outside }),
     ]);
     return { copy, tried };

@@ -1,16 +1,16 @@
 import { resolvePath } from "../../provider/model/home-directory";
-import { printableData } from "../../provider/model/texts";
+import { printable, printableData } from "../../provider/model/texts";
 import { FileError } from "../../provider/ports/file-error";
 import { fileLimits } from "../../provider/ports/file-limits";
 import { systemFiles } from "../../provider/system/files";
 import type { Answer } from "../command-line/command";
 import type { Terminal } from "../command-line/terminal";
 import { anonymized } from "./copy/anonymize";
-import { type ClusterCopy, parseSavedCluster } from "./copy/schema";
+import { type ClusterCopy, parseSavedCluster, type SavedCluster } from "./copy/schema";
 import { describeRehearsal } from "./describe-rehearsal";
 import { keepRehearsal } from "./keep-rehearsal";
 import type { Settings } from "./read-cluster";
-import { rehearsalAsJson } from "./rehearsal-json";
+import { rehearsalAsJson, rehearsalFailureAsJson } from "./rehearsal-json";
 import { rehearsalPage } from "./rehearsal-page";
 import { releaseNotes } from "./release-notes";
 import { planRuns } from "./scenarios";
@@ -36,17 +36,28 @@ const exitCodes: Readonly<Record<Verdict, Answer["exitCode"]>> = {
 
 /** Rehearses a saved cluster. It belongs to no stack, so the result is not stored for `report`. */
 export async function rehearseFile(from: string, options: RehearsalOptions): Promise<Answer> {
-  const path = resolvePath(options.terminal.directory, from);
-  const text = await systemFiles.readText(path, fileLimits.savedCluster);
-  if (text === undefined)
-    return { exitCode: 1, stdout: "", stderr: `${from}: there is no such file.\n` };
-  const saved = parseSavedCluster(text);
-  if (saved.kind === "invalid")
-    return { exitCode: 1, stdout: "", stderr: `${from}: ${printableData(saved.problem)}.\n` };
+  const saved = await readSavedCluster(resolvePath(options.terminal.directory, from));
+  if (saved.kind === "invalid") {
+    const message = `${from}: ${saved.problem}.`;
+    const json = rehearsalFailureAsJson({ code: "saved-cluster-unusable", message });
+    const stdout = options.json ? `${JSON.stringify(json)}\n` : "";
+    return { exitCode: 1, stdout, stderr: `${printable(message)}\n` };
+  }
   const { copy } = saved;
   await saveCopy(copy, options);
   const simulation = await simulateUntilInterrupted(copy, options);
   return respond(assess({ preflight: undefined, simulated: { copy, simulation } }), copy, options);
+}
+
+async function readSavedCluster(path: string): Promise<SavedCluster> {
+  try {
+    const text = await systemFiles.readText(path, fileLimits.savedCluster);
+    if (text === undefined) return { kind: "invalid", problem: "there is no such file" };
+    return parseSavedCluster(text);
+  } catch (error) {
+    if (!(error instanceof FileError)) throw error;
+    return { kind: "invalid", problem: error.message.replace(` ${path}:`, " it:") };
+  }
 }
 
 export async function rehearseCluster(

@@ -1,5 +1,6 @@
 import type { NodeFaultKind } from "../../sandbox/world/fault";
 import type { ClusterCopy } from "./cluster-copy";
+import type { CopiedNode } from "./copy/schema";
 import type { Story } from "./tell-story";
 
 /** The failures that are simulated, each as a predicate of the affected node. */
@@ -16,8 +17,6 @@ export interface FailureScenario {
   readonly kind: FailureKind;
   readonly node: string;
 }
-
-type CopiedNode = ClusterCopy["nodes"][number];
 
 /** The nodes that the plan reboots, in the order of the upgrade: control plane first, the etcd leader last in it. */
 function rebootedNodes({ nodes, plan }: ClusterCopy): readonly CopiedNode[] {
@@ -43,12 +42,14 @@ export function distinctScenarios(copy: ClusterCopy): readonly FailureScenario[]
   const nodes = rebootedNodes(copy);
   const controlPlane = nodes.find(({ role }) => role === "controlplane");
   const worker = nodes.find(({ role }) => role === "worker");
+  const busy = new Set(copy.workloads.flatMap(({ pods = [] }) => pods.map(({ node }) => node)));
+  const busyWorker = nodes.find(({ role, name }) => role === "worker" && busy.has(name));
   const targets: readonly (readonly [FailureKind, CopiedNode | undefined])[] = [
     ["node-stays-down", controlPlane],
     ["node-stays-down", worker],
     ["boot-fallback", controlPlane ?? worker],
     ["pull-fails", controlPlane ?? worker],
-    ["eviction-refused", worker ?? controlPlane],
+    ["eviction-refused", busyWorker ?? worker ?? controlPlane],
   ];
   return targets.flatMap(([kind, node]) =>
     node !== undefined && applies(kind, copy) ? { kind, node: node.name } : [],

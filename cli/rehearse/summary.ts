@@ -2,6 +2,7 @@ import type { UpgradeReport } from "../../provider/model/state";
 import { groupBy, nameOf } from "../../provider/model/texts";
 import { type Picture, pictureOf, timeSpent } from "../report/picture";
 import type { ClusterCopy } from "./cluster-copy";
+import type { CopiedNode, CopiedWorkload } from "./copy/schema";
 import type { FailureKind } from "./scenarios";
 import type { Told } from "./tell-story";
 
@@ -37,7 +38,7 @@ export interface Pause {
 /** One kind of failure on nodes of one role, where it had the same outcome on each. */
 export interface FailureOutcome {
   readonly kind: FailureKind;
-  readonly role: ClusterCopy["nodes"][number]["role"];
+  readonly role: CopiedNode["role"];
   readonly nodes: readonly string[];
   /** The error that stops the upgrade; null if it completes. */
   readonly code: string | null;
@@ -103,7 +104,11 @@ function medianUpgrade(
 
 /** `outageMs` is how long the only node is down: that stops every workload, also those that the run does not watch. */
 function pausesOf(copy: ClusterCopy, { rows }: Picture, outageMs: number): readonly Pause[] {
-  const workloads = new Map(copy.workloads.map((workload) => [nameOf(workload), workload]));
+  const workloads = new Map(
+    copy.workloads
+      .filter(({ isFailing }) => isFailing !== true)
+      .map((workload) => [nameOf(workload), workload]),
+  );
   const observed = new Map(
     rows.filter(({ of }) => of === "workload").map((row) => [row.name, timeSpent(row)]),
   );
@@ -117,9 +122,11 @@ function pausesOf(copy: ClusterCopy, { rows }: Picture, outageMs: number): reado
     .toSorted((left, right) => right.ms - left.ms);
 }
 
-function reasonToPause(workload: ClusterCopy["workloads"][number] | undefined): string {
+function reasonToPause(workload: CopiedWorkload | undefined): string {
   if (workload?.node !== undefined) return `volume on ${workload.node}`;
-  return workload?.replicas === 1 ? "one replica" : "all replicas on one node";
+  if (workload?.allowedNodes?.length === 1)
+    return `can run only on ${workload.allowedNodes.join()}`;
+  return workload?.replicas === 1 ? "one replica" : "all ready replicas on one node";
 }
 
 function outcomesOf(

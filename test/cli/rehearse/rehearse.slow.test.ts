@@ -6,6 +6,7 @@ import type { ClusterCopy } from "../../../cli/rehearse/cluster-copy";
 import type { RehearsalAsJson } from "../../../cli/rehearse/rehearsal-json";
 import { planRuns } from "../../../cli/rehearse/scenarios";
 import { simulate } from "../../../cli/rehearse/simulate";
+import { fileLimits } from "../../../provider/ports/file-limits";
 import { type Sandbox, startSandbox } from "../../../sandbox/start-sandbox";
 import { findTalosctl } from "../../../tools/find-tools";
 import { runProgram } from "../run-program";
@@ -110,6 +111,15 @@ describe("the command rehearse", () => {
         assert.deepEqual([exitCode, codes[0], upgrade], [1, code, null]);
       });
     }
+
+    it("refuses a file that is missing, invalid or too large, also in JSON", async () => {
+      writeFileSync(join(directory, "invalid.json"), "{}");
+      writeFileSync(join(directory, "large.json"), " ".repeat(fileLimits.savedCluster + 1));
+      for (const name of ["missing.json", "invalid.json", "large.json"]) {
+        const { exitCode, verdict, codes } = await asJson("--from", name);
+        assert.deepEqual([exitCode, verdict, codes], [1, "blocked", ["saved-cluster-unusable"]]);
+      }
+    });
 
     it("takes --runs or --stories, but not both", async () => {
       const from = saved({ workloads: [] });

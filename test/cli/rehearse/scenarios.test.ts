@@ -24,6 +24,11 @@ describe("planRuns", () => {
     ]);
   });
 
+  it("refuses evictions on a worker that has pods", () => {
+    const workloads = copy.workloads.map((each) => ({ ...each, pods: [{ node: "w-b" }] }));
+    assert.equal(faultsOf({ workloads }).at(-1), "eviction-refused w-b");
+  });
+
   it("injects faults only into nodes that are rebooted", () => {
     assert.deepEqual(faultsOf({ plan: ["Kubernetes: 1.35.1 → 1.35.2"] }), [""]);
     const faults = faultsOf({ plan: ["w-b: 1.12.4 → 1.13.0"] }, 50).filter((each) => each !== "");
