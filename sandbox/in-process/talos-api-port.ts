@@ -81,10 +81,10 @@ function machineReads(
 > {
   return {
     version: (node) =>
-      ask(node, ({ running }) => ({
+      ask(node, ({ running, machineConfig }) => ({
         talosVersion: running.talosVersion,
         ...(running.versionSuffix === undefined ? {} : { buildSuffix: running.versionSuffix }),
-        platform: platformOf(world, { running }),
+        platform: platformOf(world, { running, machineConfig }),
         mode: "metal",
       })),
     bootId: (node) => ask(node, ({ bootId }) => bootId),

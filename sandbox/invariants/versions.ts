@@ -150,6 +150,7 @@ const kubernetesByTalos: Readonly<Record<string, readonly [number, number]>> = {
   "1.12": [30, 35],
   "1.13": [31, 36],
   "1.14": [32, 37],
+  "1.15": [33, 38],
 };
 
 /** True when a Talos version runs a Kubernetes version with support. Versions without a leading `v`. */

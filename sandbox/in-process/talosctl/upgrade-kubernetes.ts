@@ -4,6 +4,7 @@ import type { UpgradeKubernetesCommand } from "../../../provider/ports";
 import { kubernetesProblem } from "../../world/compatibility";
 import { bootstrapManifests } from "../../world/kubernetes/bootstrap-manifests";
 import { addressesIn, hasCondition } from "../../world/kubernetes/read-objects";
+import { effectiveImage } from "../../world/machine-configuration/default-images";
 import {
   configurationOf,
   noteConfiguration,
@@ -139,7 +140,7 @@ interface Target {
 
 function requireTalos({ world }: RunningCommand, { node, to }: Omit<Target, "imageOf">): void {
   const { talosVersion } = nodeAt(world, node.address).running;
-  const problem = kubernetesProblem(talosVersion, to);
+  const problem = kubernetesProblem(talosVersion, to, world.options.releases);
   if (problem !== undefined) throw new CommandFailure(problem);
 }
 
@@ -287,7 +288,7 @@ const imagePaths = {
   kubelet: ["machine", "kubelet"],
 } as const satisfies Record<ControlPlaneComponentName | "proxy" | "kubelet", readonly string[]>;
 
-/** Applies the machine configuration with another image; false when it has that already. */
+/** Applies the machine configuration with another image; false when the node runs that already, if only by default. */
 export function setImage(
   world: World,
   node: WorldNode,
@@ -297,7 +298,7 @@ export function setImage(
   const path = imagePaths[part];
   const [section, component] = path;
   const from = sectionOf(configurationOf(node)[section], component).image;
-  if (from === to) return false;
+  if ((part === "proxy" ? from : effectiveImage(node, part)) === to) return false;
   const yaml = replaceImage(node, { path, from, to }) ?? setInDocument(node, { path, to });
   applyConfiguration(world, node, { yaml, mode: "no-reboot", dryRun: false });
   return true;

@@ -36,9 +36,11 @@ import {
   VersionResponseSchema,
 } from "../../../proto/generated/machine_pb";
 import { demandControlPlane } from "../../world/etcd/status";
+import { configurationOf } from "../../world/machine-configuration/read";
 import { platformOf } from "../../world/node/hardware";
 import { versionTagOf } from "../../world/node/version-tag";
 import type { WorldNode } from "../../world/types";
+import { WorldError } from "../../world/world-error";
 import { type NodeCall, StatusError } from "../router/node-call";
 
 /** Legacy upgrade; the sequence goes on after the answer. */
@@ -216,6 +218,9 @@ export async function kubeconfig(
   send: (frame: Data) => void,
 ): Promise<void> {
   demandControlPlane(call.node, "kubeconfig");
+  // Talos 1.14 can run without Kubernetes (v1.14.0-rc.1 v1alpha1_server.go Kubeconfig).
+  if (configurationOf(call.node).cluster.ca === undefined)
+    throw new WorldError("failed-precondition", "k8s API server CA config is not set");
   const archive = pack();
   archive.entry({ name: "kubeconfig", mode: 0o600 }, call.kubeconfig());
   archive.finalize();

@@ -1,5 +1,7 @@
 import { isAtLeastMinor } from "../../../provider/model/version";
 import { bootPartitionBytesOf } from "../defects/seen-defects";
+import { documentsOfKind } from "../machine-configuration/documents";
+import { readConfiguration } from "../machine-configuration/read";
 import type { World, WorldNode } from "../types";
 import { firstInstallerImage } from "./create-node";
 
@@ -58,17 +60,32 @@ function inOrder(
 
 /**
  * The platform as which a node has booted. From Talos 1.10 on a unified kernel image brings it along: `metal` for the
- * public installer and the factory's short name (v1.10.0 pkg/imager/profile/default.go). With GRUB, and with the
- * first disk image, it stays.
+ * public installer and the factory's short name (v1.10.0 pkg/imager/profile/default.go). With the first disk
+ * image it stays, and with GRUB unless that was given the image's command line.
  */
 export function platformOf(
   { options }: Pick<World, "options">,
-  { running }: Pick<WorldNode, "running">,
+  {
+    running,
+    machineConfig,
+  }: Pick<WorldNode, "running"> & Partial<Pick<WorldNode, "machineConfig">>,
 ): string {
   const isUnified =
-    options.bootloader === "systemd-boot" && isAtLeastMinor(running.talosVersion, 10);
+    options.bootloader === "systemd-boot"
+      ? isAtLeastMinor(running.talosVersion, 10)
+      : isAtLeastMinor(running.talosVersion, 14) &&
+        machineConfig !== undefined &&
+        hasNoLegacyInstall(machineConfig);
   if (!isUnified || running.image === firstInstallerImage(options)) return options.platform;
   return /\/([A-Za-z-]+)-installer(?:-secureboot)?\//.exec(running.image)?.[1] ?? "metal";
+}
+
+/** The installer then gives GRUB the command line of the image (v1.14 cmd/installer/cmd/installer/install.go). */
+function hasNoLegacyInstall(yaml: string): boolean {
+  return (
+    readConfiguration(yaml).machine.install === undefined ||
+    documentsOfKind(yaml, "UnattendedInstallConfig").length > 0
+  );
 }
 
 /** What Talos tells of how a node has booted. */

@@ -1,5 +1,7 @@
+import { isAtLeastMinor } from "../../../provider/model/version";
 import { internalsOf } from "../internals";
 import { isSameJson } from "../json";
+import { documentsOfKind } from "../machine-configuration/documents";
 import {
   appliesImmediately,
   type Configuration,
@@ -7,8 +9,10 @@ import {
   configurationProblems,
   readConfiguration,
 } from "../machine-configuration/read";
+import { syncMultipathService } from "../node/extension-services";
 import { demandUp, playOn, type Story } from "../play";
 import { recordFact, recordMutation } from "../record";
+import { startExtensionService } from "../sequences/boot";
 import {
   adoptConfiguration,
   followConfiguration,
@@ -54,7 +58,8 @@ export function applyConfiguration(
 ): ApplyResult {
   demandUp(node);
   const wanted = readConfiguration(request.yaml);
-  const problems = configurationProblems(node, wanted);
+  requireKnownKinds(node, request.yaml);
+  const problems = configurationProblems(node, wanted, world.options.releases);
   if (problems.length > 0) throw new WorldError("invalid-argument", multierror(problems));
   const mode = chooseMode(node, request, wanted);
   if (request.dryRun)
@@ -66,6 +71,13 @@ export function applyConfiguration(
   record(world, node, { wanted, mode });
   apply(world, node, { yaml: request.yaml, mode });
   return { warnings: [], mode, modeDetails: details[mode] };
+}
+
+/** EtcFileConfig came with Talos 1.14 (v1.13.9 pkg/machinery/config/internal/registry). */
+function requireKnownKinds({ running }: WorldNode, yaml: string): void {
+  if (isAtLeastMinor(running.talosVersion, 14)) return;
+  if (documentsOfKind(yaml, "EtcFileConfig").length > 0)
+    throw new WorldError("invalid-argument", '"EtcFileConfig" "v1alpha1": not registered');
 }
 
 function multierror(problems: readonly string[]): string {
@@ -136,6 +148,8 @@ function apply(world: World, node: WorldNode, { yaml, mode }: { yaml: string; mo
 
 function adoptAndFollow(world: World, node: WorldNode, yaml: string): void {
   followConfiguration(world, node, adoptConfiguration(world, node, yaml));
+  const released = syncMultipathService(node);
+  if (released !== undefined) startExtensionService(world, node, released);
 }
 
 /** v1.12.0 pkg/machinery/constants ConfigTryTimeout, in milliseconds. */

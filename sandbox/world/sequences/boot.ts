@@ -4,13 +4,14 @@ import { findImage } from "../factory/registry";
 import { strikes } from "../faults/armed";
 import { bootDelayOf } from "../faults/install-faults";
 import { etcdDataOf, internalsOf, setEtcdData } from "../internals";
-import { configurationOf } from "../machine-configuration/read";
+import { acceptsEtcdArguments } from "../machine-configuration/startup";
+import { syncMultipathService } from "../node/extension-services";
 import { installSystem, prepareInstall } from "../node/install";
 import { emitEvent, judgeMachine, setService, setStage, startServices } from "../node/services";
 import { play, playOn, type Story } from "../play";
 import { announce, recordFact } from "../record";
 import type { ExtensionService, World, WorldNode } from "../types";
-import { adoptStagedConfiguration, registerKubelet, runStaticPods } from "./configuration-work";
+import { adoptStagedConfiguration, runStaticPods, startKubelet } from "./configuration-work";
 import { bootPhases } from "./run-sequence";
 
 /** Firmware, boot loader, kernel, then machined answers. A fault may hold the machine down until it is lifted. */
@@ -114,6 +115,7 @@ function* startUp(world: World, node: WorldNode): Story {
   beginBoot(world, node);
   // etcd and kubelet run but are not healthy yet; the others have nothing to wait for.
   startServices(world, node, { slow: ["etcd", "kubelet"], waiting: waitingServices(world, node) });
+  syncMultipathService(node);
   for (const service of node.extensionServices) startExtensionService(world, node, service);
   const running = Math.max(kubeletReady, etcdRejoin);
   const stages = [
@@ -157,7 +159,10 @@ function waitingServices(world: World, node: WorldNode): string[] {
 function rejoinEtcd(world: World, node: WorldNode): void {
   if (node.role !== "controlplane") return;
   const data = etcdDataOf(world, node);
-  const isAbleToRun = data !== "damaged" && takesFlags(node.running.talosVersion, world.options);
+  const isAbleToRun =
+    data !== "damaged" &&
+    takesFlags(node.running.talosVersion, world.options) &&
+    acceptsEtcdArguments(world, node);
   if (!isAbleToRun) setService(world, node, { id: "etcd", state: "Failed" });
   if (!isAbleToRun || data !== "sound") return;
   const { bootId } = node;
@@ -178,11 +183,6 @@ function startEtcd(world: World, node: WorldNode): void {
 function tellStaticPods(world: World, node: WorldNode): void {
   node.tellsStaticPods = true;
   judgeMachine(world, node);
-}
-
-function startKubelet(world: World, node: WorldNode): void {
-  const image = configurationOf(node).kubeletImage;
-  registerKubelet(world, node, image ?? node.kubelet.image);
 }
 
 /** Lets the service wait for its condition and then run (v1.13.0 …/system/service_runner.go, waitFor). */

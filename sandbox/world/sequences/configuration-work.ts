@@ -2,9 +2,12 @@ import { isAtLeastMinor } from "../../../provider/model/version";
 import { findImage } from "../factory/registry";
 import { startedKubeletImage } from "../faults/kubernetes-faults";
 import { internalsOf } from "../internals";
+import { isSameJson } from "../json";
 import { silenceKubelet } from "../kubernetes/node-objects";
 import { syncOptionalStaticPods } from "../kubernetes/static-pods";
+import { effectiveImage } from "../machine-configuration/default-images";
 import { configurationOf, readConfiguration } from "../machine-configuration/read";
+import { extraArgsOf, rendersStaticPod, startsKubelet } from "../machine-configuration/startup";
 import { judgeMachine, setService, stopService } from "../node/services";
 import { playOn, type Story } from "../play";
 import { announce } from "../record";
@@ -32,7 +35,13 @@ export function adoptConfiguration(
   node.machineConfig = yaml;
   node.machineConfigVersion += 1;
   const components = (node.role === "controlplane" ? controlPlaneComponents : []).filter(
-    (component) => before.componentImages[component] !== after.componentImages[component],
+    (component) =>
+      before.componentImages[component] !== after.componentImages[component] ||
+      (component === "kube-apiserver" &&
+        !isSameJson(
+          extraArgsOf(before.cluster, "apiServer"),
+          extraArgsOf(after.cluster, "apiServer"),
+        )),
   );
   for (const component of components) node.componentVersions[component] += 1;
   if (before.disabled.join() !== after.disabled.join()) syncOptionalStaticPods(world, node);
@@ -73,6 +82,13 @@ export function followConfiguration(
   if (change.kubelet) playOn(world, node, restartKubelet(world, node));
 }
 
+/** kubelet starts with the image of the configuration, unless it rejects its settings. */
+export function startKubelet(world: World, node: WorldNode): void {
+  const image = effectiveImage(node, "kubelet");
+  if (startsKubelet(node, image)) registerKubelet(world, node, image);
+  else setService(world, node, { id: "kubelet", state: "Failed" });
+}
+
 /** kubelet has registered: first the Node shows it, then the service, for which talosctl waits (talos.md §12.4). */
 export function registerKubelet(world: World, node: WorldNode, image: string): void {
   node.kubelet.image = startedKubeletImage(world, node, image);
@@ -95,16 +111,15 @@ export function* restartKubelet(world: World, node: WorldNode): Story {
   // A newer configuration restarts it once more; that story tells the end.
   if (node.kubeletSpecVersion !== kubeletSpecVersion || node.bootId !== bootId) return;
   if (node.services.get("kubelet")?.state !== "Running") return;
-  registerKubelet(world, node, configurationOf(node).kubeletImage ?? node.kubelet.image);
+  startKubelet(world, node);
 }
 
 /** Every static pod runs what the configuration says. */
 export function runStaticPods(world: World, node: WorldNode): void {
-  const { componentImages } = configurationOf(node);
   for (const [component, pod] of node.staticPods) {
-    pod.image = componentImages[component] ?? pod.image;
+    pod.image = effectiveImage(node, component);
     pod.configVersion = node.componentVersions[component];
-    pod.isReady = findImage(world, pod.image) !== undefined;
+    pod.isReady = canRun(world, node, component);
   }
   internalsOf(world).reconcile();
   announce(world, { kind: "node", node: node.name });
@@ -123,9 +138,14 @@ export function* restartStaticPod(
   yield (staticPodRestart * 2) / 3;
   const pod = node.staticPods.get(component);
   if (pod === undefined || node.componentVersions[component] !== version) return;
-  pod.image = configurationOf(node).componentImages[component] ?? pod.image;
+  pod.image = effectiveImage(node, component);
   pod.configVersion = version;
-  setReady(world, node, component, findImage(world, pod.image) !== undefined);
+  setReady(world, node, component, canRun(world, node, component));
+}
+
+function canRun(world: World, node: WorldNode, component: ControlPlaneComponentName): boolean {
+  const image = findImage(world, effectiveImage(node, component));
+  return image !== undefined && rendersStaticPod(node, component);
 }
 
 function setReady(

@@ -1,0 +1,68 @@
+import semver from "semver";
+import { isAtLeastMinor } from "../../../provider/model/version";
+import { etcdVersion, imageVersion } from "../compatibility";
+import type { JsonObject } from "../json";
+import type { ControlPlaneComponentName, World, WorldNode } from "../types";
+import { configurationOf, sectionOf } from "./read";
+
+// Settings that pass Talos' validation, and keep a component from starting.
+
+/** v1.14.0-rc.1 …/system/services/etcd.go, denyListArgs. */
+const etcdFlagsOfTalos114 =
+  /^(?:tls-min-version|feature-gates|watch-progress-notify-interval|listen-client-http-urls)$/;
+
+/** etcd server/etcdmain/config.go and server/embed/config.go at v3.5.33, v3.6.14 and v3.7.1. */
+const removedEtcdFlags = [
+  ["3.6.0", /^(?:(?:experimental-)?enable-v2(?:v3)?|proxy(?:-.*)?)$/],
+  ["3.7.0", /^(?:experimental-.*|discovery(?:-proxy)?)$/],
+] as const;
+
+export function acceptsEtcdArguments({ options }: World, node: WorldNode): boolean {
+  const { talosVersion } = node.running;
+  return Object.keys(extraArgsOf(configurationOf(node).cluster, "etcd")).every((flag) => {
+    // Talos 1.14 asks for TLS 1.3, with which etcd takes no cipher suites (etcd v3.7.1 server/embed/config.go).
+    const isDenied = etcdFlagsOfTalos114.test(flag) || flag === "cipher-suites";
+    if (isDenied && isAtLeastMinor(talosVersion, 14)) return false;
+    const { server } = etcdVersion(talosVersion, options);
+    return !removedEtcdFlags.some(
+      ([since, flags]) => semver.gte(server, since) && flags.test(flag),
+    );
+  });
+}
+
+/** Whether Talos gets as far as writing the static pod. */
+export function rendersStaticPod(node: WorldNode, component: ControlPlaneComponentName): boolean {
+  const { talosVersion } = node.running;
+  const { cluster } = configurationOf(node);
+  // v1.13.3 …/controllers/k8s/render_config_static_pods.go panics (siderolabs/talos#13445).
+  if (talosVersion === "1.13.3" && hasInteger(sectionOf(cluster, "scheduler").config)) return false;
+  // v1.14.0-rc.1 …/controllers/k8s/control_plane_final.go
+  return !(
+    component === "kube-apiserver" &&
+    "tls-min-version" in extraArgsOf(cluster, "apiServer") &&
+    isAtLeastMinor(talosVersion, 14)
+  );
+}
+
+function hasInteger(value: unknown): boolean {
+  return value instanceof Object ? Object.values(value).some(hasInteger) : Number.isInteger(value);
+}
+
+/** A sample, with the Kubernetes minor that no longer knows each (test/compatibility_lifecycle/reference). */
+const removedGates = new Map([
+  ["SidecarContainers", 37],
+  ["NodeSwap", 38],
+]);
+
+/** kubelet exits on a feature gate that it does not know. */
+export function startsKubelet(node: WorldNode, image: string): boolean {
+  const config = sectionOf(sectionOf(configurationOf(node).machine, "kubelet"), "extraConfig");
+  return Object.keys(sectionOf(config, "featureGates")).every((gate) => {
+    const [minor, version] = [removedGates.get(gate), imageVersion(image)];
+    return minor === undefined || version === undefined || !isAtLeastMinor(version, minor);
+  });
+}
+
+export function extraArgsOf(section: JsonObject, component: string): JsonObject {
+  return sectionOf(sectionOf(section, component), "extraArgs");
+}
