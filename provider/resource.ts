@@ -419,9 +419,9 @@ export interface TalosClusterVersionArgs {
   lease?: pulumi.Input<LeaseArgs>;
   /**
    * Hazards that you accept: `control-plane-downtime`, `skip-talos-minor`, `downgrade`, `etcd-minor-crossing`,
-   * `force-drain`, `unproven-backup`, `generic-image`, `prune-manifests`, `downgrade-manifests`, `cluster-changed`. A
-   * plan with one that is not listed is refused with the command to run. `retry-fallback:<node>` retries the same image
-   * on a node that fell back. Default: none.
+   * `force-drain`, `unproven-backup`, `generic-image`, `prune-manifests`, `downgrade-manifests`, `cluster-changed`,
+   * `manual-step`. A plan with one that is not listed is refused with the command to run. `retry-fallback:<node>`
+   * retries the same image on a node that fell back. Default: none.
    */
   allow?: pulumi.Input<pulumi.Input<Hazard | `retry-fallback:${string}`>[]>;
   /**
@@ -487,6 +487,8 @@ export class TalosClusterVersion extends pulumi.dynamic.Resource {
       pulumi.mergeOptions(
         {
           additionalSecretOutputs: secretOutputs,
+          // Otherwise `pulumi up --diff` ends with hundreds of lines of it. SDKs without this option ignore it.
+          hideDiffs: ["report"],
           aliases: [{ type: firstResourceType }],
         },
         opts,

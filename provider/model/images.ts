@@ -149,26 +149,50 @@ const renamed: ReadonlyMap<string, string> = new Map([
 ]);
 
 /**
- * One name for an extension, reported as `iscsi-tools` and listed as `siderolabs/iscsi-tools`. NVIDIA's `-lts` and
- * `-production` replace each other.
+ * One name for an extension, reported as `iscsi-tools` and listed as `siderolabs/iscsi-tools`. NVIDIA's driver
+ * branches `-lts`, `-production` and `-new-feature` replace each other.
  */
 export function extensionName(text: string): string {
-  const base = text.split("/").at(-1) ?? text;
-  const plain = base.replace(/-(?:lts|production)$/, "");
+  const plain = withoutPublisher(text).replace(/-(?:lts|production|new-feature)$/, "");
   return renamed.get(plain) ?? plain;
 }
 
-/** Those of the first list, as written there, that the second does not hold. */
+/** `iscsi-tools` for `siderolabs/iscsi-tools`. */
+export function withoutPublisher(extension: string): string {
+  return extension.split("/").at(-1) ?? extension;
+}
+
+/** An extension for which the image factory installs another one, under the same schematic. */
+export interface ReplacedExtension {
+  /** Without the publisher, such as `nonfree-kmod-nvidia-lts`. */
+  readonly name: string;
+  readonly replacement: string;
+  /** The first Talos version whose images have the replacement. */
+  readonly since: Version;
+}
+
+/** The extension that an image contains when its schematic lists this one. */
+export function afterReplacement(
+  name: string,
+  replaced: readonly ReplacedExtension[] = [],
+): string {
+  return replaced.find((each) => each.name === withoutPublisher(name))?.replacement ?? name;
+}
+
+/** The names in the first list, as written there, for which the second has neither the extension nor its replacement. */
 export function extensionsWithout(
   names: readonly string[],
   others: readonly string[],
+  replaced?: readonly ReplacedExtension[],
 ): readonly string[] {
   const held = new Set(others.map(extensionName));
-  return names.filter((name) => !held.has(extensionName(name)));
+  return names.filter((name) =>
+    [name, afterReplacement(name, replaced)].every((each) => !held.has(extensionName(each))),
+  );
 }
 
 /** Where `upgrade-k8s` takes them from unless it is told (v1.9 to v1.14 pkg/machinery/constants/constants.go). */
-const stockRepositories: Readonly<Record<ConfiguredComponent, string>> = {
+export const stockRepositories: Readonly<Record<ConfiguredComponent, string>> = {
   kubelet: "ghcr.io/siderolabs/kubelet",
   "kube-apiserver": "registry.k8s.io/kube-apiserver",
   "kube-controller-manager": "registry.k8s.io/kube-controller-manager",

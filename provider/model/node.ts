@@ -43,6 +43,8 @@ export interface InstallConfiguration {
   readonly extraKernelArgs: readonly string[];
   /** `.machine.install.grubUseUKICmdline`, absent in configurations made before Talos 1.12. */
   readonly grubUseUkiCmdline: boolean;
+  /** There is an UnattendedInstallConfig or no `.machine.install`. Installers from Talos 1.14 on then act as if `grubUseUKICmdline` were set. */
+  readonly impliesUkiCmdline?: true;
 }
 
 /** A part of Kubernetes that a machine configuration can give settings. */

@@ -1,3 +1,4 @@
+import type { ReplacedExtension } from "./images";
 import type { Hazard } from "./request";
 import { isAtLeastMinor, type Version } from "./version";
 
@@ -26,6 +27,8 @@ export interface UpgradeNode {
   readonly owedSchematic?: string;
   /** Names of the extensions that an earlier upgrade lost and this one must bring back; absent where none were lost. */
   readonly owedExtensions?: readonly string[];
+  /** Extensions for which images of this version contain another one; absent if there are none. */
+  readonly replacedExtensions?: readonly ReplacedExtension[];
 }
 
 /** Whether Talos checks etcd and drains the node by itself: up to 1.12, and where that way is asked for. */

@@ -1,4 +1,5 @@
 import type { ConfiguredComponent, Role } from "./node";
+import type { ReplacedExtension } from "./images";
 import type { Severity } from "./plan";
 import type { Hazard } from "./request";
 import type { Version } from "./version";
@@ -43,6 +44,12 @@ export interface TalosMinor extends Minor {
   readonly upgradeApi: "legacy" | "lifecycle";
   /** Where its installer is published. */
   readonly installers: readonly ("ghcr" | "factory")[];
+  /** Older clients of this minor have a defect in `upgrade-k8s`, such as siderolabs/talos#14258. */
+  readonly oldestTalosctl?: Version;
+  /** The Kubernetes version of components whose image is not configured, by npm semver range of Talos versions. */
+  readonly defaultKubernetes?: Readonly<Record<string, Version>>;
+  /** Replacements that begin with this minor. They apply to all later ones too. */
+  readonly replacedExtensions?: readonly ReplacedExtension[];
 }
 
 /** A component that is given a removed flag, feature gate or admission plugin does not start. */
@@ -56,6 +63,8 @@ export interface KubernetesMinor extends Minor {
   /** Absent if it is not known which were removed. */
   readonly removedFeatureGates?: readonly string[];
   readonly removedAdmissionPlugins?: readonly string[];
+  /** `talosctl upgrade-k8s` refuses this minor while such objects exist: `resource.k8s.io/v1alpha3 podschedulingcontexts`. */
+  readonly refusedResources?: readonly string[];
 }
 
 /** Properties of a node that the path search can take into account. */
@@ -104,8 +113,13 @@ export interface Advisory {
   readonly to: string;
   readonly when?: Condition;
   readonly severity: Severity;
+  /** Listed in `allow`, it turns a blocker into a warning. */
+  readonly hazard?: Hazard;
   readonly message: string;
+  /** `<addresses>` is replaced by the addresses of the affected nodes, separated by spaces. */
   readonly remedy: string;
+  /** `remove-fields`: the finding ends with the commands that delete the fields that met the condition. */
+  readonly fix?: "remove-fields";
   /** A URL. */
   readonly source: string;
 }
@@ -113,14 +127,21 @@ export interface Advisory {
 /** A condition on one node. All fields that are present must hold. `*` in a name or value matches any text. */
 export interface Condition {
   readonly role?: Role;
-  /** The node runs an extension of this name. */
+  /** The node has an extension of this name: in the requested schematic if there is one, else in its running image. */
   readonly extension?: string;
   /** The machine configuration has a document of this kind. `path` is then looked up only there. */
   readonly kind?: string;
-  /** A document has a field at this path, such as `cluster.etcd.extraArgs.experimental-*`. Lists are searched. */
+  /**
+   * A document has a field at this path, such as `cluster.etcd.extraArgs.experimental-*`. Lists are searched. A final
+   * `**` stands for every scalar at any depth.
+   */
   readonly path?: string;
   /** The field at `path` has this value, or is a list that has it. */
   readonly value?: string;
+  /** The field at `path` is a whole number, or is a list that has one. */
+  readonly type?: "integer";
+  /** Holds for some node of the cluster, which need not be this one. */
+  readonly anyNode?: Condition;
   readonly all?: readonly Condition[];
   readonly any?: readonly Condition[];
   readonly not?: Condition;

@@ -138,6 +138,7 @@ export const hazards = [
   "prune-manifests",
   "downgrade-manifests",
   "cluster-changed",
+  "manual-step",
 ] as const;
 
 export type Hazard = (typeof hazards)[number];

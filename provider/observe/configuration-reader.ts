@@ -223,6 +223,7 @@ function readInstallConfiguration(documents: readonly Fields[]): InstallConfigur
     image: textIn(objectIn(unattended, "installer"), "image") ?? textIn(install, "image"),
     extraKernelArgs: Array.isArray(args) ? args.filter((arg) => typeof arg === "string") : [],
     grubUseUkiCmdline: install?.["grubUseUKICmdline"] === true,
+    ...(unattended !== undefined || install === undefined ? { impliesUkiCmdline: true } : {}),
   };
 }
 

@@ -1,8 +1,10 @@
 import type { Node } from "../model/node";
 import type { Hop, Refusal, UpgradeKubernetes, UpgradeNode } from "../model/plan";
+import type { SupportMatrix } from "../model/releases";
 import type { Hazard, Request } from "../model/request";
 import type { ClusterSnapshot } from "../model/snapshot";
 import { compareVersions, minorDistance, type Version } from "../model/version";
+import { builtInMatrix } from "../releases/matrix";
 import { hasControlPlaneDowntime } from "./etcd-refusals";
 import { owedExtensions, owedSchematic } from "./fallbacks";
 import { inOrder } from "./refusal";
@@ -56,7 +58,7 @@ function goKubernetes(journey: Journey, path: PathHop, setting: PlanSetting): Jo
 }
 
 function goTalos(journey: Journey, hop: PathHop, setting: PlanSetting): Journey {
-  const { request } = setting;
+  const { request, matrix = builtInMatrix } = setting;
   const isDowngrade = hop.hazards.includes("downgrade");
   const able = journey.nodes.filter(({ name }) => !journey.refusals.has(name));
   const planned = planNodes(able, request, { to: hop.to, isDowngrade });
@@ -72,9 +74,24 @@ function goTalos(journey: Journey, hop: PathHop, setting: PlanSetting): Journey 
       if (change === undefined) return node;
       return nodeAfter(node, change, { request, read: journey.readImage });
     }),
-    hops: [...journey.hops, { ...hop, hazards, changes: planned.changes }],
+    hops: [
+      ...journey.hops,
+      { ...hop, hazards, changes: withReplacedExtensions(planned.changes, hop.to, matrix) },
+    ],
     refusals,
   };
+}
+
+function withReplacedExtensions(
+  changes: readonly UpgradeNode[],
+  to: Version,
+  { talos }: SupportMatrix,
+): readonly UpgradeNode[] {
+  const replacedExtensions = talos
+    .flatMap((entry) => entry.replacedExtensions ?? [])
+    .filter(({ since }) => compareVersions(to, since) >= 0);
+  if (replacedExtensions.length === 0) return changes;
+  return changes.map((change) => ({ ...change, replacedExtensions }));
 }
 
 function planKubernetes({ from, to }: PathHop, { allow }: Request): UpgradeKubernetes {
@@ -90,6 +107,8 @@ function withoutRepeats(refusals: readonly Refusal[]): Refusal[] {
 export interface PlanSetting {
   readonly snapshot: ClusterSnapshot;
   readonly request: Request;
+  /** The bundled release data by default. */
+  readonly matrix?: SupportMatrix;
 }
 
 /** The hazards of a hop: those of its way, and those of what it does to these nodes, by name as they are before it. */

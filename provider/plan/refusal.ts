@@ -86,6 +86,10 @@ export const hazardMeanings: Readonly<Record<Hazard, HazardMeaning>> = {
     means: "a cluster other than the one in the state is upgraded and replaces it there",
     needs: "a cluster that you rebuilt on purpose",
   },
+  "manual-step": {
+    means: "an upgraded node does not become ready until you do what an advisory describes",
+    needs: "a person or a script that performs that step during the upgrade",
+  },
 };
 
 /** The hazards once each, in the order in which they are listed everywhere. */

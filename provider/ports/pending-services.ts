@@ -47,7 +47,7 @@ export function bootRemedy(nodes: readonly Pick<Node, "address" | "pendingServic
   if (waiting.length === 0) return "";
   const addresses = waiting.map(({ address }) => address).join(",");
   const fix = waiting.some(({ pendingServices = [] }) => pendingServices.some(isExtensionService))
-    ? "Provide what the extension needs, such as its device or its ExtensionServiceConfig, or install an image without that extension."
+    ? "Provide what the extension needs, such as its device, its ExtensionServiceConfig or an EtcFileConfig, or install an image without that extension."
     : "Fix what the service is waiting for.";
   // v1.13.0 pkg/machinery/constants/constants.go, BootTimeout.
   return `Check with: talosctl services -n ${addresses}. ${fix} Talos reboots a node that is still booting after 70 minutes.`;

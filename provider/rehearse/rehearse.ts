@@ -12,6 +12,7 @@ import {
 } from "./rules/access";
 import { blockingBudgets, manyBudgets } from "./rules/budgets";
 import { changedObjects, otherManagers } from "./rules/changed-objects";
+import { defaultImages } from "./rules/default-images";
 import { disabledStaticPods, unmanagedKubeProxy } from "./rules/disabled-components";
 import { etcdHealth, pinnedEtcd } from "./rules/etcd";
 import { bootPartition, otherPlatform, overriddenImages, unsignedImage } from "./rules/images";
@@ -92,6 +93,7 @@ export const rules: readonly Rule[] = [
   removedApis,
   refusedSettings,
   overriddenImages,
+  defaultImages,
   changedObjects,
   staleObjects,
   unreadFacts,

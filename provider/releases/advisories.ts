@@ -1,17 +1,14 @@
-import { type Fields, isFields } from "../model/fields";
-import type { Role } from "../model/node";
 import type { Finding, Hop } from "../model/plan";
-import type { Advisory, Condition } from "../model/releases";
+import type { Advisory } from "../model/releases";
+import type { Hazard } from "../model/request";
 import { listed } from "../model/texts";
+import { conditionEvaluator, type ConditionSubject, type Evidence, evidenceOf } from "./conditions";
 import { isBetween } from "./matrix";
 
-/** What conditions can ask about a node. A field is undefined if it is not known. */
-export interface AdvisoryNode {
+export interface AdvisoryNode extends ConditionSubject {
   readonly name: string;
-  readonly role: Role;
-  readonly extensions: readonly string[] | undefined;
-  /** The documents of its machine configuration, which are secret. */
-  readonly documents: readonly Fields[] | undefined;
+  /** For the commands in remedies; absent without a live cluster. */
+  readonly address?: string;
 }
 
 /** An advisory that applies to a plan. It holds no configuration values. */
@@ -23,6 +20,22 @@ export interface AdvisoryMatch {
   readonly evidence: readonly string[];
   /** False if the condition could be decided for none of the nodes. */
   readonly isCertain: boolean;
+  /** The advisory's remedy with the addresses of the nodes; absent if they are not known. */
+  readonly remedy?: string;
+  /** The commands of the advisory's `fix`, one per node. */
+  readonly commands?: readonly string[];
+}
+
+/** A blocker whose hazard is allowed becomes a warning. */
+export function withAllowedHazards(
+  advisories: readonly Advisory[],
+  allow: readonly Hazard[],
+): readonly Advisory[] {
+  return advisories.map((advisory) => {
+    const { severity, hazard } = advisory;
+    const isAllowed = severity === "blocker" && hazard !== undefined && allow.includes(hazard);
+    return isAllowed ? { ...advisory, severity: "warning" } : advisory;
+  });
 }
 
 /** The advisories that apply, or may apply, to these hops of these nodes, in the order given. */
@@ -32,6 +45,7 @@ export function matchAdvisories(
   nodes: readonly AdvisoryNode[],
 ): readonly AdvisoryMatch[] {
   const changes = hops.flatMap((hop) => hop.changes);
+  const evaluate = conditionEvaluator(nodes);
   return advisories.flatMap((advisory) => {
     const isKubernetes = advisory.component === "kubernetes";
     const covered = changes.filter(
@@ -42,119 +56,89 @@ export function matchAdvisories(
     const names = new Set(covered.flatMap((change) => ("node" in change ? change.node : [])));
     const results = nodes
       .filter(({ name }) => isKubernetes || names.has(name))
-      .map((node) => ({ name: node.name, result: evaluate(advisory.when ?? {}, node) }))
+      .map((node) => ({ node, result: evaluate(advisory.when ?? {}, node) }))
       .filter(({ result }) => result !== "no");
     if (results.length === 0) return [];
     const certain = results.filter(({ result }) => result !== "unknown");
     const isCertain = certain.length > 0;
+    const affected = (isCertain ? certain : results)
+      .map(({ node: { name, address }, result }) => ({ name, address, found: evidenceOf(result) }))
+      .toSorted((left, right) => (left.name < right.name ? -1 : 1));
     return {
       advisory,
-      nodes: (isCertain ? certain : results).map(({ name }) => name).sort(),
-      evidence: [...new Set(results.flatMap(({ result }) => evidenceOf(result)))].sort(),
+      nodes: affected.map(({ name }) => name),
+      evidence: [...new Set(affected.flatMap(({ found }) => found.map(({ text }) => text)))].sort(),
       isCertain,
+      ...remedyFor(advisory, affected),
     };
   });
 }
 
+interface AffectedNode {
+  readonly address: string | undefined;
+  readonly found: readonly Evidence[];
+}
+
+function remedyFor(
+  { remedy, fix }: Advisory,
+  affected: readonly AffectedNode[],
+): Pick<AdvisoryMatch, "remedy" | "commands"> {
+  const addresses = affected.flatMap(({ address }) => address ?? []);
+  if (addresses.length < affected.length) return {};
+  return {
+    remedy: remedy.replaceAll("<addresses>", addresses.join(" ")),
+    commands: fix === undefined ? [] : affected.flatMap(removalCommand),
+  };
+}
+
+/** Talos fails a `$patch: delete` of a field that is absent, so each node gets its own command. */
+function removalCommand({ address = "", found }: AffectedNode): readonly string[] {
+  const patches = new Map<string | undefined, Patch>();
+  for (const { field } of found) {
+    // Other names would need shell quoting.
+    if (field === undefined || !/^[\w./-]+$/.test([field.kind, ...field.keys].join(""))) return [];
+    const { kind, keys } = field;
+    const empty = kind === undefined ? {} : { apiVersion: "v1alpha1", kind };
+    patches.set(kind, withDeletion(patches.get(kind) ?? empty, keys));
+  }
+  const flags = [...patches.values()].map((patch) => `-p '${JSON.stringify(patch)}'`);
+  return flags.length === 0
+    ? []
+    : [`talosctl patch machineconfig -n ${address} ${flags.join(" ")}`];
+}
+
+interface Patch {
+  readonly [key: string]: Patch | string | undefined;
+}
+
+function withDeletion(patch: Patch, [key, ...rest]: readonly string[]): Patch {
+  if (key === undefined) return { $patch: "delete" };
+  const child = patch[key];
+  return { ...patch, [key]: withDeletion(typeof child === "object" ? child : {}, rest) };
+}
+
 /** One finding for all nodes. */
-export function advisoryFinding({ advisory, nodes, evidence, isCertain }: AdvisoryMatch): Finding {
-  const { code, severity, message, remedy, source, when } = advisory;
-  const where = listed(nodes, 10);
-  const details = !isCertain
-    ? ` The machine configuration of ${where} could not be checked for this.`
-    : evidence.length > 0
-      ? ` Found on ${where}: ${listed(evidence, 10)}.`
-      : when === undefined
-        ? ""
-        : ` This affects ${where}.`;
+export function advisoryFinding(match: AdvisoryMatch): Finding {
+  const { advisory, remedy = advisory.remedy, commands = [] } = match;
+  const { code, severity, hazard, message, source } = advisory;
+  const sentences = [
+    remedy,
+    ...(hazard !== undefined && severity === "blocker" ? [`Then add "${hazard}" to allow.`] : []),
+    `See ${source} for details.`,
+    ...(commands.length === 0 ? [] : [`Run: ${commands.join("; ")}`]),
+  ];
   return {
     code,
     severity,
     node: undefined,
-    message: `${message}${details}`,
-    remedy: `${remedy} See ${source}`,
+    message: `${message}${describeNodes(match)}`,
+    remedy: sentences.join(" "),
   };
 }
 
-/** A condition that holds gives its evidence. */
-type Result = readonly string[] | "no" | "unknown";
-
-function evidenceOf(result: Result): readonly string[] {
-  return typeof result === "string" ? [] : result;
-}
-
-function evaluate(condition: Condition, node: AdvisoryNode): Result {
-  const { role, extension, kind, path, all = [], any, not } = condition;
-  if (role !== undefined && role !== node.role) return "no";
-  const inNode = (each: Condition): Result => evaluate(each, node);
-  const results = [
-    ...(extension === undefined ? [] : [findExtensions(extension, node)]),
-    ...(kind === undefined && path === undefined ? [] : [findFields(condition, node)]),
-    ...all.map(inNode),
-    ...(any === undefined ? [] : [anyOf(any.map(inNode))]),
-    ...(not === undefined ? [] : [negate(inNode(not))]),
-  ];
-  if (results.includes("no")) return "no";
-  return results.includes("unknown") ? "unknown" : results.flatMap(evidenceOf);
-}
-
-function anyOf(results: readonly Result[]): Result {
-  if (results.some((result) => typeof result !== "string")) return results.flatMap(evidenceOf);
-  return results.includes("unknown") ? "unknown" : "no";
-}
-
-function negate(result: Result): Result {
-  return result === "unknown" ? result : result === "no" ? [] : "no";
-}
-
-function resultOf(found: readonly string[] | undefined): Result {
-  return found === undefined ? "unknown" : found.length === 0 ? "no" : found;
-}
-
-function findExtensions(pattern: string, { extensions }: AdvisoryNode): Result {
-  return resultOf(extensions?.filter((name) => matches(name, pattern)));
-}
-
-function findFields({ kind, path, value }: Condition, node: AdvisoryNode): Result {
-  const found = node.documents?.flatMap((document) => {
-    const own = typeof document["kind"] === "string" ? document["kind"] : undefined;
-    if (kind !== undefined && (own === undefined || !matches(own, kind))) return [];
-    const paths = pathsIn(document, path?.split(".") ?? [], value);
-    return paths.map((keys) => [own ?? "", keys.join(".")].join(" ").trim());
-  });
-  return resultOf(found);
-}
-
-/** The keys that lead to each matching field. A field that is null counts as absent. */
-function pathsIn(
-  field: unknown,
-  patterns: readonly string[],
-  value: string | undefined,
-): readonly (readonly string[])[] {
-  if (Array.isArray(field)) return field.flatMap((item) => pathsIn(item, patterns, value));
-  const [pattern, ...rest] = patterns;
-  if (pattern === undefined) {
-    if (value === undefined) return field === null ? [] : [[]];
-    const isScalar = ["string", "number", "boolean"].includes(typeof field);
-    return isScalar && matches(String(field), value) ? [[]] : [];
-  }
-  if (!isFields(field)) return [];
-  return Object.keys(field)
-    .filter((key) => matches(key, pattern))
-    .flatMap((key) => pathsIn(field[key], rest, value).map((keys) => [key, ...keys]));
-}
-
-/** `*` matches any text. A regular expression would backtrack on a pattern with many of them. */
-function matches(text: string, pattern: string): boolean {
-  const [first = "", ...parts] = pattern.split("*");
-  const last = parts.pop();
-  if (last === undefined) return text === pattern;
-  if (!text.startsWith(first)) return false;
-  let position = first.length;
-  for (const part of parts) {
-    const index = text.indexOf(part, position);
-    if (index === -1) return false;
-    position = index + part.length;
-  }
-  return text.length - last.length >= position && text.endsWith(last);
+function describeNodes({ advisory, nodes, evidence, isCertain }: AdvisoryMatch): string {
+  const where = listed(nodes, 10);
+  if (!isCertain) return ` The machine configuration of ${where} could not be checked for this.`;
+  if (evidence.length > 0) return ` Found on ${where}: ${listed(evidence, 10)}.`;
+  return advisory.when === undefined ? "" : ` This affects ${where}.`;
 }

@@ -36,14 +36,18 @@ const minorRange = object(
   "must have from and to, such as { from: 1.33, to: 1.38 }",
 ).refine(({ from, to }) => from <= to, "must not end below where it begins");
 
-const latest = z
-  .string({ error: "is missing: write the newest patch, such as 1.15.2" })
-  .transform((value, context) => {
-    const version = parseVersion(value);
-    if (version !== undefined) return version;
-    context.addIssue("must be a full version such as 1.15.2");
-    return z.NEVER;
-  });
+function fullVersion(what: string) {
+  return z
+    .string({ error: `is missing: write ${what}, such as 1.15.2` })
+    .transform((value, context) => {
+      const version = parseVersion(value);
+      if (version !== undefined) return version;
+      context.addIssue("must be a full version such as 1.15.2");
+      return z.NEVER;
+    });
+}
+
+const latest = fullVersion("the newest patch");
 
 const versionRange = text.refine(
   (value) => validRange(value) !== null,
@@ -69,6 +73,19 @@ const talosMinor = object(
     installers: z
       .array(oneOf(["ghcr", "factory"]), { error: "must be a list of ghcr and factory" })
       .min(1, "does not say where the installer is published"),
+    oldestTalosctl: fullVersion("a version").optional(),
+    defaultKubernetes: z
+      .record(versionRange, fullVersion("a version"), {
+        error:
+          'must map ranges of Talos versions to versions, such as { "1.13.0 - 1.13.2": 1.36.0 }',
+      })
+      .optional(),
+    replacedExtensions: listOf(
+      object(
+        { name: text, replacement: text, since: fullVersion("the first Talos version") },
+        "must be an entry with name, replacement, since",
+      ),
+    ).optional(),
     source: minorSource,
   },
   "must be an entry with minor, latest, hosts, kubernetes, etcd, upgradeApi, installers",
@@ -100,6 +117,7 @@ const kubernetesMinor = object(
     ).optional(),
     removedFeatureGates: names,
     removedAdmissionPlugins: names,
+    refusedResources: names,
     source: minorSource,
   },
   "must be an entry with minor, latest, kubeletSkew",
@@ -131,6 +149,8 @@ const condition: z.ZodType<Condition> = object(
     kind: text.optional(),
     path: text.optional(),
     value: text.optional(),
+    type: z.literal("integer", { error: "must be integer" }).optional(),
+    anyNode: nested.optional(),
     all: conditions,
     any: conditions,
     not: nested.optional(),
@@ -141,7 +161,44 @@ const condition: z.ZodType<Condition> = object(
   .refine(({ path, value }) => value === undefined || path !== undefined, {
     path: ["value"],
     error: "needs a path",
+  })
+  .refine(({ path, type }) => type === undefined || path !== undefined, {
+    path: ["type"],
+    error: "needs a path",
+  })
+  .refine(({ path = "" }) => !path.split(".").slice(0, -1).includes("**"), {
+    path: ["path"],
+    error: "may have ** only as its last part",
   });
+
+const maxConditionDepth = 20;
+const maxConditionValues = 1_000;
+
+/** Checked before the recursive schema: with YAML aliases, a short text can be circular or huge. */
+function isWithinLimits(root: unknown): boolean {
+  let level = [root];
+  let count = 1;
+  for (let depth = 0; depth <= maxConditionDepth; depth += 1) {
+    const next: unknown[] = [];
+    for (const value of level) {
+      const children: unknown[] = value instanceof Object ? Object.values(value) : [];
+      count += children.length;
+      if (count > maxConditionValues) return false;
+      next.push(...children);
+    }
+    if (next.length === 0) return true;
+    level = next;
+  }
+  return false;
+}
+
+const boundedCondition = z
+  .unknown()
+  .refine(
+    isWithinLimits,
+    `must not have more than ${maxConditionDepth} levels or ${maxConditionValues} values, or contain itself`,
+  )
+  .pipe(condition);
 
 const advisory = object(
   {
@@ -149,10 +206,12 @@ const advisory = object(
     component: oneOf(["talos", "kubernetes"]).default("talos"),
     from: versionRange.default("*"),
     to: versionRange,
-    when: condition.optional(),
+    when: boundedCondition.optional(),
     severity: oneOf(["blocker", "warning", "note"]),
+    hazard: oneOf(hazards).optional(),
     message: text,
     remedy: text,
+    fix: z.literal("remove-fields", { error: "must be remove-fields" }).optional(),
     source: z.url({ protocol: /^https?$/, error: "must be an http or https URL" }),
   },
   "must be an entry with code, to, severity, message, remedy, source",

@@ -150,6 +150,9 @@ export function expectationOf(run: RunState, now: ClusterSnapshot = run.snapshot
     schematics: run.record.schematics,
     leftBoots: run.record.leftBoots,
     extensionsMayGo: run.request.allow.includes("generic-image"),
+    // A replacement also applies to every later version, so the last upgrade lists them all.
+    replacedExtensions: run.record.begun.findLast((change) => "image" in change)
+      ?.replacedExtensions,
     kubernetesVersion: run.record.kubernetesVersion ?? requestedIfReached(run),
     inFlight: withStrangers(run.record.inFlight, run.snapshot, now),
   };

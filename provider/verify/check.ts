@@ -1,3 +1,4 @@
+import type { ReplacedExtension } from "../model/images";
 import type { Node } from "../model/node";
 import type { ClusterSnapshot } from "../model/snapshot";
 import type { Version } from "../model/version";
@@ -20,6 +21,8 @@ export interface Expectation {
   readonly leftBoots: ReadonlyMap<string, string>;
   /** The request allows `generic-image`. */
   readonly extensionsMayGo: boolean;
+  /** Extensions that the images of this run replace. */
+  readonly replacedExtensions?: readonly ReplacedExtension[];
   /** Undefined while no single Kubernetes version must run everywhere. */
   readonly kubernetesVersion: Version | undefined;
   /** Names of nodes that are being upgraded right now: nothing is asked of them. */

@@ -206,15 +206,22 @@ function schematicComplaints(node: Node, expected: Expectation): readonly string
   if (requested !== undefined) return differs(node, runs, requested);
   if (before === undefined) return [];
   const exchanged = isOther ? [] : differs(node, runs, before.schematic?.id ?? "none");
-  return [...exchanged, ...(expected.extensionsMayGo ? [] : lostExtensions(before, node))];
+  return [
+    ...exchanged,
+    ...(expected.extensionsMayGo ? [] : lostExtensions(before, node, expected)),
+  ];
 }
 
 function differs({ name }: Node, runs: string, wanted: string): readonly string[] {
   return wanted === runs ? [] : [`${name} runs schematic ${runs}, not ${wanted}`];
 }
 
-function lostExtensions(before: Node, now: Node): readonly string[] {
-  const lost = extensionsWithout(namesOf(before), namesOf(now));
+function lostExtensions(
+  before: Node,
+  now: Node,
+  { replacedExtensions }: Expectation,
+): readonly string[] {
+  const lost = extensionsWithout(namesOf(before), namesOf(now), replacedExtensions);
   return lost.map((name) => `${now.name} has lost extension ${name}`);
 }
 

@@ -79,6 +79,14 @@ export const observeErrors = {
     next: () => "Correct the argument nodes, or leave it out to upgrade every node.",
     blame: "operator",
   },
+  CLUSTER_WITHOUT_KUBERNETES: {
+    title: "This Talos cluster does not run Kubernetes.",
+    why: () =>
+      "Its machine configuration has no Kubernetes CA. An upgrade needs the Kubernetes API for its Lease, drains and health checks.",
+    next: () =>
+      "Upgrade the nodes one at a time: talosctl upgrade -n <node> --image <installer>. If you meant another cluster, check the context of the talosconfig.",
+    blame: "operator",
+  },
   CLUSTER_MISMATCH: {
     title: "The talosconfig and the kubeconfig belong to different clusters.",
     why: ({ difference = "their identities differ" }) => `${difference}.`,

@@ -50,8 +50,8 @@ interface OpeningPorts {
 const firstContactMs = 9_000;
 
 /**
- * Connects to the cluster of the request, both sides of it. Throws TALOSCONFIG_UNUSABLE, KUBECONFIG_UNREADABLE, and
- * CLUSTER_UNREACHABLE within 9 seconds.
+ * Connects to the cluster of the request, both sides of it. Throws TALOSCONFIG_UNUSABLE, KUBECONFIG_UNREADABLE,
+ * CLUSTER_WITHOUT_KUBERNETES, and CLUSTER_UNREACHABLE within 9 seconds.
  */
 export async function openCluster(request: Request, ports: OpeningPorts): Promise<OpenCluster> {
   const { clock, files } = ports;
@@ -150,7 +150,7 @@ async function connect(
 ): Promise<KubernetesSides> {
   const askedAt = calling.clock.now();
   const members = askMembers(talos);
-  const ownKubeconfig = await talos.kubeconfig();
+  const ownKubeconfig = await kubeconfigFromTalos(talos);
   onTalos();
   let kubeconfig = givenKubeconfig ?? ownKubeconfig;
   const proven: { uid?: string } = {};
@@ -183,6 +183,17 @@ async function connect(
         : () => endpointForTalosctl({ given: givenKubeconfig, own: ownKubeconfig }, calling),
     ahead: { whole, askedAt },
   };
+}
+
+/** Talos 1.14 can run without Kubernetes (internal/app/machined/internal/server/v1alpha1/v1alpha1_server.go, Kubeconfig). */
+async function kubeconfigFromTalos(talos: TalosApi): Promise<string> {
+  try {
+    return await talos.kubeconfig();
+  } catch (error) {
+    if (error instanceof PortError && error.message.includes("API server CA config is not set"))
+      throw new UpgradeError("CLUSTER_WITHOUT_KUBERNETES", { cause: error });
+    throw error;
+  }
 }
 
 /** A file that is read again may lead elsewhere by now. */

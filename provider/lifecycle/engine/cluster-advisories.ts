@@ -1,7 +1,18 @@
+import { withoutPublisher } from "../../model/images";
 import { seenDocuments } from "../../observe/configuration-reader";
+import { heldExtensions } from "../../plan/images/lost-extensions";
 import { PortError } from "../../ports";
-import { type AdvisoryMatch, type AdvisoryNode, matchAdvisories } from "../../releases/advisories";
+import { nodeMoves } from "../../rehearse/facts";
+import {
+  type AdvisoryMatch,
+  type AdvisoryNode,
+  matchAdvisories,
+  withAllowedHazards,
+} from "../../releases/advisories";
 import type { Rehearsal } from "../joints";
+
+type Input = Pick<Rehearsal, "cluster" | "snapshot" | "plan" | "matrix"> &
+  Partial<Pick<Rehearsal, "request">>;
 
 /** The advisories that apply to a plan on a live cluster. Uses the machine configurations that the observation read. */
 export async function clusterAdvisories({
@@ -9,15 +20,21 @@ export async function clusterAdvisories({
   snapshot,
   plan,
   matrix,
-}: Pick<Rehearsal, "cluster" | "snapshot" | "plan" | "matrix">): Promise<readonly AdvisoryMatch[]> {
-  const nodes = snapshot.nodes.map(
-    async ({ name, role, address, extensions }): Promise<AdvisoryNode> => {
-      const documents = await seenDocuments(talos, address).catch((error: unknown) => {
-        if (error instanceof PortError) return undefined;
-        throw error;
-      });
-      return { name, role, extensions: extensions.map((each) => each.name), documents };
-    },
-  );
-  return matchAdvisories(matrix.advisories, plan.hops, await Promise.all(nodes));
+  request,
+}: Input): Promise<readonly AdvisoryMatch[]> {
+  const finalImages = new Map(nodeMoves(plan).map(({ node, image }) => [node, image]));
+  const nodes = snapshot.nodes.map(async (node): Promise<AdvisoryNode> => {
+    const { name, role, address } = node;
+    const documents = await seenDocuments(talos, address).catch((error: unknown) => {
+      if (error instanceof PortError) return undefined;
+      throw error;
+    });
+    const planned = heldExtensions(node, finalImages.get(name) ?? "", {
+      schematic: request?.schematic,
+    });
+    const extensions = planned?.map(withoutPublisher) ?? node.extensions.map((each) => each.name);
+    return { name, role, address, extensions, documents };
+  });
+  const advisories = withAllowedHazards(matrix.advisories, request?.allow ?? []);
+  return matchAdvisories(advisories, plan.hops, await Promise.all(nodes));
 }

@@ -1,4 +1,4 @@
-import { extensionsWithout } from "../../model/images";
+import { extensionsWithout, withoutPublisher } from "../../model/images";
 import type { Hop } from "../../model/plan";
 import type { Request } from "../../model/request";
 import type { ClusterSnapshot } from "../../model/snapshot";
@@ -100,8 +100,4 @@ function describeExtensionChange(
     ...coming.map((name) => `+ ${withoutPublisher(name)}`),
     ...going.map((name) => `− ${withoutPublisher(name)}`),
   ].join(", ");
-}
-
-function withoutPublisher(name: string): string {
-  return name.split("/").at(-1) ?? name;
 }

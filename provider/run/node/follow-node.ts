@@ -3,7 +3,7 @@ import { PortError, type Ports, type TalosApi } from "../../ports";
 import { isSameUuid } from "../../observe/identity";
 import { UpgradeError } from "../../errors/upgrade-error";
 import type { FallbackKind } from "../../model/fallback";
-import { extensionsWithout, schematicIn } from "../../model/images";
+import { afterReplacement, extensionsWithout, schematicIn } from "../../model/images";
 import type { Node } from "../../model/node";
 import type { Request } from "../../model/request";
 import type { Version } from "../../model/version";
@@ -235,12 +235,15 @@ function different({ kind, found }: Difference, boot: NewBoot): UpgradeError {
  */
 export function expectedSystem(
   { extensions, schematic }: Pick<Node, "extensions" | "schematic">,
-  { owedExtensions = [] }: Pick<UpgradeNode, "owedExtensions">,
+  {
+    owedExtensions = [],
+    replacedExtensions,
+  }: Pick<UpgradeNode, "owedExtensions" | "replacedExtensions">,
   { allow }: Pick<Request, "allow">,
 ): ExpectedSystem {
-  const names = new Set([...extensions.map(({ name }) => name), ...owedExtensions]);
+  const names = [...extensions.map(({ name }) => name), ...owedExtensions];
   return {
-    extensions: [...names],
+    extensions: [...new Set(names.map((name) => afterReplacement(name, replacedExtensions)))],
     schematic: schematic?.id,
     extensionsMayGo: allow.includes("generic-image"),
   };

@@ -124,7 +124,7 @@ config:
       `--kubernetes "latest" changes its meaning over time: write a full version such as "${newestPair.kubernetes}"`,
       '--upgrade-type must be "k8s", "os" or "both"',
       'stacks/Pulumi.dev.yaml: workers.parallel must be a whole number from 1 on, or a share from "1%" to "100%"',
-      '--allow names no hazard: the hazards are control-plane-downtime, skip-talos-minor, downgrade, etcd-minor-crossing, force-drain, unproven-backup, generic-image, prune-manifests, downgrade-manifests, cluster-changed, and retry-fallback:<node name>; did you mean "downgrade"?',
+      '--allow names no hazard: the hazards are control-plane-downtime, skip-talos-minor, downgrade, etcd-minor-crossing, force-drain, unproven-backup, generic-image, prune-manifests, downgrade-manifests, cluster-changed, manual-step, and retry-fallback:<node name>; did you mean "downgrade"?',
       'stacks/Pulumi.dev.yaml: drains is no argument: did you mean "drain"?',
     ]);
   });

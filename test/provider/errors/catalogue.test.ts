@@ -35,6 +35,7 @@ const rows = rowsOf(`
   ETCD_WITHOUT_LEADER      | states run backup
   CLUSTER_EMPTY            | reasons run
   NODE_UNKNOWN             | strangers known
+  CLUSTER_WITHOUT_KUBERNETES |
   CLUSTER_MISMATCH         | difference
   CLUSTER_CHANGED          | stored live
   PLAN_REFUSED             | list

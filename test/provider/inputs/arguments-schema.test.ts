@@ -71,11 +71,11 @@ describe("bad arguments", () => {
     );
     assert.equal(
       reasonOf({ allow: ["skip-minor-talos"] }),
-      "names no hazard: the hazards are control-plane-downtime, skip-talos-minor, downgrade, etcd-minor-crossing, force-drain, unproven-backup, generic-image, prune-manifests, downgrade-manifests, cluster-changed, and retry-fallback:<node name>",
+      "names no hazard: the hazards are control-plane-downtime, skip-talos-minor, downgrade, etcd-minor-crossing, force-drain, unproven-backup, generic-image, prune-manifests, downgrade-manifests, cluster-changed, manual-step, and retry-fallback:<node name>",
     );
     assert.equal(
       reasonOf({ allow: ["downgrades"] }),
-      'names no hazard: the hazards are control-plane-downtime, skip-talos-minor, downgrade, etcd-minor-crossing, force-drain, unproven-backup, generic-image, prune-manifests, downgrade-manifests, cluster-changed, and retry-fallback:<node name>; did you mean "downgrade"?',
+      'names no hazard: the hazards are control-plane-downtime, skip-talos-minor, downgrade, etcd-minor-crossing, force-drain, unproven-backup, generic-image, prune-manifests, downgrade-manifests, cluster-changed, manual-step, and retry-fallback:<node name>; did you mean "downgrade"?',
     );
   });
 });

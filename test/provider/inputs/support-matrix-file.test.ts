@@ -23,6 +23,19 @@ kubernetes:
     removedApis: [resource.k8s.io/v1beta1]
 `;
 
+const advisory = (fields: string): string => `
+advisories:
+  - code: example
+    to: ">=1.14.0-0"
+    severity: warning
+    message: It may hang.
+    remedy: Restart it.
+    source: https://example.org/1
+    ${fields}
+`;
+const tooLarge =
+  "matrix.yaml: advisories[0].when must not have more than 20 levels or 1000 values, or contain itself";
+
 function reasons(text: string): readonly string[] {
   const parsed = parseMatrixAdditions(text, "matrix.yaml");
   assert.ok(Array.isArray(parsed), JSON.stringify(parsed));
@@ -59,6 +72,19 @@ describe("parseMatrixAdditions", () => {
         },
       ],
     });
+  });
+
+  it("reads an advisory with every kind of condition, and fills in the defaults", () => {
+    const when = {
+      role: "worker",
+      extension: "zfs",
+      anyNode: { kind: "KubeProxyConfig", path: "mode", value: "ipvs" },
+      all: [{ any: [{ not: { path: "cluster.**", type: "integer" } }] }],
+    };
+    const parsed = parseMatrixAdditions(advisory(`when: ${JSON.stringify(when)}`), "m");
+    assert.ok(!Array.isArray(parsed), JSON.stringify(parsed));
+    const [read] = parsed.advisories ?? [];
+    assert.deepEqual([read?.component, read?.from, read?.when], ["talos", "*", when]);
   });
 
   it("needs no list", () => {
@@ -138,6 +164,58 @@ describe("parseMatrixAdditions", () => {
       "an alias that leads nowhere",
       "*-",
       ["matrix.yaml: is not readable YAML (an alias that leads nowhere)"],
+    ],
+    [
+      "an empty condition",
+      advisory("when: { any: [{}], all: [] }"),
+      [
+        "matrix.yaml: advisories[0].when.all must not be empty",
+        "matrix.yaml: advisories[0].when.any[0] must not be empty",
+      ],
+    ],
+    [
+      "a value or a type without a path",
+      advisory("when: { not: { value: ipvs, type: integer } }"),
+      [
+        "matrix.yaml: advisories[0].when.not.value needs a path",
+        "matrix.yaml: advisories[0].when.not.type needs a path",
+      ],
+    ],
+    [
+      "a misspelled condition",
+      advisory("when: { anyNode: { role: worker, extention: zfs } }"),
+      ['matrix.yaml: advisories[0].when.anyNode.extention is unknown: did you mean "extension"?'],
+    ],
+    [
+      "** inside a path",
+      advisory('when: { path: "cluster.**.image" }'),
+      ["matrix.yaml: advisories[0].when.path may have ** only as its last part"],
+    ],
+    [
+      "an unknown fix",
+      advisory("fix: reboot"),
+      ["matrix.yaml: advisories[0].fix must be remove-fields"],
+    ],
+    [
+      "a source that is no web address",
+      advisory("").replace("https://example.org/1", "file:///etc/hosts"),
+      ["matrix.yaml: advisories[0].source must be an http or https URL"],
+    ],
+    [
+      "a default Kubernetes version that is none",
+      `${talos}    defaultKubernetes: { 1.20.0: newest }`,
+      ["matrix.yaml: talos[0].defaultKubernetes.1.20.0 must be a full version such as 1.15.2"],
+    ],
+    [
+      "a deeply nested condition",
+      advisory(`when: ${"{ not: ".repeat(25)}{ role: worker }${" }".repeat(25)}`),
+      [tooLarge],
+    ],
+    ["a condition that contains itself", advisory("when: &a { all: [*a, *a] }"), [tooLarge]],
+    [
+      "a condition that aliases multiply",
+      advisory(`when: { any: [&a { all: [${"{ kind: A }, ".repeat(50)}] }${", *a".repeat(50)}] }`),
+      [tooLarge],
     ],
     [
       "a name that is far from any",

@@ -82,6 +82,7 @@ describe("extensionName", () => {
     talos-vmtoolsd           | siderolabs/vmtoolsd-guest-agent
     nvidia-container-toolkit | siderolabs/nvidia-container-toolkit-lts
     nvidia-fabricmanager     | siderolabs/nvidia-fabric-manager-lts
+    nvidia-container-toolkit-production | siderolabs/nvidia-container-toolkit-new-feature
     i915-ucode               | siderolabs/i915
   `);
   it("is one for what a node reports and a factory lists", () => {
@@ -95,6 +96,13 @@ describe("extensionsWithout", () => {
   it("gives what is not among the others, as written", () => {
     assert.deepEqual(extensionsWithout(["a/zfs", "gvisor"], ["siderolabs/gvisor"]), ["a/zfs"]);
     assert.deepEqual(extensionsWithout([], ["gvisor"]), []);
+  });
+
+  it("accepts the replacement of an extension, but only for that driver branch", () => {
+    const replaced = [{ name: "nonfree-lts", replacement: "open-lts", since: "1.15.0" }];
+    const names = ["siderolabs/nonfree-lts", "nonfree-production"];
+    assert.deepEqual(extensionsWithout(names, ["open-lts"], replaced), ["nonfree-production"]);
+    assert.deepEqual(extensionsWithout(names, ["open-lts"]), names);
   });
 
   it("is text also for what every object inherits", () => {

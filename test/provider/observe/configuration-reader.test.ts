@@ -267,8 +267,8 @@ kind: KmsgLogConfig
 
   it("is empty where the configuration says nothing", () => {
     const empty = { image: undefined, extraKernelArgs: [], grubUseUkiCmdline: false };
-    assert.deepEqual(installIn(""), empty);
-    assert.deepEqual(installIn("machine: null"), empty);
+    assert.deepEqual(installIn(""), { ...empty, impliesUkiCmdline: true });
+    assert.deepEqual(installIn("machine: null"), { ...empty, impliesUkiCmdline: true });
     const text = "machine: {install: {grubUseUKICmdline: true}}";
     assert.deepEqual(installIn(text), { ...empty, grubUseUkiCmdline: true });
   });
@@ -282,5 +282,6 @@ installer:
   image: factory.local/metal-installer/abc:v1.14.0
 `;
     assert.equal(installIn(text).image, "factory.local/metal-installer/abc:v1.14.0");
+    assert.equal(installIn(text).impliesUkiCmdline, true);
   });
 });

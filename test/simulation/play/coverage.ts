@@ -51,6 +51,7 @@ export const unreached: Readonly<Record<string, string>> = {
 export const rare: readonly string[] = [
   // Hazards.
   "downgrade-manifests",
+  "manual-step",
   // Failed checks.
   "cordons-restored",
   "kubelets-reported",

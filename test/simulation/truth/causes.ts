@@ -224,6 +224,7 @@ export const neverInSimulation: Readonly<Partial<Record<ErrorCode, string>>> = {
   NODE_NOT_TALOS: "a worker of another system, which no story has",
   NODE_IN_CONTAINER: "a cluster in containers",
   CLUSTER_STRANDED: "a cluster outside of the support matrix",
+  CLUSTER_WITHOUT_KUBERNETES: "Talos without Kubernetes",
   CLUSTER_MISMATCH: "a kubeconfig of another cluster",
   CLUSTER_CHANGED: "the state of another cluster",
   STATE_TOO_NEW: "the state of a newer version",

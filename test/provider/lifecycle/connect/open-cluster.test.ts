@@ -68,6 +68,18 @@ describe("openCluster", () => {
     assert.equal((await observe({ kubeconfig })).nodes.length, 1);
   });
 
+  it("refuses Talos without Kubernetes with a code of its own", async () => {
+    const [node] = own.world.nodes.values();
+    assert.ok(node);
+    const { machineConfig } = node;
+    node.machineConfig = "version: v1alpha1\nmachine: { type: controlplane }\n";
+    try {
+      await assert.rejects(open(), { code: "CLUSTER_WITHOUT_KUBERNETES" });
+    } finally {
+      node.machineConfig = machineConfig;
+    }
+  });
+
   it("refuses a given kubeconfig of another cluster", async () => {
     const kubeconfig = { kind: "content", content: other.kubeconfig };
     await assert.rejects(observe({ kubeconfig }), /CLUSTER_MISMATCH/);
