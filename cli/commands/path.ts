@@ -3,6 +3,7 @@ import { hazards, type Hazard } from "../../provider/model/request";
 import type { VersionPair } from "../../provider/model/plan";
 import { readMatrix } from "../../provider/lifecycle/connect/matrix-file";
 import { makePlan } from "../../provider/plan/make-plan";
+import { withAllowedHazards } from "../../provider/releases/advisories";
 import { systemFiles } from "../../provider/system/files";
 import type { Answer, Command, Given, Prepared } from "../command-line/command";
 import { describeRefusals, readHazards } from "../command-line/describe-refusals";
@@ -19,6 +20,7 @@ import {
   readSize,
 } from "../path/journey";
 import { imaginedCluster, imaginedRequest } from "../path/imagined-cluster";
+import { pathAdvisories } from "../path/path-advisories";
 import { resolvePath } from "../../provider/model/home-directory";
 
 /** What `path` is asked. */
@@ -53,13 +55,13 @@ export const pathCommand: Command = {
   },
   exitCodes: "0 if the versions are the same, 2 if there is a path, 1 if it is refused.",
   examples: [
-    ["path --from 1.9.5/1.30.4 --to 1.13.0/1.36.1", "every hop between the two"],
-    ["path --from 1.12.0/1.34.1 --to 1.13.0/1.35.1 --nodes 1+2", "with one control-plane node"],
+    ["path --from 1.9.5/1.30.4 --to 1.13.14/1.36.8", "every hop between the two"],
+    ["path --from 1.12.0/1.34.1 --to 1.13.14/1.35.12 --nodes 1+2", "with one control-plane node"],
     [
-      "path --from 1.11.0/1.33.0 --to 1.13.0/1.35.1 --allow skip-talos-minor",
+      "path --from 1.11.0/1.33.0 --to 1.13.14/1.35.12 --allow skip-talos-minor",
       "fewer reboots, if Talos can skip a minor",
     ],
-    ["path --from 1.9.5/1.30.4 --to 1.13.0/1.36.1 --json", "for programs"],
+    ["path --from 1.9.5/1.30.4 --to 1.13.14/1.36.8 --json", "for programs"],
   ],
   prepare: (given, terminal) => Promise.resolve(prepare(given, terminal)),
   failureAsJson: pathFailureAsJson,
@@ -94,11 +96,16 @@ function sizeMistake(text: string | undefined): Mistake {
 }
 
 async function answer(question: Question, terminal: Terminal): Promise<Answer> {
-  const { from, to, size, allow, matrix } = question;
-  const planned = makePlan(imaginedCluster(from, size), imaginedRequest(to, allow), {
-    matrix: await readMatrix(matrix, systemFiles),
-  });
-  const journey = journeyOf(planned, { from, to, size });
+  const { from, to, size, allow } = question;
+  const matrix = await readMatrix(question.matrix, systemFiles);
+  const cluster = imaginedCluster(from, size);
+  const planned = makePlan(cluster, imaginedRequest(to, allow), { matrix });
+  const advisories = pathAdvisories(
+    withAllowedHazards(matrix.advisories, allow),
+    planned.plan.hops,
+    cluster,
+  );
+  const journey = journeyOf(planned, { from, to, size, advisories });
   if (question.asJson) {
     const stdout = `${JSON.stringify(journeyAsJson(journey))}\n`;
     return { exitCode: exitCodeOf(journey), stdout, stderr: "" };
@@ -114,7 +121,8 @@ async function answer(question: Question, terminal: Terminal): Promise<Answer> {
   };
 }
 
-function exitCodeOf({ hops, refusals }: Journey): Answer["exitCode"] {
-  if (refusals.length > 0) return 1;
+function exitCodeOf({ hops, refusals, advisories }: Journey): Answer["exitCode"] {
+  const isBlocked = advisories.some((each) => each.severity === "blocker" && !each.conditional);
+  if (refusals.length > 0 || isBlocked) return 1;
   return hops.length === 0 ? 0 : 2;
 }

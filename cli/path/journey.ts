@@ -8,6 +8,7 @@ import { findVersionMistake } from "../../provider/inputs/requested-versions";
 import { parseVersion } from "../../provider/model/version";
 import type { Paint } from "../command-line/terminal";
 import type { Failure } from "../command-line/command";
+import { describeAdvisory, type PathAdvisory } from "./path-advisories";
 import { counted } from "../../provider/model/texts";
 
 /** The way from one pair of versions to another, for a cluster of some size. */
@@ -19,15 +20,21 @@ export interface Journey {
   readonly hops: readonly Hop[];
   readonly hazards: readonly Hazard[];
   readonly refusals: readonly Refusal[];
+  readonly advisories: readonly PathAdvisory[];
 }
 
 export function journeyOf(
   planned: Planned,
-  { from, to, size }: Pick<Journey, "from" | "to" | "size">,
+  {
+    from,
+    to,
+    size,
+    advisories = [],
+  }: Pick<Journey, "from" | "to" | "size"> & Partial<Pick<Journey, "advisories">>,
 ): Journey {
   const { hops, hazards } = planned.plan;
   const refusals = planned.kind === "refused" ? planned.refusals : [];
-  return { from, to, size, hops, hazards, refusals };
+  return { from, to, size, hops, hazards, refusals, advisories };
 }
 
 /** What the cluster runs after each hop. */
@@ -40,9 +47,9 @@ export function pairsAfter({ from, hops }: Pick<Journey, "from" | "hops">): read
   return pairs;
 }
 
-/** The way for people: from where to where, each hop with its reason and hazards, and the sum. */
+/** The way for people: from where to where, each hop with its reason, hazards and advisories, and the sum. */
 export function describeJourney(journey: Journey, paint: Paint): string {
-  const { from, to, size, hops, refusals } = journey;
+  const { from, to, size, hops, refusals, advisories } = journey;
   if (hops.length === 0) return refusals.length > 0 ? "" : nothing(journey, paint);
   const width = String(hops.length).length;
   const lines = [
@@ -51,9 +58,18 @@ export function describeJourney(journey: Journey, paint: Paint): string {
     ),
     `on ${describeSize(size)}`,
     "",
-    ...hops.flatMap((hop, index) => describeHop(hop, String(index + 1).padStart(width), paint)),
+    ...hops.flatMap((hop, index) => [
+      ...describeHop(hop, String(index + 1).padStart(width), paint),
+      ...advisories
+        .filter((advisory) => advisory.hop === index + 1)
+        .flatMap((advisory) => describeAdvisory(advisory, paint))
+        .map((line) => `${" ".repeat(width + 2)}${line}`),
+    ]),
     "",
     describeSummary(hops, { durations: defaultDurations, workersAtOnce: 1 }),
+    ...(advisories.some(({ conditional }) => conditional)
+      ? ["To see which advisories apply to your cluster: npx pulumi-talos-upgrade plan"]
+      : []),
   ];
   return `${lines.join("\n")}\n`;
 }
@@ -89,6 +105,7 @@ export interface JourneyAsJson {
   readonly hops: readonly (VersionPair & { readonly reason: string })[];
   readonly hazards: readonly string[];
   readonly refusals: readonly RefusalAsJson[];
+  readonly advisories: readonly PathAdvisory[];
 }
 
 export interface RefusalAsJson {
@@ -99,7 +116,7 @@ export interface RefusalAsJson {
 }
 
 export function journeyAsJson(journey: Journey): JourneyAsJson {
-  const { from, hops, hazards, refusals } = journey;
+  const { from, hops, hazards, refusals, advisories } = journey;
   const pairs = pairsAfter(journey);
   return {
     hops: [
@@ -112,12 +129,13 @@ export function journeyAsJson(journey: Journey): JourneyAsJson {
       message,
       nearest: nearest ?? null,
     })),
+    advisories,
   };
 }
 
 /** A command line that is wrong gives the same shape, without a way. */
 export function pathFailureAsJson({ code, message }: Failure): JourneyAsJson {
-  return { hops: [], hazards: [], refusals: [{ code, message, nearest: null }] };
+  return { hops: [], hazards: [], refusals: [{ code, message, nearest: null }], advisories: [] };
 }
 
 /** A pair, or everything that is wrong with its text. */
@@ -131,7 +149,7 @@ type ReadPair =
  */
 type PairFlag = "--from" | "--to";
 
-const examples = { "--from": "1.9.5/1.30.4", "--to": "1.13.0/1.36.1" } as const;
+const examples = { "--from": "1.9.5/1.30.4", "--to": "1.13.14/1.36.8" } as const;
 
 /** Reads `1.9.5/1.30.4`: Talos, then Kubernetes, each with or without `v`. */
 export function readPair(flag: PairFlag, text: string | undefined): ReadPair {

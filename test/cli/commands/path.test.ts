@@ -31,6 +31,46 @@ describe("path", () => {
     rmSync(folder, { recursive: true });
   });
 
+  it("lists each advisory under its hop, and marks those that depend on the cluster", async () => {
+    const line = "--from 1.13.9/1.35.1 --to 1.14.1/1.36.1 --allow etcd-minor-crossing";
+    const { advisories, exitCode } = await askForJson(line);
+    const found = advisories.map((each) => `${each.hop} ${each.code} ${String(each.conditional)}`);
+    assert.equal(exitCode, 2);
+    assert.ok(found.includes("2 etcd-flag-denied true"), found.join());
+    assert.ok(found.includes("2 etcd-metrics-port-moved false"), found.join());
+    const { stdout } = await ask(line);
+    assert.match(stdout, /^2\. Talos[^]*^ {3}may apply: blocker etcd-flag-denied$/m);
+    assert.match(stdout, /^ {3}note etcd-metrics-port-moved$/m);
+    for (const { source } of advisories) assert.ok(stdout.includes(source), source);
+  });
+
+  it("warns of Talos 1.13.3", async () => {
+    const { advisories } = await askForJson("--from 1.13.0/1.35.1 --to 1.13.3/1.35.1");
+    assert.deepEqual(
+      advisories.map(({ code }) => code),
+      ["scheduler-config-integer"],
+    );
+  });
+
+  it("exits with 1 for a blocker that applies to every cluster, unless its hazard is allowed", async () => {
+    const texts = { message: "It hangs.", remedy: "Restart it.", source: "https://example.org/1" };
+    const advisory = {
+      code: "hangs",
+      to: "*",
+      severity: "blocker",
+      hazard: "manual-step",
+      ...texts,
+    };
+    writeFileSync(join(folder, "blocker.json"), JSON.stringify({ advisories: [advisory] }));
+    const line = "--from 1.11.6/1.34.1 --to 1.13.0/1.34.1 --matrix blocker.json";
+    const blocked = await askForJson(line);
+    assert.equal(blocked.exitCode, 1);
+    assert.deepEqual(blocked.advisories, [
+      { code: "hangs", severity: "blocker", hop: 1, conditional: false, ...texts },
+    ]);
+    assert.equal((await askForJson(`${line} --allow manual-step`)).exitCode, 2);
+  });
+
   it("shows the way for people and ends with 2", async () => {
     assert.deepEqual(await ask("--from 1.12.0/v1.34.1 --to v1.13.0/1.35.1 --nodes 3+2"), {
       exitCode: 2,

@@ -43,4 +43,5 @@ export const journey: Journey = {
   hops: [kubernetes, talos],
   hazards: ["control-plane-downtime"],
   refusals: [],
+  advisories: [],
 };

@@ -13,6 +13,7 @@ import {
   readSize,
 } from "../../../cli/path/journey";
 import { colouredPaint, plainPaint } from "../command-line/paint";
+import { bundledPatch, newestPair } from "../../builders/releases";
 import { journey, refusal } from "./example-journey";
 
 const { from, to, size, hops, hazards } = journey;
@@ -108,6 +109,7 @@ describe("journeyAsJson", () => {
       ],
       hazards: ["control-plane-downtime"],
       refusals: [],
+      advisories: [],
     });
   });
 
@@ -127,6 +129,7 @@ describe("pathFailureAsJson", () => {
       hops: [],
       hazards: [],
       refusals: [{ code: "COMMAND_LINE_WRONG", message: "It is wrong.", nearest: null }],
+      advisories: [],
     });
   });
 });
@@ -170,21 +173,21 @@ describe("readPair", () => {
     ]);
     for (const text of ["1.13.0", "1.13.0/", "/1.36.1", "1.13.0/1.36.1/3", "/"]) {
       assert.deepEqual(reasonsOf("--to", text), [
-        `--to "${text}" is not a pair of versions: write Talos/Kubernetes, such as --to 1.13.0/1.36.1`,
+        `--to "${text}" is not a pair of versions: write Talos/Kubernetes, such as --to 1.13.14/1.36.8`,
       ]);
     }
   });
 
   it("tells of both versions at once", () => {
     assert.deepEqual(reasonsOf("--from", "1.9/latest"), [
-      '--from Talos "1.9" names a minor release line, not a version: write a full version such as "1.9.0"',
-      '--from Kubernetes "latest" changes its meaning over time: write a full version such as "1.35.1"',
+      `--from Talos "1.9" names a minor release line, not a version: write a full version such as "${bundledPatch("talos", "1.9")}"`,
+      `--from Kubernetes "latest" changes its meaning over time: write a full version such as "${newestPair.kubernetes}"`,
     ]);
   });
 
   it("holds a request to what a stack's request is held to", () => {
     assert.deepEqual(reasonsOf("--to", "1.14.0-rc.1/1.36.1+k3s1"), [
-      '--to Talos "1.14.0-rc.1" is a pre-release, and later releases do not promise an upgrade from it: write a released version such as "1.13.0"',
+      `--to Talos "1.14.0-rc.1" is a pre-release, and later releases do not promise an upgrade from it: write a released version such as "${bundledPatch("talos", "1.14")}"`,
       '--to Kubernetes "1.36.1+k3s1" has a build suffix, which no published release has: write "1.36.1"',
     ]);
   });
