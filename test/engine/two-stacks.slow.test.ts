@@ -4,6 +4,7 @@ import { readdirSync, readFileSync } from "node:fs";
 import { delimiter, join } from "node:path";
 import { parseManifest } from "../../backup/manifest";
 import type { LastUpgrade, UpgradeReport } from "../../provider/model/state";
+import { armFault } from "../../sandbox/world/faults";
 import { findPulumi } from "../../tools/find-tools";
 import { projectRoot } from "../../tools/project-root";
 import { runProgram } from "../cli/run-program";
@@ -51,12 +52,17 @@ describe("engine: two stacks share a backup directory and run at the same time",
   });
 
   it("reports each stack's own upgrade", async () => {
+    const fault = { kind: "node-stays-down", node: "demo-worker-1" } as const;
+    const letBoot = armFault(stageOf("prod").sandbox.world, fault);
     const [prod, test] = [up("prod"), up("test")];
+    const stopping = prod.said(/Stopping: /);
     await whenLogged(
       stageOf("prod"),
       ({ node, action }) => node === "demo-worker-1" && action === "down",
     );
     prod.signal("SIGINT");
+    await stopping;
+    letBoot();
     fail(await prod.ended);
     succeed(await test.ended);
     const reports = [await report("prod"), await report("test")];
