@@ -19,8 +19,27 @@ export interface TalosctlRequest {
   readonly target: Version | undefined;
   /** Talos versions of the cluster's nodes. */
   readonly running: readonly Version[];
+  /** Minors whose early clients must not be used; none by default. */
+  readonly defective?: readonly DefectiveClients[];
   /** What `readVersionsAhead` has read for this look; by default nothing. */
   readonly ahead?: Promise<VersionsAhead> | undefined;
+}
+
+export interface DefectiveClients {
+  /** The first good client of its minor. */
+  readonly fixedIn: Version;
+  /** The patch to download instead of an older one. */
+  readonly replacement: Version;
+}
+
+/** The defect of a client version, if it has one. */
+export function defectOf(
+  version: Version,
+  { defective = [] }: Pick<TalosctlRequest, "defective">,
+): DefectiveClients | undefined {
+  return defective.find(
+    ({ fixedIn }) => minorOf(fixedIn) === minorOf(version) && isOlder(version, fixedIn),
+  );
 }
 
 /** Versions of programs, by their paths. */
@@ -66,6 +85,7 @@ export async function findTalosctl(
   const { found, unusable } = await readAll(programs, versionOf);
   const fitting = found
     .filter(({ version }) => wanted === undefined || fits(version, wanted))
+    .filter(({ version }) => defectOf(version, request) === undefined)
     .toSorted((a, b) => preference(a.version, b.version, exact));
   for (const each of fitting) {
     if (await isAsNamed(each, versionOf)) {
@@ -73,7 +93,7 @@ export async function findTalosctl(
     }
     unusable.push(each.path);
   }
-  throw notFound({ places, wanted, found, unusable });
+  throw notFound({ request, places, wanted, found, unusable });
 }
 
 /**
@@ -198,15 +218,20 @@ function versionReader(
 }
 
 function notFound(search: {
+  readonly request: TalosctlRequest;
   readonly places: TalosctlPlaces;
   readonly wanted: Version | undefined;
   readonly found: readonly FoundTalosctl[];
   readonly unusable: readonly string[];
 }): UpgradeError {
-  const { places, wanted, unusable } = search;
+  const { request, places, wanted, unusable } = search;
   const usable = search.found.filter(({ path }) => !unusable.includes(path));
   const seen = [
-    ...usable.map(({ path, version }) => `${path} (${version})`),
+    ...usable.map(({ path, version }) =>
+      defectOf(version, request) === undefined
+        ? `${path} (${version})`
+        : `${path} (${version}, whose upgrade-k8s is defective)`,
+    ),
     ...unusable.map((path) => `${path} (not usable)`),
   ];
   const values = {
@@ -216,8 +241,13 @@ function notFound(search: {
         : `PULUMI_TALOS_UPGRADE_TALOSCTL=${places.explicit}`,
     seen: seen.length === 0 ? "nothing" : seen.join(", "),
     wanted: wanted === undefined ? "any version" : `${minorOf(wanted)} or newer`,
-    download: wanted === undefined ? "a talosctl" : `talosctl v${wanted}`,
+    download:
+      wanted === undefined
+        ? "a talosctl"
+        : `talosctl v${defectOf(wanted, request)?.replacement ?? wanted}`,
   };
-  const isOld = wanted !== undefined && usable.some(({ version }) => isOlder(version, wanted));
+  const isOld =
+    wanted !== undefined &&
+    usable.some(({ version }) => isOlder(version, wanted) || defectOf(version, request));
   return new UpgradeError(isOld ? "TALOSCTL_TOO_OLD" : "TALOSCTL_MISSING", { values });
 }

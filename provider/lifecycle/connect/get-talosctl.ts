@@ -7,6 +7,7 @@ import { withFileError } from "../../ports/file-error";
 import { downloadChecked } from "../../system/download";
 import { halfWrittenPath, removeAbandonedHalves } from "../../system/files";
 import {
+  defectOf,
   findTalosctl,
   namesOfTalosctl,
   type FoundTalosctl,
@@ -31,7 +32,8 @@ export async function getTalosctl(
   try {
     return await findTalosctl(request, places);
   } catch (error) {
-    const version = versionToDownload(request);
+    const wanted = versionToDownload(request);
+    const version = wanted && (defectOf(wanted, request)?.replacement ?? wanted);
     const { explicit, releases } = places;
     const mayDownload = explicit === undefined && releases !== undefined && version !== undefined;
     if (!mayDownload || !isLacking(error)) throw error;

@@ -1,10 +1,12 @@
 import type { Request } from "../../model/request";
-import { talosVersionsOf } from "../../model/snapshot";
+import { type ClusterSnapshot, kubernetesVersionsOf, talosVersionsOf } from "../../model/snapshot";
+import { isOlder } from "../../model/version";
 import type { Clock, Files, Talosctl } from "../../ports";
 import { printLine } from "../../system/engine-log";
 import type { Environment } from "../../system/environment";
 import { withScratchFolder } from "../../system/scratch-folder";
-import type { TalosctlPlaces, VersionsAhead } from "../../talosctl/find-talosctl";
+import type { DefectiveClients, TalosctlPlaces, VersionsAhead } from "../../talosctl/find-talosctl";
+import { readMatrix } from "./matrix-file";
 import { readTalosconfig } from "./read-access";
 
 interface LendingPorts {
@@ -15,8 +17,10 @@ interface LendingPorts {
 
 /** For what a talosctl is lent. */
 export interface TalosctlLoan {
-  readonly request: Pick<Request, "talosVersion" | "talosconfig" | "context">;
-  readonly snapshot: Parameters<typeof talosVersionsOf>[0];
+  readonly request: Pick<Request, "talosVersion" | "talosconfig" | "context"> &
+    Partial<Pick<Request, "kubernetesVersion" | "supportMatrix">>;
+  /** A backup knows only the Talos versions. */
+  readonly snapshot: ClusterSnapshot | Parameters<typeof talosVersionsOf>[0];
   /** What `prepareTalosctl` has read for this look. */
   readonly ahead?: Promise<VersionsAhead> | undefined;
 }
@@ -37,7 +41,12 @@ export async function withTalosctl<T>(
   const { talosctl } = await import("../../talosctl/talosctl.js");
   const environment = ports.environment();
   const found = await getTalosctl(
-    { target: request.talosVersion, running: talosVersionsOf(snapshot), ahead },
+    {
+      target: request.talosVersion,
+      running: talosVersionsOf(snapshot),
+      ahead,
+      defective: await defectiveClients(loan, ports),
+    },
     placesIn(environment),
     printLine,
   );
@@ -61,6 +70,22 @@ export async function withTalosctl<T>(
         },
       }),
     ),
+  );
+}
+
+/** The known defects are in `upgrade-k8s`, so any client will do while Kubernetes stays. */
+async function defectiveClients(
+  { request, snapshot }: TalosctlLoan,
+  { files }: Pick<LendingPorts, "files">,
+): Promise<readonly DefectiveClients[]> {
+  const { kubernetesVersion: target, supportMatrix } = request;
+  if (target === undefined || !("kubeProxy" in snapshot)) return [];
+  if (kubernetesVersionsOf(snapshot).every((version) => version === target)) return [];
+  const { talos } = await readMatrix(supportMatrix, files);
+  return talos.flatMap(({ oldestTalosctl: fixedIn, latest }) =>
+    fixedIn === undefined
+      ? []
+      : { fixedIn, replacement: isOlder(latest, fixedIn) ? fixedIn : latest },
   );
 }
 

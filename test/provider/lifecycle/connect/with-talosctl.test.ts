@@ -1,10 +1,26 @@
 import assert from "node:assert/strict";
-import { existsSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { freshTalosctl, withTalosctl } from "../../../../provider/lifecycle/connect/with-talosctl";
 import { systemClock } from "../../../../provider/system/clock";
 import { systemFiles } from "../../../../provider/system/files";
+import type { UpgradeError } from "../../../../provider/errors/upgrade-error";
+import { namesOfTalosctl } from "../../../../provider/talosctl/find-talosctl";
+import {
+  answerFile,
+  checksumLine,
+  startReleaseServer,
+} from "../../../tools/fixtures/release-server";
+import { bundledPatch } from "../../../builders/releases";
 import { buildRequest } from "../../../builders/request-builder";
 import { buildSnapshot } from "../../../builders/snapshot-builder";
 import { simulate } from "../../../simulation/simulate";
@@ -69,6 +85,51 @@ describe("withTalosctl", () => {
     await assert.rejects(work, /the work failed/);
     assert.notEqual(path, "");
     assert.equal(existsSync(dirname(path)), false);
+  });
+
+  describe("with talosctl 1.14.0, whose upgrade-k8s can time out", () => {
+    const scriptOf = (version: string) => `#!/bin/sh\necho "Talos v${version}"\n`;
+    const newest = bundledPatch("talos", "1.14");
+
+    /** The version that is lent for an upgrade to Talos 1.14.0, or the error code. */
+    async function lent(kubernetesVersion: string, others: { onPath?: string; released?: string }) {
+      const root = mkdtempSync(join(folder, "clients-"));
+      const searchPath = ["1.14.0", others.onPath ?? []].flat().map((version) => {
+        mkdirSync(join(root, version));
+        writeFileSync(join(root, version, "talosctl"), scriptOf(version), { mode: 0o755 });
+        return join(root, version);
+      });
+      const { released = "0.0.0" } = others;
+      const name = namesOfTalosctl(process).released;
+      const server = await startReleaseServer({
+        [`/v${released}/sha256sum.txt`]: answerFile(checksumLine(scriptOf(released), name)),
+        [`/v${released}/${name}`]: answerFile(scriptOf(released)),
+      });
+      const request = buildRequest({
+        ...{ talosVersion: "1.14.0", kubernetesVersion },
+        talosconfig: { kind: "content", content: talosconfig },
+      });
+      const snapshot = buildSnapshot({ talosVersion: "1.13.0", kubernetesVersion: "1.35.1" });
+      const environment = () => ({
+        ...{ talosctl: undefined, etcd: undefined, etcdutl: undefined, searchPath },
+        ...{ talosReleases: server.address, cacheFolder: join(root, "cache"), variables: {} },
+      });
+      const ports = { clock: systemClock, files: systemFiles, environment };
+      return withTalosctl({ request, snapshot }, (talosctl) => talosctl.version(), ports)
+        .catch((error: unknown) => (error as UpgradeError).code)
+        .finally(() => server.close());
+    }
+
+    for (const [title, kubernetesVersion, others, expected] of [
+      ["prefers a later patch", "1.36.0", { onPath: "1.14.9" }, "1.14.9"],
+      ["downloads the newest patch", "1.36.0", { released: newest }, newest],
+      ["refuses if there is no other", "1.36.0", {}, "TALOSCTL_TOO_OLD"],
+      ["uses it if Kubernetes stays", "1.35.1", {}, "1.14.0"],
+    ] as const) {
+      it(title, async () => {
+        assert.equal(await lent(kubernetesVersion, others), expected);
+      });
+    }
   });
 
   it("does not begin the work without a talosctl", async () => {
