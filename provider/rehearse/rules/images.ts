@@ -7,7 +7,8 @@ import {
   parseImageReference,
 } from "../../model/images";
 import type { Node } from "../../model/node";
-import { isAtLeastMinor } from "../../model/version";
+import { talosVersionsOf } from "../../model/snapshot";
+import { isAtLeastMinor, type Version } from "../../model/version";
 import { type Facts, kubernetesMoves, nodeMoves, rebootedNodes } from "../facts";
 import { groupBy, listed } from "../../model/texts";
 
@@ -15,12 +16,16 @@ import { groupBy, listed } from "../../model/texts";
  * What `upgrade-k8s` would not keep of the images that machine configurations name. It writes one repository
  * for all nodes, and a tag that is the version alone (v1.9 to v1.14 pkg/cluster/kubernetes/talos_managed.go).
  */
-export function overriddenImages({ plan, snapshot }: Facts): readonly Finding[] {
+export function overriddenImages({ plan, snapshot, request }: Facts): readonly Finding[] {
   if (kubernetesMoves(plan).length === 0) return [];
   const { nodes } = snapshot;
+  // talosctl keeps -fat and -slim from 1.9.6 on (pkg/cluster/kubernetes/kubelet.go). Any patch of a minor may be used.
+  const isKubeletSuffixKept = [...talosVersionsOf(snapshot), request.talosVersion].some(
+    (version) => version !== undefined && isAtLeastMinor(version, 10),
+  );
   const sources = groupBy(imageSources(nodes), ({ component }) => component);
   return [
-    ...droppedTags(nodes),
+    ...droppedTags(nodes, isKubeletSuffixKept),
     ...[...sources].flatMap(([component, its]) =>
       its.length > 1 ? [differingSources(component, its)] : [],
     ),
@@ -43,19 +48,23 @@ function differingSources(component: string, sources: readonly ImageSource[]): F
  * A digest names the image of one version, and the end of a tag, as in `v1.34.1-fat`, another image than the
  * version alone.
  */
-function droppedTags(nodes: readonly Node[]): readonly Finding[] {
-  const having = (isDropped: (image: ImageReference) => boolean): string[] =>
+function droppedTags(nodes: readonly Node[], isKubeletSuffixKept: boolean): readonly Finding[] {
+  const having = (isDropped: (image: ImageReference, component: string) => boolean): string[] =>
     nodes
       .filter(({ configuration }) =>
-        Object.values(configuration?.images ?? {}).some((image) => {
+        Object.entries(configuration?.images ?? {}).some(([component, image]) => {
           const parsed = parseImageReference(image);
-          return parsed !== undefined && isDropped(parsed);
+          return parsed !== undefined && isDropped(parsed, component);
         }),
       )
       .map(({ name }) => name)
       .toSorted();
   const pinned = having(({ digest }) => digest !== undefined);
-  const marked = having(({ tag = "" }) => /^v[\d.]+-(?!(?:alpha|beta|rc)\.\d+$)/.test(tag));
+  const marked = having(({ tag = "" }, component) => {
+    const isKept = isKubeletSuffixKept && component === "kubelet";
+    const rest = isKept ? tag.replace(/-(?:fat|slim)$/, "") : tag;
+    return /^v[\d.]+-(?!(?:alpha|beta|rc)\.\d+$)/.test(rest);
+  });
   return [
     ...(pinned.length === 0 ? [] : [droppedDigest(pinned)]),
     ...(marked.length === 0 ? [] : [droppedSuffix(marked)]),
@@ -77,9 +86,9 @@ function droppedSuffix(names: readonly string[]): Finding {
     code: "kubernetes-tag-dropped",
     severity: "warning",
     node: names.length === 1 ? names[0] : undefined,
-    message: `The machine configuration of ${listed(names)} names a special image of Kubernetes, such as kubelet:v1.34.1-fat. upgrade-k8s writes the plain one of the new version, without what the special one brings.`,
+    message: `The machine configuration of ${listed(names)} names a Kubernetes image whose tag has a suffix. upgrade-k8s replaces it with the standard image of the new version.`,
     remedy:
-      "Bring that by a system extension, such as siderolabs/iscsi-tools, or name the special image again after the upgrade.",
+      "Provide what that image adds through a system extension, such as siderolabs/iscsi-tools, or set the image again after the upgrade.",
   };
 }
 
@@ -146,12 +155,13 @@ function mebibytes(bytes: number): number {
 export function otherPlatform({ snapshot, plan, request }: Facts): readonly Finding[] {
   if (request.installerImage === undefined) return [];
   const moves = nodeMoves(plan).filter(({ to }) => isAtLeastMinor(to, 10));
-  // GRUB is told the platform that runs, unless it takes the image's arguments (cmd/installer/pkg/install/install.go).
-  const nodes = snapshot.nodes.filter(
-    ({ bootedWithUki, install }) => bootedWithUki || install.grubUseUkiCmdline,
-  );
-  return nodes.flatMap(({ name, platform }) => {
-    const image = moves.find(({ node }) => node === name)?.image;
+  return snapshot.nodes.flatMap(({ name, platform, bootedWithUki, install }) => {
+    // GRUB keeps the running platform, unless it takes the image's arguments (cmd/installer/cmd/installer/install.go).
+    const takesImageArguments = (to: Version): boolean =>
+      bootedWithUki ||
+      install.grubUseUkiCmdline ||
+      (install.impliesUkiCmdline === true && isAtLeastMinor(to, 14));
+    const image = moves.find(({ node, to }) => node === name && takesImageArguments(to))?.image;
     const reference = parseImageReference(image ?? "");
     const built = reference && installerNameIn(reference);
     if (built === undefined) return [];

@@ -41,8 +41,14 @@ describe("rule overridden-images", () => {
     [{ kubelet: "ghcr.io/siderolabs/kubelet:v1.35.0-rc.1" }, []],
     [{ kubelet: "ghcr.io/talos-systems/kubelet:v1.34.1" }, []],
     [{ "kube-apiserver": "k8s.gcr.io/kube-apiserver:v1.34.1" }, []],
+    [{ kubelet: "ghcr.io/siderolabs/kubelet:v1.34.1-fat" }, []],
+    [{ kubelet: "ghcr.io/siderolabs/kubelet:v1.35.0-rc.1-slim" }, []],
     [
-      { kubelet: "ghcr.io/siderolabs/kubelet:v1.34.1-fat" },
+      { kubelet: "ghcr.io/siderolabs/kubelet:v1.34.1-fips" },
+      [["kubernetes-tag-dropped", "warning"]],
+    ],
+    [
+      { "kube-proxy": "registry.k8s.io/kube-proxy:v1.34.1-slim" },
       [["kubernetes-tag-dropped", "warning"]],
     ],
     [
@@ -58,6 +64,21 @@ describe("rule overridden-images", () => {
       );
     });
   }
+
+  it("warns of the kubelet's -fat if the talosctl may be older than 1.9.6", () => {
+    const facts = withImages(() => ({ kubelet: "ghcr.io/siderolabs/kubelet:v1.31.1-fat" }));
+    const nodes = facts.snapshot.nodes.map((node) => ({ ...node, talosVersion: "1.9.4" }));
+    const request = buildRequest({ talosVersion: "1.9.5" });
+    const findings = overriddenImages({
+      ...facts,
+      request,
+      snapshot: { ...facts.snapshot, nodes },
+    });
+    assert.deepEqual(
+      findings.map(({ code }) => code),
+      ["kubernetes-tag-dropped"],
+    );
+  });
 
   it("has nothing against a registry of one's own that all nodes name", () => {
     assert.deepEqual(
@@ -165,6 +186,33 @@ describe("rule other-platform", () => {
     assert.deepEqual(found(`factory.talos.dev/installer/${schematic}`), []);
     assert.deepEqual(found("registry.local:5000/talos/our-installer"), []);
   });
+
+  for (const [settings, to, count] of [
+    [{}, "1.14.1", 0],
+    [{ grubUseUkiCmdline: true }, "1.13.0", 1],
+    [{ impliesUkiCmdline: true }, "1.13.0", 0],
+    [{ impliesUkiCmdline: true }, "1.14.1", 1],
+  ] as const) {
+    it(`warns ${count} times of a cloud node with GRUB and ${JSON.stringify(settings)} that goes to ${to}`, () => {
+      const install = {
+        image: undefined,
+        extraKernelArgs: [],
+        grubUseUkiCmdline: false,
+        ...settings,
+      };
+      const cloud = { platform: "hcloud", bootedWithUki: false, install };
+      const facts = buildFacts({ snapshot: withNode(buildSnapshot(), "demo-worker-1", cloud) });
+      const installerImage = `factory.talos.dev/metal-installer/${schematic}`;
+      const changes = facts.plan.changes.map((change) =>
+        "image" in change ? { ...change, to, image: `${installerImage}:v${to}` } : change,
+      );
+      const request = buildRequest({ installerImage });
+      assert.equal(
+        otherPlatform({ ...facts, request, plan: { ...facts.plan, changes } }).length,
+        count,
+      );
+    });
+  }
 
   it("says nothing where each node keeps its own", () => {
     const { plan } = buildFacts();
