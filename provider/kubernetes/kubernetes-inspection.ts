@@ -2,6 +2,7 @@ import type { Fields } from "../model/fields";
 import type {
   ApiCall,
   DeprecatedCalls,
+  FeatureStage,
   KubernetesInspection,
   ObjectReference,
 } from "../ports/inspection";
@@ -45,6 +46,8 @@ export function kubernetesInspection(
     nodeLeases: () => list({ call: "list node leases", path: leases, make: leaseFacts }),
     deprecatedCalls: () =>
       read("read metrics", async ({ getText }) => deprecatedCalls(await getText("/metrics"))),
+    featureStages: () =>
+      read("read metrics", async ({ getText }) => featureStages(await getText("/metrics"))),
     customResources: () =>
       list({
         call: "list custom resource definitions",
@@ -189,10 +192,22 @@ export function deprecatedCalls(metrics: string): DeprecatedCalls[] {
   return [...new Map(calls.map((call) => [JSON.stringify(call), call])).values()];
 }
 
+/** The gauge `kubernetes_feature_enabled` has every gate that kube-apiserver knows. An empty stage means GA. */
+export function featureStages(metrics: string): FeatureStage[] {
+  return metrics
+    .split("\n")
+    .filter((line) => line.startsWith("kubernetes_feature_enabled{"))
+    .map(labelsOf)
+    .map((labels) => ({ name: labels.get("name") ?? "", stage: labels.get("stage") || "GA" }));
+}
+
+function labelsOf(line: string): ReadonlyMap<string, string> {
+  const pairs = line.matchAll(/\b(\w+)="((?:[^"\\]|\\.)*)"/g);
+  return new Map([...pairs].map(([, name = "", value = ""]) => [name, value]));
+}
+
 function callOf(line: string): DeprecatedCalls {
-  const labels = new Map<string, string>();
-  for (const [, name = "", value = ""] of line.matchAll(/\b(\w+)="((?:[^"\\]|\\.)*)"/g))
-    labels.set(name, value);
+  const labels = labelsOf(line);
   const group = labels.get("group") ?? "";
   const version = labels.get("version") ?? "";
   return {

@@ -100,6 +100,13 @@ export interface DeprecatedCalls {
   readonly removedIn: string;
 }
 
+/** A feature gate that the running kube-apiserver knows. */
+export interface FeatureStage {
+  readonly name: string;
+  /** `ALPHA`, `BETA`, `GA` or `DEPRECATED`. */
+  readonly stage: string;
+}
+
 /** A call of the Kubernetes API as its authorization sees it. */
 export interface ApiCall {
   readonly verb: string;
@@ -130,6 +137,7 @@ export interface KubernetesInspection {
   /** When each node's kubelet renewed its lease, by the node's own clock, in milliseconds since 1970. */
   nodeLeases(): Promise<readonly { readonly node: string; readonly renewedAt: number }[]>;
   deprecatedCalls(): Promise<readonly DeprecatedCalls[]>;
+  featureStages(): Promise<readonly FeatureStage[]>;
   /** Names of the CustomResourceDefinitions, such as `talosupgrades.tuppr.home-operations.com`. */
   customResources(): Promise<readonly string[]>;
   /** Whether the user of our kubeconfig may do this. */

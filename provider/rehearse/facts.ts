@@ -18,6 +18,7 @@ import {
   type AccessFacts,
   type ApiCall,
   type DeprecatedCalls,
+  type FeatureStage,
   type KubernetesInspection,
   type ManifestFacts,
   mustLeave,
@@ -32,6 +33,7 @@ import { isSelected } from "../model/kubernetes-objects";
 import type { Node } from "../model/node";
 import { groupBy, nameOf } from "../model/texts";
 import { isAtLeastMinor } from "../model/version";
+import { minorNumber } from "../releases/matrix";
 
 /** A read that failed: what it was for stays unknown. */
 export interface Unread {
@@ -95,6 +97,8 @@ export interface Facts {
   readonly webhooks?: readonly FailClosedWebhook[] | undefined;
   readonly leases: LeaseFacts | undefined;
   readonly deprecatedCalls: readonly DeprecatedCalls[] | undefined;
+  /** Read only if the plan reaches one of `minorsWithUnknownGates`. */
+  readonly featureStages?: readonly FeatureStage[] | undefined;
   readonly customResources: readonly string[] | undefined;
   /** Partitions by node name. */
   readonly volumes: ReadonlyMap<string, readonly VolumeFacts[]>;
@@ -209,6 +213,15 @@ export function reachesKubernetesMinor(plan: Plan, minor: number): boolean {
   return kubernetesMoves(plan).some(
     ({ from, to }) => !isAtLeastMinor(from, minor) && isAtLeastMinor(to, minor),
   );
+}
+
+/** The Kubernetes minors that the plan enters, and whose removed feature gates the release data does not list. */
+export function minorsWithUnknownGates(plan: Plan, matrix: SupportMatrix): readonly string[] {
+  return matrix.kubernetes
+    .filter(
+      (entry) => !entry.removedFeatureGates && reachesKubernetesMinor(plan, minorNumber(entry)),
+    )
+    .map(({ minor }) => minor);
 }
 
 /** What a rehearsal asks of the world. It only reads. */

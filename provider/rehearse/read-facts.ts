@@ -14,6 +14,7 @@ import {
   type Facts,
   isSingleNode,
   kubernetesMoves,
+  minorsWithUnknownGates,
   type LeaseFacts,
   rebootedNodes,
   type RehearsalInput,
@@ -32,6 +33,11 @@ export async function readFacts(input: RehearsalInput): Promise<Facts> {
   const unread: Unread[] = [];
   const attempt = attemptsNotedIn(unread);
   const webhooks = readWebhooks(input, attempt);
+  const { matrix = builtInMatrix } = input;
+  const featureStages =
+    minorsWithUnknownGates(plan, matrix).length === 0
+      ? undefined
+      : attempt({ what: "the feature gates", read: () => ports.kubernetes.featureStages() });
   // The calls for every node come last: what stands before them is waited for longest.
   const [rejected, manifests, cluster, denied, unreachedByTalosctl, volumes, staged, access] =
     await Promise.all([
@@ -49,7 +55,8 @@ export async function readFacts(input: RehearsalInput): Promise<Facts> {
     snapshot,
     plan,
     request,
-    matrix: input.matrix ?? builtInMatrix,
+    matrix,
+    featureStages: await featureStages,
     estimatedMs: input.estimatedMs,
     kubeconfigExpiresAt: input.kubeconfigExpiresAt,
     ownPod: input.ownPod,

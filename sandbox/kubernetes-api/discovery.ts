@@ -125,8 +125,16 @@ export function callOf(
   };
 }
 
+/** One feature gate of each stage, as Kubernetes 1.35 has them. GA is the empty stage. */
+const featureStages = {
+  EventedPLEG: "ALPHA",
+  GracefulNodeShutdown: "BETA",
+  ImageMaximumGCAge: "",
+  KMSv1: "DEPRECATED",
+};
+
 /**
- * What kube-apiserver tells Prometheus, shortened to the deprecated APIs in use (Kubernetes:
+ * The metrics of kube-apiserver, shortened to a few feature gates and the deprecated APIs in use (Kubernetes:
  * staging/src/k8s.io/apiserver/pkg/endpoints/metrics/metrics.go).
  */
 export function metricsOf(world: World): string {
@@ -135,6 +143,10 @@ export function metricsOf(world: World): string {
     `# HELP ${name} [STABLE] Gauge of deprecated APIs that have been requested, broken out by API group, version, resource, subresource, and removed_release.`,
     `# TYPE ${name} gauge`,
     ...deprecatedApisOf(world).map((api) => `${name}{${labelsOf(api)}} 1`),
+    "# TYPE kubernetes_feature_enabled gauge",
+    ...Object.entries(featureStages).map(
+      ([gate, stage]) => `kubernetes_feature_enabled{name="${gate}",stage="${stage}"} 1`,
+    ),
     "# HELP process_open_fds Number of open file descriptors.",
     "# TYPE process_open_fds gauge",
     "process_open_fds 128",

@@ -208,6 +208,7 @@ export function portsOf(cluster: RehearsalCluster): RehearsalPorts {
       persistentVolumes: () => Promise.resolve(cluster.persistentVolumes),
       nodeLeases: () => Promise.resolve(cluster.renewals),
       deprecatedCalls: () => Promise.resolve(cluster.deprecatedCalls),
+      featureStages: () => Promise.resolve([]),
       customResources: () => Promise.resolve(cluster.customResources),
       permits: ({ verb, resource }) =>
         Promise.resolve(!cluster.denied.includes(`${verb} ${resource}`)),

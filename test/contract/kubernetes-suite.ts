@@ -46,6 +46,16 @@ export function kubernetesSuite(title: string, open: () => Promise<KubernetesUnd
     journalContract(cluster);
     customObjectsContract(cluster);
     objectContract(cluster);
+
+    it("reports the stage of each feature gate in its metrics", async () => {
+      const gates = await cluster().inspection.featureStages();
+      const stages = new Map(gates.map(({ name, stage }) => [name, stage]));
+      const names = ["EventedPLEG", "GracefulNodeShutdown", "ImageMaximumGCAge", "KMSv1"];
+      assert.deepEqual(
+        names.map((name) => stages.get(name)),
+        ["ALPHA", "BETA", "GA", "DEPRECATED"],
+      );
+    });
   });
 }
 

@@ -1,9 +1,11 @@
 import { request } from "node:https";
 import { kubernetesApi } from "../../provider/kubernetes/kubernetes-api";
+import { kubernetesInspection } from "../../provider/kubernetes/kubernetes-inspection";
 import { kubernetesJournals } from "../../provider/kubernetes/kubernetes-journals";
 import { kubernetesLeases } from "../../provider/kubernetes/kubernetes-leases";
 import { parseKubeconfig } from "../../provider/kubernetes/kubeconfig";
 import type { KubernetesApi } from "../../provider/ports";
+import type { KubernetesInspection } from "../../provider/ports/inspection";
 import type { Journals, Leases } from "../../provider/ports/leases";
 import { systemClock } from "../../provider/system/clock";
 
@@ -13,6 +15,7 @@ const patient = { clock: systemClock, callTimeoutMs: 120_000 };
 export function openAccess(kubeconfig: string) {
   return {
     api: kubernetesApi(kubeconfig, patient),
+    inspection: kubernetesInspection(kubeconfig, patient),
     leases: kubernetesLeases(kubeconfig, patient),
     journals: kubernetesJournals(kubeconfig, patient),
     ...rawRequests(kubeconfig),
@@ -23,6 +26,7 @@ export function openAccess(kubeconfig: string) {
 export interface KubernetesUnderTest {
   /** The provider's adapter on it. */
   readonly api: KubernetesApi;
+  readonly inspection: KubernetesInspection;
   readonly leases: Leases;
   readonly journals: Journals;
   /** Sends a request as an administrator and gives what came back, whatever it is. */

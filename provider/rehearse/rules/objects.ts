@@ -3,33 +3,22 @@ import type { Finding } from "../../model/plan";
 import { talosVersionsOf } from "../../model/snapshot";
 import { highestVersion, isAtLeastMinor, type Version } from "../../model/version";
 import type { DeprecatedCalls } from "../../ports/inspection";
+import { minorNumber } from "../../releases/matrix";
 import { drainedNodes, type Facts, kubernetesMoves, reachesKubernetesMinor } from "../facts";
 import { listed, nameOf } from "../../model/texts";
-
-/**
- * Resources of which no object may be left: `upgrade-k8s` lists them before the step to this minor and ends
- * where it finds one (go-kubernetes v0.2.41 kubernetes/upgrade/checks.go).
- */
-const refusedResources = [
-  { minor: 29, apiVersion: "networking.k8s.io/v1alpha1", resource: "clustercidrs" },
-  { minor: 32, apiVersion: "resource.k8s.io/v1alpha3", resource: "podschedulingcontexts" },
-  { minor: 37, apiVersion: "scheduling.k8s.io/v1alpha2", resource: "workloads" },
-  { minor: 37, apiVersion: "scheduling.k8s.io/v1alpha2", resource: "podgroups" },
-] as const;
 
 /**
  * API versions that are in use and that a Kubernetes of the plan no longer serves. The API server counts such
  * calls since its start (Kubernetes, Metrics reference: apiserver_requested_deprecated_apis).
  */
-export function removedApis({ deprecatedCalls, plan }: Facts): readonly Finding[] {
+export function removedApis({ deprecatedCalls, plan, matrix }: Facts): readonly Finding[] {
   const target = highestVersion(kubernetesMoves(plan).map(({ to }) => to));
   if (deprecatedCalls === undefined || target === undefined) return [];
   return deprecatedCalls.flatMap((calls) => {
-    const refused = refusedResources.find(
-      ({ apiVersion, resource, minor }) =>
-        apiVersion === calls.apiVersion &&
-        resource === calls.resource &&
-        reachesKubernetesMinor(plan, minor),
+    const refused = matrix.kubernetes.find(
+      (entry) =>
+        entry.refusedResources?.includes(`${calls.apiVersion} ${calls.resource}`) &&
+        reachesKubernetesMinor(plan, minorNumber(entry)),
     );
     if (refused !== undefined) return [refusedFinding(calls, refused.minor)];
     return isGoneIn(target, calls) ? [removedFinding(calls)] : [];
@@ -42,12 +31,12 @@ function isGoneIn(target: Version, { removedIn }: DeprecatedCalls): boolean {
   return minor !== undefined && isAtLeastMinor(target, Number(minor));
 }
 
-function refusedFinding({ apiVersion, resource }: DeprecatedCalls, minor: number): Finding {
+function refusedFinding({ apiVersion, resource }: DeprecatedCalls, minor: string): Finding {
   return {
     code: "removed-api-in-use",
     severity: "blocker",
     node: undefined,
-    message: `The cluster has ${resource} of ${apiVersion}. talosctl upgrade-k8s refuses Kubernetes 1.${minor} while one exists.`,
+    message: `The cluster has ${resource} of ${apiVersion}. talosctl upgrade-k8s refuses Kubernetes ${minor} while one exists.`,
     remedy: `Delete them all (list them with: kubectl get ${resource} -A). The count of calls restarts with kube-apiserver.`,
   };
 }

@@ -23,7 +23,7 @@ export function refusedSettings({ plan, snapshot, matrix }: Facts): readonly Fin
 }
 
 /** A worker has no static pods, and kube-proxy is as the control plane's configurations say. */
-function settingsOf({ role, configuration }: Node): readonly ComponentSettings[] {
+export function settingsOf({ role, configuration }: Node): readonly ComponentSettings[] {
   const settings = configuration?.settings ?? [];
   return role === "worker" ? settings.filter(({ component }) => component === "kubelet") : settings;
 }

@@ -92,6 +92,18 @@ describe("rule refused-settings", () => {
     );
   });
 
+  it("knows the feature gates that 1.38 removes", () => {
+    const facts = factsWith([{ ...nothing, component: "kubelet", featureGates: ["NodeSwap"] }]);
+    const changes = facts.plan.changes.map((change) =>
+      change.kind === "upgrade-kubernetes" ? { ...change, from: "1.37.4", to: "1.38.0" } : change,
+    );
+    const findings = refusedSettings({ ...facts, plan: { ...facts.plan, changes } });
+    assert.deepEqual(
+      findings.map(({ code }) => code),
+      ["setting-removed"],
+    );
+  });
+
   it("finds an admission plugin that goes on the way", () => {
     const facts = factsWith([
       { ...nothing, component: "kube-apiserver", admissionPlugins: ["SecurityContextDeny"] },
