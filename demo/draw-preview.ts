@@ -10,7 +10,7 @@ import { openSandbox, openStack } from "./tell-with-real-tools";
 const columns = 100;
 
 /** Keeps the lines with changes and totals. Ids, unchanged inputs and local paths stay out. */
-const told = /^(?:Previewing|Resources:|\s+(?:[~\]]|\+ \[\d|\d))/;
+const told = /^(?:Previewing|Resources:|\s+(?:[~\]]|\+ +(?:plan|\[\d)|\d))/;
 
 /** Draws docs/preview.svg from the real engine's preview of a pending upgrade. */
 async function drawPreview(): Promise<void> {

@@ -72,7 +72,10 @@ describe("engine: the life of a cluster in a stack", function () {
 
   it("upgrades with up, and the cluster itself confirms it", async () => {
     const { output } = succeed(await run("up", "--yes", "--event-log", eventLog()));
-    assert.match(output, /demo-control-plane-1: runs Talos 1\.13\.0/);
+    assert.match(output, /demo-control-plane-1: Rebooting, /);
+    const diagnostics = output.slice(output.lastIndexOf("Diagnostics:"));
+    assert.match(diagnostics, /Talos 1\.13\.0 on 5 nodes/);
+    assert.doesNotMatch(diagnostics, /Hop \d|runs Talos/);
     assert.deepEqual(runningOn(stage), [
       "demo-control-plane-1 1.13.0 1.35.1",
       "demo-control-plane-2 1.13.0 1.35.1",
@@ -94,6 +97,15 @@ describe("engine: the life of a cluster in a stack", function () {
     assert.equal(statSync(backup.path).size, backup.size);
     assert.equal(statSync(backup.path).mode & 0o777, 0o600);
     assert.match(backup.sha256, /^[0-9a-f]{64}$/);
+  });
+
+  it("shows the plan of the next upgrade as additions only", async () => {
+    stage.configure({ ...request, talosVersion: "1.13.4" });
+    const { output } = await run("preview", "--diff");
+    stage.configure(request);
+    assert.match(output, /^ +\+ +\[0\]: "5 reboots/m);
+    assert.doesNotMatch(output, /^ +[~-] +\[\d+\]/m);
+    assert.match(output, /~ talosVersion\s*: "v1\.13\.0" => "1\.13\.4"/);
   });
 
   it("has nothing pending afterwards, also with renewed credentials", async () => {

@@ -8,7 +8,7 @@ export function steady(screen: string, folder: string): string {
     .replace(/(\d+\/\d+ done).*/g, "$1 …")
     // The status text of the resource changes from moment to moment.
     .replace(/((?:creating|updating) \(…\) +)(?![\d ]).*/g, "$1…")
-    .replace(/(talos:node +\S+ →\S+).*/g, "$1")
+    .replace(/(─ \S+ +→\S+).*/g, "$1")
     .replace(/Duration: .*/g, "Duration: …")
     .replace(/added \d+ packages.*/g, "added … packages")
     .split("\n")
@@ -17,10 +17,11 @@ export function steady(screen: string, folder: string): string {
   return inOneOrder(align(withSortedRows(lines)).join("\n").trim());
 }
 
-/** Rows stand in the order in which the engine heard of them. */
+/** On a busy machine the engine draws several new rows in one frame, in random order. The resource comes first. */
 function withSortedRows(lines: readonly string[]): readonly string[] {
   const rows = lines.filter((line) => /[├└]─/.test(line)).map((line) => line.replace("└", "├"));
-  const sorted = rows.toSorted((left, right) => (left.slice(5) < right.slice(5) ? -1 : 1));
+  const keyOf = (row: string): string => (row.includes(":dynamic:") ? "" : row.slice(5));
+  const sorted = rows.toSorted((left, right) => (keyOf(left) < keyOf(right) ? -1 : 1));
   return lines.map((line) => (/[├└]─/.test(line) ? (sorted.shift() ?? line) : line));
 }
 
