@@ -80,7 +80,7 @@ export default typescriptEslint.config(
   {
     files: ["**/*.ts"],
     ignores: [
-      "provider/system/{run-child,supervisor,scratch-folder}.ts",
+      "provider/system/{run-child,supervisor,scratch-folder,terminal}.ts",
       "sandbox/processes/**",
       "stacks/provisioning/**",
       ...programs,

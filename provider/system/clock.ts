@@ -33,3 +33,11 @@ export function countingSuspension(clock: Clock, uptimeSeconds: () => number = u
 export function pacedClock(clock: Clock, pace: number): Clock {
   return { ...clock, sleep: (ms) => clock.sleep(ms * pace) };
 }
+
+/** Calls back every so many milliseconds until the returned function is called. Does not keep the process alive. */
+export function repeatEvery(ms: number, callback: () => void): () => void {
+  const timer = setInterval(callback, ms).unref();
+  return () => {
+    clearInterval(timer);
+  };
+}

@@ -17,7 +17,7 @@ export function liveTableWidth(readSettings: () => string = terminalSettings): n
   return Number(gnu ?? bsd) || undefined;
 }
 
-/** Empty without a controlling terminal. */
+/** Empty without a controlling terminal. Not through run-child: stty needs the terminal as its input, and ends at once. */
 function terminalSettings(): string {
   let terminal: number | undefined;
   try {

@@ -1,7 +1,7 @@
 import type { RowName } from "../../plan/lines/row-names";
 import { type Activity, withNode } from "../../record/activity";
 import { beforeSignalEnd } from "../../system/before-signal-end";
-import { systemClock } from "../../system/clock";
+import { repeatEvery, systemClock } from "../../system/clock";
 import { providerScript } from "../../system/engine";
 import {
   type EngineLog,
@@ -43,7 +43,7 @@ export function openProgress(options: ProgressOptions): Progress {
   let overview = "";
   let last: string | undefined;
   let read: (() => Activity) | undefined;
-  let timer: NodeJS.Timeout | undefined;
+  let stopTicking: (() => void) | undefined;
   let opened: Display | undefined;
   // A narrow terminal shows only the beginning.
   const inContext = (line: string): string =>
@@ -79,7 +79,7 @@ export function openProgress(options: ProgressOptions): Progress {
     },
     follow: (activity) => {
       read = activity;
-      timer = setInterval(refresh, options.tickMs ?? 2_000).unref();
+      stopTicking = repeatEvery(options.tickMs ?? 2_000, refresh);
     },
     overview: (text) => {
       overview = text;
@@ -95,7 +95,7 @@ export function openProgress(options: ProgressOptions): Progress {
     },
     end: async () => {
       reporting.delete(self);
-      clearInterval(timer);
+      stopTicking?.();
       read = undefined;
       unwatch();
       await log.flush();

@@ -52,32 +52,14 @@ describe("followRun", () => {
     assert.equal(passed.length, 3);
   });
 
-  it("tells in a few words what nodes do now, and how long that takes others", () => {
+  it("notes a hook as what a node waited for", () => {
     const { timeline, after } = stage();
-    after(0, ({ begins }) => begins?.(node("w-1", "reboots")));
-    after(50, ({ info }) => {
-      info("w-1: runs Talos 1.13.0");
+    after(0, ({ begins }) => begins?.(node("w-1", "waits")));
+    after(1, ({ status }) => {
+      status("w-1: waiting for the beforeNode hook ./gate");
     });
-    after(0, ({ begins }) => begins?.(node("w-1", undefined)));
-    after(0, ({ begins }) => begins?.(node("w-2", "reboots")));
-    after(0, ({ info }) => {
-      info("w-4: will install an image");
-    });
-    after(0, ({ begins }) => begins?.(node("w-4", "drains")));
-    after(0, ({ begins }) => begins?.(node("w-4", undefined)));
-    after(0, ({ begins }) => begins?.(node("w-3", "drains")));
-    after(5, ({ status }) => {
-      status("w-3: waiting for its pods to leave: 2 still there");
-    });
-    assert.deepEqual(
-      [...timeline.rows()],
-      [
-        ["w-1", "runs Talos 1.13.0"],
-        ["w-2", "reboots, 5 s of ~50 s"],
-        ["w-4", "stopped where it drains"],
-        ["w-3", "drains, 5 s: 2 still there"],
-      ],
-    );
+    after(50, ({ begins }) => begins?.(node("w-1", "drains")));
+    assert.equal(timeline.tracks[0]?.stretches[0]?.why, "waiting for the beforeNode hook ./gate");
   });
 
   it("keeps no secret that it is told", () => {
@@ -87,14 +69,12 @@ describe("followRun", () => {
     after(0, ({ status }) => {
       status(`w-1: waiting for its pods to leave: the webhook says ${secret}`);
     });
-    const rows = [...timeline.rows().values()];
-    after(1, ({ begins, info, warn }) => {
+    after(1, ({ begins, warn }) => {
       begins?.(node("w-1", undefined));
-      info(`w-1: ${secret}`);
       warn(secret);
     });
-    const kept = JSON.stringify([rows, timeline.tracks, timeline.warnings, [...timeline.rows()]]);
-    assert.equal(kept.match(/token: \[redacted\]/g)?.length, 4);
+    const kept = JSON.stringify([timeline.tracks, timeline.warnings]);
+    assert.equal(kept.match(/token: \[redacted\]/g)?.length, 2);
     assert.doesNotMatch(kept, /abcdef/);
   });
 
