@@ -100,6 +100,21 @@ describe("versions, on a cluster", () => {
     assert.match(stackFile(), /^# new\nconfig:\n {2}p:talosVersion: "1\.12\.90"\n/);
   });
 
+  it("writes nothing for a row without a pair", async () => {
+    const entry = { minor: "1.12", latest: "1.12.12", etcd: "3.6", upgradeApi: "legacy" };
+    const ranges = {
+      hosts: { from: "1.10", to: "1.13" },
+      kubernetes: { from: "1.30", to: "1.33" },
+    };
+    put(
+      "matrix.json",
+      JSON.stringify({ talos: [{ ...entry, ...ranges, installers: ["factory"] }] }),
+    );
+    put(file, access);
+    const { exitCode, refusals } = await versions("--write", "patch", "--matrix", "matrix.json");
+    assert.deepEqual([exitCode, refusals[0]?.code, stackFile()], [1, "PLAN_REFUSED", access]);
+  });
+
   it("answers for a secret version, but does not overwrite it", async () => {
     const text = `${access}  p:kubernetesVersion: { secure: "v1:a" }\n`;
     put(file, text);

@@ -10,6 +10,7 @@ import { readHazards } from "../../../cli/command-line/describe-refusals";
 import { parseCommandLine } from "../../../cli/command-line/parse-command-line";
 import { findProject, readStackSettings, stackArguments } from "../../../cli/plan/stack-file";
 import { readRequest } from "../../../cli/plan/plan-request";
+import { withStackVersions } from "../../../cli/versions/edit-stack-file";
 import { backupCommand } from "../../../backup/commands/backup";
 import { pathCommand } from "../../../cli/commands/path";
 import { planCommand } from "../../../cli/commands/plan";
@@ -115,6 +116,9 @@ export const cliParsers = (): readonly Parser[] => [
   }),
   readsYaml("readRequest", [stack], (text) =>
     readRequest(given, { directory: "/srv", files: filesWith(text, project) }),
+  ),
+  readsYaml("withStackVersions", [stack], (text) =>
+    withStackVersions(text, "cluster", { talosVersion: "1.14.8", kubernetesVersion: "1.37.4" }),
   ),
   readsYaml("findProject", [project], (text) =>
     findProject("/srv/Pulumi.dev.yaml", filesWith("", text)),
