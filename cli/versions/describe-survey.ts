@@ -5,7 +5,7 @@ import { approximately } from "../../provider/plan/lines/estimate";
 import { hazardMeanings } from "../../provider/plan/refusal";
 import type { Paint } from "../command-line/terminal";
 import { wrapLine } from "../command-line/wrap";
-import { mergeAdvisories, neededHazards, type Option, type Row, type Survey } from "./survey";
+import { mergeAdvisories, type Option, type Row, type Survey } from "./survey";
 import type { Level } from "./targets";
 
 export interface Layout {
@@ -88,7 +88,9 @@ function span(versions: readonly Version[]): string {
 
 function summary(option: Option): readonly string[] {
   const { hops, reboots, durationMs, advisories, isBlocked } = option;
-  const blockers = advisories.filter(({ advisory }) => advisory.severity === "blocker");
+  const mayBlock = advisories.some(
+    (each) => !each.isCertain && each.advisory.severity === "blocker",
+  );
   const count = advisories.length;
   return [
     hops === 0 && "already running",
@@ -96,8 +98,8 @@ function summary(option: Option): readonly string[] {
     hops > 0 && (reboots === 0 ? "no reboot" : counted(reboots, "reboot")),
     hops > 0 && approximately(durationMs),
     count > 0 && `${count} ${count === 1 ? "advisory" : "advisories"}`,
-    ...neededHazards(option).map((hazard) => `needs ${hazard}`),
-    isBlocked ? "blocked" : blockers.length > 0 && "may be blocked",
+    ...option.needsAllow.map((hazard) => `needs ${hazard}`),
+    isBlocked ? "blocked" : mayBlock && "may be blocked",
   ].filter((clause) => clause !== false);
 }
 
@@ -134,15 +136,17 @@ function entry(heading: string, paragraphs: readonly string[], { columns }: Layo
 
 function needs(options: readonly Option[], { allowed, isLive }: Survey, layout: Layout): string[] {
   const { doubtful, bad } = layout.paint;
-  const hazards = [...new Set(options.flatMap(neededHazards))].flatMap((hazard) => {
-    const rows = options.filter((option) => neededHazards(option).includes(hazard));
-    const remedy = isLive ? allowCommand(allowed, hazard) : `--allow ${hazard}`;
-    return entry(
-      `${doubtful("hazard")} ${hazard} (${labelsOf(rows)})`,
-      [`${hazardMeanings[hazard].means}. To accept this:`, remedy],
-      layout,
-    );
-  });
+  const hazards = [...new Set(options.flatMap(({ needsAllow }) => needsAllow))].flatMap(
+    (hazard) => {
+      const rows = options.filter((option) => option.needsAllow.includes(hazard));
+      const remedy = isLive ? allowCommand(allowed, hazard) : `--allow ${hazard}`;
+      return entry(
+        `${doubtful("hazard")} ${hazard} (${labelsOf(rows)})`,
+        [`${hazardMeanings[hazard].means}. To accept this:`, remedy],
+        layout,
+      );
+    },
+  );
   const all = options.flatMap(({ level, refusals }) =>
     refusals.filter(({ hazard }) => hazard === undefined).map((each) => ({ ...each, level })),
   );
@@ -160,11 +164,16 @@ function advisories(
   const { bad, doubtful, faint } = layout.paint;
   const colours = { blocker: bad, warning: doubtful, note: faint };
   return mergeAdvisories(options).flatMap((match) => {
-    const { code, severity, message, remedy, source } = match.advisory;
+    const { advisory, remedy = advisory.remedy, commands = [] } = match;
+    const { code, severity, hazard, message, source } = advisory;
+    const allow = hazard && severity === "blocker" ? ` Then add "${hazard}" to allow.` : "";
     const rows = `${match.isCertain ? "" : "may apply to "}${labelsOf(match.levels.map((level) => ({ level })))}`;
     const evidence = match.evidence.length > 0 && isLive;
     const found = evidence ? ` Found on ${listed(match.nodes)}: ${listed(match.evidence)}.` : "";
     const heading = `${colours[severity](severity)} ${code} (${rows})`;
-    return entry(heading, [`${message}${found} ${remedy}`, source], layout);
+    return [
+      ...entry(heading, [`${message}${found} ${remedy}${allow}`], layout),
+      ...[...commands, source].map((line) => `  ${line}`),
+    ];
   });
 }

@@ -8,7 +8,7 @@ import { wrapLine } from "../command-line/wrap";
 import { describeSurvey } from "./describe-survey";
 import type { Query } from "./read-flags";
 import { surveyCluster, surveyHypothetical } from "./subjects";
-import type { Option, Survey } from "./survey";
+import { isRefused, type Option, type Survey } from "./survey";
 import { surveyAsJson } from "./survey-json";
 import { type Level, requestFor } from "./targets";
 import { describeSettings, type Written, writeStackVersions } from "./write-stack-file";
@@ -71,10 +71,11 @@ function respond(
 
 function describeWrite(option: Option, { file, versions, changed }: Written): readonly string[] {
   const settings = describeSettings(versions);
-  const isRefused = option.isBlocked || option.refusals.length > 0;
   return [
     changed ? `Wrote ${settings} to ${file}.` : `${file} already has ${settings}.`,
-    ...(isRefused ? ["pulumi up refuses these versions until you resolve the items above."] : []),
+    ...(isRefused(option)
+      ? ["pulumi up refuses these versions until you resolve the items above."]
+      : []),
   ];
 }
 

@@ -17,7 +17,7 @@ import { makePlan } from "../../provider/plan/make-plan";
 import type { Files } from "../../provider/ports";
 import { observeAfterRuns } from "../../provider/record/earlier-runs";
 import { standingFallbacks } from "../../provider/record/fallbacks";
-import { matchAdvisories } from "../../provider/releases/advisories";
+import { matchAdvisories, withAllowedHazards } from "../../provider/releases/advisories";
 import { imaginedCluster, imaginedRequest } from "../path/imagined-cluster";
 import type { ClusterSize } from "../path/journey";
 import { type Subject, type Survey, surveyVersions } from "./survey";
@@ -52,6 +52,7 @@ export async function surveyHypothetical(
     extensions: undefined,
     documents: undefined,
   }));
+  const advisories = withAllowedHazards(matrix.advisories, allow);
   return surveyVersions({
     ...releases,
     snapshot,
@@ -64,7 +65,7 @@ export async function surveyHypothetical(
     isLive: false,
     durations: {},
     plan: (request) => Promise.resolve(makePlan(snapshot, request, { matrix })),
-    advisories: ({ plan }) => Promise.resolve(matchAdvisories(matrix.advisories, plan.hops, nodes)),
+    advisories: ({ plan }) => Promise.resolve(matchAdvisories(advisories, plan.hops, nodes)),
   });
 }
 
@@ -107,7 +108,7 @@ export async function surveyCluster(
         for (const { message } of explained.findings) activeRun.add(message);
         return explained.planned;
       },
-      advisories: ({ plan }) => clusterAdvisories({ cluster, snapshot, plan, matrix }),
+      advisories: ({ plan }) => clusterAdvisories({ cluster, snapshot, plan, matrix, request }),
     });
     return { ...survey, notes: [...[...activeRun].slice(0, 1), ...survey.notes] };
   } finally {

@@ -1,6 +1,6 @@
 import type { Severity, VersionPair } from "../../provider/model/plan";
 import type { Failure } from "../command-line/command";
-import { mergeAdvisories, neededHazards, type Row, type Survey } from "./survey";
+import { isRefused, mergeAdvisories, type Row, type Survey } from "./survey";
 import type { Level } from "./targets";
 import type { Written } from "./write-stack-file";
 
@@ -40,6 +40,8 @@ interface AdvisoryAsJson {
   readonly nodes: readonly string[];
   readonly message: string;
   readonly remedy: string;
+  /** Commands that apply the remedy, if there are any. */
+  readonly commands: readonly string[];
   readonly source: string;
 }
 
@@ -56,12 +58,14 @@ export function surveyAsJson(
     unavailable: rows.flatMap((row) =>
       row.kind === "none" ? { level: row.level, reason: row.reason } : [],
     ),
-    advisories: mergeAdvisories(rows.filter((row) => row.kind === "option")).map(
-      ({ advisory: { code, severity, message, remedy, source }, levels, isCertain, nodes }) => ({
+    advisories: mergeAdvisories(rows.filter((row) => row.kind === "option")).map((match) => {
+      const { advisory, levels, isCertain, nodes, remedy = advisory.remedy, commands = [] } = match;
+      const { code, severity, message, source } = advisory;
+      return {
         ...{ code, severity, levels, certain: isCertain, nodes: isLive ? nodes : [] },
-        ...{ message, remedy, source },
-      }),
-    ),
+        ...{ message, remedy, commands, source },
+      };
+    }),
     notYet,
     notes,
     dataUpdated: updated,
@@ -73,15 +77,14 @@ export function surveyAsJson(
 function optionAsJson(row: Row): OptionAsJson | null {
   if (row.kind === "none") return null;
   const { talos, kubernetes, hops, reboots, durationMs, refusals, advisories } = row;
-  const isRefused = refusals.length > 0 || row.isBlocked;
   return {
     talos,
     kubernetes,
-    verdict: isRefused ? "refused" : hops === 0 ? "nothing" : "pending",
+    verdict: isRefused(row) ? "refused" : hops === 0 ? "nothing" : "pending",
     hops,
     reboots,
     seconds: Math.round(durationMs / 1000),
-    needsAllow: neededHazards(row),
+    needsAllow: row.needsAllow,
     refusals: refusals.map(({ code, message }) => ({ code, message })),
     advisories: advisories.map(({ advisory }) => advisory.code),
   };

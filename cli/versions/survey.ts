@@ -10,6 +10,7 @@ import {
   type Version,
 } from "../../provider/model/version";
 import { planDuration } from "../../provider/plan/lines/estimate";
+import { inOrder } from "../../provider/plan/refusal";
 import type { AdvisoryMatch } from "../../provider/releases/advisories";
 import { kubernetesMinorOf, talosMinorOf } from "../../provider/releases/matrix";
 import {
@@ -46,6 +47,8 @@ export interface Option extends VersionPair {
   /** What `plan` refuses for this pair, missing hazards included. */
   readonly refusals: readonly Refusal[];
   readonly advisories: readonly AdvisoryMatch[];
+  /** The hazards that `allow` lacks. */
+  readonly needsAllow: readonly Hazard[];
   /** True if `plan` refuses it for more than missing hazards. */
   readonly isBlocked: boolean;
 }
@@ -99,8 +102,12 @@ async function planRow(level: Level, subject: Subject): Promise<Row> {
   const refusals = planned.kind === "refused" ? planned.refusals : [];
   const advisories = await subject.advisories(planned);
   // A live cluster whose configuration cannot be checked is refused, too.
-  const blocks = ({ advisory, isCertain }: AdvisoryMatch): boolean =>
-    advisory.severity === "blocker" && (isCertain || subject.isLive);
+  const blockers = advisories
+    .filter(
+      ({ advisory, isCertain }) => advisory.severity === "blocker" && (isCertain || subject.isLive),
+    )
+    .map(({ advisory }) => advisory);
+  const obstacles = [...refusals, ...blockers];
   return {
     kind: "option",
     level,
@@ -110,13 +117,14 @@ async function planRow(level: Level, subject: Subject): Promise<Row> {
     durationMs: planDuration(planned.plan, subject),
     refusals,
     advisories,
-    isBlocked: refusals.some(({ hazard }) => hazard === undefined) || advisories.some(blocks),
+    needsAllow: inOrder(obstacles.flatMap(({ hazard }) => hazard ?? [])),
+    isBlocked: obstacles.some(({ hazard }) => hazard === undefined),
   };
 }
 
-/** The hazards that `allow` lacks for this option. */
-export function neededHazards({ refusals }: Option): readonly Hazard[] {
-  return [...new Set(refusals.flatMap(({ hazard }) => hazard ?? []))];
+/** Whether `plan` refuses the option with the current settings. */
+export function isRefused({ isBlocked, needsAllow }: Option): boolean {
+  return isBlocked || needsAllow.length > 0;
 }
 
 const severities: readonly Severity[] = ["blocker", "warning", "note"];
@@ -132,15 +140,10 @@ export function mergeAdvisories(options: readonly Option[]): readonly MergedAdvi
   );
   const rank = ({ advisory }: AdvisoryMatch): number => severities.indexOf(advisory.severity);
   return [...groupBy(all, ({ advisory }) => advisory.code).values()]
-    .flatMap((same) =>
-      same.slice(0, 1).map(({ advisory }) => ({
-        advisory,
-        levels: same.map(({ level }) => level),
-        nodes: [...new Set(same.flatMap(({ nodes }) => nodes))].sort(),
-        evidence: [...new Set(same.flatMap(({ evidence }) => evidence))].sort(),
-        isCertain: same.some(({ isCertain }) => isCertain),
-      })),
-    )
+    .flatMap((same) => {
+      const match = same.findLast(({ isCertain }) => isCertain) ?? same.at(-1);
+      return match === undefined ? [] : { ...match, levels: same.map(({ level }) => level) };
+    })
     .sort((left, right) => rank(left) - rank(right));
 }
 

@@ -19,7 +19,10 @@ describe("versions, on a cluster", () => {
   const access = "config:\n  p:talosconfigPath: sandbox/talosconfig\n";
 
   const run = (...words: readonly string[]) => {
-    const env = { PULUMI_TALOS_UPGRADE_MIRRORS: sandbox.mirrors };
+    const env = {
+      PULUMI_TALOS_UPGRADE_MIRRORS: sandbox.mirrors,
+      XDG_CACHE_HOME: join(directory, "cache"),
+    };
     return runProgram({ cwd: directory, env }, ...words, "--stack-file", file, "--json");
   };
   const versions = async (...words: readonly string[]) => {
@@ -85,6 +88,15 @@ describe("versions, on a cluster", () => {
         ],
       ],
     );
+  });
+
+  it("names the hazard that lifts a blocking advisory, until it is allowed", async () => {
+    const fields = { to: "1.12.x", severity: "blocker", hazard: "force-drain" };
+    put("matrix.json", JSON.stringify({ advisories: [advisory("liftable", fields)] }));
+    put(file, `${access}  p:supportMatrix: matrix.json\n`);
+    const { patch } = await versions();
+    assert.deepEqual([patch?.verdict, patch?.needsAllow], ["refused", ["force-drain"]]);
+    assert.equal((await versions("--allow", "force-drain")).patch?.verdict, "pending");
   });
 
   it("writes only the version that upgradeType uses", async () => {

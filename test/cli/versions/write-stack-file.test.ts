@@ -116,7 +116,7 @@ describe("writing the versions of a stack", () => {
       put("Pulumi.dev.yaml", partial);
       await assert.rejects(writeStackVersions(arrange(), versions), {
         code: "STACK_FILE_UNUSABLE",
-        message: problem,
+        message: new RegExp(`${problem.source}.*Do next:.*talosVersion: 1.14.8`, "s"),
       });
       assert.equal(fs.readFileSync(at("Pulumi.dev.yaml"), "utf8"), partial);
     });
