@@ -3,6 +3,7 @@ import { parse, parseDocument, stringify } from "yaml";
 import { isFields } from "../../provider/model/fields";
 import type { Properties } from "../../provider/lifecycle/engine/outputs";
 import { watchInvariants } from "../../sandbox/invariants";
+import { addExtensionService } from "../../sandbox/world/add-ons/boards";
 import type { CreateWorldOptions } from "../../sandbox/world/create-world";
 import { setConfigurationValue } from "../../sandbox/world/machine-configuration/set-value";
 import { controlPlanesOf } from "../../sandbox/world/nodes";
@@ -250,6 +251,14 @@ function withExtension(name: string, options: CreateWorldOptions = on113): CaseC
 describe("the multipath-tools extension on the way to Talos 1.14", () => {
   const request = talosTo("1.14.1");
 
+  function withMultipath(): CaseCluster {
+    const cluster = withExtension("multipath-tools");
+    const service = { name: "multipathd", waitsFor: 'file "/etc/multipath.conf" to exist' };
+    for (const node of cluster.world.nodes.values())
+      addExtensionService(cluster.world, node, service);
+    return cluster;
+  }
+
   /** The printed loop: it retries the patch every 10 seconds until the node accepts it. */
   function retryPatch(world: World, node: WorldNode): void {
     const document = "---\napiVersion: v1alpha1\nkind: EtcFileConfig\nname: multipath.conf\n";
@@ -264,7 +273,7 @@ describe("the multipath-tools extension on the way to Talos 1.14", () => {
   }
 
   it("keeps the first node in booting if nobody applies the document", async () => {
-    const cluster = withExtension("multipath-tools");
+    const cluster = withMultipath();
     const text = await refusal(cluster, request, "multipath-config-missing");
     const outcome = await cluster.up(withConfigCommands(request, text));
     assert.equal(codesOf(outcome), "failed CHECKS_FAILED");
@@ -276,12 +285,17 @@ describe("the multipath-tools extension on the way to Talos 1.14", () => {
   });
 
   it("is upgraded unattended with the printed loop and the printed allow command", async () => {
-    const cluster = withExtension("multipath-tools");
+    const cluster = withMultipath();
     const { world } = cluster;
     const text = await refusal(cluster, request, "multipath-config-missing");
     for (const address of /for node in ([^;]+);/.exec(text)?.[1]?.split(" ") ?? [])
       retryPatch(world, nodeAt(world, address));
     await assertCompletes(cluster, withConfigCommands(request, text));
+  });
+
+  it("does not hold up a patch of 1.14", async () => {
+    const cluster = withExtension("multipath-tools", { ...on113, talosVersion: "1.14.0" });
+    await assertCompletes(cluster, request);
   });
 
   it("is refused if the requested schematic adds it, and not if that drops it", async () => {
