@@ -36,6 +36,7 @@ import {
   runningJobs,
 } from "./rules/pods";
 import { refusedSettings } from "./rules/refused-settings";
+import { obsoleteFeatureGates, uncoveredReleases } from "./rules/release-coverage";
 import { failClosedWebhooks } from "./rules/webhooks";
 
 /**
@@ -92,6 +93,8 @@ export const rules: readonly Rule[] = [
   rejectedConfigurations,
   removedApis,
   refusedSettings,
+  obsoleteFeatureGates,
+  uncoveredReleases,
   overriddenImages,
   defaultImages,
   changedObjects,

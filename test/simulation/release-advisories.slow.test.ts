@@ -6,6 +6,7 @@ import { watchInvariants } from "../../sandbox/invariants";
 import { addExtensionService } from "../../sandbox/world/add-ons/boards";
 import type { CreateWorldOptions } from "../../sandbox/world/create-world";
 import { setConfigurationValue } from "../../sandbox/world/machine-configuration/set-value";
+import { platformOf } from "../../sandbox/world/node/hardware";
 import { controlPlanesOf } from "../../sandbox/world/nodes";
 import { applyConfiguration } from "../../sandbox/world/operations/apply-configuration";
 import { actAs } from "../../sandbox/world/record";
@@ -334,5 +335,23 @@ describe("a feature gate that Kubernetes 1.38 has removed", () => {
     assert.match(await refusal(cluster, request, "setting-removed"), /NodeSwap/);
     removeEverywhere("machine.kubelet.extraConfig")(cluster.world);
     await assertCompletes(cluster, request);
+  });
+});
+
+describe("a cloud node with GRUB and without machine.install", () => {
+  it("boots as metal from a metal installer of Talos 1.14, which the preview warns of", async () => {
+    const { world, up, lines } = withExtension("zfs", {
+      ...on113,
+      platform: "hcloud",
+      bootloader: "grub",
+    });
+    removeEverywhere("machine.install")(world);
+    await up({
+      ...talosTo("1.14.1"),
+      installerImage: `factory.talos.dev/metal-installer/${"ab".repeat(32)}`,
+    });
+    const [first] = upgradedNodes(world, "1.14.1");
+    assert.equal(first && platformOf(world, first), "metal");
+    assert.match(lines.join("\n"), /other-platform/);
   });
 });

@@ -137,6 +137,7 @@ const rows = rowsOf(`
   BACKUP_FOREIGN           | place reason
   BACKUP_BAD               | place problems
   COMMAND_BROKE            | reason
+  COMMAND_FILE_UNUSABLE    | reason
 `);
 
 describe("the catalogue of errors", () => {

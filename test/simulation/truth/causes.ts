@@ -246,6 +246,7 @@ export const neverInSimulation: Readonly<Partial<Record<ErrorCode, string>>> = {
   COMMAND_LINE_WRONG: "the command line",
   STACK_FILE_UNUSABLE: "the command line",
   COMMAND_BROKE: "the command line",
+  COMMAND_FILE_UNUSABLE: "the command line",
   BACKUP_FOREIGN: "the command line",
   BACKUP_BAD: "the command line",
   BACKUP_UNREADABLE: "the command line",
