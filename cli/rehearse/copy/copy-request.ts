@@ -2,7 +2,25 @@ import { UpgradeError } from "../../../provider/errors/upgrade-error";
 import { parseRequest } from "../../../provider/inputs/parse-request";
 import { schematicIn } from "../../../provider/model/images";
 import type { Request } from "../../../provider/model/request";
-import type { ClusterCopy } from "./schema";
+
+interface Saved {
+  readonly arguments: Readonly<Record<string, unknown>>;
+}
+
+function parseArguments({ arguments: given }: Saved): ReturnType<typeof parseRequest> {
+  return parseRequest(
+    { ...given, talosconfig: "none", backup: { directory: "/rehearsal" } },
+    { environment: {}, programDirectory: "/", temporaryDirectories: [] },
+  );
+}
+
+/** The first invalid argument, as a clause that starts with its path. */
+export function invalidArgument(saved: Saved): string | undefined {
+  const parsed = parseArguments(saved);
+  if (parsed.kind === "request") return undefined;
+  const [first] = parsed.kind === "mistakes" ? parsed.mistakes : [];
+  return first ? `arguments.${first.property}: ${first.reason}` : "arguments: has unknown values";
+}
 
 /**
  * The request of a simulated upgrade. The simulator has the public image factory only, so a private factory or
@@ -10,19 +28,13 @@ import type { ClusterCopy } from "./schema";
  *
  * @throws UpgradeError STACK_FILE_UNUSABLE for invalid arguments.
  */
-export function requestOf({ arguments: given }: ClusterCopy): Request {
-  const parsed = parseRequest(
-    { ...given, talosconfig: "none", backup: { directory: "/rehearsal" } },
-    { environment: {}, programDirectory: "/", temporaryDirectories: [] },
-  );
+export function requestOf(saved: Saved): Request {
+  const parsed = parseArguments(saved);
   if (parsed.kind === "request") {
     const { request } = parsed;
     const schematicId = request.schematicId ?? schematicIn(request.installerImage ?? "");
     return { ...request, schematicId, factory: undefined, installerImage: undefined };
   }
-  const errors = parsed.kind === "mistakes" ? parsed.mistakes : [];
-  const problem = errors
-    .map(({ property, reason }) => `arguments.${property} ${reason}`)
-    .join("; ");
+  const problem = invalidArgument(saved) ?? "";
   throw new UpgradeError("STACK_FILE_UNUSABLE", { values: { path: "the saved cluster", problem } });
 }

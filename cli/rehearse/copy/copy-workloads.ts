@@ -154,15 +154,15 @@ function copyWorkload(
 ): CopiedWorkload[] {
   if (pods.length === 0) return [];
   const copies = pods.map((pod) => copyPod(pod, index));
-  const allowed = nodes.filter((node) => pods.some((pod) => mayRunOn(pod, node)));
-  const isUsual = nodes.every((node) => allowed.includes(node) !== isTainted(node));
+  const allowed = new Set(nodes.filter((node) => pods.some((pod) => mayRunOn(pod, node))));
+  const isUsual = nodes.every((node) => allowed.has(node) !== isTainted(node));
   const [only, ...others] = new Set(
     copies.flatMap(({ volumeNodes }) => volumeNodes ?? [undefined]),
   );
   const workload: CopiedWorkload = {
     ...{ kind, namespace, name, replicas: pods.length, pods: copies },
     ...(only !== undefined && others.length === 0 && { node: only }),
-    ...(!isUsual && { allowedNodes: allowed.map(({ node }) => node) }),
+    ...(!isUsual && { allowedNodes: [...allowed].map(({ node }) => node) }),
     ...(pods.every((pod) => pod.placement?.isOnePerNode) && { isOnePerNode: true }),
     ...(pods.some((pod) => pod.toleratesCordon) && { toleratesCordon: true }),
     ...(pods.some((pod) => pod.hasLocalData) && { hasLocalData: true }),
@@ -264,7 +264,8 @@ function findGaps(groups: readonly SortedGroup[], live: LiveWorkloads, index: In
     outside: where(({ pods }) => pods.some((pod) => isOutside(pod, live))),
     finishing: finishing.filter(isAwaited).map(nameOf),
     placement: where(({ replicas }) => replicas.some(isConstrained)),
-    untracked: where(isUntracked),
+    // On a single node every workload is reported as paused.
+    untracked: live.nodes.length === 1 ? [] : where(isUntracked),
     partialPdb: where(
       ({ kind, replicas }) => kind === "Deployment" && new Set(replicas.map(pdbNames)).size > 1,
     ),

@@ -11,6 +11,8 @@ const gaps = {
     "Pod affinity, topology spread and zonal volumes are not simulated, so these pods may have fewer nodes to move to",
   untracked: "Downtime is not reported for these pods, although each runs on one node only",
   partialPdb: "PodDisruptionBudgets that cover only some pods of a Deployment are applied to all",
+  splitPdb:
+    "An earlier release saved this cluster without shared PodDisruptionBudgets, so these workloads may block a drain in the simulation only",
   operatorPdb:
     "The simulation assumes that an operator releases these PodDisruptionBudgets when a node is cordoned",
   storage: "The time that replicated storage needs to recover after each node is not simulated",

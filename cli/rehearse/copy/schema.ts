@@ -1,7 +1,10 @@
 import { z } from "zod";
 import { parseJson } from "../../../provider/model/fields";
+import { nameOf } from "../../../provider/model/texts";
 import { parseVersion } from "../../../provider/model/version";
 import { savedReleasesSchema } from "../../saved-releases";
+import { invalidArgument } from "./copy-request";
+import { describeGaps } from "./not-simulated";
 
 /** Of a saved cluster. The time of a simulation grows with each of them. */
 export const copyLimits = {
@@ -141,8 +144,19 @@ export function parseSavedCluster(text: string): SavedCluster {
     const { path = [], message = "" } = error.issues[0] ?? {};
     return { kind: "invalid", problem: `${z.core.toDotPath(path)}: ${message}` };
   }
-  const problem = findContradiction(copy);
-  return problem === undefined ? { kind: "copy", copy } : { kind: "invalid", problem };
+  const problem = findContradiction(copy) ?? invalidArgument(copy);
+  return problem === undefined
+    ? { kind: "copy", copy: withOldGaps(copy) }
+    : { kind: "invalid", problem };
+}
+
+/** Version 1 split a PDB over several workloads into one for each, which can block drains that the real one allows. */
+function withOldGaps(copy: ClusterCopy): ClusterCopy {
+  const closed = copy.workloads.filter(
+    ({ minAvailable = 0, replicas }) => minAvailable >= replicas,
+  );
+  if (copy.version > 1 || copy.notSimulated !== undefined || closed.length === 0) return copy;
+  return { ...copy, notSimulated: describeGaps({ splitPdb: closed.map(nameOf) }) };
 }
 
 function findContradiction({ nodes, workloads }: ClusterCopy): string | undefined {

@@ -24,6 +24,13 @@ describe("parseSavedCluster", () => {
     assert.deepEqual([outcome, order.length], ["done", 6]);
   });
 
+  it("warns of a closed PDB in version 1, which may be a part of a shared one", () => {
+    const workloads = [{ ...workload, minAvailable: 1 }];
+    const saved = parseSavedCluster(JSON.stringify({ ...copy, workloads }));
+    assert.ok(saved.kind === "copy");
+    assert.match(saved.copy.notSimulated?.join() ?? "", /shop\/checkout/);
+  });
+
   const invalid: readonly (readonly [path: string, fields: object])[] = [
     ["version", { version: 3 }],
     ["nodes", { nodes: [] }],
@@ -34,6 +41,10 @@ describe("parseSavedCluster", () => {
     ["workloads", { workloads: many(11, { ...workload, replicas: copyLimits.replicas }) }],
     ["workloads[0].replicas", { workloads: [{ ...workload, replicas: 100_000_000 }] }],
     ["workloads[0].pods[0].node", { workloads: [{ ...workload, pods: [{ node: 1 }] }] }],
+    [
+      "arguments.workers.parallel",
+      { arguments: { ...copy.arguments, workers: { parallel: "x" } } },
+    ],
     ["durations.boot", { durations: { boot: 1e300 } }],
   ];
   for (const [index, [path, fields]] of invalid.entries())
