@@ -104,7 +104,7 @@ describe("the command rehearse", () => {
 
     for (const [code, changes] of [
       ["simulation-not-run", { plan: copy.plan.slice(1) }],
-      ["simulation-crashed", { arguments: { talosVersion: "none" } }],
+      ["saved-cluster-unusable", { arguments: { talosVersion: "none" } }],
     ] as const) {
       it(`is blocked by ${code}`, async () => {
         const { exitCode, codes, upgrade } = await asJson(...saved(changes));

@@ -14,7 +14,9 @@ import { withStackVersions } from "../../../cli/versions/edit-stack-file";
 import { backupCommand } from "../../../backup/commands/backup";
 import { pathCommand } from "../../../cli/commands/path";
 import { planCommand } from "../../../cli/commands/plan";
-import { type Parser, readsText, readsValue, readsYaml } from "../parser";
+import { parseSavedCluster } from "../../../cli/rehearse/copy/schema";
+import { buildCopy } from "../../cli/rehearse/build-copy";
+import { type Parser, readsJson, readsText, readsValue, readsYaml } from "../parser";
 
 const context = {
   environment: { CI: undefined },
@@ -110,6 +112,7 @@ const given = {
 };
 
 export const cliParsers = (): readonly Parser[] => [
+  readsJson("parseSavedCluster", [buildCopy()], parseSavedCluster),
   readsYaml("readStackSettings", [stack], (text) => {
     const read = readStackSettings(text, "cluster");
     return read.kind === "settings" ? stackArguments(read.settings, "/srv", () => false) : read;
