@@ -6,9 +6,18 @@ import { projectRoot } from "../../tools/project-root";
 /**
  * A file that the released 0.2.0 wrote into its backup directory while it rehearsed and upgraded a simulated cluster as
  * stack `prod`. The first run was interrupted. Only the user, host, directory and indentation were changed.
+ * `lease` and `state` come from another upgrade by that release, in memory: the Lease while a worker reboots, and the
+ * outputs at the end.
  */
 export function oldFile(
-  name: "durations" | "manifest" | "rehearsal" | "report-resumed" | "report-stopped",
+  name:
+    | "durations"
+    | "lease"
+    | "manifest"
+    | "rehearsal"
+    | "report-resumed"
+    | "report-stopped"
+    | "state",
 ): string {
   return readFileSync(join(projectRoot(), "test/promise/version-0.2.0", `${name}.json`), "utf8");
 }

@@ -18,9 +18,12 @@ import {
   holderIdentity,
   inFlightOn,
   parseHolder,
+  progressOn,
+  progressText,
   stopRequestedOn,
 } from "../../provider/record/lease";
 import { projectRoot } from "../../tools/project-root";
+import { oldFile } from "./old-files";
 
 type Fields = Readonly<Record<string, unknown>>;
 
@@ -95,5 +98,54 @@ describe("what version 1 has stored is read whole", () => {
     const manifest = parseManifest(text);
     assert.ok(manifest);
     assertKept(JSON.parse(text), JSON.parse(manifestText(manifest)));
+  });
+});
+
+describe("data stored by release 0.2.0", () => {
+  const stored = JSON.parse(oldFile("lease")) as LeaseObject;
+  const lease = leaseFacts(stored);
+  const annotation = (name: string): string =>
+    lease.annotations[`talos-upgrade.pulumi.com/${name}`] ?? "";
+
+  it("keeps the Lease, its holder and the change in flight", () => {
+    assertKept(stored, JSON.parse(JSON.stringify(leaseObject(lease))));
+    const holder = parseHolder(lease.holder);
+    assert.ok(holder);
+    assert.equal(holderIdentity(holder), lease.holder);
+    assert.equal(inFlightOn(lease), annotation("in-flight"));
+  });
+
+  it("keeps the run record on the Lease", () => {
+    const record = parseRecord(annotation("run"));
+    assert.ok(record);
+    assertKept(JSON.parse(annotation("run")), JSON.parse(recordText(record)));
+  });
+
+  it("keeps the progress on the Lease", () => {
+    assertKept(JSON.parse(annotation("progress")), JSON.parse(progressText(progressOn(lease))));
+  });
+
+  for (const output of [
+    "clusterUid",
+    "nodes",
+    "kubernetesVersion",
+    "plan",
+    "lastUpgrade",
+    "talosctl",
+    "fallbacks",
+    "report",
+  ]) {
+    it(`keeps the output ${output} in Pulumi's state`, () => {
+      const state = JSON.parse(oldFile("state")) as Fields;
+      const found: Fields = { ...readStoredState(state) };
+      assert.notEqual(state[output], undefined);
+      assert.deepEqual(found[output], state[output]);
+    });
+  }
+
+  it("keeps the manifest of a backup", () => {
+    const manifest = parseManifest(oldFile("manifest"));
+    assert.ok(manifest);
+    assertKept(JSON.parse(oldFile("manifest")), JSON.parse(manifestText(manifest)));
   });
 });
