@@ -3,6 +3,7 @@ import { lengthOf, type Track } from "../../provider/model/timeline";
 import { defaultDurations } from "../../sandbox/world/create-world";
 import type { Durations } from "../../sandbox/world/types";
 import type { ClusterCopy } from "./cluster-copy";
+import { sampleWorkloads } from "./sample-workloads";
 import { tellStory } from "./tell-story";
 
 /** The simulator's durations that make up each phase of a node's upgrade. */
@@ -22,9 +23,6 @@ const kubernetesDurations: readonly (keyof Durations)[] = [
   "kubeletRestart",
 ];
 
-/** Workloads account for most of a run's cost and little of its duration, so calibration uses a sample. */
-const sampledWorkloads = 10;
-
 /** One drain that was stuck last time must not make every pod so slow that the simulated drains time out. */
 const maxDrainRatio = 5;
 
@@ -41,10 +39,8 @@ export async function calibrate(
   copy: ClusterCopy,
   { durations, report }: Measurements,
 ): Promise<ClusterCopy["durations"]> {
-  const stride = Math.ceil(copy.workloads.length / sampledWorkloads);
   // On a single node, Talos 1.12 waits five minutes for any PDB. Scaling that away would shorten the reboot.
-  const workloads =
-    copy.nodes.length === 1 ? [] : copy.workloads.filter((_, index) => index % stride === 0);
+  const workloads = copy.nodes.length === 1 ? [] : sampleWorkloads(copy).workloads;
   // If this crashes or fails, so does the simulation proper, which reports it.
   const baseline = await tellStory(
     { ...copy, workloads, durations: {} },

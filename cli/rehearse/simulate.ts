@@ -2,6 +2,7 @@ import { availableParallelism } from "node:os";
 import { join } from "node:path";
 import { Worker } from "node:worker_threads";
 import type { ClusterCopy } from "./cluster-copy";
+import { sampleWorkloads } from "./sample-workloads";
 import { differenceInPlan, type Story, type Told } from "./tell-story";
 
 /** The results of the runs that finished, and why others did not. */
@@ -41,7 +42,8 @@ export async function simulate(
   options: SimulationOptions = {},
 ): Promise<Simulation> {
   try {
-    const reason = await differenceInPlan(copy);
+    // A plan does not depend on workloads.
+    const reason = await differenceInPlan(sampleWorkloads(copy));
     if (reason !== undefined) return { results: [], interruption: { kind: "not-run", reason } };
     return await runOnThreads(copy, runs, options);
   } catch (error) {

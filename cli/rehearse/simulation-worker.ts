@@ -1,4 +1,5 @@
 import { parentPort, workerData } from "node:worker_threads";
+import { sampleWorkloads } from "./sample-workloads";
 import type { WorkerInput, WorkerMessage } from "./simulate";
 import { tellStory } from "./tell-story";
 
@@ -10,7 +11,9 @@ async function work({ copy, runs, next }: WorkerInput): Promise<void> {
     const index = Atomics.add(next, 0, 1);
     const run = runs[index];
     if (run === undefined) return;
-    const message: WorkerMessage = await tellStory(copy, run).then(
+    const [fault] = run.faults;
+    const cluster = fault === undefined ? copy : sampleWorkloads(copy, fault.node);
+    const message: WorkerMessage = await tellStory(cluster, run).then(
       (result) => ({ index, result }),
       (error: unknown) => ({
         index,

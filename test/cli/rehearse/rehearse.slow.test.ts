@@ -77,6 +77,21 @@ describe("the command rehearse", () => {
       assert.deepEqual(readdirSync(directory).sort(), ["cluster.json", "upgrade-rehearsal.html"]);
     });
 
+    it("reports every pause of many workloads, and a drain that one of them blocks", async () => {
+      const workloads = Array.from({ length: 30 }, (_, index) => ({
+        ...web,
+        name: `web-${index}`,
+        replicas: 1,
+        pods: [{ node: index === 1 ? "w-a" : "w-b" }],
+      }));
+      const { upgrade, failures } = await asJson(...saved({ version: 2, workloads }));
+      assert.equal(upgrade?.pauses.length, workloads.length);
+      assert.deepEqual(
+        [failures.at(-1)?.nodes, failures.at(-1)?.code],
+        [["w-a"], "DRAIN_TIMED_OUT"],
+      );
+    });
+
     it("is blocked by a PDB that allows no eviction", async () => {
       const from = saved({ workloads: [{ ...web, replicas: 1, minAvailable: 1 }] });
       const { exitCode, stdout } = await run("rehearse", ...from);
