@@ -45,7 +45,16 @@ export function isActiveRow(row: string): boolean {
 
 /** What the holder last reported to be doing: nodes in progress, then anything else. */
 export function activitiesOn(lease: LeaseFacts): readonly string[] {
-  const { rows, doing } = progressOn(lease);
+  const { rows } = progressOn(lease);
   const nodes = [...rows].flatMap(([node, row]) => (isActiveRow(row) ? `${node}: ${row}` : []));
-  return doing === "" ? nodes : [...nodes, doing];
+  return [...nodes, ...otherActivityOn(lease)];
+}
+
+/** What the holder is doing, unless a node's row already shows it. */
+export function otherActivityOn(lease: LeaseFacts): readonly string[] {
+  const { rows, doing } = progressOn(lease);
+  const isInRow = [...rows].some(
+    ([node, row]) => isActiveRow(row) && doing.startsWith(`${node}: `),
+  );
+  return doing === "" || isInRow ? [] : [doing];
 }

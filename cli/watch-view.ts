@@ -6,7 +6,13 @@ import type { Answer } from "./command-line/command";
 import { wrapLine } from "./command-line/wrap";
 import { howToResume } from "./describe-lease";
 import { isHeld } from "./lease";
-import { isActiveRow, recordOfHolder, stepTitle, withStepTitle } from "./run-status";
+import {
+  isActiveRow,
+  otherActivityOn,
+  recordOfHolder,
+  stepTitle,
+  withStepTitle,
+} from "./run-status";
 import { type NodeStatus, runAsJson, timeAsJson } from "./status-json";
 import type { Frame, LastFrame } from "./watch";
 
@@ -45,10 +51,10 @@ function headOf({ state, lease, at, remainingMs }: Frame): readonly string[] {
 }
 
 function progressLines(lease: LeaseFacts): readonly string[] {
-  const { overview, doing } = progressOn(lease);
+  const { overview } = progressOn(lease);
   const step = recordOfHolder(lease)?.step?.name;
   const title = [overview, step === undefined ? "" : stepTitle(step)].filter(Boolean).join(" · ");
-  return [title || "Preparing the upgrade", ...(doing === "" ? [] : [doing])];
+  return [title || "Preparing the upgrade", ...otherActivityOn(lease)];
 }
 
 function nodeRows({ nodes, lease, state }: Frame, { columns, rows }: Size): readonly string[] {

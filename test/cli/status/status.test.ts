@@ -91,7 +91,7 @@ describe("status", () => {
 
   const progress = progressText({
     overview: "1/5 done, ~8 min",
-    doing: "",
+    doing: "demo-worker-1: Waiting, 50 s: beforeNode hook",
     rows: new Map([["demo-worker-1", "Waiting, 50 s: beforeNode hook"]]),
   });
   const holders = [
@@ -107,7 +107,7 @@ describe("status", () => {
       const status = await read(true, buildRequest(), leases);
       assert.equal(fieldsOf(statusAsJson(status, world.now))["state"], state);
       const text = describeStatus(status, world.now);
-      assert.match(text, /demo-worker-1: Waiting, 50 s: beforeNode hook/);
+      assert.equal(text.match(/demo-worker-1: Waiting, 50 s: beforeNode hook/g)?.length, 1);
       assert.equal(/In flight|~8 min/.test(text), state === "running", text);
     });
   }
