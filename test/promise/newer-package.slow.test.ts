@@ -1,20 +1,14 @@
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { randomUUID } from "node:crypto";
-import { existsSync, mkdirSync, readdirSync, rmSync } from "node:fs";
+import { mkdirSync, readdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { projectRoot } from "../../tools/project-root";
 import { makeProgram, succeed } from "../engine/support/engine";
 import { openStage, runningOn } from "../engine/support/stage";
 import { skipBecause } from "../skip-because";
 import { removeFolder } from "../remove-folder";
-
-/** Every package that was ever released, as npm packed it. */
-const releasedFolder =
-  process.env["PULUMI_TALOS_UPGRADE_RELEASED"] ?? join(projectRoot(), "..", "shared", "released");
-const released = existsSync(releasedFolder)
-  ? readdirSync(releasedFolder).filter((name) => name.endsWith(".tgz"))
-  : [];
+import { buildRelease, releaseCommits } from "./build-release";
 
 const secret = "quiet-5f1d";
 
@@ -34,13 +28,11 @@ const source = `
     ...(declared.includes("hooks?:") && { hooks }),
   });`;
 
-describe("whoever takes the newest package in the place of an older one", () => {
+describe("upgrading from an earlier release", () => {
   // Below the checkout, whose dependencies every package finds.
   const folder = join(projectRoot(), "scratch", "promise", randomUUID());
 
-  before(function () {
-    if (released.length === 0)
-      skipBecause(this, `there is no released package in ${releasedFolder}`);
+  before(() => {
     mkdirSync(folder, { recursive: true });
     const pack = ["pack", "--ignore-scripts", "--pack-destination", folder];
     execFileSync("npm", pack, { cwd: projectRoot(), stdio: "pipe" });
@@ -50,11 +42,14 @@ describe("whoever takes the newest package in the place of an older one", () => 
     removeFolder(folder);
   });
 
-  // One that is not there is told as skipped.
-  for (const name of released.length === 0 ? ["any release"] : released) {
-    it(`sees no change, and upgrades the cluster that ${name} had adopted`, async () => {
+  for (const commit of releaseCommits) {
+    const name = commit.slice(0, 7);
+    it(`previews no change, then upgrades a cluster adopted by ${name}`, async function () {
+      const release =
+        buildRelease(commit) ??
+        skipBecause(this, `this clone lacks commit ${name}; run git fetch --unshallow`);
       const [today = ""] = readdirSync(folder).filter((file) => file.endsWith(".tgz"));
-      const program = makeProgram(join(folder, `program-of-${name.replace(".tgz", "")}`), source);
+      const program = makeProgram(join(folder, `program-of-${name}`), source);
       const stage = await openStage({
         world: { talosVersion: "1.12.0", kubernetesVersion: "1.34.1" },
         engine: { program },
@@ -62,7 +57,7 @@ describe("whoever takes the newest package in the place of an older one", () => 
       const run = async (...argv: readonly string[]) =>
         succeed(await stage.engine.run("dev", ...argv));
       try {
-        install(join(releasedFolder, name), program);
+        install(release, program);
         await stage.openStack("dev");
         await run("up", "--yes", "--skip-preview");
 
