@@ -1,4 +1,6 @@
 import assert from "node:assert/strict";
+import { trackActivity } from "../../../provider/record/activity";
+import { runHooks } from "../../../provider/run/hooks";
 import { keepSilence } from "../../../provider/run/silence";
 import type { RunState } from "../../../provider/run/run-state";
 import { systemClock } from "../../../provider/system/clock";
@@ -249,5 +251,39 @@ describe("hooks in a run", () => {
       assert.ok(text.endsWith(` Next: ${next}`));
       assert.ok(bodies.every((body) => !/[A-Z]+_[A-Z]+/.test(body["text"] ?? "")));
     }
+  });
+});
+
+describe("a running hook", () => {
+  it("is shown as a wait until it ends, and its output goes to the log", async () => {
+    const ignore = () => undefined;
+    const activity = trackActivity(
+      { status: ignore, info: ignore, warn: ignore },
+      { now: () => 0 },
+    );
+    activity.reporter.begins?.({ of: "node", name: "w-1", does: "waits" });
+    const seen: (string | undefined)[] = [];
+    const run = ({ onLine }: OutsideProgram) => {
+      onLine?.("rebalancing");
+      seen.push(activity.current().rows.get("w-1"));
+      return Promise.resolve({ exitCode: 0, outcome: "" });
+    };
+    const reporter = { ...activity.reporter, detail: (line: string) => seen.push(line) };
+    await runHooks(
+      {
+        ports: { outside: { run }, reporter },
+        request: { hooks: { beforeNode: [hook("gate")] } },
+        stopping: {},
+      } as unknown as RunState,
+      { moment: "beforeNode", node: "w-1" },
+    );
+    assert.deepEqual(
+      [...seen, activity.current().rows.get("w-1")],
+      [
+        "w-1: beforeNode hook gate: rebalancing",
+        "Waiting for the beforeNode hook gate, 0 s",
+        "Waiting, 0 s",
+      ],
+    );
   });
 });

@@ -82,3 +82,11 @@ describe("tellFindings", () => {
     );
   });
 });
+
+describe("describeFinding", () => {
+  it("names the node once where the message starts with it", () => {
+    const finding = { code: "c", severity: "note", node: "w-1", remedy: "Wait." } as const;
+    for (const message of ["w-1: new image.", "New image."])
+      assert.equal(describeFinding({ ...finding, message }).match(/w-1/g)?.length, 1);
+  });
+});
