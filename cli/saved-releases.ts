@@ -49,10 +49,11 @@ interface SavedCluster {
   readonly releases?: SavedReleases | undefined;
   /** Lines such as `worker-1: 1.12.4 → 1.13.14` and `Kubernetes: 1.34.1 → 1.35.12`. */
   readonly plan: readonly string[];
+  readonly nodes: readonly { readonly talosVersion: string; readonly kubernetesVersion: string }[];
 }
 
 /** The matrix that reproduces a saved cluster's plan, and the releases that the simulator needs to run it. */
-export function restoreReleases({ releases, plan }: SavedCluster): {
+export function restoreReleases({ releases, plan, nodes }: SavedCluster): {
   readonly matrix: SupportMatrix;
   readonly releases: AddedReleases;
 } {
@@ -62,12 +63,28 @@ export function restoreReleases({ releases, plan }: SavedCluster): {
     kubernetes: plan.filter(isKubernetes).flatMap(targetOf),
   };
   const matrix = withPatches(releases === undefined ? builtInMatrix : matrixOf(releases), targets);
-  return { matrix, releases: { ...targets, talosMinors: matrix.talos } };
+  const talos = [...targets.talos, ...nodes.flatMap((node) => releaseOf(node.talosVersion))];
+  const kubernetes = [
+    ...targets.kubernetes,
+    ...nodes.flatMap((node) => releaseOf(node.kubernetesVersion)),
+  ];
+  return {
+    matrix,
+    releases: {
+      talos: [...new Set(talos)],
+      kubernetes: [...new Set(kubernetes)],
+      talosMinors: matrix.talos,
+    },
+  };
 }
 
 function targetOf(line: string): readonly Version[] {
-  // The simulator lists every earlier patch, so the number is bounded.
-  const version = parseVersion(/→ (1\.\d{1,3}\.\d{1,3}(?:-\S+)?)$/.exec(line)?.[1] ?? "");
+  return releaseOf(line.split(" → ").at(-1) ?? "");
+}
+
+/** The simulator lists every earlier patch too, so the numbers are bounded. */
+function releaseOf(text: string): readonly Version[] {
+  const version = /^1\.\d{1,3}\.\d{1,3}(?:-|$)/.test(text) ? parseVersion(text) : undefined;
   return version === undefined ? [] : [version];
 }
 

@@ -185,11 +185,11 @@ const neededFlags: Readonly<Record<string, { flag: string; when: string; write: 
   talosVersion: {
     flag: "--talos",
     when: " unless --upgrade-type is k8s",
-    write: "--talos 1.13.0",
+    write: "--talos <version>",
   },
   kubernetesVersion: {
     flag: "--kubernetes",
     when: " unless --upgrade-type is os",
-    write: "--kubernetes 1.35.1",
+    write: "--kubernetes <version>",
   },
 };

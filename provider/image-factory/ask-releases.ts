@@ -99,7 +99,7 @@ async function askFactory(
   const isUnknown = schematic.kind === "answer" && schematic.value === undefined;
   const wanted = own?.extensions ?? schematicExtensions(contentOf(schematic));
   const there = extensions.kind === "answer" ? extensions.value.map(({ name }) => name) : wanted;
-  const missing = extensionsWithout(wanted, there);
+  const missing = extensionsWithout(wanted, there, image.replacedExtensions);
   const findings = [
     ...(isUnknown && own === undefined ? [schematicUnknown(factory, id)] : []),
     ...(isUnknown && own !== undefined ? [schematicNew(factory, id)] : []),

@@ -1,6 +1,6 @@
 import { parseImageReference, parseInstallerName, parseInstallerPath } from "../model/images";
 import type { Node } from "../model/node";
-import type { Plan } from "../model/plan";
+import type { Plan, UpgradeNode } from "../model/plan";
 import type { Request } from "../model/request";
 import type { ClusterSnapshot } from "../model/snapshot";
 import type { Version } from "../model/version";
@@ -13,7 +13,7 @@ export interface ReleaseQuestion {
 }
 
 /** An installer image of the plan. */
-export interface PlannedImage {
+export interface PlannedImage extends Pick<UpgradeNode, "replacedExtensions"> {
   readonly image: string;
   readonly version: Version;
   /** The nodes that get it, by name. */
@@ -33,7 +33,9 @@ export function plannedImages({ plan, request, snapshot }: ReleaseQuestion): Pla
     const own = moves.filter((move) => move.image === image);
     const names = [...new Set(own.map(({ node }) => node))].sort();
     const nodes = names.flatMap((name) => nodesByName.get(name) ?? []);
-    return { image, version: own[0]?.to ?? "", nodes, built: builtBy(image, nodes, request) };
+    const { to: version = "", replacedExtensions } = own[0] ?? {};
+    const built = builtBy(image, nodes, request);
+    return { image, version, nodes, built, ...(replacedExtensions && { replacedExtensions }) };
   });
 }
 

@@ -62,7 +62,7 @@ export function makePlan(
   const snapshot = withFallbacks(observed, fallbacks);
   const setting = { snapshot, request };
   const path = findPath(pathRequest(snapshot, request), matrix);
-  const { hops, refusals: imageRefusals } = planHops(path.hops, setting);
+  const { hops, refusals: imageRefusals } = planHops(path.hops, { ...setting, matrix });
   const changes = changesOf(hops, { snapshot: observed, request, context });
   const hazards = inOrder(hops.flatMap((hop) => hop.hazards));
   const lasting = [

@@ -39,9 +39,10 @@ describe("an upgrade of one side alone that does not fit the other", () => {
     assert.match(reason, /\(KUBERNETES_UNSUPPORTED\)$/);
     assert.match(reason, /upgradeType "k8s" does not change Talos/);
     const advised = /upgradeType: "both" and talosVersion: "(.+?)"/;
-    const [, talosVersion] = advised.exec(reason) ?? [];
+    const [, talosVersion = ""] = advised.exec(reason) ?? [];
+    const releases = { talos: [talosVersion] };
     const both = { ...request, upgradeType: "both", talosVersion };
-    assert.deepEqual((await previewOn(tooNew, both)).failures, []);
+    assert.deepEqual((await previewOn({ ...tooNew, releases }, both)).failures, []);
   });
 });
 
@@ -209,6 +210,6 @@ describe("a kubeconfig that cannot be used", () => {
     const { message } = await errorWith(({ users }) => {
       for (const each of users) each.user = { tokenFile: join(directory, "no-token") };
     });
-    assert.match(message, /no such file or directory, open '.*no-token'/);
+    assert.match(message, /no such file or directory, \w+ '.*no-token'/);
   });
 });

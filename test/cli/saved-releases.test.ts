@@ -22,6 +22,7 @@ describe("the release data of a saved cluster", () => {
     const restored = restoreReleases({
       releases: savedReleasesSchema.parse(JSON.parse(text)),
       plan: [],
+      nodes: [],
     });
     assert.notDeepEqual(targets(matrix), targets(fixedMatrix));
     assert.deepEqual(targets(restored.matrix), targets(matrix));
@@ -29,7 +30,13 @@ describe("the release data of a saved cluster", () => {
 
   it("is taken from the plan if an earlier release saved none", () => {
     const plan = ["Kubernetes: 1.34.1 → 1.35.2", "worker-1: 1.12.0 → 1.13.7"];
-    const restored = restoreReleases({ plan });
+    const restored = restoreReleases({ plan, nodes: [] });
     assert.deepEqual(targets(restored.matrix), ["1.35.2", "1.13.7", "1.36.1", "1.14.2"]);
+  });
+
+  it("gives the simulator the versions that the nodes keep", () => {
+    const nodes = [{ talosVersion: "1.15.1", kubernetesVersion: "1.38.3" }];
+    const { talos, kubernetes } = restoreReleases({ plan: ["a: 1.15.1 → 1.15.2"], nodes }).releases;
+    assert.deepEqual([talos, kubernetes], [["1.15.2", "1.15.1"], ["1.38.3"]]);
   });
 });

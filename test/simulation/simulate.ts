@@ -17,6 +17,7 @@ import { memoryFiles } from "../../sandbox/in-process/memory-files";
 import { createWorld, type CreateWorldOptions } from "../../sandbox/world/create-world";
 import type { World } from "../../sandbox/world/types";
 import { virtualClock, type VirtualClock } from "../../sandbox/world/clocks";
+import { fixedMatrix } from "../builders/releases";
 import { buildRequest } from "../builders/request-builder";
 
 export interface Simulation {
@@ -93,7 +94,10 @@ function joinUpgrade(ports: InProcess, request: Request): UpgradeRun {
 
 async function contextOf({ files }: InProcess, { profile }: Request): Promise<PlanContext> {
   const text = profile === undefined ? undefined : await files.readText(profile);
-  return text === undefined || profile === undefined ? {} : { profile: readProfile(text, profile) };
+  // The simulator's registry lacks patches that a refresh adds to the bundled data.
+  const matrix = fixedMatrix;
+  if (text === undefined || profile === undefined) return { matrix };
+  return { matrix, profile: readProfile(text, profile) };
 }
 
 async function begin(upgrade: UpgradeRun): Promise<RunState> {

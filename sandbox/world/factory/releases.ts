@@ -65,7 +65,3 @@ export function isKubernetesRelease(world: World, version: string): boolean {
   if (major === 1 && minor >= oldest && minor <= newest && patch <= patches) return true;
   return withEarlierPatches(world.options.releases?.kubernetes?.join(" ") ?? "").includes(version);
 }
-
-export function addedReleases({ releases }: World["options"]): World["options"]["releases"] {
-  return releases;
-}

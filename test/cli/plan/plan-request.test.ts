@@ -95,16 +95,16 @@ config:
 
   it("names what is missing, and where it may be written", async () => {
     assert.deepEqual(await mistakesOf({}), [
-      "--talos is required unless --upgrade-type is k8s: write --talos 1.13.0, or --stack with a stack that has it",
-      "--kubernetes is required unless --upgrade-type is os: write --kubernetes 1.35.1, or --stack with a stack that has it",
+      "--talos is required unless --upgrade-type is k8s: write --talos <version>, or --stack with a stack that has it",
+      "--kubernetes is required unless --upgrade-type is os: write --kubernetes <version>, or --stack with a stack that has it",
       "--talosconfig is required: write --talosconfig <file>, or --stack with a stack that has it",
     ]);
     assert.deepEqual(await mistakesOf({ "upgrade-type": "os", talosconfig: "x" }), [
-      "--talos is required unless --upgrade-type is k8s: write --talos 1.13.0, or --stack with a stack that has it",
+      "--talos is required unless --upgrade-type is k8s: write --talos <version>, or --stack with a stack that has it",
     ]);
     const alone = withStack("config: { cluster:talosVersion: 1.13.0 }");
     assert.deepEqual(await mistakesOf(stackFile, alone), [
-      "--kubernetes is required unless --upgrade-type is os: write --kubernetes 1.35.1, or set it in stacks/Pulumi.dev.yaml",
+      "--kubernetes is required unless --upgrade-type is os: write --kubernetes <version>, or set it in stacks/Pulumi.dev.yaml",
       "--talosconfig is required: write --talosconfig <file>, or set it in stacks/Pulumi.dev.yaml",
     ]);
   });

@@ -66,6 +66,8 @@ export interface Place {
 /** One process of ours, as the engine starts it. */
 export interface EngineProcess {
   readonly lifecycle: Lifecycle;
+  /** For the commands of the CLI. */
+  readonly joints: Joints;
   /** Stops the process for good: it gets no more answers and has no more effect. The world goes on. */
   kill(): void;
 }
@@ -101,6 +103,7 @@ export function startProcess(place: Place): EngineProcess {
   const joints = joinInMemory(portsOf(inner, living), images, place);
   return {
     lifecycle: createLifecycle(joints),
+    joints,
     kill: () => {
       isDead = true;
       inner.kill();
