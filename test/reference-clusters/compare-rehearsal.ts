@@ -149,19 +149,28 @@ export async function compareRehearsal(seed: number): Promise<Comparison> {
   for (let attempt = 0; attempt < 10; attempt += 1) {
     const copy = await copyOf(cluster, request);
     const { result: upgraded, blockers } = await upgrade(cluster, request);
-    if (blockers.length === 0) return { title, copy, upgraded, rehearsed: await rehearse(copy) };
+    if (blockers.length === 0) {
+      const rehearsed = await rehearse(copy);
+      // For a single node, a rehearsal also lists the pods of operators, which a run does not watch.
+      const paused = rehearsed.paused.filter(
+        (name) => copy.nodes.length > 1 || isWatched(cluster.world, name),
+      );
+      return { title, copy, upgraded, rehearsed: { ...rehearsed, paused } };
+    }
     for (const blocker of blockers) request = applyRemedy(cluster.world, request, blocker);
   }
   assert.fail(`${title}: the remedies do not help`);
 }
 
+function isWatched(world: World, workload: string): boolean {
+  const [namespace = "", name = ""] = workload.split("/");
+  const { store } = internalsOf(world);
+  return (["Deployment", "StatefulSet"] as const).some((kind) => store.peek(kind, namespace, name));
+}
+
 /** Fails unless the rehearsal of a seed's cluster predicts its upgrade. Returns how many workloads paused. */
 export async function assertFaithful(seed: number): Promise<number> {
-  const { title, copy, rehearsed, upgraded } = await compareRehearsal(seed);
-  // On a single node all workloads pause, but a run records only those that it sees before the API server stops.
-  const seen = rehearsed.paused.filter(
-    (name) => copy.nodes.length > 1 || upgraded.paused.includes(name),
-  );
-  assert.deepEqual({ seed, title, ...rehearsed, paused: seen }, { seed, title, ...upgraded });
+  const { title, rehearsed, upgraded } = await compareRehearsal(seed);
+  assert.deepEqual({ seed, title, ...rehearsed }, { seed, title, ...upgraded });
   return upgraded.paused.length;
 }

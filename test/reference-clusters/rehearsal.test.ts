@@ -1,6 +1,11 @@
 import { assertFaithful } from "./compare-rehearsal";
 
-const seeds = { "Longhorn and CloudNativePG": 6, "Rook and a rollout": 7, boards: 9 };
+const seeds = {
+  "a single node": 5,
+  "Longhorn and CloudNativePG": 6,
+  "Rook and a rollout": 7,
+  boards: 9,
+};
 
 describe("the rehearsal of a reference cluster", () => {
   for (const [title, seed] of Object.entries(seeds))

@@ -3,17 +3,20 @@ import { nameOf } from "../../model/texts";
 import type { Workload } from "./last-replicas";
 
 const intervalMs = 2_000;
+/** A read is retried during an outage, so it may only be slow rather than fail. */
+const unreachableMs = 5_000;
 
 /**
- * Tells from when to when each of the workloads has no ready replica, until the returned function is called. Without
- * somebody to tell nothing is asked.
+ * Reports when each of the workloads has no ready replica, until the returned function is called. Without a listener
+ * nothing is read. While `isOnlyNodeUpgrading`, an unreachable API server means that all workloads are down with it.
  */
 export function watchPauses(
   ports: Pick<Ports, "kubernetes" | "clock" | "reporter">,
   workloads: readonly Workload[],
+  isOnlyNodeUpgrading: () => boolean = () => false,
 ): () => void {
   if (ports.reporter.begins === undefined) return () => undefined;
-  const watch = { isOver: false };
+  const watch = { isOver: false, isOnlyNodeUpgrading };
   for (const workload of workloads) void watchPause(ports, workload, watch);
   return () => {
     watch.isOver = true;
@@ -25,17 +28,22 @@ export function watchPauses(
 async function watchPause(
   ports: Pick<Ports, "kubernetes" | "clock" | "reporter">,
   workload: Workload,
-  watch: { readonly isOver: boolean },
+  watch: { readonly isOver: boolean; readonly isOnlyNodeUpgrading: () => boolean },
 ): Promise<void> {
   const { kind, namespace, name } = workload;
   for (;;) {
-    // Of a cluster that does not answer nothing is known.
-    const ready = await ports.kubernetes.workload(kind, namespace, name).then(
+    const read = ports.kubernetes.workload(kind, namespace, name).then(
       (found) => found?.ready,
-      () => undefined,
+      () => "unreachable" as const,
     );
+    if (watch.isOnlyNodeUpgrading()) {
+      const timeout = ports.clock.sleep(unreachableMs).then(() => "unreachable" as const);
+      const isDown = (await Promise.race([read, timeout])) === "unreachable";
+      if (isDown && !watch.isOver) tell(ports, workload, "pauses");
+    }
+    const ready = await read;
     if (watch.isOver) return;
-    if (ready !== undefined) tell(ports, workload, ready === 0 ? "pauses" : undefined);
+    if (typeof ready === "number") tell(ports, workload, ready === 0 ? "pauses" : undefined);
     await ports.clock.sleep(intervalMs);
   }
 }

@@ -55,7 +55,11 @@ export async function upgradeWithLast(
       `${node}: runs the last ready replica of ${namesOf(workloads)}, which pauses until another is ready`,
     );
   }
-  const endWatch = watchPauses(run.ports, workloads);
+  const endWatch = watchPauses(
+    run.ports,
+    workloads,
+    () => run.snapshot.nodes.length === 1 && run.record.inFlight.has(node),
+  );
   try {
     await upgradeNode(run, change, deadlineMs);
   } finally {

@@ -28,6 +28,22 @@ describe("watchPauses", () => {
     assert.ok(begin && end && end.at - begin.at >= 4_000 && end.at - begin.at <= 30_000);
   });
 
+  it("reports every workload of a single node, although the API server is down with them", async () => {
+    const workloads = [{ namespace: "shop", name: "web", replicas: 3, minAvailable: 2 }];
+    const versions = { talosVersion: "1.13.0", kubernetesVersion: "1.35.1" };
+    const simulation = simulate({
+      world: { ...versions, controlPlanes: 1, workers: 0, workloads },
+      request: { talosVersion: "1.13.4", allow: ["control-plane-downtime", "unproven-backup"] },
+    });
+    const { ports, upgrade } = simulation.start();
+    const paused = new Set<string>();
+    const begins = ({ name, does }: Beginning) => void (does === "pauses" && paused.add(name));
+    const run = { ...upgrade, ports: { ...ports, reporter: { ...ports.reporter, begins } } };
+    const { runUpgrade } = await import("../../../../provider/run/run.js");
+    assert.equal((await simulation.settle(runUpgrade(run))).kind, "done");
+    assert.deepEqual([...paused].sort(), ["kube-system/coredns", "shop/web"]);
+  });
+
   it("survives whatever goes wrong, since nobody waits for it", async () => {
     const { ports } = simulate().start();
     const failures: unknown[] = [];
