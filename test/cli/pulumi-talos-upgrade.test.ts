@@ -13,6 +13,17 @@ const pathSchema = z.strictObject({
   hops: z.array(z.strictObject({ talos: version, kubernetes: version, reason: z.string() })),
   hazards: z.array(z.string()),
   refusals: z.array(refusal),
+  advisories: z.array(
+    z.strictObject({
+      code: z.string(),
+      severity: z.enum(["blocker", "warning", "note"]),
+      hop: z.int().positive(),
+      conditional: z.boolean(),
+      message: z.string(),
+      remedy: z.string(),
+      source: z.url(),
+    }),
+  ),
 });
 
 describe("the program pulumi-talos-upgrade", () => {

@@ -314,6 +314,22 @@ describe("the multipath-tools extension on the way to Talos 1.14", () => {
   });
 });
 
+describe("an extension that the image factory replaces", () => {
+  it("is announced, and not counted as lost", async () => {
+    const options = { ...on113, releases, talosVersion: "1.14.1" };
+    const cluster = withExtension("nonfree-kmod-nvidia-lts", options);
+    const request = talosTo("1.15.0");
+    assert.equal(codesOf(await cluster.up(request)), "done");
+    assert.match(cluster.lines.join("\n"), /nvidia-driver-replaced/);
+    for (const { running } of cluster.world.nodes.values())
+      assert.deepEqual(
+        running.extensions.map(({ name }) => name),
+        ["nvidia-open-gpu-kernel-modules-lts"],
+      );
+    assert.equal(await cluster.preview(request), "");
+  });
+});
+
 describe("a feature gate that Kubernetes 1.38 has removed", () => {
   const options = { ...on113, releases, talosVersion: "1.15.0", kubernetesVersion: "1.37.1" };
   const request = { upgradeType: "k8s", talosVersion: undefined, kubernetesVersion: "1.38.0" };
