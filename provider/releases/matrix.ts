@@ -10,16 +10,28 @@ import type {
 } from "../model/releases";
 import { highestVersion, isInRange, minorOf, type Version } from "../model/version";
 import releases from "./releases.json";
-import { parseReleaseData } from "./schema";
 
 /** The release data that this package ships. */
 export const builtInMatrix: SupportMatrix = bundled();
 
+/** Does not validate, so that no preview pays for it. A test checks that the schema gives the same result. */
 function bundled(): SupportMatrix {
-  const data = parseReleaseData(releases, "releases.json");
-  if (Array.isArray(data)) throw new Error(`releases.json is invalid: ${JSON.stringify(data)}`);
-  const empty = { updated: "", talos: [], kubernetes: [], badReleases: [], advisories: [] };
-  return extendMatrix(empty, data);
+  const rangeOf = ({ from, to }: { from: string; to: string }): MinorRange => ({
+    from: minorNumber({ minor: from }),
+    to: minorNumber({ minor: to }),
+  });
+  return {
+    updated: releases.updated,
+    talos: releases.talos.map((entry) => ({
+      ...entry,
+      hosts: rangeOf(entry.hosts),
+      kubernetes: rangeOf(entry.kubernetes),
+      coveredUpTo: entry.latest,
+    })),
+    kubernetes: releases.kubernetes.map((entry) => ({ ...entry, coveredUpTo: entry.latest })),
+    badReleases: releases.badReleases.map((entry) => ({ from: "*", cluster: "any", ...entry })),
+    advisories: releases.advisories.map((entry) => ({ component: "talos", from: "*", ...entry })),
+  } as unknown as SupportMatrix;
 }
 
 /**
