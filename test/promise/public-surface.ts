@@ -81,7 +81,10 @@ export function publicSurface(): readonly string[] {
     ...Object.keys(catalogue).map((code) => `error ${code}`),
     ...Object.values(steps).flatMap((stage) => stage.map(({ name }) => `step ${name}`)),
     ...Object.keys(bin).map((name) => `bin ${name}`),
-    ...Object.keys(scripts).map((name) => `npm run ${name}`),
+    // npm runs its lifecycle scripts itself; users do not type them.
+    ...Object.keys(scripts)
+      .filter((name) => !/^(pre|post)?(prepare|pack)$/.test(name))
+      .map((name) => `npm run ${name}`),
     ...scriptFiles.flatMap(([script, file]) => scriptLines(script, file)),
     ...commandLines(),
   ];
