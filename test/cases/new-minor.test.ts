@@ -80,6 +80,9 @@ async function futureCluster() {
 }
 
 describe("Talos minors that only a supportMatrix file knows", () => {
+  // The parser is loaded on demand, and virtual time does not wait for real I/O.
+  before(() => import("../../provider/inputs/support-matrix-file.js"));
+
   it("are refused without the file", async () => {
     const { preview } = await futureCluster();
     assert.match(await preview({ ...request, supportMatrix: undefined }), /\(TALOS_UNKNOWN\)/);

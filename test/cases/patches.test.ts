@@ -78,6 +78,9 @@ function matrixFile(latest: string): string {
 }
 
 describe("the Talos patch of an intermediate hop", () => {
+  // The parser is loaded on demand, and virtual time does not wait for real I/O.
+  before(() => import("../../provider/inputs/support-matrix-file.js"));
+
   for (const [title, factory, expected] of [
     ["is the newest that the factory lists", {}, patch(1)],
     ["is not a broken one", { published: [patch(2)], broken: [patch(2)] }, patch(1)],

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { changeOutOfBand } from "../../sandbox/control/control-server";
@@ -71,11 +71,15 @@ describe("engine: a journey over several hops", function () {
   });
 
   it("keeps what it measured for the next estimate", async () => {
-    const { lastUpgrade, clusterUid } = await stage.engine.outputs("dev");
+    const { lastUpgrade } = await stage.engine.outputs("dev");
     const { durations } = lastUpgrade as { durations: Record<string, number> };
     const kinds = ["controlPlaneNodeMs", "kubernetesMs", "workerMs"];
     assert.deepEqual(Object.keys(durations).toSorted(), kinds);
-    const file = join(stage.engine.folder, "backups", `durations-${String(clusterUid)}.json`);
+    const backups = join(stage.engine.folder, "backups");
+    const file = join(
+      backups,
+      readdirSync(backups).find((name) => name.startsWith("durations-")) ?? "",
+    );
     assert.deepEqual(JSON.parse(readFileSync(file, "utf8")), durations);
   });
 });

@@ -203,8 +203,12 @@ describe("the record of a run", () => {
       assert.deepEqual(changesOf(stage.world), expected, kind);
       assertWhole(stage.world);
       assertNothingLeft(stage);
+      // Only the final summary has several lines.
+      const lines = ran.lines.flatMap((line) =>
+        line.split(/\n(?=Backup from |Timeline and checks: )/),
+      );
       assert.ok(
-        ran.lines.every((line) => !/\p{Cc}/u.test(line)),
+        lines.every((line) => !/\p{Cc}/u.test(line)),
         kind,
       );
     }

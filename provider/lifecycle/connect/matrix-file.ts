@@ -1,5 +1,4 @@
 import { UpgradeError } from "../../errors/upgrade-error";
-import { parseMatrixAdditions } from "../../inputs/support-matrix-file";
 import type { SupportMatrix } from "../../model/releases";
 import type { Files } from "../../ports";
 import { builtInMatrix, extendMatrix } from "../../releases/matrix";
@@ -28,6 +27,8 @@ export async function readReleaseData(
     throw unusable(path, error instanceof Error ? error.message : String(error), error);
   });
   if (text === undefined) throw unusable(path, "there is no such file");
+  // Most previews have no file, and need not load its schema.
+  const { parseMatrixAdditions } = await import("../../inputs/support-matrix-file.js");
   const additions = parseMatrixAdditions(text, path);
   if (!Array.isArray(additions)) {
     const pinnedMinors = (additions.talos ?? []).map(({ minor }) => minor);
