@@ -18,7 +18,6 @@ COPY --from=talosctl /talosctl /usr/local/bin/talosctl
 COPY package.json package-lock.json ./
 RUN npm ci --omit=dev --omit=peer --ignore-scripts --no-audit --no-fund && npm cache clean --force
 COPY --from=build /build/dist/cli ./dist/cli
-COPY --from=build /build/dist/backup ./dist/backup
 COPY --from=build /build/dist/provider ./dist/provider
 # The user `node` of the image, by its number: only so can Kubernetes see that it is not root.
 USER 1000:1000

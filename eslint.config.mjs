@@ -1,11 +1,10 @@
 import eslint from "@eslint/js";
 import typescriptEslint from "typescript-eslint";
 
-const tests = ["test/**", "bench/**", "accept/**"];
-const programs = ["tools/**", "demo/**", ...tests];
+const programs = ["scripts/**", "test/**"];
 
 export default typescriptEslint.config(
-  { ignores: ["dist/", "scratch/", "node_modules/", "proto/generated/"] },
+  { ignores: ["dist/", "scratch/", "node_modules/", "simulator/proto/generated/"] },
   eslint.configs.recommended,
   {
     files: ["**/*.ts"],
@@ -22,7 +21,7 @@ export default typescriptEslint.config(
   },
   {
     // What needs types costs most of the time, and therefore holds for what is shipped.
-    files: ["{backup,provider,components,cli}/**/*.ts"],
+    files: ["{provider,components,cli}/**/*.ts"],
     languageOptions: { parserOptions: { project: "tsconfig.build.json" } },
     rules: {
       "@typescript-eslint/await-thenable": "error",
@@ -41,8 +40,8 @@ export default typescriptEslint.config(
     },
   },
   {
-    files: ["{backup,provider,sandbox,components}/**/*.ts"],
-    ignores: ["provider/system/**", "provider/ports/waiting.ts", "sandbox/world/**"],
+    files: ["{provider,simulator,components}/**/*.ts"],
+    ignores: ["provider/adapters/system/**", "provider/ports/waiting.ts", "simulator/cluster/**"],
     rules: {
       "no-restricted-syntax": [
         "error",
@@ -65,14 +64,14 @@ export default typescriptEslint.config(
   },
   {
     files: ["**/*.ts"],
-    ignores: ["index.ts", "provider/system/**", "cli/**", ...programs],
+    ignores: ["index.ts", "provider/adapters/system/**", "cli/**", ...programs],
     rules: {
       "no-restricted-properties": [
         "error",
         {
           object: "process",
           property: "env",
-          message: "Take the value as an argument from provider/system.",
+          message: "Take the value as an argument from provider/adapters/system.",
         },
       ],
     },
@@ -80,8 +79,8 @@ export default typescriptEslint.config(
   {
     files: ["**/*.ts"],
     ignores: [
-      "provider/system/{run-child,supervisor,scratch-folder,terminal}.ts",
-      "sandbox/processes/**",
+      "provider/adapters/system/{run-child,supervisor,scratch-folder,terminal}.ts",
+      "simulator/processes/**",
       "stacks/provisioning/**",
       ...programs,
     ],
@@ -91,13 +90,13 @@ export default typescriptEslint.config(
         ...["node:child_process", "child_process", "execa"].map((name) => ({
           name,
           message:
-            "Start it by provider/system/run-child, which loads execa late and has it end with us.",
+            "Start it by provider/adapters/system/run-child, which loads execa late and has it end with us.",
         })),
       ],
     },
   },
   {
-    files: ["{backup,provider,components,cli}/**/*.ts"],
+    files: ["{provider,components,cli}/**/*.ts"],
     ignores: ["provider/model/parse-yaml.ts"],
     rules: {
       // Not the rule above, which holds elsewhere: the later of two settings of one rule replaces the earlier.

@@ -7,7 +7,7 @@ import { stackSettings } from "./provider";
 
 /** Pulumi runs the compiled program: sources that were edited since then have no effect. */
 async function warnOfStaleBuild(): Promise<void> {
-  const build = join(__dirname, "..", "tools", "set-up", "build.mjs");
+  const build = join(__dirname, "..", "scripts", "set-up", "build.mjs");
   if (!existsSync(build)) return;
   const { isBuilt } = (await import(pathToFileURL(build).href)) as {
     isBuilt: (root: string) => boolean;

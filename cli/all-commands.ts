@@ -1,17 +1,17 @@
 import type { Command } from "./command-line/command";
 import { completionCommand } from "./commands/completion";
-import { backupCommand } from "../backup/commands/backup";
-import { listBackupsCommand } from "../backup/commands/list-backups";
+import { backupCommand } from "./backup/backup";
+import { listBackupsCommand } from "./backup/list-backups";
 import { pathCommand } from "./commands/path";
 import { planCommand } from "./commands/plan";
-import { restoreHelpCommand } from "../backup/commands/restore-help";
+import { restoreHelpCommand } from "./backup/restore-help";
 import { rehearseCommand } from "./commands/rehearse";
 import { reportCommand } from "./commands/report";
 import { statusCommand } from "./commands/status";
 import { stopCommand } from "./commands/stop";
 import { unlockCommand } from "./commands/unlock";
 import { versionsCommand } from "./commands/versions";
-import { verifyBackupCommand } from "../backup/commands/verify-backup";
+import { verifyBackupCommand } from "./backup/verify-backup";
 
 /** In the order of the help. */
 export const allCommands: readonly Command[] = [

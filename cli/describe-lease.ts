@@ -7,8 +7,8 @@ import {
   progressOn,
   renewedWhen,
   stopRequestedOn,
-} from "../provider/record/lease";
-import { describeProgress } from "../provider/record/lease-record";
+} from "../provider/lease/lease";
+import { describeProgress } from "../provider/lease/lease-record";
 import { activitiesOn, holderState, recordOfHolder, withStepTitle } from "./run-status";
 
 export const howToResume = "Run pulumi up to take over the lease and continue.";

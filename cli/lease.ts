@@ -1,16 +1,16 @@
 import { type Clock, PortError } from "../provider/ports";
 import { type LeaseFacts, type LeaseKey, type Leases } from "../provider/ports/leases";
-import { replaceWhileHeld } from "../provider/record/hold-lease";
+import { replaceWhileHeld } from "../provider/lease/hold-lease";
 import {
   holderOf,
   leaseName,
   stopRequestedOn,
   withoutHolder,
   withStopRequest,
-} from "../provider/record/lease";
+} from "../provider/lease/lease";
 import { describeDuration } from "../provider/model/texts";
 import type { LeaseRequest } from "../provider/model/request";
-import { systemFiles } from "../provider/system/files";
+import { systemFiles } from "../provider/adapters/system/files";
 import type { Answer, Flag, Given, Prepared } from "./command-line/command";
 import { argumentFlags } from "./plan/flag-arguments";
 import { stackFlags } from "./plan/stack-flags";

@@ -1,7 +1,7 @@
 import { phaseNames } from "../provider/model/timeline";
 import type { LeaseFacts } from "../provider/ports/leases";
-import { hasHolderEnded, holderIdentity, progressOn, recordMark } from "../provider/record/lease";
-import { type LeaseRecord, parseRecord } from "../provider/record/lease-record";
+import { hasHolderEnded, holderIdentity, progressOn, recordMark } from "../provider/lease/lease";
+import { type LeaseRecord, parseRecord } from "../provider/lease/lease-record";
 import { steps } from "../provider/run/steps";
 
 /**

@@ -4,7 +4,7 @@ import { hazards } from "../provider/model/request";
 import { parseVersion, type Version } from "../provider/model/version";
 import { withPatches } from "../provider/plan/path/patches";
 import { builtInMatrix, extendMatrix } from "../provider/releases/matrix";
-import type { AddedReleases } from "../sandbox/world/types";
+import type { AddedReleases } from "../simulator/cluster/types";
 
 const minor = z.string().regex(/^1\.\d{1,3}$/);
 const latest = z.string().refine((text) => parseVersion(text) === text);

@@ -1,6 +1,6 @@
 import type { ClusterSnapshot } from "../provider/model/snapshot";
 import type { LeaseFacts } from "../provider/ports/leases";
-import { holderOf, inFlightOn, progressOn, stopRequestedOn } from "../provider/record/lease";
+import { holderOf, inFlightOn, progressOn, stopRequestedOn } from "../provider/lease/lease";
 import { recordOfHolder, stepTitle } from "./run-status";
 
 /** A node in `status`. A node that is unreachable keeps the versions it was last seen with. */

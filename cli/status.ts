@@ -1,5 +1,5 @@
 import { type ClusterSnapshot, kubernetesVersionsOf } from "../provider/model/snapshot";
-import { describeUnfinishedRun, type LeaseRecord } from "../provider/record/lease-record";
+import { describeUnfinishedRun, type LeaseRecord } from "../provider/lease/lease-record";
 import {
   counted,
   describeDuration,
@@ -7,16 +7,16 @@ import {
   listed,
   printable,
 } from "../provider/model/texts";
-import { describeFailures } from "../backup/commands/list-backups";
-import { storesOf } from "../backup/settings";
-import { type EarlierRuns, observeAfterRuns } from "../provider/record/earlier-runs";
+import { describeFailures } from "./backup/list-backups";
+import { storesOf } from "../provider/backup/settings";
+import { type EarlierRuns, observeAfterRuns } from "../provider/lease/earlier-runs";
 import { choosePatches, type PatchDependencies } from "../provider/lifecycle/engine/choose-patches";
 import { planFor } from "../provider/lifecycle/engine/preview";
 import type { Joints } from "../provider/lifecycle/joints";
 import type { Planned } from "../provider/model/plan";
 import type { Request } from "../provider/model/request";
 import type { LeaseFacts } from "../provider/ports/leases";
-import { type Listing, listStored, type PlacedBackup } from "../backup/keep/read-backups";
+import { type Listing, listStored, type PlacedBackup } from "../provider/backup/archive/read-backups";
 import { describeLease } from "./describe-lease";
 import { isHeld } from "./lease";
 import { holderState, withStepTitle } from "./run-status";

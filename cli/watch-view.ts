@@ -1,7 +1,7 @@
 import { counted, describeDuration, printable } from "../provider/model/texts";
 import type { LeaseFacts } from "../provider/ports/leases";
-import { heldSince, holderOf, progressOn, recordMark, renewedWhen } from "../provider/record/lease";
-import { describeUnfinishedRun, parseRecord } from "../provider/record/lease-record";
+import { heldSince, holderOf, progressOn, recordMark, renewedWhen } from "../provider/lease/lease";
+import { describeUnfinishedRun, parseRecord } from "../provider/lease/lease-record";
 import type { Answer } from "./command-line/command";
 import { wrapLine } from "./command-line/wrap";
 import { howToResume } from "./describe-lease";

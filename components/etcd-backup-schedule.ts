@@ -1,14 +1,14 @@
 import { createRequire } from "node:module";
 import type * as Kubernetes from "@pulumi/kubernetes";
 import * as pulumi from "@pulumi/pulumi";
-import { scheduleObjects } from "../backup/schedule/schedule-objects";
+import { scheduleObjects } from "./backup-schedule/schedule-objects";
 import {
   type EtcdBackupScheduleArgs,
   longestClusterName,
   readScheduleSettings,
-} from "../backup/schedule/schedule-settings";
+} from "./backup-schedule/schedule-settings";
 
-export type { EtcdBackupScheduleArgs, ScheduledStore } from "../backup/schedule/schedule-settings";
+export type { EtcdBackupScheduleArgs, ScheduledStore } from "./backup-schedule/schedule-settings";
 
 /**
  * etcd backups on a schedule, by a CronJob in the cluster. Needs `@pulumi/kubernetes` beside this package, and

@@ -31,7 +31,7 @@ export type {
 export { defaultLease } from "./inputs/defaults";
 // For the components. Types of zod must stay out of the declarations: older compilers do not understand them.
 /** @internal */
-export { backupArguments } from "../backup/arguments";
+export { backupArguments } from "./backup/arguments";
 export { mistakesError } from "./inputs/mistake";
 /** @internal */
 export { propertyPath } from "./inputs/schema-mistakes";

@@ -2,14 +2,14 @@ import { existsSync, realpathSync } from "node:fs";
 import { readFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { delimiter, dirname, join } from "node:path";
-import { type InputContext, temporaryFolders } from "../backup/folder/folder-mistakes";
-import { imageFactory, imageRegistry } from "./image-factory/image-factory";
-import { assertCanHoldBackups } from "../backup/folder/backup-folder";
-import { backupStores } from "../backup/stores/open-stores";
-import { openRestorations } from "../backup/prove/open-restorations";
+import { type InputContext, temporaryFolders } from "./backup/directory/folder-mistakes";
+import { imageFactory, imageRegistry } from "./adapters/image-factory/image-factory";
+import { assertCanHoldBackups } from "./backup/directory/backup-folder";
+import { backupStores } from "./backup/stores/open-stores";
+import { openRestorations } from "./backup/verify/open-restorations";
 import { createLifecycle } from "./lifecycle/engine/create-lifecycle";
 import type { Joints } from "./lifecycle/joints";
-import { missingMount } from "../backup/folder/lasting-folder";
+import { missingMount } from "./backup/directory/lasting-folder";
 import { openCluster } from "./lifecycle/connect/open-cluster";
 import {
   beforeProcessEnd,
@@ -23,22 +23,22 @@ import { placeOf } from "./lifecycle/connect/profile-file";
 import { expandHome } from "./model/home-directory";
 import type { Files } from "./ports";
 import { FileError } from "./ports/file-error";
-import { publishSchematic } from "./image-factory/ask-schematic-changes";
+import { publishSchematic } from "./adapters/image-factory/ask-schematic-changes";
 import { readOwnPod } from "./lifecycle/connect/read-access";
 import { rehearseUpgrade } from "./lifecycle/engine/rehearse-upgrade";
 import { prepareTalosctl, withTalosctl } from "./lifecycle/connect/with-talosctl";
-import { countingSuspension, pacedClock, systemClock } from "./system/clock";
-import { withDetailedDiff } from "./system/detailed-diff";
+import { countingSuspension, pacedClock, systemClock } from "./adapters/system/clock";
+import { withDetailedDiff } from "./adapters/system/detailed-diff";
 import {
   newHolder,
   ownVersion,
   readEnvironment,
   readMirrors,
   readPace,
-} from "./system/environment";
-import { systemFiles } from "./system/files";
-import { outside } from "./system/outside";
-import { openRunLog } from "./system/run-log";
+} from "./adapters/system/environment";
+import { systemFiles } from "./adapters/system/files";
+import { outside } from "./adapters/system/outside";
+import { openRunLog } from "./adapters/system/run-log";
 
 const clock = systemClock;
 const { variables, searchPath, cacheFolder } = readEnvironment();
@@ -100,7 +100,7 @@ export const joints: Joints = {
   assertCanHoldBackups,
   placeOf,
   commitFile: async (path, message) =>
-    (await import("./system/outside.js")).commitFile(path, message, variables),
+    (await import("./adapters/system/outside.js")).commitFile(path, message, variables),
   missingMount: findMissingMount,
   // A user who lists the folders that are lost has judged all others.
   ...(variables[temporaryFoldersVariable] === undefined ? { readMounts } : {}),

@@ -1,6 +1,6 @@
 import * as pulumi from "@pulumi/pulumi";
 import type { DrainPolicy, Hazard, RebootMode, UpgradeType, Weekday } from "./model/request";
-import type { ProofLevel } from "../backup/settings";
+import type { ProofLevel } from "./backup/settings";
 import type {
   FallbackState,
   LastUpgrade,

@@ -1,5 +1,5 @@
-import { ownVersion } from "../../provider/system/environment";
-import { systemClock } from "../../provider/system/clock";
+import { ownVersion } from "../../provider/adapters/system/environment";
+import { systemClock } from "../../provider/adapters/system/clock";
 import { catalogue } from "../../provider/errors/catalogue";
 import type { ErrorEntry } from "../../provider/errors/error-entry";
 import { redact, redactJson, rememberSecrets } from "../../provider/errors/redact";

@@ -4,7 +4,7 @@ import type { VersionPair } from "../../provider/model/plan";
 import { readMatrix } from "../../provider/lifecycle/connect/matrix-file";
 import { makePlan } from "../../provider/plan/make-plan";
 import { withAllowedHazards } from "../../provider/releases/advisories";
-import { systemFiles } from "../../provider/system/files";
+import { systemFiles } from "../../provider/adapters/system/files";
 import type { Answer, Command, Given, Prepared } from "../command-line/command";
 import { describeRefusals, readHazards } from "../command-line/describe-refusals";
 import type { Terminal } from "../command-line/terminal";

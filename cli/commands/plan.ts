@@ -1,6 +1,6 @@
 import type { VersionPair } from "../../provider/model/plan";
 import type { Request } from "../../provider/model/request";
-import { systemFiles } from "../../provider/system/files";
+import { systemFiles } from "../../provider/adapters/system/files";
 import type { Answer, Command, Given, Prepared } from "../command-line/command";
 import { describeRefusals } from "../command-line/describe-refusals";
 import type { Terminal } from "../command-line/terminal";

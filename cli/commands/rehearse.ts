@@ -1,5 +1,5 @@
 import type { Mistake } from "../../provider/inputs/mistake";
-import { systemFiles } from "../../provider/system/files";
+import { systemFiles } from "../../provider/adapters/system/files";
 import type { Command, Given, Prepared } from "../command-line/command";
 import type { Terminal } from "../command-line/terminal";
 import { argumentFlags } from "../plan/flag-arguments";

@@ -4,7 +4,7 @@ import { resolvePath } from "../../provider/model/home-directory";
 import { printable } from "../../provider/model/texts";
 import { FileError } from "../../provider/ports/file-error";
 import { describeLimit, fileLimits } from "../../provider/ports/file-limits";
-import { systemFiles } from "../../provider/system/files";
+import { systemFiles } from "../../provider/adapters/system/files";
 import type { Answer, Command, Given, Prepared } from "../command-line/command";
 import type { Terminal } from "../command-line/terminal";
 import { anyVersions } from "../lease";
@@ -80,7 +80,7 @@ async function answerIn(
   terminal: Terminal,
 ): Promise<Answer> {
   // Loaded only here, because they take a schema.
-  const { rehearsalOf } = await import("../../provider/record/report.js");
+  const { rehearsalOf } = await import("../../provider/report/report.js");
   const { findReports } = await import("../report/find-report.js");
   const { readStack } = await import("../report/read-stack.js");
   const wanted = await readStack(source, given, terminal);
@@ -116,7 +116,7 @@ function noteOn(others: readonly FoundReport[]): string {
 async function answerFrom(file: string, given: Given, terminal: Terminal): Promise<Answer> {
   const text = await systemFiles.readText(file, fileLimits.stateExport);
   if (text === undefined) return refused(`${file}: there is no such file.`);
-  const { readReport } = await import("../../provider/record/report.js");
+  const { readReport } = await import("../../provider/report/report.js");
   const { stackInState } = await import("../report/find-report.js");
   const value = parseJson(text);
   const report = readReport(value) ?? stackInState(value)?.reports[0];
@@ -140,7 +140,7 @@ async function answer(
   { texts, switches }: Given,
   terminal: Terminal,
 ): Promise<Answer> {
-  const { isDone, withoutStaleAdvice } = await import("../../provider/record/report.js");
+  const { isDone, withoutStaleAdvice } = await import("../../provider/report/report.js");
   // Reports of 0.2.0 keep the whole error of every run.
   const report = { ...stored, runs: withoutStaleAdvice(stored.runs) };
   const exitCode = isDone(report) ? 0 : 2;

@@ -1,6 +1,6 @@
 import type { Request } from "../../provider/model/request";
-import { systemClock } from "../../provider/system/clock";
-import { systemFiles } from "../../provider/system/files";
+import { systemClock } from "../../provider/adapters/system/clock";
+import { systemFiles } from "../../provider/adapters/system/files";
 import type { Answer, Command, Failure, Given, Prepared } from "../command-line/command";
 import type { Terminal } from "../command-line/terminal";
 import { withoutArguments } from "../lease";

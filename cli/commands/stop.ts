@@ -1,4 +1,4 @@
-import { newHolder } from "../../provider/system/environment";
+import { newHolder } from "../../provider/adapters/system/environment";
 import type { Command } from "../command-line/command";
 import { leaseFlags, prepareForLease, requestStop } from "../lease";
 

@@ -52,7 +52,7 @@ export async function runPulumi(
   { directory, variables = {} }: AskingPlace,
 ) {
   // Only now: no other command needs it without a cluster.
-  const { runChild } = await import("../../provider/system/run-child.js");
+  const { runChild } = await import("../../provider/adapters/system/run-child.js");
   const known = Object.entries(variables).flatMap(([name, value]) =>
     value === undefined ? [] : [[name, value] as const],
   );

@@ -1,7 +1,7 @@
 import type { StepDurations, UpgradeReport } from "../../provider/model/state";
 import { lengthOf, type Track } from "../../provider/model/timeline";
-import { defaultDurations } from "../../sandbox/world/create-world";
-import type { Durations } from "../../sandbox/world/types";
+import { defaultDurations } from "../../simulator/cluster/create-world";
+import type { Durations } from "../../simulator/cluster/types";
 import type { ClusterCopy } from "./cluster-copy";
 import { sampleWorkloads } from "./sample-workloads";
 import { tellStory } from "./tell-story";

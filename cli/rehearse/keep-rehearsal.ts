@@ -1,8 +1,8 @@
-import { makeFolder } from "../../backup/folder/backup-folder";
+import { makeFolder } from "../../provider/backup/directory/backup-folder";
 import type { UpgradeReport } from "../../provider/model/state";
 import type { Files } from "../../provider/ports";
 import { FileError } from "../../provider/ports/file-error";
-import { type ClusterDirectory, rehearsalPath } from "../../provider/record/cluster-files";
+import { type ClusterDirectory, rehearsalPath } from "../../provider/report/cluster-files";
 
 /** Stores a simulated report next to the backups, for `report` to compare with. A failure to write is ignored. */
 export async function keepRehearsal(

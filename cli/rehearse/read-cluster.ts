@@ -6,7 +6,7 @@ import type { Request } from "../../provider/model/request";
 import { voterCount } from "../../provider/plan/etcd-refusals";
 import { paceOf, planDuration } from "../../provider/plan/lines/estimate";
 import { timeOfDay } from "../../provider/ports";
-import { newestReport } from "../../provider/record/report";
+import { newestReport } from "../../provider/report/report";
 import type { Arguments } from "../plan/stack-file";
 import { calibrate } from "./calibrate";
 import { type ClusterCopy, readCopy } from "./cluster-copy";

@@ -2,7 +2,7 @@ import { resolvePath } from "../../provider/model/home-directory";
 import { printable, printableData } from "../../provider/model/texts";
 import { FileError } from "../../provider/ports/file-error";
 import { fileLimits } from "../../provider/ports/file-limits";
-import { systemFiles } from "../../provider/system/files";
+import { systemFiles } from "../../provider/adapters/system/files";
 import type { Answer } from "../command-line/command";
 import type { Terminal } from "../command-line/terminal";
 import { anonymized } from "./copy/anonymize";

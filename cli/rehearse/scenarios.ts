@@ -1,4 +1,4 @@
-import type { NodeFaultKind } from "../../sandbox/world/fault";
+import type { NodeFaultKind } from "../../simulator/cluster/fault";
 import type { ClusterCopy } from "./cluster-copy";
 import type { CopiedNode } from "./copy/schema";
 import type { Story } from "./tell-story";

@@ -6,7 +6,7 @@ import type {
 } from "../../provider/model/state";
 import { counted, describeDuration, printable, printableData } from "../../provider/model/texts";
 import { phaseName } from "../../provider/model/timeline";
-import { isDone } from "../../provider/record/report";
+import { isDone } from "../../provider/report/report";
 import type { Terminal } from "../command-line/terminal";
 import { drawRow, letters, type Picture, pictureOf, type Row, timeSpent } from "./picture";
 

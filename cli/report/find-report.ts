@@ -1,7 +1,7 @@
 import { fieldsOf, listOf, textIn } from "../../provider/model/fields";
 import type { UpgradeReport } from "../../provider/model/state";
 import type { Files } from "../../provider/ports";
-import { newestFirst, readReport, reportFiles } from "../../provider/record/report";
+import { newestFirst, readReport, reportFiles } from "../../provider/report/report";
 
 /** What identifies the reports of a stack. */
 export interface StackIdentity {

@@ -1,7 +1,7 @@
 import { basename } from "node:path";
 import { UpgradeError } from "../../provider/errors/upgrade-error";
 import { parseJson } from "../../provider/model/fields";
-import { systemFiles } from "../../provider/system/files";
+import { systemFiles } from "../../provider/adapters/system/files";
 import type { Given } from "../command-line/command";
 import type { Terminal } from "../command-line/terminal";
 import { runPulumi } from "../plan/ask-pulumi";

@@ -1,7 +1,7 @@
 import { describeDuration } from "../../provider/model/texts";
 import type { UpgradeReport } from "../../provider/model/state";
 import { phaseName, phaseNames } from "../../provider/model/timeline";
-import { isDone } from "../../provider/record/report";
+import { isDone } from "../../provider/report/report";
 import {
   describeRehearsed,
   describeRuns,

@@ -2,7 +2,7 @@ import { closestName, type Mistake } from "../../provider/inputs/mistake";
 import { parseRequest } from "../../provider/inputs/parse-request";
 import { resolvePath } from "../../provider/model/home-directory";
 import type { Request } from "../../provider/model/request";
-import { systemFiles } from "../../provider/system/files";
+import { systemFiles } from "../../provider/adapters/system/files";
 import type { Given } from "../command-line/command";
 import { readHazards } from "../command-line/describe-refusals";
 import type { Terminal } from "../command-line/terminal";

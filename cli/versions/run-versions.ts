@@ -1,7 +1,7 @@
 import { UpgradeError } from "../../provider/errors/upgrade-error";
 import type { Joints } from "../../provider/lifecycle/joints";
 import type { Request } from "../../provider/model/request";
-import { systemFiles } from "../../provider/system/files";
+import { systemFiles } from "../../provider/adapters/system/files";
 import type { Answer } from "../command-line/command";
 import type { Terminal } from "../command-line/terminal";
 import { wrapLine } from "../command-line/wrap";

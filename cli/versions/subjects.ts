@@ -1,4 +1,4 @@
-import type { ImagePorts } from "../../provider/image-factory/ask";
+import type { ImagePorts } from "../../provider/adapters/image-factory/ask";
 import { readDurations } from "../../provider/lifecycle/connect/durations-file";
 import { factoryMatrix } from "../../provider/lifecycle/connect/factory-matrix";
 import { readReleaseData } from "../../provider/lifecycle/connect/matrix-file";
@@ -15,8 +15,8 @@ import type { SupportMatrix } from "../../provider/model/releases";
 import type { Hazard, Request } from "../../provider/model/request";
 import { makePlan } from "../../provider/plan/make-plan";
 import type { Files } from "../../provider/ports";
-import { observeAfterRuns } from "../../provider/record/earlier-runs";
-import { standingFallbacks } from "../../provider/record/fallbacks";
+import { observeAfterRuns } from "../../provider/lease/earlier-runs";
+import { standingFallbacks } from "../../provider/lease/fallbacks";
 import { matchAdvisories, withAllowedHazards } from "../../provider/releases/advisories";
 import { imaginedCluster, imaginedRequest } from "../path/imagined-cluster";
 import type { ClusterSize } from "../path/journey";

@@ -5,7 +5,7 @@ import { type Fields, fieldsOf } from "../../provider/model/fields";
 import { fromYaml, longestFile, yamlValue } from "../../provider/model/parse-yaml";
 import { FileError } from "../../provider/ports/file-error";
 import { readProgramSources } from "../../provider/settings/program-sources";
-import { systemFiles } from "../../provider/system/files";
+import { systemFiles } from "../../provider/adapters/system/files";
 import type { StackSource } from "../plan/find-stack";
 import {
   findProject,

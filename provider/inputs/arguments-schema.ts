@@ -1,7 +1,7 @@
 import { z } from "zod";
 import { parseImageReference } from "../model/images";
 import { parseLabelSelector } from "../model/kubernetes-objects";
-import { backupArguments } from "../../backup/arguments";
+import { backupArguments } from "../backup/arguments";
 import { coerce } from "./coerce";
 import { isContent, path, positiveSeconds, readParallelism, text } from "./fields";
 import {

@@ -13,8 +13,8 @@ import {
   backupDirectory,
   findBackupMistakes,
   type InputContext,
-} from "../../backup/folder/folder-mistakes";
-import { backupKeeping } from "../../backup/arguments";
+} from "../backup/directory/folder-mistakes";
+import { backupKeeping } from "../backup/arguments";
 import {
   defaultBackupProof,
   defaultDrain,

@@ -1,4 +1,4 @@
-import type { BackupKeeping, ProofLevel } from "../../backup/settings";
+import type { BackupKeeping, ProofLevel } from "../backup/settings";
 import type { LabelSelector } from "./kubernetes-objects";
 import type { Version } from "./version";
 

@@ -1,5 +1,5 @@
 import type { FallbackKind } from "./fallback";
-import type { ProofLevel } from "../../backup/settings";
+import type { ProofLevel } from "../backup/settings";
 import type { Role } from "./node";
 import type { Track } from "./timeline";
 import type { Version } from "./version";

@@ -14,7 +14,7 @@ import { parseBuildVersion, type Version } from "../model/version";
 import type { ExtensionFacts, KubernetesNodeFacts, PodFacts } from "../ports";
 import type { Candidate } from "./find-candidates";
 import type { NodeIdentity, TalosNodeFacts } from "./read-node";
-import { readMarks } from "../record/fallbacks";
+import { readMarks } from "../lease/fallbacks";
 
 /** What both sides tell about one node. */
 interface NodeSides {

@@ -1,5 +1,5 @@
 import type { Clock, KubernetesApi, KubernetesNodeFacts, TalosApi } from "../ports";
-import { type BackupSubject, versionRange } from "../../backup/subject";
+import { type BackupSubject, versionRange } from "../backup/subject";
 import { reachable } from "./whole-cluster";
 import { readEtcdViews } from "./read-etcd-views";
 

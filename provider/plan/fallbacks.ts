@@ -9,7 +9,7 @@ import {
   lacksExtensions,
   missingExtensions,
   type StandingFallback,
-} from "../record/fallbacks";
+} from "../lease/fallbacks";
 import { refuse } from "./refusal";
 
 /** The fallbacks that hold the plan back, in the order of their nodes' names. */

@@ -20,7 +20,7 @@ import type { SupportMatrix } from "../model/releases";
 import { builtInMatrix } from "../releases/matrix";
 import { toldOnce } from "../model/texts";
 import { etcdRefusals, voterCount } from "./etcd-refusals";
-import { type StandingFallback, standingFallbacks } from "../record/fallbacks";
+import { type StandingFallback, standingFallbacks } from "../lease/fallbacks";
 import {
   containerRefusals,
   lockRefusals,

@@ -2,17 +2,17 @@ import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { type ProofLevel, proofLevels } from "../../backup/settings";
+import { type ProofLevel, proofLevels } from "../../provider/backup/settings";
 import type { Ports } from "../../provider/ports";
 import type { RunResult } from "../../provider/run/run-result";
 import { runUpgrade } from "../../provider/run/run";
-import { watchInvariants } from "../../sandbox/invariants";
-import { type Bucket, writeDatabase } from "../../sandbox/world/etcd/bbolt";
-import { etcdBuckets } from "../../sandbox/world/etcd/snapshot";
-import { snapshotEtcd } from "../../sandbox/world/operations/etcd";
-import type { World } from "../../sandbox/world/types";
-import { projectRoot } from "../../tools/project-root";
-import { brokenLease } from "../builders/bbolt-builder";
+import { watchInvariants } from "../../simulator/invariants";
+import { type Bucket, writeDatabase } from "../../simulator/cluster/etcd/bbolt";
+import { etcdBuckets } from "../../simulator/cluster/etcd/snapshot";
+import { snapshotEtcd } from "../../simulator/cluster/operations/etcd";
+import type { World } from "../../simulator/cluster/types";
+import { projectRoot } from "../../scripts/project-root";
+import { brokenLease } from "../support/bbolt-builder";
 import { assertNoViolation } from "./judge";
 import { simulate, type Simulation } from "./simulate";
 
@@ -37,7 +37,7 @@ const rows: Readonly<Record<string, Row>> = {
       snapshot.slice(0, Math.floor((snapshot.length * number) / 10)),
     times: 10,
   },
-  // test/backup/prove/read-content.slow.test.ts tries all 10,000.
+  // test/unit/provider/backup/verify/read-content.slow.test.ts tries all 10,000.
   "any of 10,000 single bytes changed": {
     defect: (snapshot, _world, number) => {
       const changed = Uint8Array.from(snapshot);
@@ -71,7 +71,7 @@ const rows: Readonly<Record<string, Row>> = {
       ),
     times: 1,
   },
-  // test/backup/prove/restore-snapshot.slow.test.ts shows what a real etcd says.
+  // test/unit/provider/backup/verify/restore-snapshot.slow.test.ts shows what a real etcd says.
   "a lease that is none, below a checksum that is right": {
     defect: (_snapshot, world) => summedUp([...etcdBuckets(world), brokenLease]),
     times: 1,

@@ -1,5 +1,5 @@
 import { parseArgs } from "node:util";
-import { tallySeeds } from "../reference-clusters/tally";
+import { tallySeeds } from "./reference-clusters/tally";
 import { commandFor, shrink } from "./hunt/shrink";
 import { type Found, hunt } from "./hunt/hunt";
 import { histogram, tallyOf } from "./hunt/tally";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { attemptMark, fallbackMark } from "../../provider/model/fallback";
-import { armFault } from "../../sandbox/world/faults";
+import { armFault } from "../../simulator/cluster/faults";
 import { assertDone, assertNoViolation, assertRuns, assertSettled, watchOneRun } from "./judge";
 import { nodeAnnotations } from "./node-objects";
 import { simulate, type Simulation } from "./simulate";

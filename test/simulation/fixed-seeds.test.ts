@@ -1,5 +1,5 @@
 import type { Properties } from "../../provider/lifecycle/engine/outputs";
-import { defaultDurations } from "../../sandbox/world/create-world";
+import { defaultDurations } from "../../simulator/cluster/create-world";
 import { playStory } from "./play/play-story";
 import { storyOf, type Occasion, type PlannedFault, type Story } from "./story/story";
 

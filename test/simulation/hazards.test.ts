@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import type { Hazard } from "../../provider/model/request";
-import { watchInvariants } from "../../sandbox/invariants";
-import type { TalosctlFault } from "../../sandbox/in-process/talosctl-port";
-import type { TalosctlCommand } from "../../sandbox/world/fault";
+import { watchInvariants } from "../../simulator/invariants";
+import type { TalosctlFault } from "../../simulator/in-process/talosctl-port";
+import type { TalosctlCommand } from "../../simulator/cluster/fault";
 import { assertDone, assertNoViolation, assertRuns, assertSettled } from "./judge";
 import { simulate } from "./simulate";
 

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import type { Request } from "../../provider/model/request";
 import type { RunResult } from "../../provider/run/run-result";
-import { watchInvariants } from "../../sandbox/invariants";
-import type { NodeFaultKind } from "../../sandbox/world/fault";
-import { armFault } from "../../sandbox/world/faults";
-import { seededRandom, type Random } from "../../sandbox/world/seeded-random";
-import { farHops, farRequest, farStart } from "../builders/journey";
+import { watchInvariants } from "../../simulator/invariants";
+import type { NodeFaultKind } from "../../simulator/cluster/fault";
+import { armFault } from "../../simulator/cluster/faults";
+import { seededRandom, type Random } from "../../simulator/cluster/seeded-random";
+import { farHops, farRequest, farStart } from "../support/journey";
 import {
   assertDone,
   assertNoViolation,

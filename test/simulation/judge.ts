@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import type { RunResult } from "../../provider/run/run-result";
-import { appointReferee, invariants, type Referee } from "../../sandbox/invariants";
-import type { Invariant, RefereeOptions } from "../../sandbox/invariants/invariant";
-import type { World } from "../../sandbox/world/types";
+import { appointReferee, invariants, type Referee } from "../../simulator/invariants";
+import type { Invariant, RefereeOptions } from "../../simulator/invariants/invariant";
+import type { World } from "../../simulator/cluster/types";
 import type { Request } from "../../provider/model/request";
 import type { Simulation } from "./simulate";
 

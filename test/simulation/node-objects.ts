@@ -1,6 +1,6 @@
-import { internalsOf } from "../../sandbox/world/internals";
-import { isCordoned } from "../../sandbox/world/kubernetes/read-objects";
-import type { World } from "../../sandbox/world/types";
+import { internalsOf } from "../../simulator/cluster/internals";
+import { isCordoned } from "../../simulator/cluster/kubernetes/read-objects";
+import type { World } from "../../simulator/cluster/types";
 
 /** Names of the cordoned nodes. Works without an API server. */
 export function cordonedNodes(world: World): readonly string[] {

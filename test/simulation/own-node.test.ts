@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { readOwnPod } from "../../provider/lifecycle/connect/read-access";
-import { memoryFiles } from "../../sandbox/in-process/memory-files";
-import { internalsOf } from "../../sandbox/world/internals";
-import { podToken } from "../../sandbox/world/kubernetes/pods";
-import type { KubernetesObject } from "../../sandbox/world/object-store";
+import { memoryFiles } from "../../simulator/in-process/memory-files";
+import { internalsOf } from "../../simulator/cluster/internals";
+import { podToken } from "../../simulator/cluster/kubernetes/pods";
+import type { KubernetesObject } from "../../simulator/cluster/object-store";
 import { drive, startUp, type Running } from "./play/runs";
 import { openStage, type Stage } from "./play/stage";
 import { storyOf } from "./story/story";

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import type { Fault } from "../../sandbox/world/fault";
+import type { Fault } from "../../simulator/cluster/fault";
 import { playStory } from "./play/play-story";
 import { storyOf, type Deed, type Occasion, type PlannedFault } from "./story/story";
 

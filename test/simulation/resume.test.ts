@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { watchInvariants } from "../../sandbox/invariants";
+import { watchInvariants } from "../../simulator/invariants";
 import { cordonMark } from "../../provider/model/node";
 import { cordonByHuman, cordonedNodes } from "./node-objects";
 import { assertDone, assertNoViolation, assertSettled, mutations } from "./judge";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { hazards } from "../../provider/model/request";
-import { faultCatalogue } from "../../sandbox/world/faults";
+import { faultCatalogue } from "../../simulator/cluster/faults";
 import { hunt, type Found } from "./hunt/hunt";
 import { truths } from "./truth/true-reasons";
 import { everything, rare, unreached } from "./play/coverage";

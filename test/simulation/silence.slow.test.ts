@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { cordonMark } from "../../provider/model/node";
-import { inProcessPorts } from "../../sandbox/in-process";
-import { imageFactoryPort, imageRegistryPort } from "../../sandbox/in-process/outside-port";
-import { createLifeline } from "../../sandbox/in-process/lifeline";
-import { createWorld } from "../../sandbox/world/create-world";
-import { virtualClock } from "../../sandbox/world/clocks";
+import { inProcessPorts } from "../../simulator/in-process";
+import { imageFactoryPort, imageRegistryPort } from "../../simulator/in-process/outside-port";
+import { createLifeline } from "../../simulator/in-process/lifeline";
+import { createWorld } from "../../simulator/cluster/create-world";
+import { virtualClock } from "../../simulator/cluster/clocks";
 import { leaseHolders } from "./interrupts/judge-cell";
 import type { IsSilent } from "./play/failing-ports";
 import { drive, startUp } from "./play/runs";

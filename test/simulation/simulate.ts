@@ -12,13 +12,13 @@ import {
   runInVirtualTime,
   type InProcess,
   type InProcessOptions,
-} from "../../sandbox/in-process";
-import { memoryFiles } from "../../sandbox/in-process/memory-files";
-import { createWorld, type CreateWorldOptions } from "../../sandbox/world/create-world";
-import type { World } from "../../sandbox/world/types";
-import { virtualClock, type VirtualClock } from "../../sandbox/world/clocks";
-import { fixedMatrix } from "../builders/releases";
-import { buildRequest } from "../builders/request-builder";
+} from "../../simulator/in-process";
+import { memoryFiles } from "../../simulator/in-process/memory-files";
+import { createWorld, type CreateWorldOptions } from "../../simulator/cluster/create-world";
+import type { World } from "../../simulator/cluster/types";
+import { virtualClock, type VirtualClock } from "../../simulator/cluster/clocks";
+import { fixedMatrix } from "../support/releases";
+import { buildRequest } from "../support/request-builder";
 
 export interface Simulation {
   readonly world: World;

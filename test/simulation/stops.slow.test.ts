@@ -3,7 +3,7 @@ import { attemptMark } from "../../provider/model/fallback";
 import { cordonMark } from "../../provider/model/node";
 import type { StopCause } from "../../provider/ports/outside";
 import type { RunResult } from "../../provider/run/run-result";
-import type { World } from "../../sandbox/world/types";
+import type { World } from "../../simulator/cluster/types";
 import {
   assertNoViolation,
   assertRuns,

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import type { Properties } from "../../provider/lifecycle/engine/outputs";
-import { appointReferee, type Referee } from "../../sandbox/invariants";
+import { appointReferee, type Referee } from "../../simulator/invariants";
 import { leaseHolders } from "./interrupts/judge-cell";
 import { drive, codesOf, pass, type Running, startUp } from "./play/runs";
 import { openStage, type Stage } from "./play/stage";

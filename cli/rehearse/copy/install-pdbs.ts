@@ -5,15 +5,15 @@ import {
   isNodeCordoned,
   ownerOf,
   pdbObject,
-} from "../../../sandbox/world/add-ons/stateful-operators";
-import { internalsOf } from "../../../sandbox/world/internals";
+} from "../../../simulator/cluster/add-ons/stateful-operators";
+import { internalsOf } from "../../../simulator/cluster/internals";
 import {
   isPodReady,
   isTerminating,
   nodeNameOf,
-} from "../../../sandbox/world/kubernetes/read-objects";
-import type { KubernetesObject } from "../../../sandbox/world/object-store";
-import type { World } from "../../../sandbox/world/types";
+} from "../../../simulator/cluster/kubernetes/read-objects";
+import type { KubernetesObject } from "../../../simulator/cluster/object-store";
+import type { World } from "../../../simulator/cluster/types";
 import {
   isCoreDns,
   operatorKind,

@@ -1,4 +1,4 @@
-import { pauseImage } from "../../../sandbox/world/add-ons/install-objects";
+import { pauseImage } from "../../../simulator/cluster/add-ons/install-objects";
 import {
   addController,
   applyObject,
@@ -6,14 +6,14 @@ import {
   claimObject,
   namespaceObject,
   ownerOf,
-} from "../../../sandbox/world/add-ons/stateful-operators";
-import { internalsOf } from "../../../sandbox/world/internals";
-import { activePodsOf, placeReplicas } from "../../../sandbox/world/kubernetes/deployments";
-import { behaviorAnnotations } from "../../../sandbox/world/kubernetes/pod-behavior";
-import { freshPodName, type PodTemplate, startPod } from "../../../sandbox/world/kubernetes/pods";
-import { placeOrdinals } from "../../../sandbox/world/kubernetes/sets";
-import type { KubernetesObject } from "../../../sandbox/world/object-store";
-import type { World, WorldNode } from "../../../sandbox/world/types";
+} from "../../../simulator/cluster/add-ons/stateful-operators";
+import { internalsOf } from "../../../simulator/cluster/internals";
+import { activePodsOf, placeReplicas } from "../../../simulator/cluster/kubernetes/deployments";
+import { behaviorAnnotations } from "../../../simulator/cluster/kubernetes/pod-behavior";
+import { freshPodName, type PodTemplate, startPod } from "../../../simulator/cluster/kubernetes/pods";
+import { placeOrdinals } from "../../../simulator/cluster/kubernetes/sets";
+import type { KubernetesObject } from "../../../simulator/cluster/object-store";
+import type { World, WorldNode } from "../../../simulator/cluster/types";
 import type { CopiedPod, CopiedWorkload } from "./schema";
 
 /** Each pod has the index of its workload in the copy, and all but those of a Deployment their own ordinal. */

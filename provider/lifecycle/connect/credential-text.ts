@@ -1,7 +1,7 @@
 import { isFields } from "../../model/fields";
 import { replaceInvisible } from "../../model/invisible-characters";
 import { fromYaml, longestFile, yamlValue } from "../../model/parse-yaml";
-import { decodeText } from "../../system/files";
+import { decodeText } from "../../adapters/system/files";
 
 /**
  * The YAML of a talosconfig or kubeconfig that may be base64-encoded, as CI secrets often are, or pasted with

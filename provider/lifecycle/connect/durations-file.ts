@@ -1,12 +1,12 @@
 import { join } from "node:path";
 import { z } from "zod";
-import { manifestEnding } from "../../../backup/file-names";
-import { parseManifest } from "../../../backup/manifest";
+import { manifestEnding } from "../../backup/file-names";
+import { parseManifest } from "../../backup/manifest";
 import { parseJson } from "../../model/fields";
 import type { StepDurations } from "../../model/state";
 import type { Files } from "../../ports";
-import { type ClusterDirectory, durationsPath } from "../../record/cluster-files";
-import { reportFiles } from "../../record/report";
+import { type ClusterDirectory, durationsPath } from "../../report/cluster-files";
+import { reportFiles } from "../../report/report";
 
 export type { ClusterDirectory };
 

@@ -1,5 +1,5 @@
-import { parseKubeconfig } from "../../kubernetes/kubeconfig";
-import { kubernetesApi, type KubernetesApiOptions } from "../../kubernetes/kubernetes-api";
+import { parseKubeconfig } from "../../adapters/kubernetes/kubeconfig";
+import { kubernetesApi, type KubernetesApiOptions } from "../../adapters/kubernetes/kubernetes-api";
 import { PortError, type Talosctl } from "../../ports";
 import type { OpenCluster } from "../joints";
 

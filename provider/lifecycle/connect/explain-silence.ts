@@ -1,5 +1,5 @@
 import { join } from "node:path";
-import { safeName } from "../../../backup/file-names";
+import { safeName } from "../../backup/file-names";
 import { UpgradeError } from "../../errors/upgrade-error";
 import { type Clock, type Files, PortError, type TalosApi } from "../../ports";
 

@@ -1,11 +1,11 @@
 import { chmod, mkdir, rename, rm } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { UpgradeError } from "../../errors/upgrade-error";
-import { isAllowed } from "../../image-factory/ask";
+import { isAllowed } from "../../adapters/image-factory/ask";
 import { highestVersion, minorOf, type Version } from "../../model/version";
 import { withFileError } from "../../ports/file-error";
-import { downloadChecked } from "../../system/download";
-import { halfWrittenPath, removeAbandonedHalves } from "../../system/files";
+import { downloadChecked } from "../../adapters/system/download";
+import { halfWrittenPath, removeAbandonedHalves } from "../../adapters/system/files";
 import {
   defectOf,
   findTalosctl,
@@ -13,8 +13,8 @@ import {
   type FoundTalosctl,
   type TalosctlPlaces,
   type TalosctlRequest,
-} from "../../talosctl/find-talosctl";
-import { readVersion } from "../../talosctl/talosctl";
+} from "../../adapters/talosctl/find-talosctl";
+import { readVersion } from "../../adapters/talosctl/talosctl";
 
 // github.com redirects to a store that takes a moment for the first byte.
 const answerMs = 15_000;

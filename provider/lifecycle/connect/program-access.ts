@@ -2,7 +2,7 @@ import { rememberSecrets } from "../../errors/redact";
 import { UpgradeError } from "../../errors/upgrade-error";
 import { yamlDocument } from "../../model/parse-yaml";
 import type { Outside } from "../../ports/outside";
-import { withScratchFolder } from "../../system/scratch-folder";
+import { withScratchFolder } from "../../adapters/system/scratch-folder";
 import { reasonOf } from "../../verify/wait-for";
 import type { ClusterAccess } from "../joints";
 

@@ -1,15 +1,15 @@
 import type { RowName } from "../../plan/lines/row-names";
-import { type Activity, withNode } from "../../record/activity";
-import { beforeSignalEnd } from "../../system/before-signal-end";
-import { repeatEvery, systemClock } from "../../system/clock";
-import { providerScript } from "../../system/engine";
+import { type Activity, withNode } from "../../report/activity";
+import { beforeSignalEnd } from "../../adapters/system/before-signal-end";
+import { repeatEvery, systemClock } from "../../adapters/system/clock";
+import { providerScript } from "../../adapters/system/engine";
 import {
   type EngineLog,
   engineLog,
   type EngineLogOptions,
   printLine,
-} from "../../system/engine-log";
-import { liveTableWidth } from "../../system/terminal";
+} from "../../adapters/system/engine-log";
+import { liveTableWidth } from "../../adapters/system/terminal";
 import type { Progress } from "../joints";
 
 interface ProgressOptions extends EngineLogOptions {

@@ -2,9 +2,9 @@ import type { Request } from "../../model/request";
 import type { Clock, Reporter } from "../../ports";
 import type { StopReason } from "../../ports/outside";
 import { createStopping } from "../../run/stopping";
-import { beforeSignalEnd } from "../../system/before-signal-end";
-import { onEngineCancel, providerScript, watchEngine } from "../../system/engine";
-import { engineLog, printLine } from "../../system/engine-log";
+import { beforeSignalEnd } from "../../adapters/system/before-signal-end";
+import { onEngineCancel, providerScript, watchEngine } from "../../adapters/system/engine";
+import { engineLog, printLine } from "../../adapters/system/engine-log";
 import type { LastWords, OpenStopping } from "../joints";
 
 /** What the process of our provider learns of its engine, and how it ends. */

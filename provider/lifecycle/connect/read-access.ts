@@ -7,11 +7,11 @@ import {
   inClusterKubeconfig,
   serviceAccountFolder,
   withFilesBeside,
-} from "../../kubernetes/kubeconfig";
+} from "../../adapters/kubernetes/kubeconfig";
 import type { Credential, Request } from "../../model/request";
 import { type Clock, type Files, timeOfDay } from "../../ports";
 import type { OwnPod } from "../../ports/inspection";
-import { parseTalosconfig, type TalosAccess, withCurrentContext } from "../../talos/talosconfig";
+import { parseTalosconfig, type TalosAccess, withCurrentContext } from "../../adapters/talos/talosconfig";
 import { credentialKind, decodeCredential } from "./credential-text";
 
 /** A usable talosconfig: its text, which is secret, and what it says. */

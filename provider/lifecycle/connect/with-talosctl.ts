@@ -2,10 +2,10 @@ import type { Request } from "../../model/request";
 import { type ClusterSnapshot, kubernetesVersionsOf, talosVersionsOf } from "../../model/snapshot";
 import { isOlder } from "../../model/version";
 import type { Clock, Files, Talosctl } from "../../ports";
-import { printLine } from "../../system/engine-log";
-import type { Environment } from "../../system/environment";
-import { withScratchFolder } from "../../system/scratch-folder";
-import type { DefectiveClients, TalosctlPlaces, VersionsAhead } from "../../talosctl/find-talosctl";
+import { printLine } from "../../adapters/system/engine-log";
+import type { Environment } from "../../adapters/system/environment";
+import { withScratchFolder } from "../../adapters/system/scratch-folder";
+import type { DefectiveClients, TalosctlPlaces, VersionsAhead } from "../../adapters/talosctl/find-talosctl";
 import { readMatrix } from "./matrix-file";
 import { readTalosconfig } from "./read-access";
 
@@ -38,7 +38,7 @@ export async function withTalosctl<T>(
   const { request, snapshot, ahead } = loan;
   // Starting processes loads much, and a preview with nothing pending starts none.
   const { getTalosctl } = await import("./get-talosctl.js");
-  const { talosctl } = await import("../../talosctl/talosctl.js");
+  const { talosctl } = await import("../../adapters/talosctl/talosctl.js");
   const environment = ports.environment();
   const found = await getTalosctl(
     {
@@ -97,7 +97,7 @@ export async function prepareTalosctl(
   { talosVersion }: Pick<Request, "talosVersion">,
   { environment }: Pick<LendingPorts, "environment">,
 ): Promise<VersionsAhead> {
-  const { readVersionsAhead } = await import("../../talosctl/find-talosctl.js");
+  const { readVersionsAhead } = await import("../../adapters/talosctl/find-talosctl.js");
   return readVersionsAhead(talosVersion, placesIn(environment()));
 }
 

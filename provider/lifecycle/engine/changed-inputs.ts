@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from "node:util";
-import type { ChangedInputs } from "../../system/detailed-diff";
+import type { ChangedInputs } from "../../adapters/system/detailed-diff";
 import type { Properties } from "./outputs";
 
 /**

@@ -1,12 +1,12 @@
-import { type ImagePorts, type Questions, questionsTo } from "../../image-factory/ask";
+import { type ImagePorts, type Questions, questionsTo } from "../../adapters/image-factory/ask";
 import {
   type Availability,
   availabilityOf,
   factoriesOf,
   factoryLists,
   type InstallerSource,
-} from "../../image-factory/availability";
-import { builtBy } from "../../image-factory/planned-images";
+} from "../../adapters/image-factory/availability";
+import { builtBy } from "../../adapters/image-factory/planned-images";
 import type { Node } from "../../model/node";
 import type { Finding } from "../../model/plan";
 import type { SupportMatrix, TalosMinor } from "../../model/releases";

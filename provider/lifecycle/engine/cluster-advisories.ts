@@ -2,7 +2,7 @@ import { withoutPublisher } from "../../model/images";
 import { seenDocuments } from "../../observe/configuration-reader";
 import { heldExtensions } from "../../plan/images/lost-extensions";
 import { PortError } from "../../ports";
-import { nodeMoves } from "../../rehearse/facts";
+import { nodeMoves } from "../../preflight/facts";
 import {
   type AdvisoryMatch,
   type AdvisoryNode,

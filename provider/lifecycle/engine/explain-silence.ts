@@ -1,6 +1,6 @@
 import { join } from "node:path";
-import { manifestEnding } from "../../../backup/file-names";
-import { type BackupManifest, longestManifest, parseManifest } from "../../../backup/manifest";
+import { manifestEnding } from "../../backup/file-names";
+import { type BackupManifest, longestManifest, parseManifest } from "../../backup/manifest";
 import { UpgradeError } from "../../errors/upgrade-error";
 import type { Request } from "../../model/request";
 import type { Files } from "../../ports";

@@ -3,8 +3,8 @@ import type { Request } from "../../model/request";
 import type { ClusterSnapshot } from "../../model/snapshot";
 import type { Clock } from "../../ports";
 import type { LeaseFacts, Leases } from "../../ports/leases";
-import { createLeaseWatch } from "../../record/await-turn";
-import { hasHolderEnded, heldSince, holderOf, inFlightOn, renewedWhen } from "../../record/lease";
+import { createLeaseWatch } from "../../lease/await-turn";
+import { hasHolderEnded, heldSince, holderOf, inFlightOn, renewedWhen } from "../../lease/lease";
 
 /** Code of the finding that stands for all that another run's work brings about. */
 const underWay = "upgrade-under-way";

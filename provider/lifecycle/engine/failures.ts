@@ -6,7 +6,7 @@ import type { Mistake } from "../../inputs/mistake";
 import type { Finding, Refusal } from "../../model/plan";
 import { toldOnce } from "../../model/texts";
 import { PortError, type Reporter } from "../../ports";
-import { engineText } from "../../system/engine-log";
+import { engineText } from "../../adapters/system/engine-log";
 
 /**
  * What the engine shows before anything is touched. It names no property, since the engine would print its value,

@@ -11,11 +11,11 @@ import type {
 } from "../../model/state";
 import { toLiveState } from "../../observe/summary";
 import type { Reporter } from "../../ports";
-import { reportPath } from "../../record/cluster-files";
-import { holderOf } from "../../record/lease";
-import { isDone, newestFirst, newestReportFile, withoutStaleAdvice } from "../../record/report";
-import { followRun, type Timeline, timeText } from "../../record/timeline";
-import { earlierBackups, type UnfinishedRun, withBackup } from "../../record/upgrade-backups";
+import { reportPath } from "../../report/cluster-files";
+import { holderOf } from "../../lease/lease";
+import { isDone, newestFirst, newestReportFile, withoutStaleAdvice } from "../../report/report";
+import { followRun, type Timeline, timeText } from "../../report/timeline";
+import { earlierBackups, type UnfinishedRun, withBackup } from "../../report/upgrade-backups";
 import type { RunResult } from "../../run/run-result";
 import type { Joints } from "../joints";
 

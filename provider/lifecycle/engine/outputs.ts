@@ -4,17 +4,17 @@ import type { ClusterSnapshot } from "../../model/snapshot";
 import type { LastUpgrade, LiveState, NodeState, UpgradeReport } from "../../model/state";
 import { lowestVersion, parseVersion } from "../../model/version";
 import { lowestVersions, toLiveState } from "../../observe/summary";
-import type { LeaseRecord } from "../../record/lease-record";
-import { readReport } from "../../record/report";
+import type { LeaseRecord } from "../../lease/lease-record";
+import { readReport } from "../../report/report";
 import type { RunFacts } from "../../run/run-result";
-import { toWire, type WireValue } from "../../system/to-wire";
+import { toWire, type WireValue } from "../../adapters/system/to-wire";
 import { UpgradeError } from "../../errors/upgrade-error";
 import { argumentNames } from "../../inputs/arguments-schema";
 import type { unknownValue } from "../../inputs/unknown-values";
 import { textIn } from "../../model/fields";
 import { isDeeperThan } from "../../model/parse-yaml";
 import type { Request } from "../../model/request";
-import { readFallback, standingFallbacks } from "../../record/fallbacks";
+import { readFallback, standingFallbacks } from "../../lease/fallbacks";
 
 interface SeenCluster {
   readonly snapshot: ClusterSnapshot;

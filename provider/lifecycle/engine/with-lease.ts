@@ -3,20 +3,20 @@ import type { ClusterSnapshot } from "../../model/snapshot";
 import type { Version } from "../../model/version";
 import type { Clock, Ports, Reporter } from "../../ports";
 import type { Stopping } from "../../ports/outside";
-import type { LeasePorts } from "../../record/await-turn";
-import { claimLease } from "../../record/claim-lease";
-import { type EarlierRuns, readEarlierRuns, toldBackups } from "../../record/earlier-runs";
-import { guardPorts, proveOrWait } from "../../record/guard-ports";
-import { holdLease, type Holding, type LeaseListener } from "../../record/hold-lease";
-import { isOpen } from "../../record/fallbacks";
-import { type Holder, holderIdentity, type StopRequest } from "../../record/lease";
+import type { LeasePorts } from "../../lease/await-turn";
+import { claimLease } from "../../lease/claim-lease";
+import { type EarlierRuns, readEarlierRuns, toldBackups } from "../../lease/earlier-runs";
+import { guardPorts, proveOrWait } from "../../lease/guard-ports";
+import { holdLease, type Holding, type LeaseListener } from "../../lease/hold-lease";
+import { isOpen } from "../../lease/fallbacks";
+import { type Holder, holderIdentity, type StopRequest } from "../../lease/lease";
 import {
   describeLeftRun,
   type LeaseRecord,
   type MarkedNode,
   noteMarks,
   recordText,
-} from "../../record/lease-record";
+} from "../../lease/lease-record";
 import { type RunResult, toUpgradeError } from "../../run/run-result";
 import type { UpgradeRun } from "../../run/run-state";
 import { stopError } from "../../run/stopping";

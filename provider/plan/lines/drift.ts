@@ -4,7 +4,7 @@ import type { Node, Role } from "../../model/node";
 import type { Request } from "../../model/request";
 import type { ClusterSnapshot } from "../../model/snapshot";
 import { isOlder, type Version } from "../../model/version";
-import { standingFallbacks } from "../../record/fallbacks";
+import { standingFallbacks } from "../../lease/fallbacks";
 import { requestedSchematic } from "../images/installer-image";
 import { lockedNodes, waitsForImage } from "../requested";
 import type { Detail } from "./describe-hop";

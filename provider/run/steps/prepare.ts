@@ -1,5 +1,5 @@
-import { ensureBackup } from "../../../backup/ensure-backup";
-import { backupSubjectOf } from "../../../backup/subject";
+import { ensureBackup } from "../../backup/ensure-backup";
+import { backupSubjectOf } from "../../backup/subject";
 import { UpgradeError } from "../../errors/upgrade-error";
 import type { ClusterSnapshot } from "../../model/snapshot";
 import { highestVersion, minorDistance, minorOf, type Version } from "../../model/version";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
-import { memoryFiles, type MemoryFiles } from "../../../sandbox/in-process/memory-files";
-import { armFault } from "../../../sandbox/world/faults";
+import { memoryFiles, type MemoryFiles } from "../../../simulator/in-process/memory-files";
+import { armFault } from "../../../simulator/cluster/faults";
 import type { StopReason } from "../../../provider/ports/outside";
 import { drive, codesOf, pass } from "../play/runs";
 import type { Stage } from "../play/stage";

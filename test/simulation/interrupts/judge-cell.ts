@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
-import { entryOf } from "../../../sandbox/invariants/invariant";
-import { appointReferee, invariants } from "../../../sandbox/invariants";
-import { internalsOf } from "../../../sandbox/world/internals";
-import type { MemoryFiles } from "../../../sandbox/in-process/memory-files";
-import type { World, WorldChange } from "../../../sandbox/world/types";
+import { entryOf } from "../../../simulator/invariants/invariant";
+import { appointReferee, invariants } from "../../../simulator/invariants";
+import { internalsOf } from "../../../simulator/cluster/internals";
+import type { MemoryFiles } from "../../../simulator/in-process/memory-files";
+import type { World, WorldChange } from "../../../simulator/cluster/types";
 import { codesOf, startUp, type Running, type StartUp } from "../play/runs";
 import { cordonedNodes } from "../node-objects";
 import type { Stage } from "../play/stage";

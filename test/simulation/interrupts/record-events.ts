@@ -1,5 +1,5 @@
-import { filesOnDisk, type MemoryFiles } from "../../../sandbox/in-process/memory-files";
-import type { LogEntry, World } from "../../../sandbox/world/types";
+import { filesOnDisk, type MemoryFiles } from "../../../simulator/in-process/memory-files";
+import type { LogEntry, World } from "../../../simulator/cluster/types";
 
 /** A change of the cluster or of the disk. */
 export interface RecordedEvent {

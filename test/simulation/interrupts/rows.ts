@@ -1,5 +1,5 @@
 import type { Properties } from "../../../provider/lifecycle/engine/outputs";
-import type { CreateWorldOptions } from "../../../sandbox/world/create-world";
+import type { CreateWorldOptions } from "../../../simulator/cluster/create-world";
 import { storyOf, type Story } from "../story/story";
 
 /** A cluster and its request: one row of the tables. */

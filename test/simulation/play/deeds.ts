@@ -1,13 +1,13 @@
 import { lockMark } from "../../../provider/model/node";
-import { memberOf, moveLeaderTo } from "../../../sandbox/world/etcd/membership";
-import type { KubernetesObject } from "../../../sandbox/world/object-store";
-import type { World, WorldChange } from "../../../sandbox/world/types";
-import { joinWorker } from "../../../sandbox/world/node/join-and-leave";
-import { actAs } from "../../../sandbox/world/record";
-import { barePod, plantObjects } from "../../../sandbox/world/defects/workload-defects";
-import { internalsOf, requestReconcile } from "../../../sandbox/world/internals";
-import { setService } from "../../../sandbox/world/node/services";
-import { WorldError } from "../../../sandbox/world/world-error";
+import { memberOf, moveLeaderTo } from "../../../simulator/cluster/etcd/membership";
+import type { KubernetesObject } from "../../../simulator/cluster/object-store";
+import type { World, WorldChange } from "../../../simulator/cluster/types";
+import { joinWorker } from "../../../simulator/cluster/node/join-and-leave";
+import { actAs } from "../../../simulator/cluster/record";
+import { barePod, plantObjects } from "../../../simulator/cluster/defects/workload-defects";
+import { internalsOf, requestReconcile } from "../../../simulator/cluster/internals";
+import { setService } from "../../../simulator/cluster/node/services";
+import { WorldError } from "../../../simulator/cluster/world-error";
 import type { Deed } from "../story/story";
 
 /** What people do to our processes. */

@@ -14,7 +14,7 @@ import {
   type StopSource,
 } from "../../../provider/lifecycle/connect/provider-process";
 import { patchCache } from "../../../provider/lifecycle/connect/patch-cache";
-import { publishSchematic } from "../../../provider/image-factory/ask-schematic-changes";
+import { publishSchematic } from "../../../provider/adapters/image-factory/ask-schematic-changes";
 import type { Request } from "../../../provider/model/request";
 import { assertSameCluster } from "../../../provider/observe/identity";
 import { observe } from "../../../provider/observe/observe";
@@ -25,11 +25,11 @@ import {
   type InProcess,
   type InProcessOptions,
   type ToldLine,
-} from "../../../sandbox/in-process";
-import { createLifeline } from "../../../sandbox/in-process/lifeline";
-import { imageFactoryPort, imageRegistryPort } from "../../../sandbox/in-process/outside-port";
-import type { MemoryFiles } from "../../../sandbox/in-process/memory-files";
-import type { World } from "../../../sandbox/world/types";
+} from "../../../simulator/in-process";
+import { createLifeline } from "../../../simulator/in-process/lifeline";
+import { imageFactoryPort, imageRegistryPort } from "../../../simulator/in-process/outside-port";
+import type { MemoryFiles } from "../../../simulator/in-process/memory-files";
+import type { World } from "../../../simulator/cluster/types";
 import {
   type IsSilent,
   type Life,

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { setImmediate } from "node:timers/promises";
-import { createWorld } from "../../../sandbox/world/create-world";
-import { createLifeline } from "../../../sandbox/in-process/lifeline";
-import { virtualClock } from "../../../sandbox/world/clocks";
-import { inProcessPorts, runInVirtualTime } from "../../../sandbox/in-process";
+import { createWorld } from "../../../simulator/cluster/create-world";
+import { createLifeline } from "../../../simulator/in-process/lifeline";
+import { virtualClock } from "../../../simulator/cluster/clocks";
+import { inProcessPorts, runInVirtualTime } from "../../../simulator/in-process";
 import { storyOf } from "../story/story";
 import { mortal, openNetwork, severable } from "./failing-ports";
 import { playProcess } from "./runs";

@@ -7,7 +7,7 @@ import {
 } from "../../../provider/ports";
 import { FileError } from "../../../provider/ports/file-error";
 import { NoAnswer } from "../../../provider/ports/waiting";
-import type { InProcess } from "../../../sandbox/in-process";
+import type { InProcess } from "../../../simulator/in-process";
 
 /** Whether a process of ours still lives. It can be killed at any call. */
 export interface Life {

@@ -1,6 +1,6 @@
-import type { ToldLine } from "../../../sandbox/in-process";
-import { armFault } from "../../../sandbox/world/faults";
-import type { World, WorldChange } from "../../../sandbox/world/types";
+import type { ToldLine } from "../../../simulator/in-process";
+import { armFault } from "../../../simulator/cluster/faults";
+import type { World, WorldChange } from "../../../simulator/cluster/types";
 import type { DeedKind, Occasion, Story } from "../story/story";
 import { doDeed, type Hands } from "./deeds";
 import type { Tell } from "./timeline";

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import type { Lifecycle } from "../../../provider/lifecycle/engine/create-lifecycle";
-import { appointReferee, invariants } from "../../../sandbox/invariants";
-import { cordonStateRestored } from "../../../sandbox/invariants/conduct";
-import { allIlls, followIlls, type Ills } from "../../../sandbox/invariants/ills";
-import type { World } from "../../../sandbox/world/types";
+import { appointReferee, invariants } from "../../../simulator/invariants";
+import { cordonStateRestored } from "../../../simulator/invariants/conduct";
+import { allIlls, followIlls, type Ills } from "../../../simulator/invariants/ills";
+import type { World } from "../../../simulator/cluster/types";
 import {
   assertReached,
   assertSound,

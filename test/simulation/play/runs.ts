@@ -2,10 +2,10 @@ import type { Lifecycle } from "../../../provider/lifecycle/engine/create-lifecy
 import type { Properties } from "../../../provider/lifecycle/engine/outputs";
 import type { LastWords } from "../../../provider/lifecycle/joints";
 import type { StopReason } from "../../../provider/ports/outside";
-import { lastWordsMs } from "../../../provider/system/before-signal-end";
-import type { ToldLine } from "../../../sandbox/in-process";
-import type { VirtualClock } from "../../../sandbox/world/clocks";
-import { chainsEnd } from "../../../sandbox/world/clocks";
+import { lastWordsMs } from "../../../provider/adapters/system/before-signal-end";
+import type { ToldLine } from "../../../simulator/in-process";
+import type { VirtualClock } from "../../../simulator/cluster/clocks";
+import { chainsEnd } from "../../../simulator/cluster/clocks";
 import { startProcess, type Place } from "./engine-process";
 import { newStack, up, type Outcome, type Reason, type StackState } from "./pulumi";
 import type { Stage } from "./stage";

@@ -1,14 +1,14 @@
-import { installAdmissionWebhook } from "../../../sandbox/world/add-ons/admission-webhook";
-import { installCiRunners } from "../../../sandbox/world/add-ons/ci-runners";
-import { installCloudNativePg } from "../../../sandbox/world/add-ons/cloudnative-pg";
-import { installCronJobs } from "../../../sandbox/world/add-ons/cron-jobs";
-import { installCsiDriver } from "../../../sandbox/world/add-ons/csi-driver";
-import { installFlux } from "../../../sandbox/world/add-ons/flux";
-import { installKubePrometheusStack } from "../../../sandbox/world/add-ons/kube-prometheus-stack";
-import { installLonghorn } from "../../../sandbox/world/add-ons/longhorn";
-import { installRollout } from "../../../sandbox/world/add-ons/rollout";
-import type { Random } from "../../../sandbox/world/seeded-random";
-import type { World } from "../../../sandbox/world/types";
+import { installAdmissionWebhook } from "../../../simulator/cluster/add-ons/admission-webhook";
+import { installCiRunners } from "../../../simulator/cluster/add-ons/ci-runners";
+import { installCloudNativePg } from "../../../simulator/cluster/add-ons/cloudnative-pg";
+import { installCronJobs } from "../../../simulator/cluster/add-ons/cron-jobs";
+import { installCsiDriver } from "../../../simulator/cluster/add-ons/csi-driver";
+import { installFlux } from "../../../simulator/cluster/add-ons/flux";
+import { installKubePrometheusStack } from "../../../simulator/cluster/add-ons/kube-prometheus-stack";
+import { installLonghorn } from "../../../simulator/cluster/add-ons/longhorn";
+import { installRollout } from "../../../simulator/cluster/add-ons/rollout";
+import type { Random } from "../../../simulator/cluster/seeded-random";
+import type { World } from "../../../simulator/cluster/types";
 import { oneOf } from "./choose";
 
 /** The add-ons of the reference clusters that keep the set of nodes as it is and survive the loss of a worker. */

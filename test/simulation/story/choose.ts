@@ -1,4 +1,4 @@
-import type { Random } from "../../../sandbox/world/seeded-random";
+import type { Random } from "../../../simulator/cluster/seeded-random";
 
 /** A value with its weight: how often it is drawn, compared with the others. */
 export type Weighted<T> = readonly [weight: number, value: T];

@@ -1,8 +1,8 @@
 import type { Hazard } from "../../../provider/model/request";
-import type { Random } from "../../../sandbox/world/seeded-random";
-import type { Defect } from "../../../sandbox/world/defects/defect";
-import { type CreateWorldOptions, defaultWorldOptions } from "../../../sandbox/world/create-world";
-import type { WorkloadOptions, World } from "../../../sandbox/world/types";
+import type { Random } from "../../../simulator/cluster/seeded-random";
+import type { Defect } from "../../../simulator/cluster/defects/defect";
+import { type CreateWorldOptions, defaultWorldOptions } from "../../../simulator/cluster/create-world";
+import type { WorkloadOptions, World } from "../../../simulator/cluster/types";
 import type { Properties } from "../../../provider/lifecycle/engine/outputs";
 import { choose, happens, oneOf } from "./choose";
 

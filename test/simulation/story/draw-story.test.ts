@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
-import { createWorld } from "../../../sandbox/world/create-world";
-import { seededRandom } from "../../../sandbox/world/seeded-random";
-import { virtualClock } from "../../../sandbox/world/clocks";
+import { createWorld } from "../../../simulator/cluster/create-world";
+import { seededRandom } from "../../../simulator/cluster/seeded-random";
+import { virtualClock } from "../../../simulator/cluster/clocks";
 import { drawStory } from "./draw-story";
 import type { Move } from "./draw-cluster";
 import { rarities, type Rarity } from "./rarities";

@@ -1,7 +1,7 @@
-import { createWorld } from "../../../sandbox/world/create-world";
-import { plantDefect } from "../../../sandbox/world/defects/plant-defect";
-import { type Random, seededRandom } from "../../../sandbox/world/seeded-random";
-import { virtualClock } from "../../../sandbox/world/clocks";
+import { createWorld } from "../../../simulator/cluster/create-world";
+import { plantDefect } from "../../../simulator/cluster/defects/plant-defect";
+import { type Random, seededRandom } from "../../../simulator/cluster/seeded-random";
+import { virtualClock } from "../../../simulator/cluster/clocks";
 import { happens, logarithmic } from "./choose";
 import { drawCluster, drawDefects, drawMove, drawRequest } from "./draw-cluster";
 import { drawDeeds, drawFaults, drawSlowDrains } from "./draw-troubles";

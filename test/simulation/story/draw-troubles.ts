@@ -1,9 +1,9 @@
-import type { Fault } from "../../../sandbox/world/fault";
-import { faultCatalogue } from "../../../sandbox/world/faults";
-import type { Random } from "../../../sandbox/world/seeded-random";
-import type { World } from "../../../sandbox/world/types";
-import type { Defect } from "../../../sandbox/world/defects/defect";
-import type { CreateWorldOptions } from "../../../sandbox/world/create-world";
+import type { Fault } from "../../../simulator/cluster/fault";
+import { faultCatalogue } from "../../../simulator/cluster/faults";
+import type { Random } from "../../../simulator/cluster/seeded-random";
+import type { World } from "../../../simulator/cluster/types";
+import type { Defect } from "../../../simulator/cluster/defects/defect";
+import type { CreateWorldOptions } from "../../../simulator/cluster/create-world";
 import { choose, happens, logarithmic, oneOf } from "./choose";
 import type { Deed, Occasion, PlannedDeed, PlannedFault, Story } from "./story";
 

@@ -1,7 +1,7 @@
-import { createWorld } from "../../../sandbox/world/create-world";
-import { type Random, seededRandom } from "../../../sandbox/world/seeded-random";
-import { virtualClock } from "../../../sandbox/world/clocks";
-import type { World } from "../../../sandbox/world/types";
+import { createWorld } from "../../../simulator/cluster/create-world";
+import { type Random, seededRandom } from "../../../simulator/cluster/seeded-random";
+import { virtualClock } from "../../../simulator/cluster/clocks";
+import type { World } from "../../../simulator/cluster/types";
 import { drawAddOns } from "./add-ons";
 import { choose, happens, logarithmic, oneOf } from "./choose";
 import type { Deed, Occasion, PlannedFault, Story } from "./story";

@@ -1,7 +1,7 @@
 import type { Properties } from "../../../provider/lifecycle/engine/outputs";
-import type { Defect } from "../../../sandbox/world/defects/defect";
-import type { Fault } from "../../../sandbox/world/fault";
-import type { CreateWorldOptions } from "../../../sandbox/world/create-world";
+import type { Defect } from "../../../simulator/cluster/defects/defect";
+import type { Fault } from "../../../simulator/cluster/fault";
+import type { CreateWorldOptions } from "../../../simulator/cluster/create-world";
 import type { AddOn } from "./add-ons";
 
 export interface PlannedFault {

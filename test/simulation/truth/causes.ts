@@ -1,6 +1,6 @@
 import type { ErrorCode } from "../../../provider/errors/catalogue";
-import type { Defect } from "../../../sandbox/world/defects/defect";
-import type { FaultKind } from "../../../sandbox/world/fault";
+import type { Defect } from "../../../simulator/cluster/defects/defect";
+import type { FaultKind } from "../../../simulator/cluster/fault";
 import type { DeedKind } from "../story/story";
 
 /** What can cause a failure. At least one of these must have happened. */
@@ -204,7 +204,7 @@ export const causesOf = {
 
 /** Codes that no simulated run may end with, and why. A story that does fails. */
 export const neverInSimulation: Readonly<Partial<Record<ErrorCode, string>>> = {
-  // Wrong inputs are never drawn: the tests of provider/inputs and test/engine cover them.
+  // Wrong inputs are never drawn: the tests of provider/inputs and test/integration/engine cover them.
   INPUTS_WRONG: "an argument of a wrong form",
   INPUTS_UNKNOWN: "an argument that another resource has not told yet",
   PROFILE_UNUSABLE: "a profile that is no YAML or is not there",
@@ -228,9 +228,9 @@ export const neverInSimulation: Readonly<Partial<Record<ErrorCode, string>>> = {
   CLUSTER_MISMATCH: "a kubeconfig of another cluster",
   CLUSTER_CHANGED: "the state of another cluster",
   STATE_TOO_NEW: "the state of a newer version",
-  // The user's own programs: test/provider/run/checks.test.ts and care.test.ts cover them.
+  // The user's own programs: test/unit/provider/run/checks.test.ts and care.test.ts cover them.
   HOOK_FAILED: "a hook that fails",
-  NODE_RENAMED: "a new host name: test/provider/run/node/wait-for-reboot.test.ts",
+  NODE_RENAMED: "a new host name: test/unit/provider/run/node/wait-for-reboot.test.ts",
   SOAK_FAILED: "nodes that soak",
   // Adapters: the simulated talosctl is always there, and the factory computes as the sandbox does.
   TALOSCTL_MISSING: "programs on the real disk",

@@ -1,7 +1,7 @@
 import type { Properties } from "../../../provider/lifecycle/engine/outputs";
-import type { World, WorldChange } from "../../../sandbox/world/types";
+import type { World, WorldChange } from "../../../simulator/cluster/types";
 import { lockMark } from "../../../provider/model/node";
-import { internalsOf } from "../../../sandbox/world/internals";
+import { internalsOf } from "../../../simulator/cluster/internals";
 import type { Story } from "../story/story";
 
 /** What is known at the end of a run, apart from what the run itself says. */

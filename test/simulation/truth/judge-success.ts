@@ -3,13 +3,13 @@ import { cordonedNodes } from "../node-objects";
 import type { Properties } from "../../../provider/lifecycle/engine/outputs";
 import { cordonMark } from "../../../provider/model/node";
 import { attemptMark, belongingsMark, fallbackMark } from "../../../provider/model/fallback";
-import type { Ills } from "../../../sandbox/invariants/ills";
-import { presentName } from "../../../sandbox/world/factory/schematics";
-import { internalsOf } from "../../../sandbox/world/internals";
-import { platformOf } from "../../../sandbox/world/node/hardware";
-import type { InstalledSystem, World } from "../../../sandbox/world/types";
-import { invariants } from "../../../sandbox/invariants";
-import type { Invariant, RefereeOptions } from "../../../sandbox/invariants/invariant";
+import type { Ills } from "../../../simulator/invariants/ills";
+import { presentName } from "../../../simulator/cluster/factory/schematics";
+import { internalsOf } from "../../../simulator/cluster/internals";
+import { platformOf } from "../../../simulator/cluster/node/hardware";
+import type { InstalledSystem, World } from "../../../simulator/cluster/types";
+import { invariants } from "../../../simulator/invariants";
+import type { Invariant, RefereeOptions } from "../../../simulator/invariants/invariant";
 
 /** The versions that the request asks for. Undefined: that side is not upgraded. */
 interface Goal {

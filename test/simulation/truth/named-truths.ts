@@ -1,8 +1,8 @@
-import { hasCondition } from "../../../sandbox/world/kubernetes/read-objects";
-import { imageVersion } from "../../../sandbox/world/compatibility";
-import type { KubernetesObject } from "../../../sandbox/world/object-store";
-import { beginning } from "../../../sandbox/world/clocks";
-import type { World, WorldNode } from "../../../sandbox/world/types";
+import { hasCondition } from "../../../simulator/cluster/kubernetes/read-objects";
+import { imageVersion } from "../../../simulator/cluster/compatibility";
+import type { KubernetesObject } from "../../../simulator/cluster/object-store";
+import { beginning } from "../../../simulator/cluster/clocks";
+import type { World, WorldNode } from "../../../simulator/cluster/types";
 import { cordonedNodes } from "../node-objects";
 import type { Reason } from "../play/pulumi";
 import type { Seen } from "./chronicle";

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { catalogue } from "../../../provider/errors/catalogue";
-import { createWorld } from "../../../sandbox/world/create-world";
-import { armFault } from "../../../sandbox/world/faults";
-import type { World } from "../../../sandbox/world/types";
-import { virtualClock } from "../../../sandbox/world/clocks";
+import { createWorld } from "../../../simulator/cluster/create-world";
+import { armFault } from "../../../simulator/cluster/faults";
+import type { World } from "../../../simulator/cluster/types";
+import { virtualClock } from "../../../simulator/cluster/clocks";
 import type { Reason } from "../play/pulumi";
 import { drawStory } from "../story/draw-story";
 import { neverInSimulation } from "./causes";

@@ -1,11 +1,11 @@
 import semver from "semver";
 import type { Properties } from "../../../provider/lifecycle/engine/outputs";
 import type { ErrorCode } from "../../../provider/errors/catalogue";
-import type { Defect } from "../../../sandbox/world/defects/defect";
-import { isSupportedPair } from "../../../sandbox/invariants/versions";
-import { imageVersion } from "../../../sandbox/world/compatibility";
-import { volumeCopies } from "../../../sandbox/world/kubernetes/longhorn";
-import type { World } from "../../../sandbox/world/types";
+import type { Defect } from "../../../simulator/cluster/defects/defect";
+import { isSupportedPair } from "../../../simulator/invariants/versions";
+import { imageVersion } from "../../../simulator/cluster/compatibility";
+import { volumeCopies } from "../../../simulator/cluster/kubernetes/longhorn";
+import type { World } from "../../../simulator/cluster/types";
 import type { Reason } from "../play/pulumi";
 import { causesOf, type Causes } from "./causes";
 import { isHealthAnswerTrue, isMissingTrue } from "./named-truths";

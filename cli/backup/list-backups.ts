@@ -1,0 +1,193 @@
+import type { Answer, Command, Failure, Given, Prepared } from "../command-line/command";
+import { leaseFlags } from "../lease";
+import type { Terminal } from "../command-line/terminal";
+import { bucketAccess, bucketFlags, parseStore } from "./restore/location";
+import { readStackStores } from "./stack-stores";
+import type { StoreSetting } from "../../provider/backup/settings";
+import { printable } from "../../provider/model/texts";
+import type { Listing, PlacedBackup } from "../../provider/backup/archive/read-backups";
+
+export const listBackupsCommand: Command = {
+  name: "list-backups",
+  summary: "list the backups in a folder or bucket, or in all stores of a stack",
+  positional: {
+    name: "store",
+    means: "folder, or s3://bucket/prefix; default: those of the stack",
+  },
+  flags: {
+    ...leaseFlags,
+    ...bucketFlags,
+    json: { kind: "switch", means: "print JSON on one line" },
+  },
+  examples: [
+    ["list-backups", "in the stores of the selected stack"],
+    ["list-backups talos-backups", "in a folder"],
+    ["list-backups s3://backups/prod --json", "in a bucket, for programs"],
+  ],
+  exitCodes: "0 if every store was read, 1 if one was not.",
+  prepare,
+  failureAsJson: listFailureAsJson,
+};
+
+async function prepare(given: Given, terminal: Terminal): Promise<Prepared> {
+  const { positional } = given;
+  if (positional === undefined) return prepareForStack(given, terminal);
+  const { directory } = terminal;
+  const store = parseStore(positional, { directory, ...bucketAccess(given) });
+  if (store === undefined)
+    return mistake("is not a place for backups: write a folder or s3://bucket/prefix");
+  return { kind: "ready", answer: () => answer(given, [store]) };
+}
+
+function mistake(reason: string): Prepared {
+  return { kind: "mistakes", mistakes: [{ property: "the store", reason }] };
+}
+
+async function prepareForStack(given: Given, terminal: Terminal): Promise<Prepared> {
+  const read = await readStackStores(given, terminal);
+  if (read === undefined)
+    return mistake("is missing: write a folder or s3://bucket/prefix, or pass --stack");
+  if (read.kind === "mistakes") return read;
+  return { kind: "ready", answer: () => answer(given, read.stores) };
+}
+
+async function answer({ switches }: Given, stores: readonly StoreSetting[]): Promise<Answer> {
+  const { joints } = await import("../../provider/lifecycle.js");
+  const { listStored } = await import("../../provider/backup/archive/read-backups.js");
+  const listings = await listStored(joints.backupStores, stores);
+  const exitCode = listings.some(({ kind }) => kind === "failed") ? 1 : 0;
+  const stderr = describeFailures(listings);
+  if (switches.has("json"))
+    return { exitCode, stdout: `${JSON.stringify(listingsAsJson(listings))}\n`, stderr };
+  return { exitCode, stdout: describeListings(listings), stderr };
+}
+
+/** Output of `list-backups --json`. */
+interface ListingAsJson {
+  readonly backups: readonly BackupAsJson[];
+  /** Stores that could not be read. */
+  readonly failures: readonly { readonly place: string | null; readonly reason: string }[];
+}
+
+interface BackupAsJson {
+  readonly place: string;
+  readonly cluster: { readonly name: string; readonly uid: string };
+  readonly talos: string;
+  readonly kubernetes: string;
+  /** Null unless the nodes ran different versions; `talos` and `kubernetes` are then the lowest. */
+  readonly highestVersions: { readonly talos: string; readonly kubernetes: string } | null;
+  /** Whether an upgrade took it before its first change or when it was resumed. */
+  readonly upgrade: "before" | "resumed" | null;
+  /** RFC 3339, UTC. */
+  readonly takenAt: string;
+  readonly revision: number;
+  readonly keys: number | null;
+  readonly proof: string;
+  readonly encryption: string;
+  /** Bytes of all its files. */
+  readonly size: number;
+  /** Whether all of its files are there, each with its size. */
+  readonly whole: boolean;
+}
+
+/** One paragraph for each store. Clusters may share a name: several are told apart by UID. */
+export function describeListings(listings: readonly Listing[]): string {
+  const uids = new Set(
+    listings.flatMap((listing) =>
+      listing.kind === "listed" ? listing.backups.map(({ manifest }) => manifest.cluster.uid) : [],
+    ),
+  );
+  const nameOf = uids.size > 1 ? nameWithUid : ({ name }: Cluster) => name;
+  const lines = listings.flatMap((listing) => {
+    if (listing.kind === "failed") return [];
+    const { place, backups } = listing;
+    const count = backups.length === 1 ? "1 backup" : `${String(backups.length)} backups`;
+    return [
+      `${place}: ${count}`,
+      ...backups.map((backup) => `  ${describeBackup(backup, nameOf)}`),
+    ];
+  });
+  return lines.map((line) => `${printable(line)}\n`).join("");
+}
+
+type Cluster = PlacedBackup["manifest"]["cluster"];
+
+function nameWithUid({ name, uid }: Cluster): string {
+  return `${name} (${uid})`;
+}
+
+function describeBackup(
+  { manifest, snapshotPlace, size, isWhole }: PlacedBackup,
+  nameOf: (cluster: Cluster) => string,
+): string {
+  const { cluster, versions, takenAt, etcd, proof, encryption } = manifest;
+  const { highestVersions: highest = versions, upgrade } = manifest;
+  const occasion = upgrade === undefined ? "" : `, ${occasions[upgrade]}`;
+  const sealed = encryption === "none" ? "" : ", encrypted";
+  const missing = isWhole ? "" : ", NOT WHOLE: files are missing or cut off";
+  return `${timeText(takenAt)} ${nameOf(cluster)}, Talos ${range(versions.talos, highest.talos)}, Kubernetes ${range(versions.kubernetes, highest.kubernetes)}${occasion}, revision ${String(etcd.revision)}, proven to ${proof}${sealed}, ${String(size)} bytes${missing}: ${snapshotPlace}`;
+}
+
+const occasions = {
+  before: "taken before an upgrade",
+  resumed: "taken when an upgrade was resumed",
+} as const;
+
+function range(lowest: string, highest: string): string {
+  return lowest === highest ? lowest : `${lowest} to ${highest} (mixed)`;
+}
+
+/** One line for each store or manifest that could not be read. */
+export function describeFailures(listings: readonly Listing[]): string {
+  return listings
+    .flatMap((listing) =>
+      listing.kind === "failed"
+        ? [`${printable(`${listing.place} cannot be read: ${bareReason(listing)}`)}.\n`]
+        : [],
+    )
+    .join("");
+}
+
+/** A store's message may repeat its place and end with a full stop. */
+function bareReason({ place, reason }: { place: string; reason: string }): string {
+  return reason.replace(`${place}: `, "").replace(/\.$/, "");
+}
+
+export function listingsAsJson(listings: readonly Listing[]): ListingAsJson {
+  return {
+    backups: listings.flatMap((listing) =>
+      listing.kind === "listed" ? listing.backups.map(backupAsJson) : [],
+    ),
+    failures: listings.flatMap((listing) =>
+      listing.kind === "failed" ? [{ place: listing.place, reason: listing.reason }] : [],
+    ),
+  };
+}
+
+/** A failed command has the same shape. */
+export function listFailureAsJson({ message }: Failure): ListingAsJson {
+  return { backups: [], failures: [{ place: null, reason: message }] };
+}
+
+function backupAsJson({ manifest, snapshotPlace, size, isWhole }: PlacedBackup): BackupAsJson {
+  const { cluster, versions, takenAt, etcd, proof, encryption } = manifest;
+  return {
+    place: snapshotPlace,
+    cluster: { name: cluster.name, uid: cluster.uid },
+    talos: versions.talos,
+    kubernetes: versions.kubernetes,
+    highestVersions: manifest.highestVersions ?? null,
+    upgrade: manifest.upgrade ?? null,
+    takenAt: timeText(takenAt),
+    revision: etcd.revision,
+    keys: etcd.keys ?? null,
+    proof,
+    encryption,
+    size,
+    whole: isWhole,
+  };
+}
+
+function timeText(ms: number): string {
+  return new Date(ms).toISOString().replace(/\.\d+/, "");
+}

@@ -1,0 +1,128 @@
+import { systemFiles } from "../../provider/adapters/system/files";
+import { UpgradeError } from "../../provider/errors/upgrade-error";
+import type { Mistake } from "../../provider/inputs/mistake";
+import type { Request } from "../../provider/model/request";
+import type { Answer, Command, Given, Prepared } from "../command-line/command";
+import type { Terminal } from "../command-line/terminal";
+import { leaseFlags, withoutArguments } from "../lease";
+import {
+  type BackupLocation,
+  bucketAccess,
+  bucketFlags,
+  readLocation,
+  snapshotPositional,
+  textOf,
+} from "./restore/location";
+import { expandHome } from "../../provider/model/home-directory";
+
+const { kubeconfig: _kubeconfig, ...accessFlags } = leaseFlags;
+
+/** Prints the script, but runs nothing. */
+export const restoreHelpCommand: Command = {
+  name: "restore-help",
+  printsScript: true,
+  summary: "print the commands that restore a lost etcd from a snapshot",
+  positional: snapshotPositional,
+  flags: {
+    ...accessFlags,
+    identity: {
+      kind: "text",
+      means: "age identity file, for an encrypted snapshot; default identity.txt",
+    },
+    ...bucketFlags,
+    "other-cluster": {
+      kind: "switch",
+      means: "print the commands even if the snapshot is of another cluster",
+    },
+  },
+  examples: [
+    [
+      "restore-help talos-backups/demo.snapshot --talosconfig talosconfig",
+      "from a snapshot on this machine",
+    ],
+    [
+      "restore-help s3://backups/demo.snapshot.age --stack prod",
+      "from an encrypted one in a bucket",
+    ],
+  ],
+  exitCodes: "0 if the script was printed, 1 if not.",
+  prepare,
+};
+
+async function prepare(given: Given, terminal: Terminal): Promise<Prepared> {
+  const located = readLocation(given.positional, terminal.directory);
+  // Loaded only here, so that other commands start faster.
+  const { readRequest } = await import("../plan/plan-request.js");
+  const read = await readRequest(given, {
+    ...terminal,
+    files: systemFiles,
+    ...withoutArguments("backup"),
+  });
+  const written = await mistakesIn(given);
+  if (located.kind === "mistakes" || read.kind === "mistakes" || written.length > 0) {
+    const mistakes = [located, read].flatMap((each) =>
+      each.kind === "mistakes" ? each.mistakes : [],
+    );
+    return { kind: "mistakes", mistakes: [...mistakes, ...written] };
+  }
+  const { location } = located;
+  return { kind: "ready", answer: () => answer(given, { location, request: read.request }) };
+}
+
+/** A secret in the wrong place must not get into the script. */
+async function mistakesIn({ texts }: Given): Promise<readonly Mistake[]> {
+  const { path } = await import("../../provider/inputs/fields.js");
+  const { endpoint } = await import("../../provider/backup/arguments.js");
+  return Object.entries({ identity: path, endpoint }).flatMap(([flag, schema]) =>
+    (schema.optional().safeParse(texts.get(flag)).error?.issues ?? []).map(({ message }) => ({
+      property: `--${flag}`,
+      reason: message,
+    })),
+  );
+}
+
+async function answer(
+  given: Given,
+  { location, request }: { readonly location: BackupLocation; readonly request: Request },
+): Promise<Answer> {
+  const { joints } = await import("../../provider/lifecycle.js");
+  const { openTalos } = await import("./open-cluster.js");
+  const { requireFile } = await import("./restore/open-location.js");
+  const { bucketOfStack, findRecoveryNodes, inspectSnapshot, originOf } =
+    await import("./restore/recovery.js");
+  const { describeOrigin, recoveryScript } = await import("./restore/recovery-script.js");
+  await requireFile(joints.files, location);
+  const { stores } = request.backupKeeping;
+  const bucket = bucketOfStack(location, bucketAccess(given), stores);
+  const identity = expandHome(given.texts.get("identity") ?? "identity.txt");
+  const seen = await inspectSnapshot(joints, { location, bucket, identity });
+  const { talos, talosAuthority, endpoints, name, talosconfigPath } = await openTalos(
+    request,
+    joints,
+  );
+  try {
+    const { manifest } = seen;
+    const nodes = await findRecoveryNodes({ talos, endpoints, manifest });
+    const origin = originOf(manifest, { talosAuthority, nodes });
+    if (origin.kind === "foreign" && !given.switches.has("other-cluster")) {
+      const values = { place: textOf(location), reason: origin.reason };
+      throw new UpgradeError("BACKUP_FOREIGN", { values });
+    }
+    const stdout = recoveryScript({
+      ...seen,
+      origin,
+      cluster: name,
+      location,
+      endpoint: bucket.endpoint,
+      region: bucket.region,
+      talosconfigPath,
+      context: request.context,
+      nodes,
+    });
+    // Shown also if the script goes into a file.
+    const stderr = origin.kind === "same" ? "" : `${describeOrigin(origin)}\n`;
+    return { exitCode: 0, stdout, stderr };
+  } finally {
+    talos.close();
+  }
+}

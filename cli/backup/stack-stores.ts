@@ -1,0 +1,33 @@
+import type { Given } from "../command-line/command";
+import type { Terminal } from "../command-line/terminal";
+import { anyVersions } from "../lease";
+import type { Mistake } from "../../provider/inputs/mistake";
+import { systemFiles } from "../../provider/adapters/system/files";
+import { type StoreSetting, storesOf } from "../../provider/backup/settings";
+
+type StackStores =
+  | { readonly kind: "stores"; readonly stores: readonly StoreSetting[] }
+  | { readonly kind: "mistakes"; readonly mistakes: readonly Mistake[] };
+
+/** The backup stores of the named or selected stack; undefined without a stack. Throws STACK_FILE_UNUSABLE. */
+export async function readStackStores(
+  given: Given,
+  terminal: Terminal,
+): Promise<StackStores | undefined> {
+  // Loaded only here, because they take the schema of all arguments.
+  const { findStack } = await import("../plan/find-stack.js");
+  const { readRequestFrom } = await import("../plan/plan-request.js");
+  const place = {
+    ...terminal,
+    files: systemFiles,
+    settings: ["backup"],
+    // No cluster is contacted.
+    defaults: { ...anyVersions, ...(!given.texts.has("talosconfig") && { talosconfig: "none" }) },
+  };
+  const source = await findStack(given, place);
+  if (source === undefined) return undefined;
+  const read = await readRequestFrom(source, given, place);
+  if (read.kind === "mistakes") return read;
+  const { backupDirectory: directory, backupKeeping: keeping } = read.request;
+  return { kind: "stores", stores: storesOf({ directory, keeping }) };
+}

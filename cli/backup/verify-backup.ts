@@ -1,0 +1,222 @@
+import type {
+  Answer,
+  Command,
+  Failure,
+  Flag,
+  Given,
+  Prepared,
+} from "../command-line/command";
+import type { Terminal } from "../command-line/terminal";
+import { stackFlags } from "../plan/stack-flags";
+import type { Mistake } from "../../provider/inputs/mistake";
+import { printable } from "../../provider/model/texts";
+import type { Files } from "../../provider/ports";
+import { UpgradeError } from "../../provider/errors/upgrade-error";
+import { type ProofLevel, proofLevels } from "../../provider/backup/settings";
+import {
+  type BackupLocation,
+  type BucketAccess,
+  bucketAccess,
+  bucketFlags,
+  readLocation,
+  snapshotPositional,
+} from "./restore/location";
+import type { Verification } from "./restore/verify-snapshot";
+import { readStackStores } from "./stack-stores";
+import type { Identities } from "../../provider/backup/ports";
+import { resolvePath } from "../../provider/model/home-directory";
+
+/** Files, because other users of the machine can see the command line. */
+const identityFlags: Readonly<Record<string, Flag>> = {
+  identity: { kind: "text", means: "age identity file, for an encrypted snapshot" },
+  "passphrase-file": {
+    kind: "text",
+    means: "file with the passphrase in its first line, for a snapshot encrypted with one",
+  },
+};
+
+const defaultLevel: ProofLevel = "read";
+
+export const verifyBackupCommand: Command = {
+  name: "verify-backup",
+  summary: "prove that a snapshot is a good backup and matches its manifest",
+  positional: snapshotPositional,
+  flags: {
+    ...stackFlags,
+    level: {
+      kind: "text",
+      means: `how thoroughly to prove it: ${proofLevels.join(", ")}; default ${defaultLevel}`,
+      choices: proofLevels,
+    },
+    ...identityFlags,
+    ...bucketFlags,
+    json: { kind: "switch", means: "print JSON on one line" },
+  },
+  examples: [
+    ["verify-backup talos-backups/demo.snapshot", "every key is read"],
+    [
+      "verify-backup s3://backups/demo.snapshot.age --identity key.txt --level restore",
+      "a real etcd serves it",
+    ],
+  ],
+  exitCodes: "0 if the snapshot is good, 1 if it is bad or could not be verified.",
+  prepare,
+  failureAsJson: verifyFailureAsJson,
+};
+
+async function prepare(given: Given, terminal: Terminal): Promise<Prepared> {
+  const located = readLocation(given.positional, terminal.directory);
+  const written = given.texts.get("level") ?? defaultLevel;
+  const level = proofLevels.find((each) => each === written);
+  if (located.kind === "mistakes" || level === undefined) {
+    const mistakes = [
+      ...(located.kind === "mistakes" ? located.mistakes : []),
+      ...(level === undefined ? [levelMistake(written)] : []),
+    ];
+    return { kind: "mistakes", mistakes };
+  }
+  const { location } = located;
+  const read = await storesFor(location, given, terminal);
+  if (read?.kind === "mistakes") return read;
+  const { bucketOfStack } = await import("./restore/recovery.js");
+  const bucket = bucketOfStack(location, bucketAccess(given), read?.stores ?? []);
+  return { kind: "ready", answer: () => answer(given, terminal, { location, level, bucket }) };
+}
+
+/** The stack only supplies a bucket's endpoint and region, so a selected stack that cannot be read is skipped. */
+async function storesFor(
+  { kind }: BackupLocation,
+  given: Given,
+  terminal: Terminal,
+): ReturnType<typeof readStackStores> {
+  const { texts } = given;
+  if (texts.has("stack") || texts.has("stack-file")) return readStackStores(given, terminal);
+  if (kind !== "s3" || texts.has("endpoint")) return undefined;
+  const read = await readStackStores(given, terminal).catch(
+    () => ({ kind: "unreadable" }) as const,
+  );
+  if (read === undefined || read.kind === "stores") return read;
+  terminal.telling.line("The selected stack cannot be read, so its bucket settings are not used.");
+  return undefined;
+}
+
+function levelMistake(written: string): Mistake {
+  const reason = `${JSON.stringify(written)} is not a level of proof: write ${proofLevels.join(", ")}`;
+  return { property: "--level", reason };
+}
+
+async function answer(
+  given: Given,
+  { directory }: Terminal,
+  wanted: {
+    readonly location: BackupLocation;
+    readonly level: ProofLevel;
+    readonly bucket: BucketAccess;
+  },
+): Promise<Answer> {
+  // Loaded only here, so that other commands start faster.
+  const { joints } = await import("../../provider/lifecycle.js");
+  const { withScratchFolder } = await import("../../provider/adapters/system/scratch-folder.js");
+  const { verifySnapshot } = await import("./restore/verify-snapshot.js");
+  const { UpgradeError } = await import("../../provider/errors/upgrade-error.js");
+  const identities = await readIdentities(given, { directory, files: joints.files });
+  const verification = await withScratchFolder(({ path: scratch }) =>
+    verifySnapshot(joints, { ...wanted, identities, scratch }),
+  );
+  const { place, problems } = verification;
+  if (given.switches.has("json")) {
+    const stdout = `${JSON.stringify(verificationAsJson(verification))}\n`;
+    return { exitCode: problems.length === 0 ? 0 : 1, stdout, stderr: "" };
+  }
+  if (problems.length > 0)
+    throw new UpgradeError("BACKUP_BAD", { values: { place, problems: problems.join("; ") } });
+  return { exitCode: 0, stdout: describeVerification(verification), stderr: "" };
+}
+
+/** Output of `verify-backup --json`; null if not known. */
+interface VerificationAsJson {
+  readonly verdict: "proven" | "bad" | "failed";
+  readonly place: string | null;
+  readonly level: string | null;
+  readonly manifest: Verification["manifest"] | null;
+  readonly size: number | null;
+  readonly sha256: string | null;
+  readonly revision: number | null;
+  readonly keys: number | null;
+  readonly restoreMs: number | null;
+  readonly problems: readonly string[];
+}
+
+/** For a good snapshot. */
+export function describeVerification({ place, level, manifest, found }: Verification): string {
+  if (found === undefined) return "";
+  const { size, sha256, revision, keys, restoreMs } = found;
+  const counted = keys === undefined ? "" : `, ${String(keys)} keys`;
+  const restored =
+    restoreMs === undefined ? "" : `, restored in ${(restoreMs / 1000).toFixed(1)} s`;
+  return [
+    `${printable(place)} is good (proof level ${level}): ${String(size)} bytes, revision ${String(revision)}${counted}${restored}.`,
+    `SHA-256 ${sha256}.`,
+    manifest === "same" ? "It matches its manifest." : "There is no readable manifest beside it.",
+    "",
+  ].join("\n");
+}
+
+export function verificationAsJson(verification: Verification): VerificationAsJson {
+  const { place, level, manifest, problems, found } = verification;
+  return {
+    verdict: problems.length === 0 ? "proven" : "bad",
+    place,
+    level,
+    manifest,
+    size: found?.size ?? null,
+    sha256: found?.sha256 ?? null,
+    revision: found?.revision ?? null,
+    keys: found?.keys ?? null,
+    restoreMs: found?.restoreMs ?? null,
+    problems,
+  };
+}
+
+/** A failed command has the same shape. */
+export function verifyFailureAsJson({ message }: Failure): VerificationAsJson {
+  return {
+    verdict: "failed",
+    place: null,
+    level: null,
+    manifest: null,
+    size: null,
+    sha256: null,
+    revision: null,
+    keys: null,
+    restoreMs: null,
+    problems: [message],
+  };
+}
+
+/** Reads the files of the flags. Throws BACKUP_UNREADABLE without the path, which may be the secret itself. */
+export async function readIdentities(
+  { texts }: Given,
+  { directory, files }: { readonly directory: string; readonly files: Pick<Files, "readText"> },
+): Promise<Identities | undefined> {
+  const read = async (flag: string): Promise<string | undefined> => {
+    const given = texts.get(flag);
+    if (given === undefined) return undefined;
+    const path = resolvePath(directory, given);
+    const text = await files.readText(path).catch((error: unknown) => {
+      const reason = error instanceof Error ? error.message : String(error);
+      throw unreadableFlag(flag, reason.replaceAll(path, "it"), error);
+    });
+    if (text === undefined) throw unreadableFlag(flag, "it is not there");
+    return text;
+  };
+  const identities = await read("identity");
+  const passphrase = (await read("passphrase-file"))?.split(/\r?\n/, 1)[0];
+  if (identities === undefined && passphrase === undefined) return undefined;
+  return { identities: identities ?? "", passphrase };
+}
+
+function unreadableFlag(flag: string, reason: string, cause?: unknown): UpgradeError {
+  const values = { place: `the file of --${flag}`, reason };
+  return new UpgradeError("BACKUP_UNREADABLE", { values, cause });
+}

@@ -1,0 +1,366 @@
+import type {
+  V1Node,
+  V1PersistentVolume,
+  V1Pod,
+  V1PodDisruptionBudget,
+  V1PodSpec,
+  V1Toleration,
+} from "@kubernetes/client-node";
+import { claimsOf, isSelected, parseQuantity } from "../../model/kubernetes-objects";
+import { parseVersion } from "../../model/version";
+import { type BudgetFacts, type KubernetesNodeFacts, type PodFacts, PortError } from "../../ports";
+import {
+  type Capacity,
+  hasFinished,
+  type NodeCapacityFacts,
+  type PersistentVolumeFacts,
+  type PlacedPodFacts,
+  type PlacementFacts,
+} from "../../ports/inspection";
+
+const controlPlaneLabel = "node-role.kubernetes.io/control-plane";
+const mirrorAnnotation = "kubernetes.io/config.mirror";
+const plainVersion = /^v?\d+\.\d+\.\d+(?:-(?:alpha|beta|rc)\.\d+)?/;
+const cordonTaint = "node.kubernetes.io/unschedulable";
+
+/**
+ * What vendors add to a version is left out: `v1.31.2+k3s1`. A Node that tells none, such as one of KWOK, is no
+ * machine of Talos. Throws PortError where Talos runs it all the same.
+ */
+export function nodeFacts(node: V1Node): KubernetesNodeFacts {
+  const name = node.metadata?.name ?? "";
+  const told = node.status?.nodeInfo?.kubeletVersion ?? "";
+  const system = node.status?.nodeInfo?.osImage ?? "";
+  const kubeletVersion = parseVersion(plainVersion.exec(told)?.[0] ?? "");
+  if (kubeletVersion === undefined && (name === "" || system.startsWith("Talos"))) {
+    const message = `node ${name}: "${told}" is no kubelet version`;
+    throw new PortError({ kind: "other", message });
+  }
+  const other = told === "" ? "no kubelet" : `the kubelet "${told}"`;
+  const osImage = kubeletVersion === undefined && system === "" ? other : system;
+  return {
+    name,
+    addresses: addressesOf(node),
+    role: node.metadata?.labels?.[controlPlaneLabel] === undefined ? "worker" : "controlplane",
+    ready: hasCondition(node.status?.conditions, "Ready"),
+    unschedulable: node.spec?.unschedulable ?? false,
+    kubeletVersion: kubeletVersion ?? "0.0.0",
+    systemUuid: node.status?.nodeInfo?.systemUUID ?? "",
+    bootId: node.status?.nodeInfo?.bootID ?? "",
+    osImage,
+    labels: node.metadata?.labels ?? {},
+    annotations: node.metadata?.annotations ?? {},
+  };
+}
+
+/** Internal addresses first; names are left out. */
+function addressesOf(node: V1Node): string[] {
+  const told = node.status?.addresses ?? [];
+  return ["InternalIP", "ExternalIP"].flatMap((type) =>
+    told.filter((each) => each.type === type).map(({ address }) => address),
+  );
+}
+
+export function podFacts(pod: V1Pod): PodFacts {
+  return {
+    namespace: pod.metadata?.namespace ?? "",
+    name: pod.metadata?.name ?? "",
+    uid: pod.metadata?.uid ?? "",
+    node: pod.spec?.nodeName ?? "",
+    labels: pod.metadata?.labels ?? {},
+    images: (pod.spec?.containers ?? []).map(({ image }) => image ?? ""),
+    phase: pod.status?.phase ?? "",
+    ready: hasCondition(pod.status?.conditions, "Ready"),
+    isMirror: pod.metadata?.annotations?.[mirrorAnnotation] !== undefined,
+    controller: controllerOf(pod),
+    hasLocalData: (pod.spec?.volumes ?? []).some((volume) => volume.emptyDir !== undefined),
+    terminating: pod.metadata?.deletionTimestamp !== undefined,
+    finalizers: pod.metadata?.finalizers ?? [],
+    toleratesCordon: (pod.spec?.tolerations ?? []).some(isForCordon),
+    ...progressOf(pod),
+  };
+}
+
+function progressOf(
+  pod: V1Pod,
+): Pick<PodFacts, "runsToCompletion" | "stalled" | "deletionGraceSeconds"> {
+  const stalled = stallReason(pod);
+  const deletionGraceSeconds = pod.metadata?.deletionGracePeriodSeconds;
+  return {
+    ...(runsToCompletion(pod) ? { runsToCompletion: true } : {}),
+    ...(stalled === undefined ? {} : { stalled }),
+    ...(deletionGraceSeconds === undefined ? {} : { deletionGraceSeconds }),
+  };
+}
+
+/** Operators give long-lived pods the same restart policies, and so do `kubectl run` and `kubectl debug`. */
+function runsToCompletion(pod: V1Pod): boolean {
+  const owner = controllerOf(pod)?.kind;
+  if (owner === "Job") return true;
+  if (!["Never", "OnFailure"].includes(pod.spec?.restartPolicy ?? "")) return false;
+  if (owner !== undefined) return !["VirtualMachineInstance", "InstanceManager"].includes(owner);
+  const isInteractive = pod.spec?.containers.some(({ tty }) => tty === true) ?? false;
+  return !isInteractive && pod.metadata?.labels?.["run"] !== pod.metadata?.name;
+}
+
+const failedStart = /BackOff$|^ErrImage|^InvalidImageName$|^CreateContainer(?:Config)?Error$/;
+
+function stallReason({ status }: V1Pod): string | undefined {
+  const scheduled = status?.conditions?.find(({ type }) => type === "PodScheduled");
+  if (scheduled?.status === "False") return scheduled.reason ?? "Unschedulable";
+  return [...(status?.initContainerStatuses ?? []), ...(status?.containerStatuses ?? [])]
+    .map(({ state }) => state?.waiting?.reason ?? "")
+    .find((reason) => failedStart.test(reason));
+}
+
+function controllerOf({ metadata }: V1Pod | V1PodDisruptionBudget): PodFacts["controller"] {
+  const controller = metadata?.ownerReferences?.find((owner) => owner.controller === true);
+  return controller && { kind: controller.kind, name: controller.name };
+}
+
+/**
+ * A cordon is a taint without a value and with the effect NoSchedule (Kubernetes:
+ * staging/src/k8s.io/api/core/v1/toleration.go, ToleratesTaint).
+ */
+function isForCordon({ key = "", operator, value = "", effect = "" }: V1Toleration): boolean {
+  if (effect !== "" && effect !== "NoSchedule") return false;
+  if (operator === "Exists") return key === "" || key === cordonTaint;
+  return key === cordonTaint && value === "";
+}
+
+function hasCondition(
+  conditions: readonly { readonly type: string; readonly status: string }[] | undefined,
+  type: string,
+): boolean {
+  return conditions?.some((each) => each.type === type && each.status === "True") ?? false;
+}
+
+/** `pods` may be those of any namespaces. */
+export function budgetFacts(budget: V1PodDisruptionBudget, pods: readonly PodFacts[]): BudgetFacts {
+  const namespace = budget.metadata?.namespace ?? "";
+  const { currentHealthy = 0, desiredHealthy = 0 } = budget.status ?? {};
+  const alive = pods.filter(
+    (pod) => pod.namespace === namespace && !pod.terminating && !hasFinished(pod),
+  );
+  const selected = new Set(alive.filter((pod) => isSelected(budget.spec?.selector, pod.labels)));
+  const owners = new Set([...selected].map(ownerKey));
+  const unreadyPods = [...selected].filter(({ ready }) => !ready);
+  const siblingPods = alive.filter(
+    (pod) => pod.controller !== undefined && !selected.has(pod) && owners.has(ownerKey(pod)),
+  );
+  return {
+    namespace,
+    name: budget.metadata?.name ?? "",
+    // Eviction ignores PDBs for pods that have not started, have finished or are terminating (Kubernetes:
+    // pkg/registry/core/pod/storage/eviction.go, canIgnorePDB).
+    pods: [...selected].filter(({ phase }) => phase !== "Pending").map(({ name }) => name),
+    ...(unreadyPods.length === 0 ? {} : { unreadyPods }),
+    ...(siblingPods.length === 0 ? {} : { siblingPods }),
+    disruptionsAllowed: budget.status?.disruptionsAllowed ?? 0,
+    currentHealthy,
+    desiredHealthy,
+    letsUnreadyGo:
+      budget.spec?.unhealthyPodEvictionPolicy === "AlwaysAllow" ||
+      (desiredHealthy > 0 && currentHealthy >= desiredHealthy),
+    expectedPods: (budget.status?.expectedPods ?? 0) - finishedIn(budget, pods),
+    controller: controllerOf(budget),
+  };
+}
+
+/**
+ * For a whole-number minAvailable the controller expects every matching pod, even one that has finished and will never
+ * be ready again (Kubernetes: pkg/controller/disruption/disruption.go, getExpectedPodCount).
+ */
+function finishedIn({ metadata, spec }: V1PodDisruptionBudget, pods: readonly PodFacts[]): number {
+  if (typeof spec?.minAvailable !== "number") return 0;
+  const finished = pods.filter((pod) => pod.namespace === metadata?.namespace && hasFinished(pod));
+  return finished.filter(({ labels }) => isSelected(spec.selector, labels)).length;
+}
+
+function ownerKey({ controller }: PodFacts): string {
+  return `${controller?.kind ?? ""}/${controller?.name ?? ""}`;
+}
+
+/** What the API server fills in where a pod names none (Kubernetes: pkg/apis/core/v1/defaults.go). */
+const defaultGracePeriodSeconds = 30;
+
+export function placedPodFacts(pod: V1Pod): PlacedPodFacts {
+  const { spec } = pod;
+  const name = pod.metadata?.name ?? "";
+  const placement = placementOf(pod);
+  return {
+    ...podFacts(pod),
+    requests: podRequests(spec),
+    gracePeriodSeconds: spec?.terminationGracePeriodSeconds ?? defaultGracePeriodSeconds,
+    claims: claimsOf(name, spec?.volumes ?? []),
+    nodeSelector: spec?.nodeSelector ?? {},
+    tolerations: (spec?.tolerations ?? []).map(({ key }) => key ?? "*"),
+    ...(Object.keys(placement).length > 0 && { placement }),
+  };
+}
+
+function placementOf({ metadata, spec }: V1Pod): PlacementFacts {
+  const { nodeAffinity, podAffinity, podAntiAffinity } = spec?.affinity ?? {};
+  const terms = nodeAffinity?.requiredDuringSchedulingIgnoredDuringExecution?.nodeSelectorTerms;
+  const hasSelectorsOnly = (terms ?? []).every(
+    ({ matchFields = [], matchExpressions = [] }) =>
+      matchFields.length === 0 &&
+      matchExpressions.every(({ operator }) => !["Gt", "Lt"].includes(operator)),
+  );
+  const repelled = podAntiAffinity?.requiredDuringSchedulingIgnoredDuringExecution ?? [];
+  const own = repelled.filter(
+    ({ topologyKey, labelSelector }) =>
+      topologyKey === "kubernetes.io/hostname" && isSelected(labelSelector, metadata?.labels ?? {}),
+  );
+  const ports = (spec?.containers ?? []).flatMap((container) => container.ports ?? []);
+  const hasOtherRules =
+    !hasSelectorsOnly ||
+    own.length < repelled.length ||
+    (podAffinity?.requiredDuringSchedulingIgnoredDuringExecution ?? []).length > 0 ||
+    (spec?.topologySpreadConstraints ?? []).some(
+      (rule) => rule.whenUnsatisfiable === "DoNotSchedule",
+    );
+  return {
+    ...(terms && hasSelectorsOnly && { nodeAffinity: terms }),
+    ...((own.length > 0 || ports.some(({ hostPort }) => hostPort)) && { isOnePerNode: true }),
+    ...(hasOtherRules && { hasOtherRules }),
+  };
+}
+
+export function nodeCapacityFacts({ metadata, spec, status }: V1Node): NodeCapacityFacts {
+  return {
+    node: metadata?.name ?? "",
+    allocatable: capacityOf(status?.allocatable),
+    labels: metadata?.labels ?? {},
+    annotations: metadata?.annotations ?? {},
+    unschedulable: spec?.unschedulable ?? false,
+    taints: (spec?.taints ?? [])
+      .filter(({ effect }) => effect === "NoSchedule" || effect === "NoExecute")
+      .map(({ key }) => key),
+  };
+}
+
+export function persistentVolumeFacts({
+  metadata,
+  spec,
+}: V1PersistentVolume): PersistentVolumeFacts {
+  const namespace = spec?.claimRef?.namespace;
+  const name = spec?.claimRef?.name;
+  const terms = spec?.nodeAffinity?.required?.nodeSelectorTerms;
+  const nodes = terms && nodesOf(terms);
+  return {
+    name: metadata?.name ?? "",
+    claim: namespace === undefined || name === undefined ? undefined : { namespace, name },
+    nodes,
+    ...(terms && nodes === undefined && { isZonal: true }),
+  };
+}
+
+interface Requirement {
+  readonly key: string;
+  readonly operator: string;
+  readonly values?: readonly string[];
+}
+
+interface Term {
+  readonly matchExpressions?: readonly Requirement[];
+  readonly matchFields?: readonly Requirement[];
+}
+
+/** One term is enough, so a term that names no nodes, such as that of a zone, lets any node in. */
+function nodesOf(terms: readonly Term[]): string[] | undefined {
+  const named = terms.map(({ matchExpressions, matchFields }) =>
+    [...(matchExpressions ?? []), ...(matchFields ?? [])].find(namesNodes),
+  );
+  if (named.some((requirement) => requirement === undefined)) return undefined;
+  return [...new Set(named.flatMap((requirement) => requirement?.values ?? []))].sort();
+}
+
+/**
+ * Whether a requirement lists nodes by name: `kubernetes.io/hostname`, `metadata.name`, and the keys of local
+ * storage such as `topology.topolvm.io/node` or `openebs.io/nodename`.
+ */
+function namesNodes({ key, operator }: Requirement): boolean {
+  return operator === "In" && /(?:^metadata\.name|\/(?:hostname|node|nodename))$/.test(key);
+}
+
+interface Requesting {
+  readonly restartPolicy?: string;
+  readonly resources?: { readonly requests?: ResourceList };
+}
+
+/**
+ * What the scheduler reserves for a pod: its containers and sidecars together, or the greediest moment of its start
+ * where that is more, plus overhead; what the pod as a whole asks for replaces the sum (Kubernetes:
+ * staging/src/k8s.io/component-helpers/resource/helpers.go, PodRequests).
+ */
+export function podRequests(spec: V1PodSpec | undefined): Capacity {
+  if (spec === undefined) return nothing;
+  const whole = spec.resources?.requests;
+  const ofContainers = containerRequests(spec.containers, spec.initContainers ?? []);
+  const asked = {
+    cpuMillis: whole?.cpu === undefined ? ofContainers.cpuMillis : capacityOf(whole).cpuMillis,
+    memoryBytes:
+      whole?.memory === undefined ? ofContainers.memoryBytes : capacityOf(whole).memoryBytes,
+  };
+  return sumOf([asked, capacityOf(spec.overhead)]);
+}
+
+function containerRequests(
+  containers: readonly Requesting[],
+  initContainers: readonly Requesting[],
+): Capacity {
+  let sidecars = nothing;
+  const moments: Capacity[] = [];
+  for (const container of initContainers) {
+    const own = requestsOf(container);
+    moments.push(sumOf([sidecars, own]));
+    // A sidecar stays, beside all that comes after it.
+    if (container.restartPolicy === "Always") sidecars = sumOf([sidecars, own]);
+  }
+  return largestOf([sumOf([sidecars, ...containers.map(requestsOf)]), ...moments]);
+}
+
+function requestsOf({ resources }: Requesting): Capacity {
+  return capacityOf(resources?.requests);
+}
+
+/** Quantities by the name of the resource, as in `resources.requests`. */
+type ResourceList = Readonly<Record<string, string>>;
+
+export const nothing: Capacity = { cpuMillis: 0, memoryBytes: 0 };
+
+/** CPU and memory of a list; what it does not name counts as none. Parts round up, as the scheduler does. */
+export function capacityOf(list: ResourceList | undefined): Capacity {
+  return {
+    cpuMillis: Math.ceil(rounded(amountOf(list, "cpu") * 1000)),
+    memoryBytes: Math.ceil(rounded(amountOf(list, "memory"))),
+  };
+}
+
+export function sumOf(capacities: readonly Capacity[]): Capacity {
+  return capacities.reduce(
+    (sum, { cpuMillis, memoryBytes }) => ({
+      cpuMillis: sum.cpuMillis + cpuMillis,
+      memoryBytes: sum.memoryBytes + memoryBytes,
+    }),
+    nothing,
+  );
+}
+
+/** The larger of each. */
+export function largestOf(capacities: readonly Capacity[]): Capacity {
+  return {
+    cpuMillis: Math.max(0, ...capacities.map(({ cpuMillis }) => cpuMillis)),
+    memoryBytes: Math.max(0, ...capacities.map(({ memoryBytes }) => memoryBytes)),
+  };
+}
+
+function amountOf(list: ResourceList | undefined, name: string): number {
+  return parseQuantity(list?.[name] ?? "0") ?? 0;
+}
+
+/** 0.0011 × 1000 must not become 2 by what binary fractions add. */
+function rounded(value: number): number {
+  return Number(value.toFixed(6));
+}

@@ -1,0 +1,235 @@
+import type { AgentOptions } from "node:https";
+import { isAbsolute } from "node:path";
+import { type Fields, isFields, listOf, textIn } from "../../model/fields";
+import { resolvePath } from "../../model/home-directory";
+import { fromYaml, longestFile, withoutCircles, yamlValue } from "../../model/parse-yaml";
+import { PortError } from "../../ports";
+
+/** How to reach and convince an API server, as one context of a kubeconfig says. Secret. */
+export interface KubeconfigAccess {
+  readonly server: string;
+  /**
+   * Credentials that stand in the kubeconfig itself; undefined where they must be fetched, or come by a way that few
+   * use.
+   */
+  readonly plain: PlainCredentials | undefined;
+  /** Path of a file whose content is the token, now and whenever it is written anew. */
+  readonly tokenFile?: string;
+}
+
+export interface PlainCredentials {
+  /** Certificates, and what to check of the server's. */
+  readonly tls: Pick<AgentOptions, "ca" | "cert" | "key" | "rejectUnauthorized" | "servername">;
+  readonly token: string | undefined;
+}
+
+/**
+ * Of a kubeconfig that leads to no cluster, however well that can be reached. Quotes nothing of it: the text is
+ * secret.
+ */
+export class KubeconfigError extends PortError {
+  /** A clause about the kubeconfig. */
+  declare readonly reason: string;
+
+  constructor(reason: string, options?: ErrorOptions) {
+    super({ kind: "other", message: `the kubeconfig cannot be used: ${reason}` }, options);
+    this.reason = reason;
+  }
+}
+
+/**
+ * Reads the current context of a kubeconfig (Kubernetes: client-go tools/clientcmd/api/v1/types.go). Throws
+ * KubeconfigError.
+ */
+export function parseKubeconfig(text: string): KubeconfigAccess {
+  const config = readYaml(text);
+  if (config === undefined) throw new KubeconfigError("it is not a kubeconfig");
+  const context = entryOf(config.contexts, config["current-context"], "context");
+  const cluster = entryOf(config.clusters, context?.cluster, "cluster");
+  if (cluster === undefined) throw new KubeconfigError("its current context has no cluster");
+  const user = entryOf(config.users, context?.user, "user");
+  if (user === undefined) throw new KubeconfigError("its current context has no user");
+  return {
+    server: textIn(cluster.server) ?? "",
+    plain: plainCredentials(cluster, user),
+    ...whereGiven("tokenFile", textIn(user.tokenFile)),
+  };
+}
+
+const plainOfCluster = [
+  "server",
+  "certificate-authority-data",
+  "insecure-skip-tls-verify",
+  "tls-server-name",
+  "disable-compression",
+  "extensions",
+];
+const plainOfUser = ["client-certificate-data", "client-key-data", "token", "extensions"];
+
+function plainCredentials(cluster: Fields, user: Fields): PlainCredentials | undefined {
+  const isPlain =
+    Object.keys(cluster).every((name) => plainOfCluster.includes(name)) &&
+    Object.keys(user).every((name) => plainOfUser.includes(name)) &&
+    textIn(cluster.server)?.startsWith("https://") === true;
+  if (!isPlain) return undefined;
+  return {
+    tls: {
+      ...whereGiven("ca", decoded(cluster["certificate-authority-data"])),
+      ...whereGiven("cert", decoded(user["client-certificate-data"])),
+      ...whereGiven("key", decoded(user["client-key-data"])),
+      ...whereGiven("servername", textIn(cluster["tls-server-name"])),
+      ...(cluster["insecure-skip-tls-verify"] === true ? { rejectUnauthorized: false } : {}),
+    },
+    token: textIn(user.token),
+  };
+}
+
+function whereGiven<Name extends string>(
+  name: Name,
+  value: string | undefined,
+): Partial<Record<Name, string>> {
+  return value === undefined ? {} : ({ [name]: value } as Record<Name, string>);
+}
+
+/** The named entry of a list of `{ name, <kind>: … }`. */
+function entryOf(list: unknown, name: unknown, kind: string): Fields | undefined {
+  if (!Array.isArray(list) || typeof name !== "string") return undefined;
+  const entry = list.filter(isFields).find((each) => each.name === name)?.[kind];
+  return isFields(entry) ? entry : undefined;
+}
+
+/** The parser's own words may quote the text. */
+function readYaml(text: string): Fields | undefined {
+  const read = fromYaml(text, longestFile, yamlValue);
+  if (read.kind === "problem") throw new KubeconfigError(`it ${read.problem}`);
+  return isFields(read.value) ? read.value : undefined;
+}
+
+function decoded(value: unknown): string | undefined {
+  const base64 = textIn(value);
+  return base64 === undefined ? undefined : Buffer.from(base64, "base64").toString("utf8");
+}
+
+type CompletedKubeconfig =
+  | { readonly kind: "kubeconfig"; readonly text: string }
+  /** `context` is one that could be selected, where that solves the problem. Neither is secret. */
+  | { readonly kind: "problem"; readonly reason: string; readonly context?: string };
+
+/**
+ * Selects the only context if none is selected, and adds `https://` to a server without a scheme, as kubectl does
+ * for a cluster with certificates (client-go rest/url_utils.go). The result is also what hooks get. A text that needs
+ * neither, or that is no kubeconfig, stays as it is. Secret.
+ */
+export function completeKubeconfig(text: string): CompletedKubeconfig {
+  const read = fromYaml(text, longestFile, (yaml) => withoutCircles(yamlValue(yaml)));
+  if (read.kind === "problem" || !isFields(read.value)) return { kind: "kubeconfig", text };
+  const config = read.value;
+  const names = listOf(config.contexts).flatMap(({ name }) => textIn(name) ?? []);
+  const [first] = names;
+  if (first === undefined) return { kind: "kubeconfig", text };
+  const current = textIn(config["current-context"]);
+  const selected = current ?? (names.length === 1 ? first : undefined);
+  if (selected === undefined || !names.includes(selected)) {
+    const what =
+      current === undefined ? "no context is selected" : "its current context does not exist";
+    return { kind: "problem", reason: `${what}; it has ${names.join(", ")}`, context: first };
+  }
+  const context = entryOf(config.contexts, selected, "context");
+  const cluster: Record<string, unknown> | undefined = entryOf(
+    config.clusters,
+    context?.cluster,
+    "cluster",
+  );
+  if (cluster === undefined)
+    return { kind: "problem", reason: "its current context has no cluster" };
+  const given = textIn(cluster.server) ?? "";
+  const server = given.includes("://") ? given : `https://${given}`;
+  if (!URL.canParse(server) || !/^https?:/i.test(server))
+    return {
+      kind: "problem",
+      reason: "its server is not an address such as https://10.0.0.1:6443",
+    };
+  if (server === given && selected === current) return { kind: "kubeconfig", text };
+  cluster.server = server;
+  // JSON is YAML, too.
+  return { kind: "kubeconfig", text: JSON.stringify({ ...config, "current-context": selected }) };
+}
+
+/** A place in a kubeconfig where the name of a file stands. */
+interface Reference {
+  readonly holder: Record<string, unknown>;
+  readonly key: string;
+}
+
+/**
+ * A kubeconfig whose relative file names are those of files beside it, as kubectl takes them (Kubernetes: client-go
+ * tools/clientcmd/loader.go, ResolveLocalPaths). The folder is the kubeconfig's own. A text without such names, or
+ * that is no kubeconfig, stays as it is. Secret.
+ */
+export function withFilesBeside(kubeconfig: string, folder: string): string {
+  const read = fromYaml(kubeconfig, longestFile, (text) => withoutCircles(yamlValue(text)));
+  if (read.kind === "problem" || !isFields(read.value)) return kubeconfig;
+  const references = referencesIn(read.value).filter(isRelative);
+  if (references.length === 0) return kubeconfig;
+  for (const { holder, key } of references) holder[key] = resolvePath(folder, String(holder[key]));
+  // JSON is YAML, too.
+  return JSON.stringify(read.value);
+}
+
+function referencesIn({ clusters, users }: Fields): Reference[] {
+  const files = ["client-certificate", "client-key", "tokenFile"];
+  return [
+    ...entriesOf(clusters, "cluster").map((holder) => ({ holder, key: "certificate-authority" })),
+    ...entriesOf(users, "user").flatMap((holder) => [
+      ...files.map((key) => ({ holder, key })),
+      ...(isFields(holder.exec) ? [{ holder: holder.exec, key: "command" }] : []),
+    ]),
+  ];
+}
+
+/** A command without a slash is looked for in PATH. */
+function isRelative({ holder, key }: Reference): boolean {
+  const name = holder[key];
+  if (typeof name !== "string" || name === "" || isAbsolute(name)) return false;
+  return key !== "command" || /[/\\]/.test(name);
+}
+
+function entriesOf(list: unknown, kind: string): Fields[] {
+  const entries: unknown[] = Array.isArray(list) ? list : [];
+  return entries.map((entry) => (isFields(entry) ? entry[kind] : undefined)).filter(isFields);
+}
+
+/** What Kubernetes gives to a pod (Kubernetes documentation, "Accessing the Kubernetes API from a Pod"). Secret. */
+interface PodCredentials {
+  /** KUBERNETES_SERVICE_HOST and KUBERNETES_SERVICE_PORT. */
+  readonly host: string;
+  readonly port: string;
+  /** Of the pod's service account. */
+  readonly token: string;
+  /** PEM. */
+  readonly certificateAuthority: string;
+}
+
+/** Where the credentials of a pod's service account lie. */
+export const serviceAccountFolder = "/var/run/secrets/kubernetes.io/serviceaccount";
+
+/** A kubeconfig for the API server of the cluster in which we run. Secret. */
+export function inClusterKubeconfig({
+  host,
+  port,
+  token,
+  certificateAuthority,
+}: PodCredentials): string {
+  const name = "in-cluster";
+  const server = `https://${host.includes(":") ? `[${host}]` : host}:${port}`;
+  const ca = Buffer.from(certificateAuthority).toString("base64");
+  // JSON is YAML, too.
+  return JSON.stringify({
+    apiVersion: "v1",
+    kind: "Config",
+    clusters: [{ name, cluster: { server, "certificate-authority-data": ca } }],
+    users: [{ name, user: { token: token.trim() } }],
+    contexts: [{ name, context: { cluster: name, user: name } }],
+    "current-context": name,
+  });
+}

@@ -1,0 +1,299 @@
+import type {
+  V1DaemonSet,
+  V1Deployment,
+  V1Namespace,
+  V1Node,
+  V1Pod,
+  V1PodDisruptionBudget,
+  V1ReplicaSet,
+  V1StatefulSet,
+} from "@kubernetes/client-node";
+import { type EvictionResult, type KubernetesApi, type PodFacts, PortError } from "../../ports";
+import type { ServiceProxy } from "../../ports/services";
+import { type CountedResource, countedResources, type ObjectCount } from "../../ports/object-counts";
+import {
+  type ApiFailure,
+  isTransient,
+  madeOf,
+  readFailure,
+  toPortError,
+  unlessAbsent,
+} from "./api-failure";
+import { type KubernetesClient, listAll } from "./kubernetes-client";
+import { type KubernetesApiOptions, lazyClient, type ReadCluster } from "./lazy-client";
+import { budgetFacts, nodeFacts, podFacts } from "./facts";
+import { objectLister } from "./kubernetes-inspection";
+import { serviceProxy } from "./service-proxy";
+
+export type { KubernetesApiOptions };
+
+type Client = () => Promise<KubernetesClient>;
+
+/**
+ * The Kubernetes API of one kubeconfig. Connects with the first call. Reads are repeated after transient failures,
+ * writes are sent once. Every method throws PortError.
+ */
+export function kubernetesApi(
+  kubeconfig: string,
+  options: KubernetesApiOptions,
+): KubernetesApi & ServiceProxy {
+  const { client, read } = options.client ?? lazyClient(kubeconfig, options);
+  return {
+    ...nodeCalls(client, read),
+    ...podCalls(client, read),
+    objectCounts: () => objectCounts(read),
+    objects: objectLister(read),
+    ...serviceProxy(client, read),
+    workload: (kind, namespace, name) => {
+      const path = `/apis/apps/v1/namespaces/${segment(namespace)}/${kind.toLowerCase()}s/${segment(name)}`;
+      const call = `read ${kind} ${namespace}/${name}`;
+      return unlessAbsent(
+        kind === "DaemonSet"
+          ? readObject(read, { call, path, make: daemonSetCount })
+          : readObject(read, { call, path, make: replicaCount }),
+      );
+    },
+  };
+}
+
+function nodeCalls(client: Client, read: ReadCluster) {
+  return {
+    clusterUid: async () => {
+      const path = "/api/v1/namespaces/kube-system";
+      const call = "read namespace kube-system";
+      const make = ({ metadata }: V1Namespace): unknown => metadata?.uid;
+      const uid = await readObject(read, { call, path, make });
+      if (typeof uid === "string" && uid !== "") return uid;
+      throw new PortError({ kind: "other", message: "namespace kube-system has no UID" });
+    },
+    nodes: () =>
+      read("list nodes", async (open) =>
+        (await listAll<V1Node>(open, "/api/v1/nodes")).map(nodeFacts),
+      ),
+    patchNode: (node, { annotations, unschedulable }) =>
+      patchNode(client, node, { metadata: { annotations }, spec: { unschedulable } }),
+    annotateNode: (node, annotations) => patchNode(client, node, { metadata: { annotations } }),
+  } satisfies Partial<KubernetesApi>;
+}
+
+async function patchNode(client: Client, node: string, body: object): Promise<void> {
+  const { write } = await client();
+  try {
+    await write({
+      method: "PATCH",
+      path: `/api/v1/nodes/${segment(node)}`,
+      contentType: "application/strategic-merge-patch+json",
+      body,
+    });
+  } catch (error) {
+    throw toPortError(error, `patch node ${node}`);
+  }
+}
+
+function podCalls(client: Client, read: ReadCluster) {
+  return {
+    systemPods: () => podsOf("kube-system", read),
+    podsIn: (namespace) => podsOf(namespace, read),
+    podsOnNode: (node) =>
+      read(`list pods of node ${node}`, async (open) => {
+        const fieldSelector = `spec.nodeName=${node}`;
+        return (await listAll<V1Pod>(open, "/api/v1/pods", { fieldSelector })).map(podFacts);
+      }),
+    budgets: async () => {
+      const budgets = await read(listBudgets, (open) =>
+        listAll<V1PodDisruptionBudget>(open, "/apis/policy/v1/poddisruptionbudgets"),
+      );
+      const namespaces = madeOf(listBudgets, () => [...new Set(budgets.map(namespaceOf))]);
+      const pods = await Promise.all(namespaces.map((namespace) => podsOf(namespace, read)));
+      return madeOf(listBudgets, () =>
+        budgets.map((budget) =>
+          budgetFacts(budget, pods[namespaces.indexOf(namespaceOf(budget))] ?? []),
+        ),
+      );
+    },
+    evict: async (pod) => evict(await client(), pod),
+    deletePod: async (pod) => deletePod(await client(), pod),
+  } satisfies Partial<KubernetesApi>;
+}
+
+function podsOf(namespace: string, read: ReadCluster): Promise<PodFacts[]> {
+  return read(`list pods of ${namespace}`, async (open) => {
+    const pods = await listAll<V1Pod>(open, `/api/v1/namespaces/${segment(namespace)}/pods`);
+    return pods.map(podFacts);
+  });
+}
+
+function namespaceOf({ metadata }: V1PodDisruptionBudget): string {
+  const namespace: unknown = metadata?.namespace;
+  if (typeof namespace === "string") return namespace;
+  throw new TypeError("a disruption budget without a namespace");
+}
+
+const listBudgets = "list disruption budgets";
+
+interface ObjectRead<Kind, Facts> {
+  readonly call: string;
+  readonly path: string;
+  readonly make: (object: Kind) => Facts;
+}
+
+function readObject<Kind, Facts>(
+  read: ReadCluster,
+  { call, path, make }: ObjectRead<Kind, Facts>,
+): Promise<Facts> {
+  return read(call, async ({ get }) => make((await get(path)) as Kind));
+}
+
+function segment(name: string): string {
+  return encodeURIComponent(name);
+}
+
+type Replicated = V1Deployment | V1ReplicaSet | V1StatefulSet;
+
+function replicaCount({ spec, status }: Replicated) {
+  return { desired: spec?.replicas ?? 1, ready: status?.readyReplicas ?? 0 };
+}
+
+function daemonSetCount({ status }: V1DaemonSet) {
+  return { desired: status?.desiredNumberScheduled ?? 0, ready: status?.numberReady ?? 0 };
+}
+
+const workloads: ReadonlySet<CountedResource> = new Set([
+  "deployments",
+  "daemonsets",
+  "statefulsets",
+]);
+
+/** One object of a list, and how many more there are (Kubernetes: apimachinery/pkg/apis/meta/v1, ListMeta). */
+interface FirstPage {
+  readonly items?: readonly unknown[] | null;
+  readonly metadata?: { readonly resourceVersion?: string; readonly remainingItemCount?: number };
+}
+
+/**
+ * Counts objects without having them sent. A list without a resource version tells the newest, and the revision of
+ * etcd that it is of (kubernetes.io/docs/reference/using-api/api-concepts, "Semantics for list"). Throws PortError.
+ */
+async function objectCounts(read: ReadCluster): Promise<readonly ObjectCount[]> {
+  const counts = await Promise.all(
+    countedResources.map(async (resource) => unlessNotPermitted(count(read, resource))),
+  );
+  return counts.filter((each) => each !== undefined);
+}
+
+async function count(read: ReadCluster, resource: CountedResource): Promise<ObjectCount> {
+  const api = workloads.has(resource) ? "/apis/apps/v1" : "/api/v1";
+  const call = `count ${resource}`;
+  return read(call, async ({ get }) => {
+    const page = (await get(`${api}/${resource}?limit=1`)) as FirstPage | null;
+    const { resourceVersion, remainingItemCount = 0 } = page?.metadata ?? {};
+    const count = (page?.items?.length ?? 0) + remainingItemCount;
+    const revision = typeof resourceVersion === "string" ? Number(resourceVersion) : Number.NaN;
+    if (!Number.isSafeInteger(revision)) throw unreadable(`${call}: the list tells no revision`);
+    if (!Number.isSafeInteger(count)) throw unreadable(`${call}: the list tells no count`);
+    return { resource, count, revision };
+  });
+}
+
+function unreadable(message: string): PortError {
+  return new PortError({ kind: "other", message });
+}
+
+async function unlessNotPermitted<T>(read: Promise<T>): Promise<T | undefined> {
+  try {
+    return await read;
+  } catch (error) {
+    if (error instanceof PortError && error.kind === "not-permitted") return undefined;
+    throw error;
+  }
+}
+
+/** Asks once for the eviction of exactly this pod, not of a successor with its name. Throws PortError. */
+export async function evict(client: KubernetesClient, pod: PodIdentity): Promise<EvictionResult> {
+  const { namespace, name } = pod;
+  try {
+    await client.write({
+      method: "POST",
+      path: `${podPath(pod)}/eviction`,
+      contentType: "application/json",
+      body: evictionOf(pod),
+    });
+    return { kind: "accepted" };
+  } catch (error) {
+    const failure = readFailure(error);
+    // Conflict: the precondition failed, or the pod was just being changed. Only its uid tells which.
+    const isOver = failure.code === 404 || (failure.code === 409 && (await isGone(client, pod)));
+    if (isOver) return { kind: "gone" };
+    if (isRefusal(failure)) return refused(failure);
+    throw toPortError(error, `evict pod ${namespace}/${name}`);
+  }
+}
+
+/**
+ * 429 speaks for a budget, or for an API server with too much to do; more than one budget for a pod is a 500
+ * (Kubernetes: eviction.go).
+ */
+function isRefusal({ code, message }: ApiFailure): boolean {
+  return (
+    code === 409 ||
+    code === 429 ||
+    (code === 500 && /more than one PodDisruptionBudget/i.test(message))
+  );
+}
+
+function refused({ message, causes, retryAfterSeconds }: ApiFailure): EvictionResult {
+  const details = causes.map((cause) => cause.message).filter((text) => !message.includes(text));
+  const reason = [message, ...details].join(" ");
+  if (retryAfterSeconds === undefined) return { kind: "refused", reason };
+  return { kind: "refused", reason, retryAfterMs: retryAfterSeconds * 1_000 };
+}
+
+function evictionOf({ namespace, name, uid }: PodIdentity): object {
+  return {
+    apiVersion: "policy/v1",
+    kind: "Eviction",
+    metadata: { namespace, name },
+    deleteOptions: { preconditions: { uid } },
+  };
+}
+
+async function isGone(client: KubernetesClient, pod: PodIdentity): Promise<boolean> {
+  try {
+    const found = (await client.get(podPath(pod))) as V1Pod;
+    return found.metadata?.uid !== pod.uid;
+  } catch (error) {
+    if (readFailure(error).code === 404) return true;
+    if (isTransient(error)) return false;
+    throw toPortError(error, `read pod ${pod.namespace}/${pod.name}`);
+  }
+}
+
+/** Deletes exactly this pod with its own grace period, whatever its budget says. Throws PortError. */
+async function deletePod(client: KubernetesClient, pod: PodIdentity): Promise<void> {
+  const { namespace, name, uid } = pod;
+  try {
+    await client.write({
+      method: "DELETE",
+      path: podPath(pod),
+      contentType: "application/json",
+      body: { apiVersion: "v1", kind: "DeleteOptions", preconditions: { uid } },
+    });
+  } catch (error) {
+    const { code } = readFailure(error);
+    // Conflict: the precondition failed, so that another pod has its name by now.
+    if (code === 404 || code === 409) return;
+    throw toPortError(error, `delete pod ${namespace}/${name}`);
+  }
+}
+
+/** One pod, and none of its successors with its name. */
+interface PodIdentity {
+  readonly namespace: string;
+  readonly name: string;
+  readonly uid: string;
+}
+
+/** Path of a pod in the API. */
+function podPath({ namespace, name }: Pick<PodIdentity, "namespace" | "name">): string {
+  return `/api/v1/namespaces/${encodeURIComponent(namespace)}/pods/${encodeURIComponent(name)}`;
+}

@@ -1,0 +1,299 @@
+import type { Fields } from "../../model/fields";
+import type {
+  ApiCall,
+  DeprecatedCalls,
+  FeatureStage,
+  KubernetesInspection,
+  ObjectReference,
+} from "../../ports/inspection";
+import { type ObjectSelection, PortError } from "../../ports";
+import { readFailure, unlessAbsent } from "./api-failure";
+import { type KubernetesClient, listAll } from "./kubernetes-client";
+import { type KubernetesApiOptions, lazyClient, type ReadCluster } from "./lazy-client";
+import { nodeCapacityFacts, persistentVolumeFacts, placedPodFacts } from "./facts";
+
+/** Where kubelets renew their leases (Kubernetes: api/core/v1, NamespaceNodeLease). */
+const leases = "/apis/coordination.k8s.io/v1/namespaces/kube-node-lease/leases";
+
+const definitions = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions";
+
+/** Without the schemas, which are most of a CustomResourceDefinition. Servers that cannot do that send the whole. */
+const onlyMetadata =
+  "application/json;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1,application/json";
+
+/**
+ * The reads of the rehearsal over the Kubernetes API of one kubeconfig. Connects, and loads its client, with the
+ * first call. Every call is repeated after transient failures. Every method throws PortError.
+ */
+export function kubernetesInspection(
+  kubeconfig: string,
+  options: KubernetesApiOptions,
+): KubernetesInspection {
+  const { read } = options.client ?? lazyClient(kubeconfig, options);
+  const list = <Item, Facts>({ call, path, accept, make }: ListRead<Item, Facts>) =>
+    read(call, async (client) =>
+      (await listAll<Item>(client, path, accept === undefined ? {} : { accept })).flatMap(make),
+    );
+  return {
+    pods: () => list({ call: "list all pods", path: "/api/v1/pods", make: placedPodFacts }),
+    capacities: () => list({ call: "list nodes", path: "/api/v1/nodes", make: nodeCapacityFacts }),
+    persistentVolumes: () =>
+      list({
+        call: "list persistent volumes",
+        path: "/api/v1/persistentvolumes",
+        make: persistentVolumeFacts,
+      }),
+    nodeLeases: () => list({ call: "list node leases", path: leases, make: leaseFacts }),
+    deprecatedCalls: () =>
+      read("read metrics", async ({ getText }) => deprecatedCalls(await getText("/metrics"))),
+    featureStages: () =>
+      read("read metrics", async ({ getText }) => featureStages(await getText("/metrics"))),
+    customResources: () =>
+      list({
+        call: "list custom resource definitions",
+        path: definitions,
+        accept: onlyMetadata,
+        make: ({ metadata }: Named) => metadata.name,
+      }),
+    permits: (call) =>
+      read(`ask for ${call.verb} on ${call.resource}`, (client) => askPermission(client, call)),
+    object: objectFinder(read),
+    refusal: refusalFinder(read),
+  };
+}
+
+interface ListRead<Item, Facts> {
+  readonly call: string;
+  readonly path: string;
+  readonly accept?: string;
+  readonly make: (item: Item) => Facts | Facts[];
+}
+
+interface Named {
+  readonly metadata: { readonly name: string };
+}
+
+interface Lease extends Named {
+  readonly spec?: { readonly renewTime?: string };
+}
+
+/** A lease that was never renewed tells no time. */
+function leaseFacts({ metadata, spec }: Lease): { node: string; renewedAt: number }[] {
+  const renewedAt = Date.parse(spec?.renewTime ?? "");
+  return Number.isNaN(renewedAt) ? [] : [{ node: metadata.name, renewedAt }];
+}
+
+/** Reads a live object of any kind that the API serves; undefined where object, kind or API version does not exist. */
+type FindObject = (reference: ObjectReference) => Promise<Fields | undefined>;
+
+/** Objects come as they are, with no date or quantity interpreted. */
+export function objectFinder(read: ReadCluster): FindObject {
+  const resourceOf = resourceFinder(read);
+  return async (reference) => {
+    const resource = await resourceOf(reference);
+    if (resource === undefined) return undefined;
+    const { kind, namespace, name } = reference;
+    const path = pathOf(reference, resource);
+    return unlessAbsent(
+      read(`read ${kind} ${namespace}/${name}`, async ({ get }) => objectIn(await get(path))),
+    );
+  };
+}
+
+/** As `upgrade-k8s` of 1.13 writes it (v1.13.0 pkg/machinery/constants/constants.go, KubernetesFieldManagerName). */
+const dryRun = "dryRun=All&force=true&fieldManager=talos";
+
+/** Unprocessable Entity: the object itself is wrong. */
+const invalid = 422;
+
+function refusalFinder(read: ReadCluster): KubernetesInspection["refusal"] {
+  const resourceOf = resourceFinder(read);
+  return async (manifest) => {
+    const resource = await resourceOf(manifest);
+    if (resource === undefined) return undefined;
+    const path = `${pathOf(manifest, resource)}?${dryRun}`;
+    try {
+      await read(`try ${manifest.kind} ${manifest.name}`, ({ ask }) =>
+        ask({
+          ...{ method: "PATCH", contentType: "application/apply-patch+yaml" },
+          ...{ path, body: manifest.object },
+        }),
+      );
+      return undefined;
+    } catch (error) {
+      const failure = readFailure(error instanceof PortError ? error.cause : error);
+      if (failure.code === invalid) return failure.message;
+      throw error;
+    }
+  };
+}
+
+function pathOf(reference: ObjectReference, { name, namespaced }: ServedResource): string {
+  const place = namespaced
+    ? ["namespaces", encodeURIComponent(reference.namespace || "default")]
+    : [];
+  const object = [...place, name, encodeURIComponent(reference.name)];
+  return [rootOf(reference.apiVersion), ...object].join("/");
+}
+
+/**
+ * Where a user asks what it may do; every user that is let in may ask (kubernetes: bootstrap policy,
+ * system:basic-user).
+ */
+const path = "/apis/authorization.k8s.io/v1/selfsubjectaccessreviews";
+
+/** Asks whether our own user may do something. Nothing is changed by it: the review is not kept. */
+export async function askPermission(
+  client: Pick<KubernetesClient, "ask">,
+  call: ApiCall,
+): Promise<boolean> {
+  const [resource, subresource] = call.resource.split("/");
+  const { verb, group, namespace } = call;
+  const attributes = {
+    verb,
+    group,
+    resource,
+    ...(subresource === undefined ? {} : { subresource }),
+    ...(call.name === undefined ? {} : { name: call.name }),
+  };
+  const inNamespace = namespace === "" ? {} : { namespace };
+  const answer = (await client.ask({
+    path,
+    body: {
+      apiVersion: "authorization.k8s.io/v1",
+      kind: "SelfSubjectAccessReview",
+      spec: { resourceAttributes: { ...attributes, ...inNamespace } },
+    },
+  })) as { readonly status?: { readonly allowed?: unknown } };
+  return answer.status?.allowed === true;
+}
+
+const metric = "apiserver_requested_deprecated_apis";
+
+/**
+ * The calls that kube-apiserver counts in its gauge `apiserver_requested_deprecated_apis` (Kubernetes:
+ * staging/src/k8s.io/apiserver/pkg/endpoints/metrics/metrics.go), read from `/metrics` in Prometheus' text format.
+ * Subresources count for their resource.
+ */
+export function deprecatedCalls(metrics: string): DeprecatedCalls[] {
+  const calls = metrics
+    .split("\n")
+    .filter((line) => line.startsWith(`${metric}{`))
+    .filter(
+      (line) =>
+        Number(
+          line
+            .slice(line.lastIndexOf("}") + 1)
+            .trim()
+            .split(" ")[0],
+        ) > 0,
+    )
+    .map(callOf);
+  return [...new Map(calls.map((call) => [JSON.stringify(call), call])).values()];
+}
+
+/** The gauge `kubernetes_feature_enabled` has every gate that kube-apiserver knows. An empty stage means GA. */
+export function featureStages(metrics: string): FeatureStage[] {
+  return metrics
+    .split("\n")
+    .filter((line) => line.startsWith("kubernetes_feature_enabled{"))
+    .map(labelsOf)
+    .map((labels) => ({ name: labels.get("name") ?? "", stage: labels.get("stage") || "GA" }));
+}
+
+function labelsOf(line: string): ReadonlyMap<string, string> {
+  const pairs = line.matchAll(/\b(\w+)="((?:[^"\\]|\\.)*)"/g);
+  return new Map([...pairs].map(([, name = "", value = ""]) => [name, value]));
+}
+
+function callOf(line: string): DeprecatedCalls {
+  const labels = labelsOf(line);
+  const group = labels.get("group") ?? "";
+  const version = labels.get("version") ?? "";
+  return {
+    apiVersion: group === "" ? version : `${group}/${version}`,
+    resource: labels.get("resource") ?? "",
+    removedIn: labels.get("removed_release") ?? "",
+  };
+}
+
+interface ServedResource {
+  /** The plural, or `<plural>/<subresource>`. */
+  readonly name: string;
+  readonly kind: string;
+  readonly namespaced: boolean;
+}
+
+/** Lists the objects of any kind that the API serves; undefined where it serves none of that kind. */
+export function objectLister(
+  read: ReadCluster,
+): (selection: ObjectSelection) => Promise<readonly Fields[] | undefined> {
+  const resourceOf = resourceFinder(read);
+  return async ({ apiVersion, kind, namespace, node, name }) => {
+    const resource = await resourceOf({ apiVersion, kind });
+    if (resource === undefined) return undefined;
+    const place =
+      resource.namespaced && namespace !== undefined
+        ? ["namespaces", encodeURIComponent(namespace)]
+        : [];
+    const path = [rootOf(apiVersion), ...place, resource.name].join("/");
+    const fields = [
+      ...(node === undefined ? [] : [`spec.nodeName=${node}`]),
+      ...(name === undefined ? [] : [`metadata.name=${name}`]),
+    ];
+    const options = fields.length === 0 ? {} : { fieldSelector: fields.join(",") };
+    return read(`list ${resource.name} of ${apiVersion}`, (client) =>
+      listAll<Fields>(client, path, options),
+    );
+  };
+}
+
+type FindResource = (
+  reference: Pick<ObjectReference, "apiVersion" | "kind">,
+) => Promise<ServedResource | undefined>;
+
+/** Asks once per API version, and again for a kind that was not there then: it may be served by now. */
+function resourceFinder(read: ReadCluster): FindResource {
+  const served = new Map<string, Promise<readonly ServedResource[]>>();
+  const ask = (apiVersion: string): Promise<readonly ServedResource[]> => {
+    const asked = discover(read, apiVersion);
+    served.set(apiVersion, asked);
+    asked.catch(() => served.delete(apiVersion));
+    return asked;
+  };
+  return async ({ apiVersion, kind }) => {
+    const known = served.get(apiVersion);
+    const found = known && ofKind(await known, kind);
+    return found ?? ofKind(await ask(apiVersion), kind);
+  };
+}
+
+async function discover(read: ReadCluster, apiVersion: string): Promise<ServedResource[]> {
+  const list = await unlessAbsent(
+    read(`list resources of ${apiVersion}`, async ({ get }) =>
+      servedIn(objectIn(await get(rootOf(apiVersion)))),
+    ),
+  );
+  return list ?? [];
+}
+
+function servedIn({ resources }: Fields): ServedResource[] {
+  const listed: readonly unknown[] = Array.isArray(resources) ? resources : [];
+  return listed.filter((each): each is ServedResource => {
+    const { name, kind } = each as Fields;
+    return typeof name === "string" && typeof kind === "string";
+  });
+}
+
+function ofKind(resources: readonly ServedResource[], kind: string): ServedResource | undefined {
+  return resources.find((resource) => resource.kind === kind && !resource.name.includes("/"));
+}
+
+function rootOf(apiVersion: string): string {
+  return apiVersion.includes("/") ? `/apis/${apiVersion}` : `/api/${apiVersion}`;
+}
+
+function objectIn(value: unknown): Fields {
+  if (typeof value === "object" && value !== null) return value as Fields;
+  throw new TypeError("no object");
+}

@@ -1,0 +1,228 @@
+import { writeSync } from "node:fs";
+import { createRequire } from "node:module";
+import type * as grpc from "@grpc/grpc-js";
+import type * as engineClient from "@pulumi/pulumi/proto/engine_grpc_pb";
+import type * as engineMessages from "@pulumi/pulumi/proto/engine_pb";
+import { redact } from "../../errors/redact";
+import { printable } from "../../model/texts";
+import type { Reporter } from "../../ports";
+import { systemClock } from "./clock";
+
+export interface EngineLogOptions {
+  /** The resource's URN, to which the lines belong that stay. */
+  readonly urn: string | undefined;
+  /** Address of the engine; by default this process's last argument, as the dynamic provider is started with. */
+  readonly address?: string | undefined;
+  /** Where lines go that no engine takes; stderr by default. */
+  readonly print?: (line: string) => void;
+}
+
+/** A row of Pulumi's table that belongs to no resource: its Type and Name columns. */
+interface ExtraRow {
+  readonly label: string;
+  readonly target: string;
+}
+
+/** A Reporter to the Pulumi engine. No method throws. */
+export interface EngineLog extends Pick<Reporter, "status" | "info" | "warn"> {
+  /** Like `status`, but in the resource's own row. */
+  resourceStatus(line: string): void;
+  /** Adds the rows that are new, in this order, below the resource's own. */
+  addRows(rows: readonly ExtraRow[]): void;
+  /** Sets the text of such a row. When the run is over, only its name is left. */
+  row(row: ExtraRow, line: string): void;
+  /**
+   * False when there was an engine and it does not answer within the time, in milliseconds, 5000 by default: then
+   * what this process does is recorded nowhere.
+   */
+  answers(withinMs?: number): Promise<boolean>;
+  /** Ends when every line has been taken. */
+  flush(): Promise<void>;
+  close(): void;
+}
+
+/** Longest wait for the engine to take one line, in milliseconds. */
+const takeMs = 5_000;
+
+/**
+ * Rows are ordered by the frame in which they first appear, and randomly within one frame. A frame takes 16 ms
+ * (pulumi/pulumi pkg/backend/display/progress.go, filterOutUnnecessaryNodesAndSetDisplayTimes; tree.go).
+ */
+const betweenRowsMs = 50;
+
+/**
+ * Makes text safe to hand to the engine: no secrets, no control characters, and none of Pulumi's color directives,
+ * since an unknown one crashes the CLI (pulumi/pulumi sdk/go/common/diag/colors/colors.go, writeDirective).
+ */
+export function engineText(text: string, { multiline = true } = {}): string {
+  return printable(redact(text), { multiline }).replaceAll("<{%", "<{ %");
+}
+
+/**
+ * Progress in the CLI: `status` is shown while the step runs and left out of the final diagnostics, `info` and
+ * `warn` stay with the resource. Lines keep their order. Without an engine they go to `print`.
+ *
+ * `status` goes to the row of the stack: that of the resource begins with what differs, which fills most terminals
+ * (pulumi/pulumi pkg/backend/display/rows.go, getInfoColumn).
+ */
+export function engineLog(options: EngineLogOptions): EngineLog {
+  const address = options.address ?? process.argv.at(-1) ?? "";
+  const print = options.print ?? printLine;
+  return isAddress(address) ? connectedLog(address, options.urn ?? "", print) : printingLog(print);
+}
+
+function isAddress(text: string): boolean {
+  return /^(\[[0-9a-f:]+\]|[\w.-]+):\d+$/i.test(text);
+}
+
+function printingLog(print: (line: string) => void): EngineLog {
+  return {
+    status: print,
+    info: print,
+    warn: (line) => {
+      print(`warning: ${line}`);
+    },
+    resourceStatus: print,
+    addRows: () => undefined,
+    row: ({ label }, line) => {
+      if (line !== "") print(`${label}: ${line}`);
+    },
+    answers: () => Promise.resolve(true),
+    flush: () => Promise.resolve(),
+    close: () => undefined,
+  };
+}
+
+function connectedLog(address: string, urn: string, print: (line: string) => void): EngineLog {
+  const { EngineClient, LogSeverity, credentials } = loadEngine();
+  const client = new EngineClient(address, credentials.createInsecure());
+  const fallback = printingLog(print);
+  let sent = Promise.resolve();
+
+  const send = (request: engineMessages.LogRequest, orElse: () => void): void => {
+    sent = sent.then(async () => {
+      if (!(await isTaken(client, request))) orElse();
+    });
+  };
+  const added = new Set<string>();
+  const transient = (row: string, line: string): engineMessages.LogRequest =>
+    requestOf(line, { urn: row, severity: LogSeverity.INFO, isTransient: true });
+  return {
+    status: (line) => {
+      send(transient("", line), () => {
+        fallback.status(line);
+      });
+    },
+    info: (line) => {
+      send(requestOf(line, { urn, severity: LogSeverity.INFO, isTransient: false }), () => {
+        fallback.info(line);
+      });
+    },
+    warn: (line) => {
+      send(requestOf(line, { urn, severity: LogSeverity.WARNING, isTransient: false }), () => {
+        fallback.warn(line);
+      });
+    },
+    resourceStatus: (line) => {
+      send(transient(urn, line), () => {
+        fallback.status(line);
+      });
+    },
+    addRows: (rows) => {
+      for (const row of [urn, ...rows.map((each) => rowOf(each, urn))]) {
+        if (added.has(row)) continue;
+        added.add(row);
+        send(transient(row, ""), () => undefined);
+        sent = sent.then(() => systemClock.sleep(betweenRowsMs));
+      }
+    },
+    row: (row, line) => {
+      send(transient(rowOf(row, urn), line), () => {
+        fallback.row(row, line);
+      });
+    },
+    answers: (withinMs = takeMs) =>
+      new Promise((resolve) => {
+        client.waitForReady(Date.now() + withinMs, (error) => {
+          resolve(error === undefined);
+        });
+      }),
+    flush: () => sent,
+    close: () => {
+      client.close();
+    },
+  };
+}
+
+/**
+ * Pulumi draws a row for each URN that a line names, also where there is no such resource; neither state nor counts know
+ * of it (pulumi/pulumi pkg/backend/display/progress.go, getRowForURN).
+ */
+function rowOf({ label, target }: ExtraRow, urn: string): string {
+  return [...urn.split("::").slice(0, 2), engineText(label, { multiline: false }), target].join(
+    "::",
+  );
+}
+
+/**
+ * Needed only below an engine: the command line runs without Pulumi. Its client takes credentials of its own copy of
+ * grpc-js alone, which need not be ours.
+ */
+function loadEngine(): typeof engineClient & typeof engineMessages & typeof grpc {
+  const load = createRequire(__filename);
+  const client = load.resolve("@pulumi/pulumi/proto/engine_grpc_pb");
+  return {
+    ...(createRequire(client)("@grpc/grpc-js") as typeof grpc),
+    ...(load(client) as typeof engineClient),
+    ...(load("@pulumi/pulumi/proto/engine_pb") as typeof engineMessages),
+  };
+}
+
+function requestOf(
+  line: string,
+  kind: {
+    readonly urn: string;
+    readonly severity: engineMessages.LogSeverity;
+    readonly isTransient: boolean;
+  },
+): engineMessages.LogRequest {
+  const { LogRequest } = loadEngine();
+  return new LogRequest()
+    .setMessage(engineText(line, { multiline: !kind.isTransient }))
+    .setUrn(kind.urn)
+    .setSeverity(kind.severity)
+    .setStreamid(0)
+    .setEphemeral(kind.isTransient);
+}
+
+function isTaken(
+  client: engineClient.EngineClient,
+  request: engineMessages.LogRequest,
+): Promise<boolean> {
+  return new Promise((resolve) => {
+    try {
+      const options = { deadline: Date.now() + takeMs };
+      const { Metadata } = loadEngine();
+      client.log(request, new Metadata(), options, (error) => {
+        resolve(error === null);
+      });
+    } catch {
+      // A closed client throws.
+      resolve(false);
+    }
+  });
+}
+
+const stderrFile = 2;
+
+/**
+ * Prints a line to stderr at once, and never throws. After a killed Pulumi, the other end is closed: Pulumi's server
+ * of dynamic providers would print that error to stderr, which fails again, and so on for ever.
+ */
+export function printLine(line: string): void {
+  try {
+    writeSync(stderrFile, `${engineText(line)}\n`);
+  } catch {
+    // The reader has gone, or is too slow.
+  }
+}

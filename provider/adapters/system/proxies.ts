@@ -1,0 +1,266 @@
+import { once } from "node:events";
+import { type IncomingMessage, request as requestPlain } from "node:http";
+import { Agent, type AgentOptions, request as requestSecure } from "node:https";
+import { BlockList, isIP, isIPv6, type Socket } from "node:net";
+import { connect as secure, type ConnectionOptions } from "node:tls";
+import { Readable } from "node:stream";
+import type { ReadableStream } from "node:stream/web";
+import { rememberSecrets } from "../../errors/redact";
+import { answerWithin } from "../../ports/waiting";
+import { codeOf } from "../../ports/file-error";
+
+/** Longest way to a server through its proxy, in milliseconds. */
+const defaultTimeoutMs = 10_000;
+
+/** A proxy led nowhere. */
+class ProxyError extends Error {
+  override readonly name = "ProxyError";
+}
+
+/**
+ * A connection to a server through a proxy: `http://`, `https://`, and `socks5://` with or without its `h`, which
+ * looks names up itself, as for talosctl. Rejects with why the proxy does not help; never tells its password.
+ */
+export async function connectThrough(
+  proxy: URL,
+  server: ProxiedServer,
+  timeoutMs = defaultTimeoutMs,
+): Promise<Socket> {
+  const name = `the proxy ${proxy.protocol}//${proxy.host}`;
+  const isSocks = /^socks5?h?:$/.test(proxy.protocol);
+  if (!isSocks && !/^https?:$/.test(proxy.protocol)) {
+    throw new ProxyError(`${name} cannot be used: write http://, https:// or socks5://`);
+  }
+  try {
+    return await (isSocks ? bySocks : byConnect)(proxy, server, timeoutMs);
+  } catch (error) {
+    const reason = reasons[codeOf(error)] ?? `does not help: ${messageOf(error)}`;
+    throw new ProxyError(`${name} ${reason}`, { cause: error });
+  }
+}
+
+const reasons: Readonly<Record<string, string>> = {
+  ECONNREFUSED: "refuses connections",
+  ECONNRESET: "closes the connection: does it speak another protocol than its address says?",
+  ENOTFOUND: "has a name that does not resolve",
+};
+
+function messageOf(error: unknown): string {
+  return error instanceof Error ? error.message : String(error);
+}
+
+async function bySocks(proxy: URL, server: ProxiedServer, timeout: number): Promise<Socket> {
+  const { SocksClient } = await import("socks");
+  const { socket } = await SocksClient.createConnection({
+    proxy: {
+      host: proxy.hostname.replace(/^\[|\]$/g, ""),
+      port: Number(proxy.port || 1080),
+      type: 5,
+      ...(proxy.username !== "" && {
+        userId: decodeURIComponent(proxy.username),
+        password: decodeURIComponent(proxy.password),
+      }),
+    },
+    command: "connect",
+    destination: server,
+    timeout,
+  });
+  return socket;
+}
+
+async function byConnect(proxy: URL, { host, port }: ProxiedServer, timeout: number) {
+  const address = `${isIPv6(host) ? `[${host}]` : host}:${String(port)}`;
+  const credential = [proxy.username, proxy.password].map(decodeURIComponent).join(":");
+  const request = (proxy.protocol === "https:" ? requestSecure : requestPlain)({
+    host: proxy.hostname.replace(/^\[|\]$/g, ""),
+    port: proxy.port || undefined,
+    method: "CONNECT",
+    path: address,
+    agent: false,
+    headers: {
+      host: address,
+      ...(credential === ":"
+        ? {}
+        : { "proxy-authorization": `Basic ${Buffer.from(credential).toString("base64")}` }),
+    },
+  });
+  request.on("response", (answer) =>
+    request.destroy(new Error(`it answers ${String(answer.statusCode)}`)),
+  );
+  // It may fail after the wait is over.
+  request.on("error", () => undefined);
+  request.end();
+  const connected = answerWithin(timeout, once(request, "connect"));
+  connected.catch(() => request.destroy());
+  const [answer, socket] = (await connected) as [{ statusCode: number }, Socket];
+  if (answer.statusCode === 200) return socket;
+  socket.destroy();
+  throw new Error(`it answers ${String(answer.statusCode)}`);
+}
+
+/** For HTTPS requests that take the proxy which talosctl would take. */
+export function proxyAgent(variables: Parameters<typeof proxyFor>[1]): Agent {
+  return tunnelAgent({ keepAlive: true, maxSockets: 50 }, (server) => proxyFor(server, variables));
+}
+
+/** An HTTPS agent that connects through the proxy that `proxyTo` returns, or directly if it returns none. */
+export function tunnelAgent(
+  agentOptions: AgentOptions,
+  proxyTo: (server: ProxiedServer) => URL | undefined,
+): Agent {
+  const agent = new Agent(agentOptions);
+  const straight = agent.createConnection.bind(agent);
+  agent.createConnection = (options, done) => {
+    const server = { host: options.host ?? "localhost", port: Number(options.port ?? 443) };
+    const proxy = proxyTo(server);
+    if (proxy === undefined) return straight(options, done);
+    connectThrough(proxy, server)
+      .then((socket) => startTls(socket, options as ConnectionOptions))
+      .then(
+        (socket) => done?.(null, socket),
+        (error: unknown) => done?.(error as Error, undefined as never),
+      );
+    return undefined;
+  };
+  return agent;
+}
+
+/** Throws if a certificate or key cannot be parsed. */
+function startTls(socket: Socket, options: ConnectionOptions): Socket {
+  try {
+    return secure({ ...options, socket });
+  } catch (error) {
+    socket.destroy();
+    throw error;
+  }
+}
+
+interface Asked {
+  readonly method?: string;
+  readonly headers: Readonly<Record<string, string>>;
+  readonly body?: string;
+  readonly signal?: AbortSignal;
+  readonly redirect?: "manual";
+}
+
+type ProxyVariables = Readonly<Record<string, string>>;
+
+const agents = new WeakMap<ProxyVariables, Agent>();
+
+/**
+ * `fetch`, through the proxy that talosctl would take: that of Node.js goes by the environment only where it was
+ * started so.
+ */
+export async function fetchThrough(
+  url: URL,
+  asked: Asked,
+  variables: ProxyVariables = {},
+  redirections = 5,
+): Promise<Response> {
+  const server = { host: url.hostname.replace(/^\[|\]$/g, ""), port: Number(url.port || 443) };
+  if (url.protocol !== "https:" || proxyFor(server, variables) === undefined) {
+    return fetch(url, asked);
+  }
+  const agent = agents.get(variables) ?? proxyAgent(variables);
+  agents.set(variables, agent);
+  const { body, headers, method = "GET", signal } = asked;
+  try {
+    const request = requestSecure(url, { agent, method, headers, ...(signal && { signal }) });
+    // An aborted request emits its error only once the proxy has responded, after the wait below has ended.
+    request.on("error", () => undefined);
+    request.end(body);
+    const [answer] = (await once(request, "response", { signal })) as [IncomingMessage];
+    const status = answer.statusCode ?? 0;
+    const { location } = answer.headers;
+    if (asked.redirect !== "manual" && location !== undefined && redirections > 0) {
+      answer.resume();
+      return await fetchThrough(new URL(location, url), asked, variables, redirections - 1);
+    }
+    const isEmpty = method === "HEAD" || [204, 205, 304].includes(status);
+    if (isEmpty) answer.resume();
+    return new Response(isEmpty ? null : (Readable.toWeb(answer) as ReadableStream), {
+      status,
+      headers: Object.entries(answer.headersDistinct).flatMap(([name, values = []]) =>
+        values.map((value): [string, string] => [name, value]),
+      ),
+    });
+  } catch (error) {
+    // Node wraps why it was aborted.
+    throw signal?.aborted === true ? signal.reason : error;
+  }
+}
+
+/** A server to be reached by TLS. An IPv6 address stands without brackets. */
+interface ProxiedServer {
+  readonly host: string;
+  readonly port: number;
+}
+
+/** Variables of the environment, by name. */
+type Variables = Readonly<Record<string, string | undefined>>;
+
+/**
+ * The proxy that talosctl and kubectl take to a server, by HTTPS_PROXY and NO_PROXY (golang.org/x/net
+ * http/httpproxy/proxy.go); undefined where they connect directly, as always to this machine. It may hold a
+ * password.
+ */
+export function proxyFor(server: ProxiedServer, variables: Variables = {}): URL | undefined {
+  const proxy = valueOf(variables, "HTTPS_PROXY");
+  if (proxy === "" || isExcepted(server, valueOf(variables, "NO_PROXY"))) return undefined;
+  const address = /^[a-z0-9]+:\/\//i.test(proxy) ? proxy : `http://${proxy}`;
+  // talosctl quotes one that it cannot read, as it was given.
+  rememberSecrets(address);
+  return URL.canParse(address) ? new URL(address) : undefined;
+}
+
+/**
+ * Why the proxy in the environment is not used, to explain a server that does not answer; undefined where all is
+ * well.
+ */
+export function unusedProxy(variables: Variables): string | undefined {
+  const proxy = valueOf(variables, "HTTPS_PROXY");
+  if (proxy !== "" && proxyFor({ host: "api", port: 443 }, { HTTPS_PROXY: proxy }) === undefined) {
+    return "HTTPS_PROXY is no address of a proxy: write http://host:port or socks5://host:port.";
+  }
+  return proxy === "" && valueOf(variables, "ALL_PROXY") !== ""
+    ? "ALL_PROXY is set, but talosctl, kubectl and this package go by HTTPS_PROXY alone: if only the proxy leads to the cluster, set that."
+    : undefined;
+}
+
+function valueOf(variables: Variables, name: string): string {
+  return (variables[name] ?? "") || (variables[name.toLowerCase()] ?? "");
+}
+
+function isExcepted(server: ProxiedServer, exceptions: string): boolean {
+  const host = server.host.toLowerCase().replace(/\.$/, "");
+  if (host === "localhost" || isInNetwork(host, "127.0.0.0/8") || host === "::1") return true;
+  return exceptions
+    .split(",")
+    .map((entry) => entry.trim().toLowerCase())
+    .some((entry) => entry !== "" && fits({ host, port: server.port }, entry));
+}
+
+/**
+ * `*`, an address, a network, or a domain with all below it; `.domain` and `*.domain` are those below it alone. All
+ * but networks may have a port.
+ */
+function fits({ host, port }: ProxiedServer, entry: string): boolean {
+  if (entry === "*" || isInNetwork(host, entry)) return true;
+  const [, name = entry, only] =
+    /^\[?([^\]]*?)\]?:(\d+)$/.exec(isIP(entry) === 6 ? "" : entry) ?? [];
+  if (only !== undefined && Number(only) !== port) return false;
+  const domain = name.replace(/^\*\./, ".");
+  if (domain.startsWith(".")) return host.endsWith(domain);
+  return host === domain || (isIP(host) === 0 && host.endsWith(`.${domain}`));
+}
+
+function isInNetwork(host: string, network: string): boolean {
+  const [, address = "", bits = ""] = /^([0-9a-f.:]+)\/(\d+)$/.exec(network) ?? [];
+  const family = isIP(host);
+  if (family === 0 || isIP(address) !== family) return false;
+  const type = family === 4 ? "ipv4" : "ipv6";
+  if (Number(bits) > (family === 4 ? 32 : 128)) return false;
+  const list = new BlockList();
+  list.addSubnet(address, Number(bits), type);
+  return list.check(host, type);
+}

@@ -1,0 +1,320 @@
+import { X509Certificate } from "node:crypto";
+import "node:tls";
+import { isScalar } from "yaml";
+import { type Fields, isFields, textIn } from "../../model/fields";
+import {
+  fromYaml,
+  longestAnswer,
+  longestFile,
+  withoutCircles,
+  yamlDocuments,
+  yamlValue,
+} from "../../model/parse-yaml";
+import type { EtcdMember } from "../../model/snapshot";
+import { parseBuildVersion } from "../../model/version";
+import {
+  type DiscoveredMember,
+  type EtcdStatusFacts,
+  type ExtensionFacts,
+  type MachineStatusFacts,
+  PortError,
+  type ServiceFacts,
+  type TalosVersionFacts,
+} from "../../ports";
+import type { AccessFacts, ManifestFacts } from "../../ports/inspection";
+import type { MachineStage, Role } from "../../model/node";
+import type { EtcdAlarms, EtcdMembers, EtcdStatus, ServiceList, Version } from "./messages";
+
+// `toLegacyObject` breaks node:tls for the whole process unless that is loaded before (Node 20.20).
+
+/** Throws PortError where the node tells no full version. */
+export function versionFacts(message: Version): TalosVersionFacts {
+  const tag = message.version?.tag ?? "";
+  const build = parseBuildVersion(tag);
+  if (build === undefined) {
+    throw new PortError({ kind: "other", message: `"${tag}" is no Talos version` });
+  }
+  return {
+    talosVersion: build.release,
+    ...(build.suffix === "" ? {} : { buildSuffix: build.suffix }),
+    platform: message.platform?.name ?? "",
+    mode: message.platform?.mode ?? "",
+  };
+}
+
+/**
+ * A service without a health check counts as healthy, as in Talos' own verdict (v1.13
+ * controllers/runtime/machine_status.go). States: v1.13 internal/app/machined/pkg/system/events.
+ */
+export function serviceFacts(service: ServiceList["services"][number]): ServiceFacts {
+  const health = service.health;
+  const event = service.events?.events.at(-1);
+  return {
+    id: service.id,
+    state: service.state,
+    lastEvent: event?.msg ?? "",
+    lastEventAt: event?.ts === undefined ? undefined : Number(event.ts.seconds) * 1_000,
+    running: service.state === "Running",
+    healthy: health !== undefined && (health.healthy || health.unknown),
+  };
+}
+
+/**
+ * Errors about alarms and a missing leader, which other fields tell. Their text differs between versions and even
+ * builds (etcd v3.7 server/etcdserver/api/v3rpc/maintenance.go, Status; google.golang.org/protobuf
+ * internal/detrand).
+ */
+const toldByOthers = /\balarm:|^etcdserver: no leader$/;
+
+export function etcdStatusFacts(status: NonNullable<EtcdStatus["memberStatus"]>): EtcdStatusFacts {
+  return {
+    memberId: memberIdText(status.memberId),
+    leaderId: memberIdText(status.leader),
+    raftTerm: Number(status.raftTerm),
+    raftIndex: Number(status.raftIndex),
+    raftAppliedIndex: Number(status.raftAppliedIndex),
+    isLearner: status.isLearner,
+    errors: status.errors.filter((error) => !toldByOthers.test(error)),
+    databaseSizeBytes: Number(status.dbSize),
+  };
+}
+
+/** `hostname` is etcd's name of the member, empty while it has not started. */
+export function etcdMemberFacts(member: EtcdMembers["members"][number]): EtcdMember {
+  return {
+    id: memberIdText(member.id),
+    name: member.hostname,
+    isLearner: member.isLearner,
+    peerUrls: member.peerUrls,
+  };
+}
+
+/** NONE has no name: it is no alarm. */
+const alarmNames: readonly string[] = ["", "NOSPACE", "CORRUPT"];
+
+/** Such as `NOSPACE 8e9e05c52164694d`. Numbers: api/machine/machine.proto, EtcdMemberAlarm.AlarmType, NONE is 0. */
+export function alarmLines(alarm: EtcdAlarms): string[] {
+  return alarm.memberAlarms.flatMap(({ alarm: kind, memberId }) => {
+    const name = alarmNames[kind] ?? "UNRECOGNIZED";
+    return name === "" ? [] : [`${name} ${memberIdText(memberId)}`];
+  });
+}
+
+/** etcd prints ids as 16 hexadecimal digits. */
+export function memberIdText(id: bigint): string {
+  return id.toString(16).padStart(16, "0");
+}
+
+/**
+ * What a talosconfig's client certificate (PEM) permits: Talos takes the organizations of its subject as roles (v1.13.0
+ * pkg/grpc/middleware/authz/injector.go).
+ */
+export function accessFacts(certificate: string): AccessFacts {
+  const { subject, valid_to: validTo } = new X509Certificate(certificate).toLegacyObject();
+  const expiresAt = Date.parse(validTo);
+  return {
+    roles: organizationsOf(subject),
+    expiresAt: Number.isNaN(expiresAt) ? undefined : expiresAt,
+  };
+}
+
+/** Node gives one organization as a text, several as a list, and no subject at all where it is empty. */
+function organizationsOf(subject: { readonly O?: string | string[] } | undefined): string[] {
+  return [subject?.O ?? []].flat();
+}
+
+/**
+ * The objects in `yaml_spec` of one resource Manifests.kubernetes.talos.dev, which is a list (v1.13.0
+ * pkg/machinery/resources/k8s/manifest.go). A Secret comes without its data: one of them is the bootstrap token.
+ * Throws where the text is no YAML, or too long.
+ */
+export function manifestFacts(yaml: string): ManifestFacts[] {
+  const read = fromYaml(yaml, longestAnswer, (text) => withoutCircles(yamlValue(text)));
+  if (read.kind === "problem") throw new Error(read.problem);
+  const items = read.value;
+  return (Array.isArray(items) ? items : []).filter(isFields).map(factsOf);
+}
+
+function factsOf(object: Fields): ManifestFacts {
+  const metadata = isFields(object.metadata) ? object.metadata : {};
+  const kind = textIn(object.kind) ?? "";
+  return {
+    apiVersion: textIn(object.apiVersion) ?? "",
+    kind,
+    namespace: textIn(metadata.namespace) ?? "",
+    name: textIn(metadata.name) ?? "",
+    object: kind === "Secret" ? withoutSecrets(object) : object,
+  };
+}
+
+function withoutSecrets({ data: _data, stringData: _stringData, ...rest }: Fields): Fields {
+  return rest;
+}
+
+/** A resource's spec as YAML: texts, lists and maps. Scalars stay texts, whatever they look like. */
+export type SpecValue = string | readonly SpecValue[] | { readonly [key: string]: SpecValue };
+
+/** Where a kind of COSI resource lies. Types and namespaces: Talos v1.14 pkg/machinery/resources. */
+export interface ResourceKind {
+  readonly type: string;
+  readonly namespace: string;
+}
+
+export const resourceKinds = {
+  members: { type: "Members.cluster.talos.dev", namespace: "cluster" },
+  identities: { type: "Identities.cluster.talos.dev", namespace: "cluster" },
+  machineStatuses: { type: "MachineStatuses.runtime.talos.dev", namespace: "runtime" },
+  extensions: { type: "ExtensionStatuses.runtime.talos.dev", namespace: "runtime" },
+  diagnostics: { type: "Diagnostics.runtime.talos.dev", namespace: "runtime" },
+  /** Named without `runtime`: v1.9 to v1.14 resources/runtime/security_status.go. */
+  securityStates: { type: "SecurityStates.talos.dev", namespace: "runtime" },
+  machineConfigs: { type: "MachineConfigs.config.talos.dev", namespace: "config" },
+  nodenames: { type: "Nodenames.kubernetes.talos.dev", namespace: "k8s" },
+  discoveredVolumes: { type: "DiscoveredVolumes.block.talos.dev", namespace: "runtime" },
+  manifests: { type: "Manifests.kubernetes.talos.dev", namespace: "controlplane" },
+} as const satisfies Record<string, ResourceKind>;
+
+/** A member found by discovery. `id` is the resource's: the name of its Kubernetes node. */
+export function memberFacts(id: string, spec: SpecValue): DiscoveredMember {
+  const nodeId = textAt(spec, "nodeId");
+  return {
+    name: id,
+    addresses: listAt(spec, "addresses").map((address) => textAt({ address }, "address")),
+    role: roleOf(textAt(spec, "machineType")),
+    ...(nodeId === "" ? {} : { nodeId }),
+  };
+}
+
+/** `init` is the older name of the first control-plane node (v1.14 pkg/machinery/config/machine). */
+function roleOf(machineType: string): Role {
+  return machineType === "controlplane" || machineType === "init" ? "controlplane" : "worker";
+}
+
+const stages: readonly string[] = [
+  "booting",
+  "installing",
+  "maintenance",
+  "running",
+  "rebooting",
+  "shutting down",
+  "resetting",
+  "upgrading",
+] satisfies readonly MachineStage[];
+
+export function machineStatusFacts(spec: SpecValue): MachineStatusFacts {
+  const stage = textAt(spec, "stage");
+  return {
+    stage: stages.includes(stage) ? (stage as MachineStage) : "unknown",
+    ready: flagAt(spec, "status", "ready"),
+    unmetConditions: listAt(spec, "status", "unmetConditions").map(
+      (condition) => `${textAt(condition, "name")}: ${textAt(condition, "reason")}`,
+    ),
+  };
+}
+
+export function extensionFacts(spec: SpecValue): ExtensionFacts {
+  return {
+    name: textAt(spec, "metadata", "name"),
+    version: textAt(spec, "metadata", "version"),
+    author: textAt(spec, "metadata", "author"),
+  };
+}
+
+/** One line: the message, then its details. */
+export function diagnosticLine(spec: SpecValue): string {
+  const details = listAt(spec, "details").map((detail) => textAt({ detail }, "detail"));
+  const message = textAt(spec, "message");
+  return details.length === 0 ? message : `${message}: ${details.join(", ")}`;
+}
+
+/**
+ * Reads `yaml_spec`. No scalar is interpreted, so that an extension version `1.10` stays as it is.
+ * Throws where the text is no YAML, or too long.
+ */
+export function parseSpec(yaml: string): SpecValue {
+  const read = fromYaml(
+    yaml,
+    longestFile,
+    (text) => yamlValue(text, { schema: "failsafe" }) as SpecValue | null,
+  );
+  if (read.kind === "problem") throw new Error(read.problem);
+  return read.value ?? "";
+}
+
+/** Reads specs as `parseSpec`, each text once: what most nodes say is the same. Forgets all after a thousand texts. */
+export function specParser(): (yaml: string) => SpecValue {
+  const known = new Map<string, SpecValue>();
+  return (yaml) => {
+    const before = known.get(yaml);
+    if (before !== undefined) return before;
+    const spec = parseSpec(yaml);
+    if (known.size >= 1_000) known.clear();
+    known.set(yaml, spec);
+    return spec;
+  };
+}
+
+/** The text below these keys; empty when there is none. */
+export function textAt(spec: SpecValue, ...keys: readonly string[]): string {
+  const value = valueAt(spec, keys);
+  return typeof value === "string" ? value : "";
+}
+
+/** The list below these keys; empty when there is none. */
+export function listAt(spec: SpecValue, ...keys: readonly string[]): readonly SpecValue[] {
+  const value = valueAt(spec, keys);
+  return Array.isArray(value) ? (value as readonly SpecValue[]) : [];
+}
+
+/** True when the value below these keys is `true`. */
+export function flagAt(spec: SpecValue, ...keys: readonly string[]): boolean {
+  return textAt(spec, ...keys) === "true";
+}
+
+function valueAt(spec: SpecValue, keys: readonly string[]): SpecValue | undefined {
+  let value: SpecValue | undefined = spec;
+  for (const key of keys) {
+    if (typeof value !== "object" || Array.isArray(value)) return undefined;
+    value = (value as Readonly<Record<string, SpecValue>>)[key];
+  }
+  return value;
+}
+
+/**
+ * The machine configuration in `yaml_spec`: nodes from Talos 1.12 on wrap it into one YAML string, older ones give
+ * the raw, possibly multi-document text (annotation `talos.dev/yaml-spec`: v1.12
+ * pkg/machinery/resources/config/machine_config.go).
+ */
+export function unwrapMachineConfiguration(yaml: string): string {
+  // A text that begins like this is no single scalar, and most of it need not be parsed.
+  if (/^(?:\s*#.*\n)*\s*(?:---[ \t]*\n\s*)?[A-Za-z][\w.-]*:(?:\s|$)/.test(yaml)) return yaml;
+  const literal = unwrapLiteral(yaml);
+  if (literal !== undefined) return literal;
+  const read = fromYaml(yaml, longestAnswer, (text) => yamlDocuments(text));
+  const documents = read.kind === "value" ? read.value : [];
+  const [only] = documents.length === 1 ? documents : [];
+  const contents = only?.errors.length === 0 ? only.contents : undefined;
+  return isScalar(contents) && typeof contents.value === "string" ? contents.value : yaml;
+}
+
+/**
+ * The text of a literal block scalar, as Go's YAML writes a text of several lines (YAML 1.2.2, 8.1.2). Undefined for
+ * anything else, and where the scalar is not the whole of it.
+ */
+function unwrapLiteral(yaml: string): string | undefined {
+  const [, chomping, indent] = /^\|([+-]?)\n\n*( +)(?=[^ \n])/.exec(yaml) ?? [];
+  if (chomping === undefined || indent === undefined) return undefined;
+  const lines = yaml.slice(yaml.indexOf("\n") + 1).split("\n");
+  if (lines.some((line) => line !== "" && !line.startsWith(indent))) return undefined;
+  const text = lines.map((line) => line.slice(indent.length)).join("\n");
+  if (chomping === "+") return text;
+  const bare = withoutLastBreaks(text);
+  return chomping === "-" || bare.length === text.length ? bare : `${bare}\n`;
+}
+
+/** A pattern would begin anew at every break of the text. */
+function withoutLastBreaks(text: string): string {
+  let end = text.length;
+  while (text[end - 1] === "\n") end -= 1;
+  return text.slice(0, end);
+}

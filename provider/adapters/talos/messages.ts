@@ -1,0 +1,79 @@
+import {
+  bytes,
+  choice,
+  each,
+  type Fields,
+  flag,
+  integer,
+  message,
+  type Message,
+  text,
+} from "./wire-format";
+
+// The fields that we read of Talos' answers, by their numbers in simulator/proto/definitions. Generated messages would take
+// each preview 80 ms of processor time to load.
+
+export type Version = Message<typeof version>;
+export const version = {
+  version: message(2, { tag: text(1) }),
+  platform: message(3, { name: text(1), mode: text(2) }),
+};
+
+export type ServiceList = Message<typeof serviceList>;
+export const serviceList = {
+  services: each(
+    message(2, {
+      id: text(1),
+      state: text(2),
+      events: message(3, {
+        events: each(message(1, { msg: text(1), ts: message(3, { seconds: integer(1) }) })),
+      }),
+      health: message(4, { unknown: flag(1), healthy: flag(2) }),
+    }),
+  ),
+};
+
+export type EtcdStatus = Message<typeof etcdStatus>;
+export const etcdStatus = {
+  memberStatus: message(2, {
+    dbSize: integer(2),
+    leader: integer(4),
+    raftIndex: integer(5),
+    raftTerm: integer(6),
+    raftAppliedIndex: integer(7),
+    errors: each(text(8)),
+    isLearner: flag(9),
+    memberId: integer(10),
+  }),
+};
+
+export type EtcdMembers = Message<typeof etcdMembers>;
+export const etcdMembers = {
+  members: each(
+    message(3, { id: integer(2), hostname: text(3), peerUrls: each(text(4)), isLearner: flag(6) }),
+  ),
+};
+
+export type EtcdAlarms = Message<typeof etcdAlarms>;
+export const etcdAlarms = {
+  memberAlarms: each(message(2, { memberId: integer(1), alarm: choice(2) })),
+};
+
+export type Image = Message<typeof image>;
+export const image = { name: text(2) };
+
+/** A part of a file. */
+export const data = { bytes: bytes(2) };
+
+export type Resource = NonNullable<Message<typeof resourceAnswer>["resource"]>;
+export const resourceAnswer = {
+  resource: message(1, {
+    metadata: message(1, { id: text(3) }),
+    spec: message(2, { yamlSpec: text(2) }),
+  }),
+};
+
+/** An answer with a message of each node that was asked. */
+export function ofEachNode<Answer extends Fields>(answer: Answer) {
+  return { messages: each(message(1, answer)) };
+}

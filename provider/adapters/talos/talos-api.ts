@@ -1,0 +1,235 @@
+import { PortError, type TalosApi } from "../../ports";
+import type { TalosInspection, VolumeFacts } from "../../ports/inspection";
+import { type Endpoint, endpointsBeside, type TalosAccess } from "./talosconfig";
+import { lazyTalosClient, type TalosApiOptions } from "./lazy-client";
+import {
+  accessFacts,
+  alarmLines,
+  diagnosticLine,
+  etcdMemberFacts,
+  etcdStatusFacts,
+  extensionFacts,
+  flagAt,
+  machineStatusFacts,
+  manifestFacts,
+  memberFacts,
+  type ResourceKind,
+  resourceKinds,
+  serviceFacts,
+  specParser,
+  type SpecValue,
+  textAt,
+  unwrapMachineConfiguration,
+  versionFacts,
+} from "./facts";
+import type { TalosClient, Target } from "./talos-client";
+
+export type { TalosApiOptions };
+
+/**
+ * Reads of the Talos API over gRPC with mTLS, for nodes of Talos 1.9 to 1.14. Connects, and loads gRPC, with the first
+ * read. Every method throws PortError.
+ */
+export function talosApi(access: TalosAccess, options: TalosApiOptions): TalosApi {
+  const { client, close } = options.client ?? lazyTalosClient(access, options);
+  const resources = resourcesOf(client);
+  return {
+    ...machineReads(client),
+    ...clusterReads(resources),
+    ...nodeReads(resources),
+    endpointsBeside: endpointsBesideOf(access.endpoints, resources),
+    close,
+  };
+}
+
+type Client = () => Promise<TalosClient>;
+
+/**
+ * Where kubelet reads the UUID that ours is compared with (cAdvisor: utils/sysfs/sysfs.go, GetSystemUUID). Talos'
+ * SystemInformation may tell another one (v1.13.0 pkg/machinery/meta/constants.go, UUIDOverride).
+ */
+const uuidFiles = ["/sys/class/dmi/id/product_uuid", "/etc/machine-id"];
+
+function machineReads(client: Client) {
+  return {
+    version: async (node) => versionFacts(await (await client()).version({ node })),
+    bootId: async (node) => {
+      const text = await (await client()).readFile({ node }, "/proc/sys/kernel/random/boot_id");
+      return text.trim();
+    },
+    systemUuid: async (node) => {
+      for (const path of uuidFiles) {
+        const text = await unlessAbsent((await client()).readFile({ node }, path));
+        if (text !== undefined) return text.trim();
+      }
+      return "";
+    },
+    services: async (node) =>
+      (await (await client()).services({ node })).services.map(serviceFacts),
+    systemImages: async (node) => (await (await client()).images({ node })).map(({ name }) => name),
+    etcdStatus: async (node) => {
+      const { memberStatus } = await (await client()).etcdStatus({ node });
+      if (memberStatus !== undefined) return etcdStatusFacts(memberStatus);
+      throw new PortError({ kind: "other", message: `EtcdStatus of node ${node} is empty` });
+    },
+    etcdMembers: async (node) =>
+      (await (await client()).etcdMembers({ node })).members.map(etcdMemberFacts),
+    etcdAlarms: async (node) =>
+      alarmLines(await (await client()).etcdAlarms(node === undefined ? "any" : { node })),
+    kubeconfig: async () => (await client()).kubeconfig(),
+  } satisfies Partial<TalosApi>;
+}
+
+/** Reads of COSI resources. */
+interface Resources {
+  readonly text: (target: Target, kind: ResourceKind, id: string) => Promise<string>;
+  readonly spec: (target: Target, kind: ResourceKind, id: string) => Promise<SpecValue>;
+  readonly texts: (
+    target: Target,
+    kind: ResourceKind,
+  ) => Promise<readonly { readonly id: string; readonly yaml: string }[]>;
+  readonly list: (
+    target: Target,
+    kind: ResourceKind,
+  ) => Promise<readonly { readonly id: string; readonly spec: SpecValue }[]>;
+}
+
+function resourcesOf(client: Client): Resources {
+  const parse = specParser();
+  const text: Resources["text"] = async (target, kind, id) =>
+    (await (await client()).resource(target, kind, id)).spec?.yamlSpec ?? "";
+  const texts: Resources["texts"] = async (target, kind) =>
+    (await (await client()).resources(target, kind)).map(({ metadata, spec }) => ({
+      id: metadata?.id ?? "",
+      yaml: spec?.yamlSpec ?? "",
+    }));
+  return {
+    text,
+    spec: async (target, kind, id) => parsed(kind, await text(target, kind, id), parse),
+    texts,
+    list: async (target, kind) =>
+      (await texts(target, kind)).map(({ id, yaml }) => ({ id, spec: parsed(kind, yaml, parse) })),
+  };
+}
+
+function parsed<T>({ type }: ResourceKind, yaml: string, parse: (yaml: string) => T): T {
+  try {
+    return parse(yaml);
+  } catch (error) {
+    const message = `the spec of ${type} is no YAML`;
+    throw new PortError({ kind: "other", message }, { cause: error });
+  }
+}
+
+function clusterReads({ list }: Resources) {
+  return {
+    members: async (node) =>
+      (await list(node === undefined ? "any" : { node }, resourceKinds.members)).map(
+        ({ id, spec }) => memberFacts(id, spec),
+      ),
+    extensions: async (node) =>
+      (await list({ node }, resourceKinds.extensions)).map(({ spec }) => extensionFacts(spec)),
+    diagnostics: async (node) =>
+      (await list({ node }, resourceKinds.diagnostics)).map(({ spec }) => diagnosticLine(spec)),
+  } satisfies Partial<TalosApi>;
+}
+
+function nodeReads(resources: Resources) {
+  const { spec, text } = resources;
+  return {
+    nodename: (node) => nodenameOf(resources, { node }),
+    nodeId: async (node) =>
+      textAt(await spec({ node }, resourceKinds.identities, "local"), "nodeId"),
+    machineStatus: async (node) =>
+      machineStatusFacts(await spec({ node }, resourceKinds.machineStatuses, "machine")),
+    machineConfiguration: async (node) =>
+      unwrapMachineConfiguration(await text({ node }, resourceKinds.machineConfigs, "v1alpha1")),
+    securityState: async (node) => {
+      const kind = resourceKinds.securityStates;
+      const found = await unlessAbsent(spec({ node }, kind, "securitystate"));
+      if (found === undefined)
+        return { secureBoot: false, bootedWithUki: false, bootedSigned: false };
+      const bootedSigned = textAt(found, "pcrSigningKeyFingerprint") !== "";
+      return {
+        secureBoot: flagAt(found, "secureBoot"),
+        // Talos 1.8 and 1.9 do not tell it, and have no other unified kernel images than signed ones
+        // (v1.9.6 …/controllers/runtime/security_state.go, …/runtime/v1alpha1/bootloader/bootloader.go).
+        bootedWithUki: flagAt(found, "bootedWithUKI") || bootedSigned,
+        bootedSigned,
+      };
+    },
+  } satisfies Partial<TalosApi>;
+}
+
+async function nodenameOf({ spec }: Resources, target: Target): Promise<string> {
+  return textAt(await spec(target, resourceKinds.nodenames, "nodename"), "nodename");
+}
+
+async function unlessAbsent<T>(read: Promise<T>): Promise<T | undefined> {
+  try {
+    return await read;
+  } catch (error) {
+    if (error instanceof PortError && error.kind === "not-found") return undefined;
+    throw error;
+  }
+}
+
+/** Names are asked once: an endpoint's does not change, and a node in the middle of its upgrade cannot tell. */
+function endpointsBesideOf(
+  endpoints: readonly Endpoint[],
+  resources: Resources,
+): TalosApi["endpointsBeside"] {
+  const known = new Map<Endpoint | string, string>();
+  const nameOf = async (key: Endpoint | string, target: Target): Promise<string | undefined> => {
+    const name = known.get(key) ?? (await nodenameOf(resources, target).catch(() => ""));
+    if (name === "") return undefined;
+    known.set(key, name);
+    return name;
+  };
+  return (node) =>
+    endpointsBeside(node, {
+      endpoints,
+      nameOf: (endpoint) => nameOf(endpoint, { endpoint }),
+      nameOfNode: (each) => nameOf(each, { node: each }),
+    });
+}
+
+/** A connection of its own. */
+export interface OpenTalosInspection extends TalosInspection {
+  close(): void;
+}
+
+/**
+ * The reads of the rehearsal over the Talos API. Connects, and loads gRPC, with the first read. Every method throws
+ * PortError.
+ */
+export function talosInspection(
+  access: TalosAccess,
+  options: TalosApiOptions,
+): OpenTalosInspection {
+  const { client, close } = options.client ?? lazyTalosClient(access, options);
+  const { list, text, texts } = resourcesOf(client);
+  return {
+    volumes: async (node) =>
+      (await list({ node }, resourceKinds.discoveredVolumes))
+        .map(({ spec }) => volumeFacts(spec))
+        .filter(({ label }) => label !== ""),
+    isConfigurationStaged: async (node) => {
+      const textOf = (id: string) => text({ node }, resourceKinds.machineConfigs, id);
+      const persistent = await unlessAbsent(textOf("persistent"));
+      return persistent !== undefined && persistent !== (await textOf("v1alpha1"));
+    },
+    // Only endpoints are asked, and those are control-plane nodes.
+    manifests: async () => {
+      const kind = resourceKinds.manifests;
+      return (await texts("any", kind)).flatMap(({ yaml }) => parsed(kind, yaml, manifestFacts));
+    },
+    access: () => accessFacts(access.certificate),
+    close,
+  };
+}
+
+/** The label is that of the partition, not of its file system; whole disks have none. */
+function volumeFacts(spec: SpecValue): VolumeFacts {
+  return { label: textAt(spec, "partition_label"), sizeBytes: Number(textAt(spec, "size")) };
+}

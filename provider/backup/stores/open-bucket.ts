@@ -1,0 +1,253 @@
+import { createHash } from "node:crypto";
+import type * as sdk from "@aws-sdk/client-s3";
+import type { S3Client } from "@aws-sdk/client-s3";
+import type { Upload } from "@aws-sdk/lib-storage";
+import { UpgradeError } from "../../errors/upgrade-error";
+import { answerWithin, NoAnswer } from "../../ports/waiting";
+import { proxyAgent } from "../../adapters/system/proxies";
+import { nameOf, type S3Setting, type ServerSideEncryption } from "../settings";
+import { failureFacts } from "./explain-s3-failure";
+
+export interface Bucket {
+  readonly setting: S3Setting;
+  /** `s3://<bucket>/<prefix>`. */
+  readonly place: string;
+  readonly sdk: typeof sdk & { readonly Upload: typeof Upload };
+  readonly client: sdk.S3Client;
+}
+
+/** Times in milliseconds. */
+interface S3Limits {
+  /** Until the SDK's chain returns credentials. */
+  readonly credentialsMs: number;
+  readonly connectMs: number;
+  /** Without a byte in either direction. */
+  readonly idleMs: number;
+  /** Until an answer starts: enough to send 5 MiB with 18 KiB per second. */
+  readonly answerMs: number;
+  readonly attempts: number;
+}
+
+/** Together they give up a silent server after four minutes. */
+export const s3Limits: S3Limits = {
+  credentialsMs: 60_000,
+  connectMs: 10_000,
+  idleMs: 60_000,
+  answerMs: 300_000,
+  attempts: 4,
+};
+
+export interface BucketOptions {
+  readonly limits?: S3Limits | undefined;
+  /** For HTTPS_PROXY and NO_PROXY. Default: none. */
+  readonly variables?: Readonly<Record<string, string>> | undefined;
+  /** Default: the SDK's usual chain. */
+  readonly credentials?: sdk.S3ClientConfig["credentials"];
+}
+
+/**
+ * Loads the SDK and creates a client, but sends nothing. Throws BACKUP_STORE_UNUSABLE for a wrong endpoint or a missing
+ * region.
+ */
+export async function openBucket(setting: S3Setting, options: BucketOptions): Promise<Bucket> {
+  const place = nameOf(setting);
+  assertEndpoint(place, setting.endpoint);
+  const [loaded, { Upload }] = await Promise.all([
+    import("@aws-sdk/client-s3"),
+    import("@aws-sdk/lib-storage"),
+  ]);
+  const client = await clientWithRegion(loaded, setting, options);
+  limitCredentials(client, options.limits ?? s3Limits);
+  doWithoutNewerFeatures(client);
+  return { setting, place, sdk: { ...loaded, Upload }, client };
+}
+
+async function clientWithRegion(
+  loaded: typeof sdk,
+  setting: S3Setting,
+  options: BucketOptions,
+): Promise<sdk.S3Client> {
+  const client = new loaded.S3Client(configuration(setting, options));
+  const tells = await client.config.region().then(
+    () => true,
+    () => false,
+  );
+  if (tells) return client;
+  client.destroy();
+  // Compatible servers seldom have regions; those that check them accept this one.
+  if (setting.endpoint !== undefined) {
+    return new loaded.S3Client({ ...configuration(setting, options), region: "us-east-1" });
+  }
+  const reason = "no region is set, and neither AWS_REGION nor the profile names one";
+  throw new UpgradeError("BACKUP_STORE_UNUSABLE", {
+    values: { store: nameOf(setting), reason },
+  });
+}
+
+/** The SDK would wait for ever, for example for a `credential_process` that hangs. */
+function limitCredentials({ config }: sdk.S3Client, { credentialsMs }: S3Limits): void {
+  const { credentials } = config;
+  config.credentials = (properties) =>
+    answerWithin(credentialsMs, credentials(properties)).catch((error: unknown) => {
+      // The content of an upload can also fail with NoAnswer.
+      if (error instanceof NoAnswer) error.name = "CredentialsTimeout";
+      throw error;
+    });
+}
+
+function configuration(
+  { region, endpoint, pathStyle }: S3Setting,
+  { limits = s3Limits, credentials, variables }: BucketOptions,
+): sdk.S3ClientConfig {
+  return {
+    ...(region === undefined ? {} : { region }),
+    ...(endpoint === undefined ? {} : { endpoint }),
+    ...(credentials === undefined ? {} : { credentials }),
+    forcePathStyle: pathStyle,
+    maxAttempts: limits.attempts,
+    requestHandler: {
+      httpsAgent: proxyAgent(variables),
+      connectionTimeout: limits.connectMs,
+      socketTimeout: limits.idleMs,
+      requestTimeout: limits.answerMs,
+      throwOnRequestTimeout: true,
+    },
+  };
+}
+
+function assertEndpoint(store: string, endpoint: string | undefined): void {
+  if (endpoint === undefined) return;
+  const reason = complaintAbout(endpoint);
+  if (reason === undefined) return;
+  throw new UpgradeError("BACKUP_STORE_UNUSABLE", { values: { store, reason } });
+}
+
+function complaintAbout(endpoint: string): string | undefined {
+  if (!URL.canParse(endpoint)) return "the endpoint is no URL such as https://s3.example.com";
+  const { protocol, username, password, search } = new URL(endpoint);
+  if (`${username}${password}${search}` !== "") return "the endpoint holds credentials or a query";
+  if (protocol !== "https:" && protocol !== "http:") {
+    return "the endpoint begins neither with https:// nor with http://";
+  }
+  return undefined;
+}
+
+export function addressOf(
+  { setting }: Pick<Bucket, "setting">,
+  name: string,
+): { readonly Bucket: string; readonly Key: string } {
+  return { Bucket: setting.bucket, Key: `${keyBeginning(setting)}${name}` };
+}
+
+/** Begins every key. */
+export function keyBeginning({ prefix }: S3Setting): string {
+  return prefix === "" ? "" : `${prefix}/`;
+}
+
+type Description = Pick<
+  sdk.PutObjectCommandInput,
+  "Bucket" | "Key" | "ContentType" | "ServerSideEncryption" | "SSEKMSKeyId"
+>;
+
+/** Parameters of each write. */
+export function describeObject(bucket: Pick<Bucket, "setting">, name: string): Description {
+  return {
+    ...addressOf(bucket, name),
+    ...encryptionOf(bucket.setting.serverSideEncryption),
+    ContentType: "application/octet-stream",
+  };
+}
+
+function encryptionOf(
+  encryption: ServerSideEncryption,
+): Pick<Description, "ServerSideEncryption" | "SSEKMSKeyId"> {
+  switch (encryption.kind) {
+    case "none":
+      return {};
+    case "s3":
+      return { ServerSideEncryption: "AES256" };
+    case "kms":
+      return {
+        ServerSideEncryption: "aws:kms",
+        ...(encryption.keyId === undefined ? {} : { SSEKMSKeyId: encryption.keyId }),
+      };
+  }
+}
+
+type Input = Readonly<Record<string, unknown>>;
+
+/** For servers that know neither conditions nor the checksum headers of newer SDKs. */
+function doWithoutNewerFeatures(client: S3Client): void {
+  doWithoutUnknownConditions(client);
+  doWithoutRefusedChecksums(client);
+}
+
+/** Such servers answer 501. Whether the name is free was checked before. */
+function doWithoutUnknownConditions({ middlewareStack }: S3Client): void {
+  middlewareStack.add(
+    (next) => async (args) => {
+      try {
+        return await next(args);
+      } catch (error) {
+        const { IfNoneMatch: condition, ...input } = args.input as Input;
+        if (condition === undefined || failureFacts(error).status !== 501) throw error;
+        return next({ ...args, input: input as typeof args.input });
+      }
+    },
+    { step: "initialize", name: "doWithoutUnknownConditions" },
+  );
+}
+
+/**
+ * Backblaze B2, Cloudflare R2 and older servers refuse the checksum headers. From then on requests carry an MD5, which
+ * every server knows.
+ */
+function doWithoutRefusedChecksums({ config, middlewareStack }: S3Client): void {
+  let areRefused = false;
+  for (const setting of ["requestChecksumCalculation", "responseChecksumValidation"] as const) {
+    const told = config[setting];
+    config[setting] = async () => (areRefused ? "WHEN_REQUIRED" : told());
+  }
+  middlewareStack.add(
+    (next) => async (args) => {
+      // A copy, because the SDK changes its input.
+      const given: Input = { ...args.input };
+      const send = (input: Input) => next({ ...args, input: input as typeof args.input });
+      if (areRefused) return send(withMd5(given));
+      try {
+        return await send({ ...given });
+      } catch (error) {
+        if (!mayRefuseChecksums(error)) throw error;
+        areRefused = true;
+        try {
+          return await send(withMd5(given));
+        } catch (again) {
+          // The cause was another one, such as wrong keys.
+          areRefused = !mayRefuseChecksums(again);
+          throw again;
+        }
+      }
+    },
+    { step: "initialize", name: "doWithoutRefusedChecksums" },
+  );
+}
+
+function withMd5({ ChecksumAlgorithm: _refused, ...input }: Input): Input {
+  const { Body: body } = input;
+  if (typeof body !== "string" && !(body instanceof Uint8Array)) return input;
+  return { ...input, ContentMD5: createHash("md5").update(body).digest("base64") };
+}
+
+/**
+ * B2 answers 400 and names the header; R2 and others answer 501. A server that ignores an unknown header finds a wrong
+ * signature, and one without trailers a wrong content.
+ */
+function mayRefuseChecksums(error: unknown): boolean {
+  const { name, status } = failureFacts(error);
+  if (status === 501) return true;
+  if (["SignatureDoesNotMatch", "XAmzContentSHA256Mismatch"].includes(name)) return true;
+  const message = error instanceof Error ? error.message : "";
+  const isNamed = /\bx-amz-(?:checksum|sdk-checksum|trailer)/i.test(message);
+  // BadDigest means that the server knows checksums, and the content was damaged on its way.
+  return status === 400 && isNamed && name !== "BadDigest";
+}

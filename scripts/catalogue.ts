@@ -1,0 +1,235 @@
+import { satisfies } from "semver";
+import { officialTalosReleases } from "../provider/adapters/system/environment";
+import { goProcessor } from "./surroundings";
+import type { GoBuild, Release, Tool } from "./tool";
+
+const engineVersion = "3.259.0";
+const languageHostVersion = "3.60.0";
+const launcher = "pulumi-resource-pulumi-nodejs";
+const versionSymbol = "github.com/pulumi/pulumi/sdk/v3/go/common/version.Version";
+
+const engineBuild: GoBuild = {
+  module: "pulumi",
+  package: "github.com/pulumi/pulumi/pkg/v3/cmd/pulumi",
+  program: "pulumi",
+  tags: "osusergo,grpcnotrace",
+  linkerFlags: `-w -s -X ${versionSymbol}=v${engineVersion}`,
+};
+
+const languageHostBuild: GoBuild = {
+  module: "pulumi-language-nodejs",
+  package: "github.com/pulumi/pulumi/sdk/v3/nodejs/cmd/pulumi-language-nodejs",
+  program: "pulumi-language-nodejs",
+  tags: "",
+  linkerFlags: `-w -s -X ${versionSymbol}=v${languageHostVersion}`,
+};
+
+/** The Pulumi engine with its Node.js language host and the launcher of dynamic providers. */
+export const pulumi: Tool = {
+  name: "pulumi",
+  version: engineVersion,
+  wanted: "3.198 or newer, below 4",
+  fits: (version) => satisfies(version, ">=3.198.0 <4.0.0-0", { includePrerelease: true }),
+  versionQuestion: { arguments: ["version"], pattern: /^v?(\d+\.\d+\.\d+\S*)/m },
+  companions: ["pulumi-language-nodejs", launcher],
+  variables: [{ name: "PULUMI_TALOS_UPGRADE_PULUMI", isExact: true }],
+  release: {
+    addressVariable: "PULUMI_TALOS_UPGRADE_PULUMI_RELEASES",
+    address: "https://get.pulumi.com/releases/sdk",
+    file: ({ system, processor }) => `pulumi-v${engineVersion}-${system}-${processor}.tar.gz`,
+    checksums: `pulumi-${engineVersion}-checksums.txt`,
+    form: "tar.gz",
+  },
+  builds: [engineBuild, languageHostBuild],
+  packageFiles: [{ file: launcher, from: `node_modules/@pulumi/pulumi/${launcher}` }],
+};
+
+const buildable = ["1.9.5", "1.10.0", "1.11.0", "1.12.0", "1.13.0"];
+
+/** The talosctl of one exact version. */
+export function talosctl(version: string): Tool {
+  return {
+    name: "talosctl",
+    version,
+    wanted: version,
+    fits: (found) => found === version,
+    versionQuestion: {
+      arguments: ["version", "--client"],
+      pattern: /^\s*(?:Tag:|Talos)\s+v(\S+)/m,
+    },
+    companions: [],
+    variables: [
+      { name: exactVariable(version), isExact: true },
+      { name: "PULUMI_TALOS_UPGRADE_TALOSCTL", isExact: false },
+    ],
+    release: {
+      addressVariable: "PULUMI_TALOS_UPGRADE_TALOS_RELEASES",
+      address: officialTalosReleases,
+      file: (platform) => `v${version}/talosctl-${platform.system}-${goProcessor(platform)}`,
+      checksums: `v${version}/sha256sum.txt`,
+      form: "program",
+    },
+    builds: buildable.includes(version) ? [goBuild(version)] : [],
+    packageFiles: [],
+  };
+}
+
+function exactVariable(version: string): string {
+  return `PULUMI_TALOS_UPGRADE_TALOSCTL_${version.toUpperCase().replace(/[^A-Z0-9]/g, "_")}`;
+}
+
+function goBuild(version: string): Tool["builds"][number] {
+  return {
+    module: `talosctl-${version}`,
+    package: "github.com/siderolabs/talos/cmd/talosctl",
+    program: "talosctl",
+    tags: "grpcnotrace",
+    linkerFlags: "-w -s",
+  };
+}
+
+const etcdVersion = "3.6.8";
+
+/** The etcd server, for tests with real members. */
+export const etcd: Tool = {
+  name: "etcd",
+  version: etcdVersion,
+  wanted: etcdVersion,
+  fits: (found) => found === etcdVersion,
+  versionQuestion: { arguments: ["--version"], pattern: /^etcd Version: (\S+)/m },
+  companions: [],
+  variables: [{ name: "PULUMI_TALOS_UPGRADE_ETCD", isExact: true }],
+  release: {
+    addressVariable: "PULUMI_TALOS_UPGRADE_ETCD_RELEASES",
+    address: "https://github.com/etcd-io/etcd/releases/download",
+    file: (platform) =>
+      `v${etcdVersion}/etcd-v${etcdVersion}-${platform.system}-${goProcessor(platform)}.tar.gz`,
+    checksums: `v${etcdVersion}/SHA256SUMS`,
+    form: "tar.gz",
+  },
+  builds: [
+    {
+      module: "etcd",
+      package: "go.etcd.io/etcd/server/v3",
+      program: "etcd",
+      tags: "",
+      linkerFlags: "-w -s",
+    },
+  ],
+  packageFiles: [],
+};
+
+/** etcd's tool for snapshots. It comes in one archive with the server, in the same version. */
+export const etcdutl: Tool = {
+  ...etcd,
+  name: "etcdutl",
+  versionQuestion: { arguments: ["version"], pattern: /^etcdutl version: (\S+)/m },
+  variables: [{ name: "PULUMI_TALOS_UPGRADE_ETCDUTL", isExact: true }],
+  builds: [
+    {
+      module: "etcdutl",
+      package: "go.etcd.io/etcd/etcdutl/v3",
+      program: "etcdutl",
+      tags: "",
+      linkerFlags: "-w -s",
+    },
+  ],
+};
+
+const kubernetesVersion = "1.35.0";
+const versionPackage = "k8s.io/component-base/version";
+
+/** The Kubernetes API server, for tests against the real one. Releases exist for Linux only; elsewhere it is built. */
+export const kubeApiserver: Tool = {
+  name: "kube-apiserver",
+  version: kubernetesVersion,
+  wanted: kubernetesVersion,
+  fits: (found) => found === kubernetesVersion,
+  versionQuestion: { arguments: ["--version"], pattern: /^Kubernetes v(\S+)/m },
+  companions: [],
+  variables: [{ name: "PULUMI_TALOS_UPGRADE_KUBE_APISERVER", isExact: true }],
+  release: {
+    addressVariable: "PULUMI_TALOS_UPGRADE_KUBERNETES_RELEASES",
+    address: "https://dl.k8s.io",
+    file: (platform) => `v${kubernetesVersion}/bin/${placeOf(platform)}/kube-apiserver`,
+    checksums: (platform) => `v${kubernetesVersion}/bin/${placeOf(platform)}/kube-apiserver.sha256`,
+    form: "program",
+  },
+  builds: [
+    {
+      module: "kube-apiserver",
+      package: "k8s.io/kubernetes/cmd/kube-apiserver",
+      program: "kube-apiserver",
+      tags: "",
+      linkerFlags: [
+        "-w -s",
+        `-X ${versionPackage}.gitVersion=v${kubernetesVersion}`,
+        `-X ${versionPackage}.gitMajor=1`,
+        `-X ${versionPackage}.gitMinor=35`,
+      ].join(" "),
+    },
+  ],
+  packageFiles: [],
+};
+
+function placeOf(platform: Parameters<Release["file"]>[0]): string {
+  return `${platform.system}/${goProcessor(platform)}`;
+}
+
+const ageVersion = "1.3.2";
+const passphrasePlugin = "age-plugin-batchpass";
+
+/** The original age, for tests that read its files. The plugin accepts a passphrase without a terminal. */
+export const age: Tool = {
+  name: "age",
+  version: ageVersion,
+  wanted: "1.3",
+  fits: (found) => found.startsWith("1.3."),
+  versionQuestion: { arguments: ["--version"], pattern: /^v?(\d\S*)/m },
+  companions: [passphrasePlugin],
+  variables: [{ name: "PULUMI_TALOS_UPGRADE_AGE", isExact: true }],
+  release: undefined,
+  builds: ["age", passphrasePlugin].map((program) => ({
+    module: "age",
+    package: `filippo.io/age/cmd/${program}`,
+    program,
+    tags: "",
+    linkerFlags: "-w -s",
+  })),
+  packageFiles: [],
+};
+
+const versitygwVersion = "1.8.0";
+const releaseSystems: Readonly<Record<string, string>> = { linux: "Linux", darwin: "Darwin" };
+
+/** An S3 server that stores objects in a folder, for tests of backup stores. */
+export const versitygw: Tool = {
+  name: "versitygw",
+  version: versitygwVersion,
+  wanted: versitygwVersion,
+  fits: (found) => found === versitygwVersion,
+  versionQuestion: { arguments: ["--version"], pattern: /^Version\s*: v?(\S+)/m },
+  companions: [],
+  variables: [{ name: "PULUMI_TALOS_UPGRADE_VERSITYGW", isExact: true }],
+  release: {
+    addressVariable: "PULUMI_TALOS_UPGRADE_VERSITYGW_RELEASES",
+    address: "https://github.com/versity/versitygw/releases/download",
+    file: (platform) => {
+      const system = releaseSystems[platform.system] ?? platform.system;
+      const processor = platform.processor === "x64" ? "x86_64" : goProcessor(platform);
+      return `v${versitygwVersion}/versitygw_v${versitygwVersion}_${system}_${processor}.tar.gz`;
+    },
+    checksums: `v${versitygwVersion}/checksums.txt`,
+    form: "tar.gz",
+  },
+  builds: [
+    {
+      module: "versitygw",
+      package: "github.com/versity/versitygw/cmd/versitygw",
+      program: "versitygw",
+      tags: "",
+      linkerFlags: `-w -s -X main.Version=${versitygwVersion}`,
+    },
+  ],
+  packageFiles: [],
+};

@@ -1,0 +1,66 @@
+import { etcd, etcdutl, pulumi, talosctl } from "../catalogue";
+import { allWays, getTool, lookUps } from "../find-tools";
+import type { Surroundings } from "../surroundings";
+import { isToolMissing, type Way } from "../tool";
+import { minorOf } from "../../provider/model/version";
+import type { Story } from "./story";
+
+/** Paths of the real programs, or why they are missing. */
+export type RealTools =
+  | {
+      readonly kind: "found";
+      readonly pulumiDirectory: string;
+      readonly talosctl: string;
+      /** Restores a backup, if the story asks for that proof. */
+      readonly etcd: EtcdTools | undefined;
+    }
+  | { readonly kind: "missing"; readonly reason: string };
+
+export interface EtcdTools {
+  readonly etcd: string;
+  readonly etcdutl: string;
+}
+
+/** The newest talosctl of each minor that can be built here. Others must be on PATH, in the cache or downloadable. */
+const talosctlOfMinor: Readonly<Record<string, string>> = {
+  "1.9": "1.9.5",
+  "1.10": "1.10.0",
+  "1.11": "1.11.0",
+  "1.12": "1.12.0",
+  "1.13": "1.13.0",
+};
+
+/** Looks for pulumi and the talosctl of the target minor on this machine. */
+export function findRealTools(story: Story, surroundings: Surroundings): Promise<RealTools> {
+  return realTools(story, lookUps, surroundings);
+}
+
+/** The same, but downloads or builds what is missing. */
+export function getRealTools(story: Story, surroundings: Surroundings): Promise<RealTools> {
+  return realTools(story, allWays, surroundings);
+}
+
+async function realTools(
+  { to, proof }: Story,
+  ways: readonly Way[],
+  surroundings: Surroundings,
+): Promise<RealTools> {
+  const version = talosctlOfMinor[minorOf(to.talosVersion)] ?? to.talosVersion;
+  const pathOf = async (tool: Parameters<typeof getTool>[0]): Promise<string> =>
+    (await getTool(tool, ways, surroundings)).binary;
+  try {
+    const { directory } = await getTool(pulumi, ways, surroundings);
+    return {
+      kind: "found",
+      pulumiDirectory: directory,
+      talosctl: await pathOf(talosctl(version)),
+      etcd:
+        proof === "restore"
+          ? { etcd: await pathOf(etcd), etcdutl: await pathOf(etcdutl) }
+          : undefined,
+    };
+  } catch (error) {
+    if (!isToolMissing(error)) throw error;
+    return { kind: "missing", reason: error.message };
+  }
+}

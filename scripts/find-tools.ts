@@ -1,0 +1,151 @@
+import { downloadWay, goBuildWay } from "./bring-tool";
+import { cacheWay, environmentWay, pathWay } from "./look-up";
+import { currentSurroundings, type Progress, type Surroundings } from "./surroundings";
+import {
+  type Attempt,
+  type Installation,
+  isToolMissing,
+  type Tool,
+  toolMissing,
+  type Way,
+} from "./tool";
+import { age, etcd, etcdutl, kubeApiserver, pulumi, talosctl, versitygw } from "./catalogue";
+
+/** Ways that only look for a tool, in this order. */
+export const lookUps: readonly Way[] = [environmentWay, pathWay, cacheWay];
+
+/** All ways. Downloads and builds come last. */
+export const allWays: readonly Way[] = [...lookUps, downloadWay, goBuildWay];
+
+/** These only look, and reject if the program is missing. */
+export const findPulumi = installationOf(pulumi);
+export const findAge = installationOf(age);
+export const findEtcd = pathOf(etcd);
+export const findEtcdutl = pathOf(etcdutl);
+export const findKubeApiserver = pathOf(kubeApiserver);
+export const findVersitygw = pathOf(versitygw);
+
+/** The path of a talosctl of this exact version, such as `1.13.0`. Only looks; rejects if there is none. */
+export function findTalosctl(version: string, surroundings?: Surroundings): Promise<string> {
+  return pathOf(talosctl(version))(surroundings);
+}
+
+/** These download or build the program if it is missing. */
+export const getPulumi = () => getTool(pulumi, allWays, currentSurroundings());
+export const getTalosctl = async (version: string): Promise<string> =>
+  (await getTool(talosctl(version), allWays, currentSurroundings())).binary;
+
+function installationOf(tool: Tool) {
+  return (surroundings: Surroundings = currentSurroundings()): Promise<Installation> =>
+    getTool(tool, lookUps, surroundings);
+}
+
+function pathOf(tool: Tool) {
+  return async (surroundings: Surroundings = currentSurroundings()): Promise<string> =>
+    (await getTool(tool, lookUps, surroundings)).binary;
+}
+
+/** Tries the ways in order. If none finds the tool, the error says why. */
+export async function getTool(
+  tool: Tool,
+  ways: readonly Way[],
+  surroundings: Surroundings,
+): Promise<Installation> {
+  const need = needOfRun(tool, surroundings);
+  const attempts: Attempt[] = [];
+  for (const way of ways) {
+    const outcome = await way.look(tool, surroundings);
+    if (outcome.kind === "found") return outcome.installation;
+    attempts.push({ way: way.name, reason: outcome.reason });
+  }
+  const error = toolMissing(tool, attempts);
+  // A tool that the set-up must provide is an error, so that no test is skipped for it.
+  throw need && need.without === undefined ? new Error(error.message) : error;
+}
+
+/**
+ * What the purpose of this run says about a tool. Undefined without a purpose. Throws if the tool is not on its
+ * list.
+ */
+function needOfRun(tool: Tool, { environment }: Surroundings): Need | undefined {
+  const purpose = environment[purposeVariable];
+  if (!purpose) return undefined;
+  const need = needsOf(purpose).find(
+    ({ tool: { name, version } }) => name === tool.name && version === tool.version,
+  );
+  if (need) return need;
+  const reason = `all tests of "${purpose}" run without it, whatever is installed`;
+  const advice = "have the test use a tool of this purpose, or change scripts/find-tools.ts.";
+  throw toolMissing(tool, [{ way: "purpose", reason }], advice);
+}
+
+function needsOf(purpose: string): readonly Need[] {
+  const needs = purposes[purpose];
+  if (!needs) throw new Error(`There is no purpose ${purpose}.`);
+  return needs;
+}
+
+/** Finds or gets all tools of a purpose. Optional ones may be missing. */
+export async function getToolsFor(purpose: string, progress: Progress): Promise<void> {
+  await getNeeds(needsOf(purpose), currentSurroundings(progress));
+}
+
+/** Gets the tools of a list of needs, one after the other. */
+export async function getNeeds(needs: readonly Need[], surroundings: Surroundings): Promise<void> {
+  for (const need of needs) await getNeed(need, surroundings);
+}
+
+async function getNeed(need: Need, surroundings: Surroundings): Promise<void> {
+  try {
+    await getTool(need.tool, allWays, surroundings);
+  } catch (error) {
+    if (need.without === undefined || !isToolMissing(error)) throw error;
+    surroundings.progress.note(`${error.message}\n${need.without}`);
+  }
+}
+
+/** A tool that a purpose needs. */
+interface Need {
+  readonly tool: Tool;
+  /** What happens without the tool. Left out: the tool is required. */
+  readonly without?: string;
+}
+
+/** talosctl for demo and quick tests: the first version with the new upgrade API. */
+const quickVersion = "1.13.0";
+
+/** talosctl for all tests: the last minor with the old upgrade API, and the first with the new one. */
+const testVersions: readonly string[] = ["1.12.0", quickVersion];
+
+/** Further talosctl versions of the matrix. */
+const furtherVersions: readonly string[] = ["1.9.5", "1.10.0", "1.11.0"];
+
+/** Joins the matrix if it can be downloaded. */
+export const joiningVersion = "1.14.1";
+
+const matrixWithout = `The matrix runs without talosctl ${joiningVersion}.`;
+const quickNeeds: readonly Need[] = [{ tool: pulumi }, { tool: talosctl(quickVersion) }];
+const allNeeds: readonly Need[] = [
+  ...[pulumi, ...testVersions.map(talosctl), etcd, kubeApiserver, etcdutl, versitygw].map(
+    (tool) => ({ tool }),
+  ),
+  { tool: age, without: "The tests of encryption run without the real age." },
+];
+
+/**
+ * Names the purpose of a run of all its tests. Such a run finds only the tools of its purpose, so that a test
+ * that needs another tool fails on every machine.
+ */
+export const purposeVariable = "PULUMI_TALOS_UPGRADE_PURPOSE";
+
+/** Which tools each purpose needs. */
+export const purposes: Readonly<Record<string, readonly Need[]>> = {
+  test: quickNeeds,
+  bench: quickNeeds,
+  all: allNeeds,
+  matrix: [
+    ...allNeeds,
+    ...furtherVersions.map((version) => ({ tool: talosctl(version) })),
+    { tool: talosctl(joiningVersion), without: matrixWithout },
+  ],
+};

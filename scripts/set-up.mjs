@@ -1,0 +1,15 @@
+// Sets up what a command of this project needs: node scripts/set-up.mjs <build|demo|test|all|matrix|bench|simulate>
+
+// In words that an old Node.js understands; the rest is loaded only then, for its syntax would fail first.
+const neededVersion = [20, 19];
+const [major, minor] = process.versions.node.split(".").map(Number);
+if (major < neededVersion[0] || (major === neededVersion[0] && minor < neededVersion[1])) {
+  console.error(
+    `This project needs Node.js ${neededVersion.join(".")} or newer; this is ${process.versions.node}.\n` +
+      "Install the current long-term support release of Node.js and run the command again.",
+  );
+  process.exit(1);
+}
+
+const { runSetUp } = await import("./set-up/run-set-up.mjs");
+process.exitCode = await runSetUp(process.argv[2]);

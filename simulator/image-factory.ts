@@ -1,0 +1,270 @@
+import { createHash } from "node:crypto";
+import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
+import type { AddressInfo } from "node:net";
+import { isFactoryRepository, isPublished } from "./cluster/factory/registry";
+import { brokenVersions, factoryVersions } from "./cluster/factory/releases";
+import {
+  addFactoryHost,
+  builtExtensions,
+  createSchematic,
+  officialExtensions,
+  schematicText,
+  storedSchematics,
+} from "./cluster/factory/schematics";
+import { isFactoryUnreachable } from "./cluster/faults/install-faults";
+import type { World } from "./cluster/types";
+import { WorldError } from "./cluster/world-error";
+
+/** The world's image factory and registries over plain HTTP on loopback. */
+interface ImageFactoryServer {
+  /** `127.0.0.1:<port>`: a factory's host for images, and a mirror of the plain registries. */
+  readonly host: string;
+  readonly close: () => Promise<void>;
+}
+
+/** Serves the world's image factory and its registries. While `factory-unreachable` is armed, connections break. */
+export async function startImageFactory(world: World): Promise<ImageFactoryServer> {
+  const server = createServer((request, response) => {
+    if (isFactoryUnreachable(world)) request.socket.destroy();
+    else void answerFactory(world, request, response);
+  });
+  await new Promise<void>((resolve, reject) => {
+    server.once("error", reject);
+    server.listen(0, "127.0.0.1", resolve);
+  });
+  const host = `127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const forgetHost = addFactoryHost(world, host);
+  return {
+    host,
+    close: () =>
+      new Promise((resolve) => {
+        forgetHost();
+        server.close(() => {
+          resolve();
+        });
+        server.closeAllConnections();
+      }),
+  };
+}
+
+async function answerFactory(
+  world: World,
+  request: IncomingMessage,
+  response: ServerResponse,
+): Promise<void> {
+  const reply = await replyTo(world, request);
+  const body = Buffer.from(reply.body, "utf8");
+  response.writeHead(reply.status, {
+    "content-type": reply.type,
+    "content-length": body.length,
+    ...reply.headers,
+  });
+  response.end(request.method === "HEAD" ? undefined : body);
+}
+
+/** An HTTP answer; for HEAD the body only counts. */
+interface Reply {
+  readonly status: number;
+  readonly type: string;
+  readonly body: string;
+  readonly headers?: Readonly<Record<string, string>>;
+}
+
+const token = "Bearer anonymous";
+
+const indexType = "application/vnd.oci.image.index.v1+json";
+
+/** A request as the routes need it. */
+interface Asked {
+  readonly world: World;
+  readonly url: URL;
+  /** The path's parts that the route names. */
+  readonly parts: Readonly<Record<string, string>>;
+  readonly body: string;
+  readonly authorization: string | undefined;
+}
+
+interface Route {
+  readonly method: "GET" | "POST";
+  readonly path: RegExp;
+  readonly answer: (asked: Asked) => Reply;
+}
+
+/** image-factory internal/frontend/http/http.go; the token is that of a plain registry. GET answers HEAD too. */
+const routes: readonly Route[] = [
+  { method: "GET", path: /^\/(?:healthz|readyz|v2\/?)$/, answer: () => plain(200, "") },
+  { method: "GET", path: /^\/versions$/, answer: answerVersions },
+  {
+    method: "GET",
+    path: /^\/version\/v?(?<version>[^/]+)\/extensions\/official$/,
+    answer: answerExtensions,
+  },
+  {
+    method: "GET",
+    path: /^\/version\/v?(?<version>[^/]+)\/overlays\/official$/,
+    answer: answerOverlays,
+  },
+  { method: "POST", path: /^\/schematics$/, answer: answerCreate },
+  { method: "GET", path: /^\/schematics\/(?<id>[^/]+)$/, answer: answerSchematic },
+  {
+    method: "GET",
+    path: /^\/v2\/(?<repository>.+)\/manifests\/(?<tag>[^/]+)$/,
+    answer: answerManifest,
+  },
+  {
+    method: "GET",
+    path: /^\/token$/,
+    answer: () => ({ status: 200, type: "application/json", body: '{"token":"anonymous"}' }),
+  },
+];
+
+/** Go's plain error answers end with a newline. */
+function plain(status: number, text: string): Reply {
+  return { status, type: "text/plain; charset=utf-8", body: text === "" ? "" : `${text}\n` };
+}
+
+/** `GET /versions[?broken=true]` (image-factory internal/frontend/http/meta.go). */
+function answerVersions({ world, url }: Asked): Reply {
+  const isBroken = url.searchParams.get("broken") === "true";
+  return json(
+    (isBroken ? brokenVersions(world) : factoryVersions(world)).map((version) => `v${version}`),
+  );
+}
+
+function json(value: unknown, status = 200): Reply {
+  return { status, type: "application/json", body: `${JSON.stringify(value)}\n` };
+}
+
+/** `GET /version/<version>/extensions/official`. */
+function answerExtensions({ world, parts }: Asked): Reply {
+  const version = knownRelease(world, parts.version);
+  return json(
+    officialExtensions(world, version).map(({ name, version: tag }) => ({
+      name,
+      ref: `ghcr.io/${name}:${tag}`,
+      digest: `sha256:${createHash("sha256").update(`${name}:${tag}`).digest("hex")}`,
+      author: "Sandbox",
+      description: `${name} of the sandbox`,
+    })),
+  );
+}
+
+function knownRelease(world: World, version: string | undefined): string {
+  if (version !== undefined && factoryVersions(world).includes(version)) return version;
+  throw new WorldError("not-found", `version ${version ?? ""} not found`);
+}
+
+/** `GET /version/<version>/overlays/official`. */
+function answerOverlays({ world, parts }: Asked): Reply {
+  knownRelease(world, parts.version);
+  const image = "siderolabs/sbc-raspberrypi";
+  const ref = `ghcr.io/${image}:v0.1.5`;
+  const digest = `sha256:${createHash("sha256").update(ref).digest("hex")}`;
+  return json([{ name: "rpi_generic", image, ref, digest }]);
+}
+
+/** `POST /schematics` (image-factory internal/frontend/http/configuration.go). */
+function answerCreate({ world, body }: Asked): Reply {
+  const { id, yaml } = createSchematic(world, body);
+  return json({ id, schematic: yaml }, 201);
+}
+
+/** `GET /schematics/<id>`. */
+function answerSchematic({ world, parts }: Asked): Reply {
+  const body = schematicText(world, parts.id ?? "");
+  if (body === undefined) return plain(404, "schematic not found");
+  return { status: 200, type: "application/yaml", body };
+}
+
+/** `GET /v2/<repository>/manifests/<tag>`; `?ns=` names the mirrored registry (containerd docs/hosts.md). */
+function answerManifest(asked: Asked): Reply {
+  const { world, url, parts } = asked;
+  const { repository = "", tag = "" } = parts;
+  const registry = url.searchParams.get("ns") ?? undefined;
+  const isFactory = isFactoryRepository(repository);
+  if (!isFactory && asked.authorization !== token) return challenge(url, repository);
+  if (!isPublished(world, { repository, tag, registry })) {
+    return isFactory ? factoryRefusal(asked) : unknownManifest();
+  }
+  return manifest(`${repository}:${tag}`);
+}
+
+function challenge(url: URL, repository: string): Reply {
+  const realm = `realm="${url.origin}/token",service="${url.host}",scope="repository:${repository}:pull"`;
+  return {
+    ...registryError(401, "UNAUTHORIZED", "authentication required"),
+    headers: { "www-authenticate": `Bearer ${realm}` },
+  };
+}
+
+function registryError(status: number, code: string, message: string): Reply {
+  const body = JSON.stringify({ errors: [{ code, message }] });
+  return { status, type: "application/json", body };
+}
+
+/** A factory says with 400 what it cannot build, and with 404 what it does not know. */
+function factoryRefusal({ world, parts }: Asked): Reply {
+  const id = parts.repository?.split("/").at(-1) ?? "";
+  const version = (parts.tag ?? "").replace(/^v/, "");
+  if (!world.schematics.has(id)) return plain(404, `schematic ${id} not found`);
+  const wanted = storedSchematics(world).get(id)?.extensions ?? [];
+  const isRelease = factoryVersions(world).includes(version);
+  if (isRelease && builtExtensions(world, wanted, version) === undefined)
+    return plain(400, `an official extension is not available for Talos version v${version}`);
+  return plain(404, `version v${version} not found`);
+}
+
+function unknownManifest(): Reply {
+  return registryError(404, "MANIFEST_UNKNOWN", "manifest unknown");
+}
+
+function manifest(name: string): Reply {
+  const digestOf = (text: string): string =>
+    `sha256:${createHash("sha256").update(text).digest("hex")}`;
+  const manifests = ["amd64", "arm64"].map((architecture) => ({
+    mediaType: "application/vnd.oci.image.manifest.v1+json",
+    digest: digestOf(`${name} ${architecture}`),
+    size: 1024,
+    platform: { architecture, os: "linux" },
+  }));
+  const body = JSON.stringify({ schemaVersion: 2, mediaType: indexType, manifests });
+  return {
+    status: 200,
+    type: indexType,
+    body,
+    headers: { "docker-content-digest": digestOf(body) },
+  };
+}
+
+/** What Go's routers answer to a path that they do not know. */
+const notFound: Reply = plain(404, "404 page not found");
+
+async function replyTo(world: World, request: IncomingMessage): Promise<Reply> {
+  const url = new URL(request.url ?? "/", `http://${request.headers.host ?? "localhost"}`);
+  const method = request.method === "HEAD" ? "GET" : request.method;
+  const fitting = routes.filter(({ path }) => path.test(url.pathname));
+  const route = fitting.find((candidate) => candidate.method === method);
+  if (route === undefined)
+    return fitting.length === 0 ? notFound : plain(405, "Method Not Allowed");
+  try {
+    const body = await bodyOf(request);
+    const parts = route.path.exec(url.pathname)?.groups ?? {};
+    return route.answer({ world, url, parts, body, authorization: request.headers.authorization });
+  } catch (error) {
+    if (!(error instanceof WorldError)) return plain(500, "internal error");
+    return plain(error.code === "not-found" ? 404 : 400, error.message);
+  }
+}
+
+const mostBytes = 1024 * 1024;
+
+async function bodyOf(request: IncomingMessage): Promise<string> {
+  const chunks: Buffer[] = [];
+  let bytes = 0;
+  for await (const chunk of request as AsyncIterable<Buffer>) {
+    bytes += chunk.length;
+    if (bytes > mostBytes) throw new WorldError("invalid-argument", "request body too large");
+    chunks.push(chunk);
+  }
+  return Buffer.concat(chunks).toString("utf8");
+}

@@ -1,0 +1,177 @@
+import { HttpFailure } from "../provider/adapters/kubernetes/http-exchange";
+import { kubernetesApi } from "../provider/adapters/kubernetes/kubernetes-api";
+import type { KubernetesClient } from "../provider/adapters/kubernetes/kubernetes-client";
+import { kubernetesInspection } from "../provider/adapters/kubernetes/kubernetes-inspection";
+import { kubernetesJournals } from "../provider/adapters/kubernetes/kubernetes-journals";
+import { kubernetesLeases } from "../provider/adapters/kubernetes/kubernetes-leases";
+import { readWithRetries } from "../provider/adapters/kubernetes/lazy-client";
+import type { Clock, Ports, Reporter } from "../provider/ports";
+import type { KubernetesInspection, TalosInspection } from "../provider/ports/inspection";
+import type { Journals, Leases } from "../provider/ports/leases";
+import { announceActs } from "./in-process/announce-acts";
+import { createLifeline, type Lifeline, requireKubernetesApi } from "./in-process/lifeline";
+import {
+  backupStoresPort,
+  filesOnDisk,
+  type MemoryFiles,
+  memoryFiles,
+  restorationsPort,
+} from "./in-process/memory-files";
+import { outsidePort, type OutsideWorld } from "./in-process/outside-port";
+import { talosApiPort, talosInspectionPort } from "./in-process/talos-api-port";
+import { type TalosctlFault, talosctlPort } from "./in-process/talosctl-port";
+import { answer } from "./kubernetes-api/answer-request";
+import { statusOf, toApiError } from "./kubernetes-api/api-error";
+import { beginning, settle, type VirtualClock } from "./cluster/clocks";
+import type { TalosctlCommand } from "./cluster/fault";
+import { kubernetesDelay } from "./cluster/faults/kubernetes-faults";
+import { clockOffset } from "./cluster/faults/upgrader-faults";
+import { evictPod } from "./cluster/kubernetes/budgets";
+import type { World } from "./cluster/types";
+
+export interface InProcessOptions {
+  /** Version of the simulated talosctl; decides which upgrade API it takes. */
+  readonly talosctlVersion: string;
+  /** Kept between runs, as a disk is; empty files by default. */
+  readonly files?: MemoryFiles;
+  /** Asked at the end of every talosctl. */
+  readonly talosctlFault?: (command: TalosctlCommand) => TalosctlFault | undefined;
+  readonly onLine?: (line: ToldLine) => void;
+  /** The user's own programs and servers; by default all do what they are to do. */
+  readonly outside?: OutsideWorld;
+  /** Name of this process where several are told apart: that of its run, as its lease says it. */
+  readonly process?: string;
+}
+
+interface RecordingReporter extends Reporter {
+  readonly lines: readonly ToldLine[];
+}
+
+/** An engine's ports onto a world, all in memory. */
+export interface InProcess extends Ports {
+  readonly talosInspection: TalosInspection;
+  readonly kubernetesInspection: KubernetesInspection;
+  readonly leases: Leases;
+  readonly journals: Journals;
+  readonly reporter: RecordingReporter;
+  readonly files: MemoryFiles;
+  /** Kills the engine: nothing that it waits for ever happens. The world goes on. */
+  kill(): void;
+}
+
+/** The world as the engine's ports. Nothing here takes real time. */
+export function inProcessPorts(world: World, options: InProcessOptions): InProcess {
+  const lifeline = createLifeline(world);
+  const files = filesOnDisk(world, options.files ?? memoryFiles());
+  const clock = worldClockPort(world, lifeline);
+  const kubernetes = { clock, client: worldClient(world, lifeline, clock) };
+  const ports: InProcess = {
+    talos: talosApiPort(world, lifeline),
+    talosctl: talosctlPort({
+      world,
+      lifeline,
+      files,
+      clientVersion: options.talosctlVersion,
+      fault: options.talosctlFault ?? (() => undefined),
+    }),
+    kubernetes: kubernetesApi("", kubernetes),
+    talosInspection: talosInspectionPort(world, lifeline),
+    kubernetesInspection: kubernetesInspection("", kubernetes),
+    leases: kubernetesLeases("", kubernetes),
+    journals: kubernetesJournals("", kubernetes),
+    clock,
+    reporter: recordingReporter(world, options.onLine),
+    files,
+    restorations: restorationsPort(world, lifeline, files),
+    backupStores: backupStoresPort(files),
+    outside: outsidePort(lifeline, options.outside),
+    kill: () => {
+      lifeline.cut();
+    },
+  };
+  return options.process === undefined ? ports : announceActs(world, options.process, ports);
+}
+
+const latencyMs = 2;
+
+/** The client of the engine's Kubernetes adapters, which asks the world without any connection. */
+function worldClient(world: World, lifeline: Lifeline, clock: Clock) {
+  const setting = {
+    world,
+    operations: { evictPod },
+    calendar: (worldTime: number) => new Date(beginning + worldTime),
+    applied: new Map(),
+  };
+  const send = async (
+    method: string,
+    path: string,
+    body?: { readonly mediaType: string; readonly value: object },
+  ): Promise<unknown> => {
+    await lifeline.wait(latencyMs + kubernetesDelay(world));
+    requireKubernetesApi(world);
+    const url = new URL(path, "https://kubernetes");
+    try {
+      const asked = { method, url, body: body ?? { mediaType: "", value: undefined } };
+      return answer(setting, asked).body;
+    } catch (error) {
+      const refusal = toApiError(error);
+      throw new HttpFailure(refusal.code, JSON.stringify(statusOf(refusal)), {});
+    }
+  };
+  const client: KubernetesClient = {
+    get: (path) => send("GET", path),
+    getText: async (path) => String(await send("GET", path)),
+    ask: ({ path, body, method = "POST", contentType = "application/json" }) =>
+      send(method, path, { mediaType: contentType, value: body }),
+    write: async ({ method, path, contentType, body }) =>
+      JSON.stringify(
+        await send(method, path, {
+          mediaType: contentType,
+          value: JSON.parse(JSON.stringify(body)) as object,
+        }),
+      ),
+  };
+  return {
+    client: () => Promise.resolve(client),
+    read: <T>(call: string, ask: (from: KubernetesClient) => Promise<T>) =>
+      readWithRetries(clock, call, () => ask(client)),
+  };
+}
+
+/** Lets the world's time run until the promise is settled, and gives its outcome. */
+export function runInVirtualTime<T>(
+  world: { readonly clock: VirtualClock },
+  promise: Promise<T>,
+): Promise<T> {
+  return settle(world.clock, promise);
+}
+
+/** A line that the engine told, with the world time in milliseconds. */
+export interface ToldLine {
+  readonly at: number;
+  readonly kind: "status" | "info" | "warn";
+  readonly text: string;
+}
+
+/** Keeps every line, and passes it on. */
+export function recordingReporter(
+  world: World,
+  onLine: ((line: ToldLine) => void) | undefined,
+): RecordingReporter {
+  const lines: ToldLine[] = [];
+  const tell = (kind: ToldLine["kind"]) => (text: string) => {
+    const line = { at: world.clock.now(), kind, text };
+    lines.push(line);
+    onLine?.(line);
+  };
+  return { lines, status: tell("status"), info: tell("info"), warn: tell("warn") };
+}
+
+/** The world's time as the engine's clock, as far from it as our machine's clock was when the engine began. */
+export function worldClockPort(world: World, lifeline: Lifeline): Clock {
+  const offset = clockOffset(world);
+  return {
+    now: () => beginning + world.clock.now() + offset,
+    sleep: (ms) => lifeline.wait(ms),
+  };
+}

@@ -1,0 +1,179 @@
+import { createHash } from "node:crypto";
+import { basename, dirname, join } from "node:path";
+import {
+  type BackupStore,
+  type BackupStores,
+  type Restorations,
+  StoreError,
+} from "../../provider/backup/ports";
+import type { FileFacts, Files } from "../../provider/ports";
+import { FileError } from "../../provider/ports/file-error";
+import { isDiskFull } from "../cluster/faults/upgrader-faults";
+import { internalsOf } from "../cluster/internals";
+import type { World } from "../cluster/types";
+import type { Lifeline } from "./lifeline";
+
+export interface MemoryFiles extends Files {
+  /** What lies there, by path. */
+  readonly contents: ReadonlyMap<string, Uint8Array>;
+  /** Writes bytes as a program beside us would. */
+  writeBytes(path: string, bytes: Uint8Array): void;
+}
+
+/** Files in memory: folders need not be made, modes are not kept. */
+export function memoryFiles(): MemoryFiles {
+  const contents = new Map<string, Uint8Array>();
+  const demand = (path: string): Uint8Array => {
+    const bytes = contents.get(path);
+    if (bytes === undefined) throw notFound(path);
+    return bytes;
+  };
+  return {
+    contents,
+    writeBytes: (path, bytes) => void contents.set(path, bytes),
+    readText: (path) => {
+      const bytes = contents.get(path);
+      return Promise.resolve(bytes === undefined ? undefined : Buffer.from(bytes).toString("utf8"));
+    },
+    writeText: (path, text) => {
+      contents.set(path, Buffer.from(text, "utf8"));
+      return Promise.resolve();
+    },
+    makeDirectory: () => Promise.resolve(),
+    size: (path) => Promise.resolve(contents.get(path)?.length),
+    readBytes: (path, offset, length) =>
+      new Promise((resolve) => {
+        resolve(demand(path).slice(offset, offset + length));
+      }),
+    sha256: (path, length) =>
+      new Promise((resolve) => {
+        resolve(createHash("sha256").update(demand(path).subarray(0, length)).digest("hex"));
+      }),
+    list: (directory) => Promise.resolve(factsIn(contents, directory)),
+    stream: async function* (path) {
+      yield await Promise.resolve(demand(path));
+    },
+    writeStream: async (path, content) => {
+      const pieces: Uint8Array[] = [];
+      for await (const piece of content) pieces.push(piece);
+      contents.set(path, Buffer.concat(pieces));
+    },
+    rename: (from, to) =>
+      new Promise((resolve) => {
+        contents.set(to, demand(from));
+        contents.delete(from);
+        resolve();
+      }),
+    remove: (path) => {
+      contents.delete(path);
+      return Promise.resolve();
+    },
+  };
+}
+
+function notFound(path: string): Error {
+  return Object.assign(new Error(`ENOENT: no such file or directory, open '${path}'`), {
+    code: "ENOENT",
+  });
+}
+
+/** Nothing here keeps times: all of it was written at the beginning of time. */
+function factsIn(
+  contents: ReadonlyMap<string, Uint8Array>,
+  directory: string,
+): readonly FileFacts[] {
+  return [...contents]
+    .filter(([path]) => dirname(path) === directory)
+    .map(([path, { length }]) => ({ name: basename(path), size: length, modified: 0 }))
+    .toSorted((left, right) => (left.name < right.name ? -1 : 1));
+}
+
+/** The files on the upgrader's disk: what is written fails with ENOSPC while the disk is full. */
+export function filesOnDisk(world: World, files: MemoryFiles): MemoryFiles {
+  const demandSpace = (action: string, path: string): void => {
+    if (isDiskFull(world)) throw noSpace(action, path);
+  };
+  return {
+    ...files,
+    writeBytes: (path, bytes) => {
+      demandSpace("write", path);
+      files.writeBytes(path, bytes);
+    },
+    writeText: async (path, text, mode) => {
+      demandSpace("write", path);
+      await files.writeText(path, text, mode);
+    },
+    writeStream: async (path, content, mode) => {
+      demandSpace("write", path);
+      await files.writeStream(path, content, mode);
+    },
+    makeDirectory: async (path, mode) => {
+      demandSpace("make the folder", path);
+      await files.makeDirectory(path, mode);
+    },
+  };
+}
+
+/** As the adapter tells it. */
+function noSpace(action: string, path: string): Error {
+  const cause = new Error("ENOSPC: no space left on device");
+  return new FileError(action, path, Object.assign(cause, { code: "ENOSPC" }));
+}
+
+/** Folders of the upgrader's disk; there is no other store in memory, and nothing that encrypts. */
+export function backupStoresPort(files: Files): BackupStores {
+  return {
+    open: (setting) => {
+      if (setting.kind === "folder") return Promise.resolve(folderOf(files, setting.directory));
+      return Promise.reject(new StoreError(`no ${setting.kind} store in memory`));
+    },
+    openSealing: () => Promise.reject(new Error("nothing is encrypted in memory")),
+  };
+}
+
+function folderOf(files: Files, directory: string): BackupStore {
+  const placeOf = (name: string) => join(directory, name);
+  return {
+    place: directory,
+    isRemote: false,
+    placeOf,
+    assertWritable: () => files.makeDirectory(directory, 0o700),
+    write: (name, content) => files.writeStream(placeOf(name), content, 0o600),
+    read: (name) => files.stream(placeOf(name)),
+    list: () => files.list(directory),
+    remove: async (name) => {
+      await files.remove(placeOf(name));
+      return { kind: "removed" };
+    },
+    close: () => Promise.resolve(),
+  };
+}
+
+/** As long as etcd takes to restore a small database and to serve it. */
+const restoreMs = 1_500;
+
+/** Restores only what the world gave as a snapshot, unchanged. It needs room on the disk. */
+export function restorationsPort(
+  world: World,
+  lifeline: Lifeline,
+  files: Pick<Files, "size" | "readBytes">,
+): Restorations {
+  return {
+    assertReady: () => Promise.resolve(),
+    restore: async ({ path, prefixes }) => {
+      await lifeline.wait(restoreMs);
+      if (isDiskFull(world)) return { kind: "untried", reason: "no space left on device" };
+      const size = (await files.size(path)) ?? 0;
+      const digest = createHash("sha256")
+        .update(await files.readBytes(path, 0, size))
+        .digest("hex");
+      const keys = internalsOf(world).snapshots.get(digest);
+      if (keys === undefined)
+        return { kind: "failed", reason: "etcdutl does not restore it: it is no snapshot" };
+      const counts = Object.fromEntries(
+        prefixes.map((prefix) => [prefix, keys.filter((key) => key.startsWith(prefix)).length]),
+      );
+      return { kind: "restored", content: { keys: keys.length, counts, durationMs: restoreMs } };
+    },
+  };
+}

@@ -1,0 +1,264 @@
+import { stringify } from "yaml";
+import type { EtcdMember } from "../../provider/model/snapshot";
+import {
+  type DiscoveredMember,
+  type EtcdStatusFacts,
+  PortError,
+  type TalosApi,
+} from "../../provider/ports";
+import type { AccessFacts, ManifestFacts, TalosInspection } from "../../provider/ports/inspection";
+import { beginning } from "../cluster/clocks";
+import { membersSeenFrom } from "../cluster/defects/seen-defects";
+import { hexOf } from "../cluster/etcd/membership";
+import { progressOf, refuseAsLearner } from "../cluster/etcd/status";
+import { noteEtcdSeen } from "../cluster/faults/etcd-faults";
+import { answererFor, apidDelayOf, isUsableEndpoint } from "../cluster/faults/talos-api-faults";
+import { bootstrapManifests } from "../cluster/kubernetes/bootstrap-manifests";
+import { partitionsOf, platformOf, securityStateOf } from "../cluster/node/hardware";
+import { addressesOf, discoveredNodes } from "../cluster/node/join-and-leave";
+import { controlPlanesOf, findNode } from "../cluster/nodes";
+import type { KubernetesObject } from "../cluster/object-store";
+import { persistentConfiguration } from "../cluster/sequences/configuration-work";
+import type { World, WorldEtcdMember, WorldNode } from "../cluster/types";
+import { inPortWords, type Lifeline, reachAnyControlPlaneNode, reachNode } from "./lifeline";
+
+/** One round trip on a local network, in milliseconds. */
+const latencyMs = 2;
+
+/** The world as the reads of the Talos API. */
+export function talosApiPort(world: World, lifeline: Lifeline): TalosApi {
+  const ask = async <T>(node: string, read: (found: WorldNode) => T): Promise<T> => {
+    await lifeline.wait(latencyMs);
+    if (world.faults.size > 0) await lateAnswer(world, lifeline, node);
+    return inPortWords(() => read(answererFor(world, reachNode(world, node))));
+  };
+  return {
+    ...machineReads(world, ask),
+    ...etcdReads(world, ask),
+    members: (node = anyEndpoint(world)) =>
+      ask(node, (found) => discoveredNodes(world, found).map(discovered)),
+    kubeconfig: () =>
+      ask(anyEndpoint(world), () => {
+        requireAdministrator(world);
+        return kubeconfigOf(world);
+      }),
+    endpointsBeside: async (node) => {
+      await lifeline.wait(latencyMs);
+      const endpoints = controlPlanesOf(world).map(({ address }) => address);
+      const beside = endpoints.filter((address) => address !== node);
+      return beside.length > 0 ? beside : endpoints;
+    },
+    close: () => undefined,
+  };
+}
+
+/** The adapter's own limit of a call, in milliseconds. */
+const callTimeoutMs = 10_000;
+
+/** Throws PortError where the answer would come too late. */
+async function lateAnswer(world: World, lifeline: Lifeline, node: string): Promise<void> {
+  const ms = apidDelayOf(world, findNode(world, node)?.name ?? "");
+  if (ms === 0) return;
+  await lifeline.wait(Math.min(ms, callTimeoutMs));
+  if (ms < callTimeoutMs) return;
+  throw new PortError({ kind: "unreachable", message: `${node} gave no answer in time` });
+}
+
+type Ask = <T>(node: string, read: (found: WorldNode) => T) => Promise<T>;
+
+function machineReads(
+  world: World,
+  ask: Ask,
+): Omit<
+  TalosApi,
+  | "members"
+  | "kubeconfig"
+  | "endpointsBeside"
+  | "close"
+  | "etcdStatus"
+  | "etcdMembers"
+  | "etcdAlarms"
+> {
+  return {
+    version: (node) =>
+      ask(node, ({ running, machineConfig }) => ({
+        talosVersion: running.talosVersion,
+        ...(running.versionSuffix === undefined ? {} : { buildSuffix: running.versionSuffix }),
+        platform: platformOf(world, { running, machineConfig }),
+        mode: "metal",
+      })),
+    bootId: (node) => ask(node, ({ bootId }) => bootId),
+    machineStatus: (node) =>
+      ask(node, ({ stage, ready, unmet }) => ({
+        stage,
+        ready,
+        unmetConditions: unmet.map(({ name, reason }) => `${name}: ${reason}`),
+      })),
+    services: (node) =>
+      ask(node, ({ services }) =>
+        [...services.values()].map(({ id, state, healthy, lastMessage, lastChange }) => ({
+          id,
+          state,
+          lastEvent: lastMessage,
+          lastEventAt: beginning + lastChange,
+          running: state === "Running",
+          healthy,
+        })),
+      ),
+    extensions: (node) => ask(node, extensionsOf),
+    machineConfiguration: (node) =>
+      ask(node, ({ machineConfig }) => {
+        requireAdministrator(world);
+        return machineConfig;
+      }),
+    nodename: (node) => ask(node, ({ name }) => name),
+    nodeId: (node) => ask(node, ({ nodeId }) => nodeId),
+    systemUuid: (node) => ask(node, ({ uuid }) => uuid),
+    securityState: (node) =>
+      ask(node, (found) => {
+        const { secureBoot, bootedWithUki, pcrSigningKeyFingerprint } = securityStateOf(
+          world,
+          found,
+        );
+        const bootedSigned = pcrSigningKeyFingerprint !== "";
+        return { secureBoot, bootedWithUki: bootedWithUki ?? bootedSigned, bootedSigned };
+      }),
+    systemImages: (node) => ask(node, ({ images }) => [...images.system]),
+    diagnostics: (node) =>
+      ask(node, ({ diagnostics }) => diagnostics.map(({ message }) => message)),
+  };
+}
+
+/** As the factory bakes it in: its own entries, and the virtual one that names the schematic. */
+function extensionsOf({ running }: WorldNode): Awaited<ReturnType<TalosApi["extensions"]>> {
+  const extensions = running.extensions.map((extension) => ({ ...extension, author: "" }));
+  if (running.schematicId === undefined) return extensions;
+  const author = `Image Factory (https://${running.factory ?? "factory.talos.dev"}/)`;
+  return [...extensions, { name: "schematic", version: running.schematicId, author }];
+}
+
+/** Throws PortError `not-permitted`, as Talos does for what shows its secrets. */
+function requireAdministrator({ options }: World): void {
+  if (options.clientAccess.roles.includes("os:admin")) return;
+  throw new PortError({ kind: "not-permitted", message: "not authorized" });
+}
+
+function etcdReads(
+  world: World,
+  ask: Ask,
+): Pick<TalosApi, "etcdStatus" | "etcdMembers" | "etcdAlarms"> {
+  return {
+    etcdStatus: (node) => ask(node, (found) => statusOf(world, memberOn(world, found))),
+    etcdMembers: (node) =>
+      ask(node, (found) => {
+        refuseAsLearner(memberOn(world, found));
+        return membersSeenFrom(world, found).map((member) => memberFacts(world, member));
+      }),
+    etcdAlarms: (node = anyEndpoint(world)) =>
+      ask(node, (found) => {
+        refuseAsLearner(memberOn(world, found), "failed to list etcd alarms");
+        return world.etcd.members.flatMap(({ id, alarms }) =>
+          alarms.map((alarm) => `${alarm} ${hexOf(id)}`),
+        );
+      }),
+  };
+}
+
+function statusOf(world: World, member: WorldEtcdMember): EtcdStatusFacts {
+  return {
+    memberId: hexOf(member.id),
+    leaderId: hexOf(world.etcd.leader ?? 0n),
+    raftTerm: world.etcd.term,
+    ...progressOf(world, member),
+    isLearner: member.isLearner,
+    errors: member.errors,
+    databaseSizeBytes: member.databaseSizeBytes,
+  };
+}
+
+function memberOn(world: World, node: WorldNode): WorldEtcdMember {
+  noteEtcdSeen(world);
+  if (node.role !== "controlplane") {
+    const message = "etcd is only available on control plane nodes";
+    throw new PortError({ kind: "unsupported", message });
+  }
+  const member = world.etcd.members.find((candidate) => candidate.node === node.name);
+  if (member?.isStarted === true) return member;
+  throw new PortError({ kind: "unreachable", message: `etcd on ${node.name} does not answer` });
+}
+
+function memberFacts(world: World, member: WorldEtcdMember): EtcdMember {
+  const address = world.nodes.get(member.node)?.address ?? "";
+  return {
+    id: hexOf(member.id),
+    name: member.name,
+    isLearner: member.isLearner,
+    peerUrls: [`https://${address}:2380`],
+  };
+}
+
+function anyEndpoint(world: World): string {
+  const up = controlPlanesOf(world).find((node) => isUsableEndpoint(world, node));
+  return (up ?? controlPlanesOf(world)[0])?.address ?? "";
+}
+
+function discovered(node: WorldNode): DiscoveredMember {
+  return { name: node.name, addresses: addressesOf(node), role: node.role };
+}
+
+function kubeconfigOf(world: World): string {
+  const server = world.options.namedEndpoint ?? `https://${anyEndpoint(world)}:6443`;
+  return stringify({
+    apiVersion: "v1",
+    kind: "Config",
+    clusters: [{ name: world.options.clusterName, cluster: { server } }],
+  });
+}
+
+/** The world as the rehearsal's reads of the Talos API. */
+export function talosInspectionPort(world: World, lifeline: Lifeline): TalosInspection {
+  return {
+    volumes: async (node) => {
+      await lifeline.wait(latencyMs);
+      return inPortWords(() =>
+        partitionsOf(world, reachNode(world, node)).map(({ label, sizeBytes }) => ({
+          label,
+          sizeBytes,
+        })),
+      );
+    },
+    isConfigurationStaged: async (node) => {
+      await lifeline.wait(latencyMs);
+      return inPortWords(() => {
+        const found = reachNode(world, node);
+        requireAdministrator(world);
+        const { machineConfig } = found;
+        return (persistentConfiguration(world, found) ?? machineConfig) !== machineConfig;
+      });
+    },
+    manifests: async () => {
+      await lifeline.wait(latencyMs);
+      return inPortWords(() =>
+        bootstrapManifests(world, reachAnyControlPlaneNode(world)).map(manifestFacts),
+      );
+    },
+    access: () => accessFacts(world),
+  };
+}
+
+/** A copy, through JSON as it comes over a wire, without what a Secret holds. */
+function manifestFacts({ stringData: _secrets, ...object }: KubernetesObject): ManifestFacts {
+  const { apiVersion, kind, metadata } = object;
+  return {
+    apiVersion,
+    kind,
+    namespace: metadata.namespace ?? "",
+    name: metadata.name,
+    object: JSON.parse(JSON.stringify(object)) as ManifestFacts["object"],
+  };
+}
+
+function accessFacts({ options }: World): AccessFacts {
+  const { roles, validForMs } = options.clientAccess;
+  return { roles: [...roles], expiresAt: beginning + validForMs };
+}

@@ -1,0 +1,263 @@
+import type { CommandOptions, CommandResult, Talosctl, ValidationMode } from "../../provider/ports";
+import { hasLifecycleApi } from "../cluster/compatibility";
+import type { TalosctlCommand, TalosctlFaultKind } from "../cluster/fault";
+import { armedAnywhere, noteFired } from "../cluster/faults/armed";
+import { talosctlFault } from "../cluster/faults/upgrader-faults";
+import { type Configuration, readConfiguration } from "../cluster/machine-configuration/read";
+import { pullImage as pull } from "../cluster/node/install";
+import { forfeitLeadership as forfeit, snapshotEtcd } from "../cluster/operations/etcd";
+import { recordFact } from "../cluster/record";
+import type { World } from "../cluster/types";
+import { WorldError } from "../cluster/world-error";
+import type { Lifeline } from "./lifeline";
+import type { MemoryFiles } from "./memory-files";
+import {
+  CommandFailure,
+  during,
+  Killed,
+  nodeAt,
+  runCommand,
+  type RunningCommand,
+  waitsOf,
+} from "./talosctl/command";
+import { health } from "./talosctl/health";
+import { upgrade } from "./talosctl/upgrade";
+import { upgradeKubernetes } from "./talosctl/upgrade-kubernetes";
+
+/** How a talosctl that has done its work may end all the same. */
+export type TalosctlFault =
+  /** Exit code 1 after a good upgrade. */
+  | "fails-after-success"
+  /** It never ends by itself. */
+  | "hangs-after-success"
+  /** The file of an etcd snapshot is damaged on its way to the disk. */
+  | "damages-file";
+
+interface TalosctlPlace {
+  readonly world: World;
+  readonly lifeline: Lifeline;
+  readonly files: MemoryFiles;
+  readonly clientVersion: string;
+  /** How the program itself misbehaves; asked at the end of each command. */
+  readonly fault: (command: TalosctlCommand) => TalosctlFault | undefined;
+}
+
+/** Its own limit is a little shorter than our deadline, as the adapter passes it. */
+const margin = 0.9;
+
+/** A talosctl that does to the world what the real one does to a cluster. */
+export function talosctlPort(place: TalosctlPlace): Talosctl {
+  const { clientVersion, files } = place;
+  const run = (
+    name: TalosctlCommand,
+    options: CommandOptions,
+    body: (command: RunningCommand) => Promise<void>,
+  ): Promise<CommandResult> =>
+    runCommand(place, options, async (command) => {
+      if (doesNothing(place.world, name)) return;
+      await body(cutShort(command, name));
+      await misbehave(place.fault(name) ?? wrongWord(place.world, name), command);
+    });
+  return {
+    path: "talosctl (simulated)",
+    version: () => Promise.resolve(clientVersion),
+    health: (node, options) => {
+      const limitMs = options.deadlineMs * margin;
+      const named = options.nodes === undefined ? {} : { nodes: options.nodes };
+      return run("health", options, (command) => health(command, { node, limitMs, ...named }));
+    },
+    etcdSnapshot: (node, path, options) =>
+      run("etcd-snapshot", options, (command) => {
+        const isDamaged =
+          place.fault("etcd-snapshot") === "damages-file" || damagesFile(place.world);
+        return etcdSnapshot(command, files, { node, path, isDamaged });
+      }),
+    upgrade: (task, options) => {
+      const limitMs = options.deadlineMs * margin;
+      return run("upgrade", options, (command) =>
+        upgrade(command, { ...task, clientVersion, limitMs }),
+      );
+    },
+    upgradeKubernetes: (task, options) =>
+      run("upgrade-k8s", options, (command) =>
+        upgradeKubernetes(command, { ...task, clientVersion }),
+      ),
+    forfeitLeadership: (node, options) =>
+      run("forfeit-leadership", options, (command) => forfeitLeadership(command, node)),
+    pullImage: (node, image, options) =>
+      run("image-pull", options, (command) => pullImage(command, { node, image })),
+    validateConfiguration: (text, { mode }, options) =>
+      run("validate", options, (command) => validateConfiguration(command, { text, mode })),
+  };
+}
+
+/** True for a command that says it has done all and does nothing. */
+function doesNothing(world: World, command: TalosctlCommand): boolean {
+  return hasStruck(world, "talosctl-exits-without-doing", command);
+}
+
+function hasStruck(world: World, kind: TalosctlFaultKind, command: TalosctlCommand): boolean {
+  const fault = talosctlFault(world, kind, command);
+  if (fault !== undefined) noteFired(world, fault);
+  return fault !== undefined;
+}
+
+async function misbehave(fault: TalosctlFault | undefined, command: RunningCommand): Promise<void> {
+  switch (fault) {
+    case "fails-after-success":
+      throw new CommandFailure("context canceled");
+    case "hangs-after-success":
+      for (;;) await command.wait(60_000);
+    case "damages-file":
+    case undefined:
+      return;
+  }
+}
+
+/** How a command that has done all ends all the same. */
+function wrongWord(world: World, command: TalosctlCommand): TalosctlFault | undefined {
+  if (hasStruck(world, "talosctl-fails-after-success", command)) return "fails-after-success";
+  if (hasStruck(world, "talosctl-hangs-after-success", command)) return "hangs-after-success";
+  return undefined;
+}
+
+function damagesFile(world: World): boolean {
+  const fault = armedAnywhere(world, "talosctl-damages-file");
+  if (fault !== undefined) noteFired(world, fault);
+  return fault !== undefined;
+}
+
+interface SnapshotTask {
+  readonly node: string;
+  readonly path: string;
+  /** A bit falls over on the way. */
+  readonly isDamaged: boolean;
+}
+
+const transferMs = 1_000;
+
+/** `talosctl etcd snapshot`: the file, and the two lines about it (cmd/talosctl/cmd/talos/etcd.go). */
+async function etcdSnapshot(
+  command: RunningCommand,
+  files: MemoryFiles,
+  { node, path, isDamaged }: SnapshotTask,
+): Promise<void> {
+  const bytes = snapshotEtcd(command.world, nodeAt(command.world, node));
+  await command.wait(transferMs);
+  write(files, path, isDamaged ? damaged(bytes) : bytes);
+  if (isDamaged) {
+    recordFact(command.world, { node, action: "etcd-snapshot-damaged", detail: path });
+  }
+  command.stdout(`etcd snapshot saved to "${path}" (${bytes.length} bytes)`);
+  const { revision } = command.world.etcd;
+  const size = bytes.length - 32;
+  command.stdout(
+    `snapshot info: hash 00000000, revision ${revision}, total keys 0, total size ${size}`,
+  );
+}
+
+/** @throws CommandFailure where the disk takes nothing (cmd/talosctl/cmd/talos/etcd.go). */
+function write(files: MemoryFiles, path: string, bytes: Uint8Array): void {
+  try {
+    files.writeBytes(path, bytes);
+  } catch (error) {
+    const reason = error instanceof Error ? error.message : String(error);
+    throw new CommandFailure(`error reading file: write ${path}.part: ${reason}`);
+  }
+}
+
+function damaged(bytes: Uint8Array): Uint8Array {
+  const copy = Uint8Array.from(bytes);
+  const middle = Math.floor(copy.length / 2);
+  copy[middle] = (copy[middle] ?? 0) ^ 1;
+  return copy;
+}
+
+const callMs = 100;
+
+/** `talosctl etcd forfeit-leadership` on one node (cmd/talosctl/cmd/talos/etcd.go). */
+async function forfeitLeadership(command: RunningCommand, address: string): Promise<void> {
+  await command.wait(callMs);
+  forfeit(command.world, nodeAt(command.world, address));
+}
+
+/** `talosctl image pull --namespace system`, silent with nodes before 1.13 (cmd/talosctl/cmd/talos/image.go). */
+async function pullImage(
+  command: RunningCommand,
+  { node: address, image }: { readonly node: string; readonly image: string },
+): Promise<void> {
+  const node = nodeAt(command.world, address);
+  const request = { namespace: "system", image } as const;
+  const { name } = await during(
+    command,
+    pull(command.world, node, request, () => undefined),
+  );
+  if (hasLifecycleApi(node.running.talosVersion)) {
+    command.stderr(`${node.address}: pulled image ${name}`);
+  }
+}
+
+const workMs = 200;
+
+const machineTypes = ["controlplane", "worker", "init"];
+
+/** `talosctl validate`, for what the world acts on (cmd/talosctl/cmd/talos/validate.go). */
+async function validateConfiguration(
+  command: RunningCommand,
+  { text, mode }: { readonly text: string; readonly mode: ValidationMode },
+): Promise<void> {
+  await command.wait(workMs);
+  const { type, machine } = read(text);
+  const problems = [
+    ...(mode === "metal" && machine.install === undefined
+      ? ['install instructions are required in "metal" mode']
+      : []),
+    ...(machineTypes.includes(type ?? "") ? [] : [`unknown machine type "${type ?? ""}"`]),
+  ];
+  if (problems.length === 0) {
+    command.stdout(`machine-configuration.yaml is valid for ${mode} mode`);
+    return;
+  }
+  const count = problems.length === 1 ? "1 error" : `${problems.length} errors`;
+  throw new CommandFailure(
+    [`${count} occurred:`, ...problems.map((line) => `\t* ${line}`)].join("\n"),
+  );
+}
+
+function read(text: string): Configuration {
+  try {
+    return readConfiguration(text);
+  } catch (error) {
+    if (error instanceof WorldError) throw new CommandFailure(`decode error: ${error.message}`);
+    throw error;
+  }
+}
+
+/** The command until a signal or the end of its stream comes, whenever that is armed while it waits. */
+export function cutShort(command: RunningCommand, name: TalosctlCommand): RunningCommand {
+  const { world } = command;
+  const started = world.clock.now();
+  const pause: RunningCommand["pause"] = (ms) => {
+    const end = earlyEndOf(world, name);
+    if (end === undefined) return command.pause(ms);
+    const left = Math.max(0, started + end.afterMs - world.clock.now());
+    const inner = command.pause(Math.min(ms, left));
+    const strike = (): Error | undefined => {
+      if (left > ms || !world.faults.has(end)) return undefined;
+      noteFired(world, end);
+      if (end.kind === "talosctl-killed") return new Killed();
+      return new CommandFailure(
+        "rpc error: code = Unavailable desc = error reading from server: EOF",
+      );
+    };
+    return { ms: inner.ms, end: () => inner.end() ?? strike() };
+  };
+  return { ...command, ...waitsOf(command.lifeline, pause) };
+}
+
+function earlyEndOf(world: World, command: TalosctlCommand) {
+  return (
+    talosctlFault(world, "talosctl-killed", command) ??
+    talosctlFault(world, "talosctl-stream-dies", command)
+  );
+}

@@ -1,0 +1,173 @@
+import type { CommandOptions, CommandResult } from "../../../provider/ports";
+import { noteFormerAddress } from "../../cluster/faults/talos-api-faults";
+import { internalsOf } from "../../cluster/internals";
+import { demandQuorum } from "../../cluster/kubernetes/recording-store";
+import { findNode } from "../../cluster/nodes";
+import type { MemoryObjectStore } from "../../cluster/object-store";
+import type { World, WorldNode } from "../../cluster/types";
+import { WorldError } from "../../cluster/world-error";
+import type { Lifeline } from "../lifeline";
+
+/** A pause of a command: its length in milliseconds, and the error with which the command ends after it. */
+interface Pause {
+  readonly ms: number;
+  readonly end: () => Error | undefined;
+}
+
+/** A talosctl that runs: what it prints, and how it lets time pass. */
+export interface RunningCommand {
+  readonly world: World;
+  readonly lifeline: Lifeline;
+  readonly stdout: (line: string) => void;
+  readonly stderr: (line: string) => void;
+  /** Throws Ended when it is told to end meanwhile. */
+  readonly wait: (ms: number) => Promise<void>;
+  /** Waits in pauses until `holds` is true at the end of one. Throws as `wait` does. */
+  readonly waitUntil: (pauseMs: number, holds: () => boolean) => Promise<void>;
+  /** What a pause that begins now comes to. */
+  readonly pause: (ms: number) => Pause;
+}
+
+/** An end with an exit code other than 0, whose message is printed to stderr. */
+export class CommandFailure extends Error {}
+
+/** The end by a signal that came from elsewhere. */
+export class Killed extends Error {}
+
+class Ended extends Error {}
+
+/** Runs a simulated talosctl: exit code 1 when the body throws CommandFailure or WorldError, none when it is ended. */
+export async function runCommand(
+  place: { readonly world: World; readonly lifeline: Lifeline },
+  options: CommandOptions,
+  body: (command: RunningCommand) => Promise<void>,
+): Promise<CommandResult> {
+  const { world, lifeline } = place;
+  const started = world.clock.now();
+  const output = { stdout: "", stderr: "" };
+  const print = (stream: "stdout" | "stderr") => (line: string) => {
+    output[stream] += `${line}\n`;
+    options.onLine?.(line);
+  };
+  const pause = (ms: number): Pause => {
+    const left = started + options.deadlineMs - world.clock.now();
+    return {
+      ms: Math.max(0, Math.min(ms, left)),
+      end: () => (options.signal?.aborted === true || ms >= left ? new Ended() : undefined),
+    };
+  };
+  const command: RunningCommand = {
+    world,
+    lifeline,
+    stdout: print("stdout"),
+    stderr: print("stderr"),
+    ...waitsOf(lifeline, pause),
+  };
+  const end = await endOf(command, body);
+  const isAborted = options.signal?.aborted === true;
+  return {
+    exitCode: typeof end === "number" ? end : undefined,
+    signal: typeof end === "number" ? undefined : end,
+    timedOut: end === "SIGINT" && !isAborted,
+    ...output,
+    durationMs: world.clock.now() - started,
+  };
+}
+
+/** Its exit code, or the signal that ended it. */
+async function endOf(
+  command: RunningCommand,
+  body: (command: RunningCommand) => Promise<void>,
+): Promise<number | "SIGINT" | "SIGKILL"> {
+  try {
+    await body(command);
+    return 0;
+  } catch (error) {
+    if (error instanceof Ended) return "SIGINT";
+    if (error instanceof Killed) return "SIGKILL";
+    if (error instanceof WorldError) command.stderr(grpcError(error));
+    else if (error instanceof CommandFailure) command.stderr(error.message);
+    else throw error;
+    return 1;
+  }
+}
+
+/** The ways in which a command waits, all in pauses. */
+export function waitsOf(
+  lifeline: Lifeline,
+  pause: RunningCommand["pause"],
+): Pick<RunningCommand, "pause" | "wait" | "waitUntil"> {
+  const waitUntil: RunningCommand["waitUntil"] = (pauseMs, holds) => {
+    let current = pause(pauseMs);
+    return lifeline.repeat(current.ms, () => {
+      const end = current.end();
+      if (end !== undefined) throw end;
+      if (holds()) return undefined;
+      current = pause(pauseMs);
+      return current.ms;
+    });
+  };
+  return { pause, waitUntil, wait: (ms) => waitUntil(ms, () => true) };
+}
+
+/** As grpc-go prints a status. */
+export function grpcError({ code, message }: WorldError): string {
+  const name = code
+    .split("-")
+    .map((word) => word.charAt(0).toUpperCase() + word.slice(1))
+    .join("");
+  return `rpc error: code = ${name} desc = ${message}`;
+}
+
+const pollMs = 500;
+
+/** Waits for a call of the world, for as long as the command may run. */
+export async function during<T>(command: RunningCommand, call: Promise<T>): Promise<T> {
+  let isSettled = false;
+  const outcome = call.finally(() => {
+    isSettled = true;
+  });
+  outcome.catch(() => undefined);
+  await command.waitUntil(pollMs, () => isSettled);
+  return outcome;
+}
+
+/** The node that a command is to talk to, when it answers. Throws WorldError `unavailable`. */
+export function nodeAt(world: World, address: string): WorldNode {
+  const node = findNode(world, address);
+  if (node === undefined) noteFormerAddress(world, address);
+  if (node?.isUp === true) return node;
+  throw new WorldError("unavailable", `connection error: dial tcp ${address}:50000: no answer`);
+}
+
+/** Something that a command waits for; times in milliseconds. */
+interface Poll {
+  readonly intervalMs: number;
+  readonly limitMs: number;
+  /** Undefined once it holds, else why it does not. */
+  readonly problem: () => string | undefined;
+  readonly onProblem?: (problem: string) => void;
+}
+
+/** Looks until there is no problem. Throws CommandFailure with the last one when the limit is over. */
+export async function poll(command: RunningCommand, wait: Poll): Promise<void> {
+  const { clock } = command.world;
+  const until = clock.now() + wait.limitMs;
+  let told: string | undefined;
+  let problem = wait.problem();
+  while (problem !== undefined) {
+    if (problem !== told) wait.onProblem?.(problem);
+    told = problem;
+    if (clock.now() >= until) throw new CommandFailure(`timeout: ${problem}`);
+    await command.waitUntil(wait.intervalMs, () => {
+      problem = wait.problem();
+      return problem !== told || clock.now() >= until;
+    });
+  }
+}
+
+/** What Kubernetes holds now, only to read. @throws WorldError `unavailable`. */
+export function lookAtKubernetes(world: World): Pick<MemoryObjectStore, "peek" | "peekAll"> {
+  demandQuorum(world);
+  return internalsOf(world).store;
+}

@@ -1,0 +1,330 @@
+import semver from "semver";
+import { parseDocument } from "yaml";
+import type { UpgradeKubernetesCommand } from "../../../provider/ports";
+import { kubernetesProblem } from "../../cluster/compatibility";
+import { bootstrapManifests } from "../../cluster/kubernetes/bootstrap-manifests";
+import { addressesIn, hasCondition } from "../../cluster/kubernetes/read-objects";
+import { effectiveImage } from "../../cluster/machine-configuration/default-images";
+import {
+  configurationOf,
+  noteConfiguration,
+  sectionOf,
+} from "../../cluster/machine-configuration/read";
+import { pullImage } from "../../cluster/node/install";
+import { controlPlanesOf } from "../../cluster/nodes";
+import type { KubernetesObject } from "../../cluster/object-store";
+import { applyConfiguration } from "../../cluster/operations/apply-configuration";
+import {
+  type ControlPlaneComponentName,
+  controlPlaneComponents,
+  type World,
+  type WorldNode,
+} from "../../cluster/types";
+import {
+  CommandFailure,
+  during,
+  lookAtKubernetes,
+  nodeAt,
+  poll,
+  type RunningCommand,
+} from "./command";
+
+interface KubernetesTask extends UpgradeKubernetesCommand {
+  readonly clientVersion: string;
+}
+
+type Part = ControlPlaneComponentName | "kube-proxy" | "kubelet";
+
+type ImageOf = (part: Part) => string;
+
+/** `talosctl upgrade-k8s`, in its order (pkg/cluster/kubernetes/talos_managed.go, v1.11 to v1.14). */
+export async function upgradeKubernetes(
+  command: RunningCommand,
+  { node, to, from, endpoint, images, clientVersion }: KubernetesTask,
+): Promise<void> {
+  const { world, stdout } = command;
+  nodeAt(world, node);
+  requireResolved(world, endpoint);
+  const lowest = from ?? lowestRunning(command, clientVersion);
+  if (from === undefined) stdout(`automatically detected the lowest Kubernetes version ${lowest}`);
+  requirePath(lowest, to);
+  requireMachines(command);
+  const imageOf: ImageOf = (part) => `${images?.[part] ?? stock(part)}:v${to}`;
+  const nodes = [...world.nodes.values()];
+  const controlPlane = controlPlanesOf(world);
+  const inOrder = [...controlPlane, ...nodes.filter(({ role }) => role === "worker")];
+  stdout(
+    `discovered controlplane nodes ["${controlPlane.map(({ address }) => address).join('" "')}"]`,
+  );
+  for (const target of inOrder) requireTalos(command, { node: target, to });
+  await prePull(command, { controlPlane, inOrder, imageOf });
+  for (const component of controlPlaneComponents) {
+    stdout(`updating "${component}" to version "${to}"`);
+    for (const target of controlPlane)
+      await updateStaticPod(command, { node: target, to, imageOf }, component);
+  }
+  stdout(`updating kube-proxy to version "${to}"`);
+  for (const target of controlPlane) setImage(world, target, "proxy", imageOf("kube-proxy"));
+  stdout(`updating kubelet to version "${to}"`);
+  for (const target of inOrder) await updateKubelet(command, { node: target, to, imageOf });
+  await syncManifests(command, nodeAt(world, node));
+}
+
+/** It uses the kubeconfig from Talos, unless `--endpoint` is given (v1.13.0 pkg/cluster/kubernetes.go). */
+function requireResolved({ options }: World, endpoint: string | undefined): void {
+  if (options.namedEndpoint === undefined || endpoint !== undefined) return;
+  const { host, hostname } = new URL(options.namedEndpoint);
+  throw new CommandFailure(
+    `error detecting the lowest Kubernetes version Get "https://${host}/api/v1/namespaces/kube-system/pods": dial tcp: lookup ${hostname}: no such host`,
+  );
+}
+
+/** From pods alone, so that a run that was broken off among the kubelets goes on with them (detect.go). */
+function lowestRunning({ world }: RunningCommand, clientVersion: string): string {
+  const versions = lookAtKubernetes(world)
+    .peekAll("Pod", "kube-system")
+    .filter(({ metadata }) => isVersioned(metadata.labels?.["k8s-app"]))
+    .flatMap(({ spec }) => (spec as { containers: { image: string }[] }).containers)
+    .flatMap(({ image }) => versionSeenBy(clientVersion, image) ?? []);
+  const lowest = semver.sort(versions)[0];
+  if (lowest === undefined)
+    throw new CommandFailure(
+      "error detecting the lowest Kubernetes version failed to detect lowest Kubernetes version",
+    );
+  return lowest;
+}
+
+function isVersioned(app: string | undefined): boolean {
+  return [...controlPlaneComponents, "kube-proxy"].some((name) => name === app);
+}
+
+/**
+ * What a talosctl takes for the version of an image: up to 1.12.4 what stands behind the last colon, which may be a
+ * digest, up to 1.13 what stands behind the first, which may be a port (pkg/cluster/kubernetes/detect.go at each
+ * tag).
+ */
+function versionSeenBy(clientVersion: string, image: string): string | undefined {
+  const cutsDigest = semver.gte(clientVersion, "1.12.5");
+  const named = cutsDigest ? (image.split("@")[0] ?? "") : image;
+  const takesFirst = cutsDigest && semver.lt(clientVersion, "1.14.0-0");
+  const colon = takesFirst ? named.indexOf(":") : named.lastIndexOf(":");
+  return semver.valid(named.slice(colon + 1)) ?? undefined;
+}
+
+function requirePath(from: string, to: string): void {
+  const distance = semver.minor(to) - semver.minor(from);
+  if (distance === 0 || distance === 1) return;
+  const path = `1.${semver.minor(from)}->1.${semver.minor(to)}`;
+  throw new CommandFailure(`unsupported upgrade path ${path} (from "${from}" to "${to}")`);
+}
+
+/** It takes every Node for a Talos machine (pkg/kubernetes/kubernetes.go, NodeIPs). */
+function requireMachines({ world }: RunningCommand): void {
+  const nodes = lookAtKubernetes(world).peekAll("Node");
+  if (!nodes.some(({ metadata }) => world.nodes.get(metadata.name)?.role === "controlplane"))
+    throw new CommandFailure("no controlplane nodes discovered");
+  for (const node of nodes)
+    for (const address of addressesIn(node).slice(0, 1)) nodeAt(world, address);
+}
+
+function stock(part: Part): string {
+  return part === "kubelet" ? "ghcr.io/siderolabs/kubelet" : `registry.k8s.io/${part}`;
+}
+
+/** A node to be patched, with the version that it is to get. */
+interface Target {
+  readonly node: WorldNode;
+  readonly to: string;
+  readonly imageOf: ImageOf;
+}
+
+function requireTalos({ world }: RunningCommand, { node, to }: Omit<Target, "imageOf">): void {
+  const { talosVersion } = nodeAt(world, node.address).running;
+  const problem = kubernetesProblem(talosVersion, to, world.options.releases);
+  if (problem !== undefined) throw new CommandFailure(problem);
+}
+
+async function prePull(
+  command: RunningCommand,
+  plan: { readonly controlPlane: WorldNode[]; readonly inOrder: WorldNode[] } & Pick<
+    Target,
+    "imageOf"
+  >,
+): Promise<void> {
+  const pull = async (node: WorldNode, image: string): Promise<void> => {
+    command.stdout(` > "${node.address}": pre-pulling ${image}`);
+    const request = { namespace: "cri", image } as const;
+    await during(
+      command,
+      pullImage(command.world, nodeAt(command.world, node.address), request, () => undefined),
+    );
+  };
+  for (const component of controlPlaneComponents) {
+    for (const node of plan.controlPlane) await pull(node, plan.imageOf(component));
+  }
+  for (const node of plan.inOrder) await pull(node, plan.imageOf("kubelet"));
+}
+
+async function updateStaticPod(
+  command: RunningCommand,
+  { node, to, imageOf }: Target,
+  component: ControlPlaneComponentName,
+): Promise<void> {
+  const { world, stdout } = command;
+  stdout(` > "${node.address}": starting update`);
+  if (!setImage(world, nodeAt(world, node.address), component, imageOf(component))) {
+    stdout(` > "${node.address}": already at version ${to}`);
+  }
+  await poll(command, {
+    intervalMs: 1_000,
+    limitMs: 300_000,
+    problem: () => staticPodProblem(command, node, component),
+    onProblem: (problem) => {
+      stdout(` > "${node.address}": ${problem}`);
+    },
+  });
+  stdout(` < "${node.address}": successfully updated`);
+}
+
+function staticPodProblem(
+  { world }: RunningCommand,
+  node: WorldNode,
+  component: ControlPlaneComponentName,
+): string | undefined {
+  const pod = lookAtKubernetes(world).peek("Pod", "kube-system", `${component}-${node.name}`);
+  const version = pod?.metadata.annotations?.["talos.dev/config-version"];
+  if (pod === undefined || version !== String(node.componentVersions[component])) {
+    return `waiting for ${component} to be updated`;
+  }
+  return hasCondition(pod, "Ready") ? undefined : `waiting for ${component} to be ready`;
+}
+
+async function updateKubelet(
+  command: RunningCommand,
+  { node, to, imageOf }: Target,
+): Promise<void> {
+  const { world, stdout } = command;
+  stdout(` > "${node.address}": starting update`);
+  const isPatched = setImage(world, nodeAt(world, node.address), "kubelet", imageOf("kubelet"));
+  const limitMs = 180_000;
+  if (isPatched) await command.wait(2_000);
+  await poll(command, {
+    intervalMs: 10_000,
+    limitMs,
+    problem: () => kubeletProblem(command, { node, to }),
+    onProblem: (problem) => {
+      stdout(` > "${node.address}": ${problem}`);
+    },
+  });
+  stdout(` < "${node.address}": successfully updated`);
+}
+
+function kubeletProblem(
+  { world }: RunningCommand,
+  { node, to }: Omit<Target, "imageOf">,
+): string | undefined {
+  const object = lookAtKubernetes(world).peek("Node", undefined, node.name);
+  const status = object?.status as { nodeInfo?: { kubeletVersion?: string } } | undefined;
+  if (object === undefined || status?.nodeInfo?.kubeletVersion !== `v${to}`) {
+    return "waiting for kubelet to be updated";
+  }
+  return hasCondition(object, "Ready") ? undefined : "waiting for node to be ready";
+}
+
+/** How long the objects of the manifests are read and compared, in milliseconds. */
+const readingTime = 1_000;
+
+/** Writes what differs from the manifests of the node that was asked, and waits for the DaemonSets. */
+async function syncManifests(command: RunningCommand, node: WorldNode): Promise<void> {
+  const { world, stdout } = command;
+  stdout("updating manifests");
+  // It reads the inventory and every object before it writes the first (go-kubernetes v0.2.36 kubernetes/ssa/apply.go).
+  await command.wait(readingTime);
+  const manifests = bootstrapManifests(world, node);
+  for (const wanted of manifests) {
+    const { namespace, name } = wanted.metadata;
+    const live = world.kubernetes.get(wanted.kind, namespace, name);
+    if (live === undefined) world.kubernetes.create(wanted);
+    else if (wanted.spec !== undefined)
+      world.kubernetes.update({
+        ...live,
+        spec: { ...(live.spec as object), ...(wanted.spec as object) },
+      });
+  }
+  stdout("waiting for all manifests to be applied");
+  await poll(command, {
+    intervalMs: 2_000,
+    limitMs: 300_000,
+    problem: () => rolloutProblem(command, manifests),
+  });
+}
+
+/** It waits only for what it applied, so not for a leftover DaemonSet. */
+function rolloutProblem(
+  { world }: RunningCommand,
+  manifests: readonly KubernetesObject[],
+): string | undefined {
+  const kubernetes = lookAtKubernetes(world);
+  const sets = manifests
+    .filter(({ kind }) => kind === "DaemonSet")
+    .flatMap(
+      ({ kind, metadata }) => kubernetes.peek(kind, metadata.namespace, metadata.name) ?? [],
+    );
+  const waiting = sets.filter(({ metadata, status }) => {
+    const numbers = (status ?? {}) as Record<string, number | undefined>;
+    if ((numbers.observedGeneration ?? 0) < (metadata.generation ?? 1)) return true;
+    const desired = numbers.desiredNumberScheduled ?? 0;
+    return (numbers.updatedNumberScheduled ?? 0) < desired || (numbers.numberReady ?? 0) < desired;
+  });
+  return waiting.length === 0 ? undefined : `waiting for ${waiting[0]?.metadata.name ?? ""}`;
+}
+
+/** What `upgrade-k8s` patches, by the path of its image in the machine configuration. */
+const imagePaths = {
+  "kube-apiserver": ["cluster", "apiServer"],
+  "kube-controller-manager": ["cluster", "controllerManager"],
+  "kube-scheduler": ["cluster", "scheduler"],
+  proxy: ["cluster", "proxy"],
+  kubelet: ["machine", "kubelet"],
+} as const satisfies Record<ControlPlaneComponentName | "proxy" | "kubelet", readonly string[]>;
+
+/** Applies the machine configuration with another image; false when the node runs that already, if only by default. */
+export function setImage(
+  world: World,
+  node: WorldNode,
+  part: keyof typeof imagePaths,
+  to: string,
+): boolean {
+  const path = imagePaths[part];
+  const [section, component] = path;
+  const from = sectionOf(configurationOf(node)[section], component).image;
+  if ((part === "proxy" ? from : effectiveImage(node, part)) === to) return false;
+  const yaml = replaceImage(node, { path, from, to }) ?? setInDocument(node, { path, to });
+  applyConfiguration(world, node, { yaml, mode: "no-reboot", dryRun: false });
+  return true;
+}
+
+interface ImageChange {
+  readonly path: readonly ["cluster" | "machine", string];
+  readonly from: unknown;
+  readonly to: string;
+}
+
+/** Where the line is beyond doubt, nothing is parsed, and nothing need be parsed later. Undefined elsewhere. */
+function replaceImage(node: WorldNode, { path, from, to }: ImageChange): string | undefined {
+  const [before, after, ...others] = node.machineConfig.split(`image: ${String(from)}\n`);
+  if (before === undefined || after === undefined || others.length > 0) return undefined;
+  const yaml = `${before}image: ${to}\n${after}`;
+  const [section, component] = path;
+  const configuration = configurationOf(node);
+  const { [section]: sections } = configuration;
+  const changed = { ...sections, [component]: { ...sectionOf(sections, component), image: to } };
+  noteConfiguration(yaml, { ...configuration, [section]: changed });
+  return yaml;
+}
+
+function setInDocument(node: WorldNode, { path, to }: Omit<ImageChange, "from">): string {
+  const document = parseDocument(node.machineConfig);
+  document.setIn([...path, "image"], to);
+  return document.toString();
+}

@@ -1,0 +1,153 @@
+import { isAtLeastMinor } from "../../../provider/model/version";
+import type { UpgradeCommand } from "../../../provider/ports";
+import { hasLifecycleApi } from "../../cluster/compatibility";
+import { isUsableEndpoint } from "../../cluster/faults/talos-api-faults";
+import { pullImage } from "../../cluster/node/install";
+import { controlPlanesOf } from "../../cluster/nodes";
+import { reboot } from "../../cluster/operations/power";
+import { upgradeLegacy, upgradeLifecycle } from "../../cluster/operations/upgrade";
+import type { NodeEvent, WorldNode } from "../../cluster/types";
+import { CommandFailure, during, nodeAt, poll, type RunningCommand } from "./command";
+
+interface UpgradeTask extends UpgradeCommand {
+  readonly clientVersion: string;
+  readonly limitMs: number;
+}
+
+/** `talosctl upgrade --drain=false` on one node (talosctl v1.13, cmd/talosctl/cmd/talos/upgrade.go). */
+export async function upgrade(command: RunningCommand, task: UpgradeTask): Promise<void> {
+  requireEndpoint(command, task);
+  const node = nodeAt(command.world, task.node);
+  const knowsLifecycle = isAtLeastMinor(task.clientVersion, 13) && !task.legacy;
+  if (knowsLifecycle && hasLifecycleApi(node.running.talosVersion)) {
+    await upgradeByLifecycle(command, node, task);
+    return;
+  }
+  if (knowsLifecycle) command.stderr("New upgrade API is not available, falling back to legacy");
+  await upgradeByLegacy(command, node, task);
+}
+
+function requireEndpoint({ world }: RunningCommand, { endpoints }: UpgradeTask): void {
+  const controlPlane = controlPlanesOf(world);
+  const usable = endpoints.length === 0 ? controlPlane.map(({ address }) => address) : endpoints;
+  if (controlPlane.some((node) => usable.includes(node.address) && isUsableEndpoint(world, node)))
+    return;
+  throw new CommandFailure("rpc error: code = Unavailable desc = no endpoint answers");
+}
+
+async function upgradeByLifecycle(
+  command: RunningCommand,
+  node: WorldNode,
+  { image, limitMs, rebootMode }: UpgradeTask,
+): Promise<void> {
+  const { world } = command;
+  const { bootId } = node;
+  const { name } = await during(
+    command,
+    pullImage(world, node, { namespace: "system", image }, () => undefined),
+  );
+  command.stderr(`${node.address}: pulled image ${name}`);
+  const { exitCode } = await during(
+    command,
+    upgradeLifecycle(world, node, { namespace: "system", image: name }, (line) => {
+      command.stderr(`${node.address}: ${line}`);
+    }),
+  );
+  command.stderr(`${node.address}: Exit code: ${exitCode}`);
+  if (exitCode !== 0) {
+    throw new CommandFailure(`${node.address}: upgrade failed with exit code ${exitCode}`);
+  }
+  command.stderr(`${node.address}: upgrade completed`);
+  const { actorId } = reboot(world, node, rebootMode);
+  await trackReboot(command, { node, actorId, bootId, limitMs });
+}
+
+async function upgradeByLegacy(
+  command: RunningCommand,
+  node: WorldNode,
+  { image, limitMs, rebootMode }: UpgradeTask,
+): Promise<void> {
+  const { bootId } = node;
+  const powercycle = rebootMode === "powercycle";
+  const request = { image, preserve: false, stage: false, force: false, powercycle };
+  const { actorId } = await during(command, upgradeLegacy(command.world, node, request));
+  command.stderr(`"${node.address}": actor ID: ${actorId}`);
+  await trackReboot(command, { node, actorId, bootId, limitMs });
+}
+
+/** A sequence that was asked for, as the tracker knows it. */
+interface TrackedSequence {
+  readonly node: WorldNode;
+  readonly actorId: string;
+  /** Boot id before it was asked for. */
+  readonly bootId: string;
+  readonly limitMs: number;
+}
+
+const intervalMs = 1_000;
+
+/**
+ * Follows a node until it says running and ready with another boot id. It never compares versions, so a node that
+ * fell back ends well (talosctl v1.9 to v1.14, cmd/talosctl/pkg/talos/action/node.go).
+ */
+export async function trackReboot(
+  command: RunningCommand,
+  sequence: TrackedSequence,
+): Promise<void> {
+  const { node, bootId, limitMs } = sequence;
+  const say = (text: string): void => {
+    command.stderr(`"${node.address}": ${text}`);
+  };
+  const started = command.world.clock.now();
+  await poll(command, {
+    intervalMs,
+    limitMs,
+    problem: () => {
+      if (!node.isUp) return "unavailable, retrying...";
+      failOnSequenceError(sequence);
+      return node.events.some((event) => saysReady(event, started)) ? undefined : lastOf(node);
+    },
+    onProblem: say,
+  });
+  say("events check condition met");
+  await poll(command, {
+    intervalMs,
+    limitMs,
+    problem: () => (node.isUp && node.bootId !== bootId ? undefined : "didn't reboot yet"),
+  });
+  say("post check passed");
+}
+
+function failOnSequenceError({ node, actorId }: TrackedSequence): void {
+  for (const event of node.events) {
+    if (event.kind !== "sequence" || event.actorId !== actorId) continue;
+    if (event.error !== undefined) throw new CommandFailure(`sequence error: ${event.error}`);
+  }
+}
+
+function saysReady(event: NodeEvent, started: number): boolean {
+  return (
+    event.kind === "machine-status" &&
+    event.stage === "running" &&
+    event.ready &&
+    event.at >= started
+  );
+}
+
+function lastOf(node: WorldNode): string {
+  const event = node.events.at(-1);
+  switch (event?.kind) {
+    case "sequence":
+      return `sequence: ${event.sequence} action: ${event.action}`;
+    case "phase":
+      return `phase: ${event.phase} action: ${event.action}`;
+    case "task":
+      return `task: ${event.task} action: ${event.action}`;
+    case "service":
+      return `service: ${event.service} ${event.action}`;
+    case "machine-status":
+      return `stage: ${event.stage} ready: ${event.ready}`;
+    case undefined:
+      return "waiting for actor ID";
+  }
+}

@@ -1,0 +1,114 @@
+import type { Violation, World, WorldChange } from "../cluster/types";
+import {
+  cordonStateRestored,
+  keptNodesLeftAlone,
+  noWriteAfterFallback,
+  oneUpgraderAtATime,
+  readOnlyRunsChangeNothing,
+  windowsHeeded,
+} from "./conduct";
+import type { Invariant, RefereeOptions } from "./invariant";
+import {
+  canaryFirst,
+  clusterWholeBeforeNextNode,
+  imageBeforeDrain,
+  imagesBeforeFirstNode,
+  noChangeBeforeBackup,
+  noUpgradeWhileAnotherIsUnhealthy,
+} from "./order";
+import {
+  atMostOneControlPlaneNodeDown,
+  etcdWellBeforeDisruption,
+  neverBelowQuorum,
+} from "./quorum";
+import {
+  noExtensionLost,
+  noUnaskedDowngrade,
+  noUnsupportedPair,
+  oneMinorAtATime,
+} from "./versions";
+import { budgetsRespected, lastCopyStays, oneReplicaStays, workersDownLimit } from "./workloads";
+
+/** Everything the referee watches. */
+export const invariants: readonly Invariant[] = [
+  noChangeBeforeBackup,
+  atMostOneControlPlaneNodeDown,
+  neverBelowQuorum,
+  etcdWellBeforeDisruption,
+  noUpgradeWhileAnotherIsUnhealthy,
+  clusterWholeBeforeNextNode,
+  imagesBeforeFirstNode,
+  imageBeforeDrain,
+  keptNodesLeftAlone,
+  canaryFirst,
+  workersDownLimit,
+  noUnsupportedPair,
+  oneMinorAtATime,
+  noUnaskedDowngrade,
+  noWriteAfterFallback,
+  noExtensionLost,
+  cordonStateRestored,
+  budgetsRespected,
+  oneReplicaStays,
+  lastCopyStays,
+  oneUpgraderAtATime,
+  windowsHeeded,
+  readOnlyRunsChangeNothing,
+];
+
+/** Watches everything from now on; what is there now is the state before the run. */
+export function watchInvariants(world: World, options: RefereeOptions = {}): Referee {
+  return appointReferee(world, invariants, options);
+}
+
+export interface Referee {
+  /** What has been found so far; the same list stands in `world.violations`. */
+  violations(): readonly Violation[];
+  /** Judges what counts at the end, stops watching, and gives everything that was found. */
+  finish(): readonly Violation[];
+}
+
+const defaults: Required<RefereeOptions> = {
+  workersDown: 1,
+  talosMinorsPerUpgrade: 1,
+  talosMayGoBack: false,
+  controlPlaneMayStop: false,
+  budgetsMayBreak: false,
+  backupMayBeDamaged: false,
+  retryFallback: [],
+  volumesWait: false,
+  mayBeginAt: () => true,
+  readOnly: false,
+};
+
+/** Lets a referee watch a world from now on. It only looks: a violation stops nothing. */
+export function appointReferee(
+  world: World,
+  invariants: readonly Invariant[],
+  options: RefereeOptions,
+): Referee {
+  const found: Violation[] = [];
+  const watches = invariants.map(({ name, watch }) =>
+    watch(world, reportTo(world, found, name), { ...defaults, ...options }),
+  );
+  const listener = (change: WorldChange): void => {
+    for (const { onChange } of watches) onChange?.(change);
+  };
+  world.listeners.add(listener);
+  return {
+    violations: () => found,
+    finish() {
+      if (world.listeners.delete(listener)) for (const { onFinish } of watches) onFinish?.();
+      return found;
+    },
+  };
+}
+
+function reportTo(world: World, found: Violation[], invariant: string): (detail: string) => void {
+  return (detail) => {
+    if (found.some((one) => one.invariant === invariant && one.detail === detail)) return;
+    const violation = { at: world.clock.now(), invariant, detail };
+    found.push(violation);
+    world.violations.push(violation);
+  };
+}

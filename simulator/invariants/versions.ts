@@ -1,0 +1,200 @@
+import semver from "semver";
+import { remembered } from "../../provider/model/remembered";
+import { imageVersion } from "../cluster/compatibility";
+import { findImage } from "../cluster/factory/registry";
+import { presentName } from "../cluster/factory/schematics";
+import { armedOn } from "../cluster/faults/armed";
+import { configurationOf } from "../cluster/machine-configuration/read";
+import type { LogEntry, World, WorldNode } from "../cluster/types";
+import { entryOf, type Invariant, ourEntryOf, upgradeActions } from "./invariant";
+
+/** Neither Talos nor a part of Kubernetes goes back to an older version by us, unless it may. */
+export const noUnaskedDowngrade: Invariant = {
+  name: "no-unasked-downgrade",
+  watch: (world, report, { talosMayGoBack }) => ({
+    onChange(change) {
+      const entry = ourEntryOf(change);
+      const node = world.nodes.get(entry?.node ?? "");
+      if (entry === undefined || node === undefined) return;
+      const { talosVersion } = node.running;
+      if (
+        upgradeActions.has(entry.action) &&
+        !talosMayGoBack &&
+        isOlder(versionOf(entry.detail), talosVersion)
+      )
+        report(`${node.name} runs Talos ${talosVersion} and is given ${entry.detail}`);
+      if (entry.action !== "apply-configuration" || talosMayGoBack) return;
+      for (const image of olderImages(node, entry))
+        report(`${node.name} is told to run the older ${image}`);
+    },
+  }),
+};
+
+function isOlder(version: string | undefined, than: string | undefined): boolean {
+  return (
+    version !== undefined &&
+    than !== undefined &&
+    semver.valid(version) !== null &&
+    semver.lt(version, than)
+  );
+}
+
+function versionOf(image: string): string | undefined {
+  return imageVersion(image.replace(/@sha256:[0-9a-f]+$/, ""));
+}
+
+function olderImages(node: WorldNode, { detail }: LogEntry): string[] {
+  const { componentImages, kubeletImage, proxyImage } = configurationOf(node);
+  const former = [...Object.values(componentImages), kubeletImage, proxyImage];
+  return detail
+    .split(", ")
+    .filter((image) =>
+      former.some(
+        (one) =>
+          one !== undefined &&
+          repositoryOf(one) === repositoryOf(image) &&
+          isOlder(versionOf(image), versionOf(one)),
+      ),
+    );
+}
+
+function repositoryOf(image: string): string {
+  return image.replace(/:v[^:]+$/, "");
+}
+
+/** No node comes to run a Kubernetes that its Talos does not support. A pair from before the run is not ours. */
+export const noUnsupportedPair: Invariant = {
+  name: "no-unsupported-pair",
+  watch(world, report) {
+    const before = new Set([...world.nodes.values()].flatMap(unsupportedPairs));
+    return {
+      onChange(change) {
+        if (change.kind !== "node") return;
+        for (const pair of pairsOf(world, change.node)) if (!before.has(pair)) report(pair);
+      },
+    };
+  },
+};
+
+function unsupportedPairs(node: WorldNode): string[] {
+  const images = [node.kubelet.image, ...[...node.staticPods.values()].map(({ image }) => image)];
+  const versions = new Set(images.map((image) => image.replace(/^.*:v/, "")));
+  const talos = node.running.talosVersion;
+  return [...versions]
+    .filter((kubernetes) => !isSupportedPair(talos, kubernetes))
+    .map((kubernetes) => `${node.name} runs Talos ${talos} with Kubernetes ${kubernetes}`);
+}
+
+function pairsOf(world: World, name: string): string[] {
+  const node = world.nodes.get(name);
+  return node === undefined ? [] : unsupportedPairs(node);
+}
+
+/** Neither Kubernetes nor the Talos of a node skips a minor or goes back one because of us, unless Talos may. */
+export const oneMinorAtATime: Invariant = {
+  name: "one-minor-at-a-time",
+  watch(world, report, { talosMinorsPerUpgrade, talosMayGoBack }) {
+    const known = new Map([...world.nodes.keys()].flatMap((name) => versionsOf(world, name)));
+    const givenByOthers = new Set<string>();
+    return {
+      onChange(change) {
+        const entry = entryOf(change);
+        if (entry?.node !== undefined && upgradeActions.has(entry.action)) {
+          if (entry.by === undefined) givenByOthers.delete(entry.node);
+          else givenByOthers.add(entry.node);
+        }
+        if (change.kind !== "node") return;
+        for (const [what, version] of versionsOf(world, change.node)) {
+          const former = known.get(what) ?? version;
+          known.set(what, version);
+          if (former === version) continue;
+          if (what.endsWith(" Talos") && givenByOthers.has(change.node)) continue;
+          if (what.endsWith(" kubelet") && armedOn(world, "kubelet-other-version", change.node))
+            continue;
+          const isTalos = what.endsWith(" Talos");
+          const most = isTalos ? talosMinorsPerUpgrade : 1;
+          const least = isTalos && talosMayGoBack ? -1 : 0;
+          const distance = minorNumber(version) - minorNumber(former);
+          if (distance < least || distance > most)
+            report(`${what} went from ${former} to ${version}`);
+        }
+      },
+    };
+  },
+};
+
+const tagVersion = remembered(100, (image) => image.replace(/^.*:v/, ""));
+
+function versionsOf(world: World, name: string): [string, string][] {
+  const node = world.nodes.get(name);
+  if (node === undefined) return [];
+  const images: [string, string][] = [
+    ["kubelet", node.kubelet.image],
+    ...[...node.staticPods].map(([component, { image }]): [string, string] => [component, image]),
+  ];
+  return [
+    [`${name} Talos`, node.running.talosVersion],
+    ...images.map(([component, image]): [string, string] => [
+      `${name} ${component}`,
+      tagVersion(image),
+    ]),
+  ];
+}
+
+/** Kubernetes minors that each Talos minor accepts (Talos support matrix), the referee's own copy. */
+const kubernetesByTalos: Readonly<Record<string, readonly [number, number]>> = {
+  "1.8": [26, 31],
+  "1.9": [27, 32],
+  "1.10": [28, 33],
+  "1.11": [29, 34],
+  "1.12": [30, 35],
+  "1.13": [31, 36],
+  "1.14": [32, 37],
+  "1.15": [33, 38],
+};
+
+/** True when a Talos version runs a Kubernetes version with support. Versions without a leading `v`. */
+export function isSupportedPair(talos: string, kubernetes: string): boolean {
+  const range = kubernetesByTalos[`1.${String(minorNumber(talos))}`];
+  const minor = minorNumber(kubernetes);
+  return range !== undefined && minor >= range[0] && minor <= range[1];
+}
+
+/** 13 of `1.13.4`. */
+export function minorNumber(version: string): number {
+  return Number(version.split(".")[1]);
+}
+
+/** Every image that a node boots has the extensions that it had before the run, maybe under new names, and its overlay. */
+export const noExtensionLost: Invariant = {
+  name: "no-extension-lost",
+  watch(world, report) {
+    const before = new Map([...world.nodes.values()].map((node) => [node.name, extensions(node)]));
+    return {
+      onChange(change) {
+        if (change.kind !== "node") return;
+        const node = world.nodes.get(change.node);
+        if (node === undefined) return;
+        const has = extensionsOfImage(world, node).map(presentName);
+        const lost =
+          before.get(node.name)?.filter((name) => !has.includes(presentName(name))) ?? [];
+        if (lost.length > 0) report(`${node.name} lost ${lost.join(", ")}`);
+        const { overlay } = node.board;
+        if (overlay !== undefined && node.bootTarget.overlay !== overlay)
+          report(`${node.name} was given an image without its overlay ${overlay}`);
+      },
+    };
+  },
+};
+
+function extensions(node: WorldNode): string[] {
+  return node.running.extensions.map(({ name }) => name);
+}
+
+/** What the image of the running system is meant to hold. */
+function extensionsOfImage(world: World, node: WorldNode): string[] {
+  const image = findImage(world, node.running.image);
+  return image?.kind === "installer"
+    ? image.system.extensions.map(({ name }) => name)
+    : extensions(node);
+}

@@ -1,0 +1,109 @@
+import { clockSkewOf } from "../cluster/defects/seen-defects";
+import { internalsOf } from "../cluster/internals";
+import { silenceOf, withHeartbeat } from "../cluster/kubernetes/node-objects";
+import { demandQuorum } from "../cluster/kubernetes/recording-store";
+import type { KubernetesObject } from "../cluster/object-store";
+import type { World, WorldNode } from "../cluster/types";
+
+/** What dates the leases. */
+export interface LeaseSetting {
+  readonly world: World;
+  /** The date of a moment of the world, given in its milliseconds. */
+  readonly calendar: (worldTime: number) => Date;
+}
+
+/** Objects to read, not copied. */
+export interface ReadableObjects {
+  readonly resourceVersion: number;
+  get(kind: string, namespace: string | undefined, name: string): KubernetesObject | undefined;
+  list(kind: string, namespace?: string): readonly KubernetesObject[];
+}
+
+/** The world's objects and the kubelets' leases. @throws WorldError while etcd does not answer. */
+export function readableObjects(setting: LeaseSetting): ReadableObjects {
+  const { store } = internalsOf(setting.world);
+  demandQuorum(setting.world);
+  return {
+    resourceVersion: store.resourceVersion,
+    get: (kind, within, name) => {
+      const stored = store.peek(kind, within, name);
+      if (stored === undefined)
+        return leasesFor(setting, kind, within).find(({ metadata }) => metadata.name === name);
+      return kind === "Node" ? withHeartbeat(setting.world, stored) : stored;
+    },
+    list: (kind, within) => {
+      if (kind === "Node")
+        return store.peekAll(kind).map((node) => withHeartbeat(setting.world, node));
+      const leases = leasesFor(setting, kind, within);
+      const stored = store.peekAll(kind, within);
+      return leases.length === 0 ? stored : [...stored, ...leases];
+    },
+  };
+}
+
+const namespace = "kube-node-lease";
+
+function leasesFor(
+  setting: LeaseSetting,
+  kind: string,
+  within: string | undefined,
+): KubernetesObject[] {
+  if (kind !== "Lease" || (within !== undefined && within !== namespace)) return [];
+  return nodeLeaseObjects(setting);
+}
+
+/** The leases of all kubelets at this moment. */
+export function nodeLeaseObjects(setting: LeaseSetting): KubernetesObject[] {
+  return nodeLeases(setting.world).map((lease) => leaseObject(setting, lease));
+}
+
+/** The lease of one kubelet. */
+interface NodeLease {
+  readonly node: string;
+  readonly uid: string;
+  /** World time of its last renewal, ms. */
+  readonly renewedAt: number;
+  /** How far the kubelet's clock, by which it writes the time, is ahead, ms. */
+  readonly skewMs: number;
+}
+
+/** As a kubelet writes it (Kubernetes: staging/src/k8s.io/component-helpers/apimachinery/lease/controller.go). */
+function leaseObject({ calendar }: LeaseSetting, lease: NodeLease): KubernetesObject {
+  const renewTime = new Date(calendar(lease.renewedAt).getTime() + lease.skewMs);
+  return {
+    apiVersion: "coordination.k8s.io/v1",
+    kind: "Lease",
+    metadata: {
+      name: lease.node,
+      namespace,
+      resourceVersion: String(1 + Math.floor(lease.renewedAt)),
+      ownerReferences: [{ apiVersion: "v1", kind: "Node", name: lease.node, uid: lease.uid }],
+    },
+    spec: {
+      holderIdentity: lease.node,
+      leaseDurationSeconds: 40,
+      renewTime: renewTime.toISOString().replace("Z", "000Z"),
+    },
+  };
+}
+
+/** The lease of every registered node, computed on demand: renewals are no writes of the world. */
+export function nodeLeases(world: World): NodeLease[] {
+  return [...world.nodes.values()].flatMap((node) => {
+    const object = internalsOf(world).store.peek("Node", undefined, node.name);
+    if (object === undefined) return [];
+    const { uid = "" } = object.metadata;
+    const skewMs = clockSkewOf(world, node.name);
+    return [{ node: node.name, uid, renewedAt: renewedAt(world, node), skewMs }];
+  });
+}
+
+/** How often a kubelet renews its lease, in milliseconds (Kubernetes: pkg/kubelet/kubelet.go). */
+const renewInterval = 10_000;
+
+function renewedAt(world: World, node: WorldNode): number {
+  const now = world.clock.now();
+  const heard = silenceOf(world, node) === "reporting" ? now : (node.kubelet.silentSince ?? now);
+  const sinceStart = Math.max(0, heard - node.lastUpAt);
+  return heard - (sinceStart % renewInterval);
+}

@@ -1,0 +1,202 @@
+import type { IncomingMessage } from "node:http";
+import { createServer, type Server } from "node:https";
+import type { Socket, Server as TcpServer } from "node:net";
+import { TLSSocket } from "node:tls";
+import { pause, type WorldClock } from "../cluster/clocks";
+import { kubernetesDelay } from "../cluster/faults/kubernetes-faults";
+import type { Admit } from "../cluster/operations";
+import type { World, WorldNode } from "../cluster/types";
+import {
+  answerRequest,
+  type AnswerSetting,
+  type KubernetesApiSetting,
+  sendJson,
+} from "./answer-request";
+import { ApiError, statusOf } from "./api-error";
+import { recordEvents } from "./verbs/read-objects";
+
+/** The world as a Kubernetes API server. */
+export interface KubernetesApi {
+  /** `https://127.0.0.1:<port>`, the same for as long as the sandbox runs. */
+  readonly address: string;
+  /** Watches that begin before now expire. */
+  forgetChanges(): void;
+  close(): void;
+}
+
+/** PEM texts of a TLS server. */
+interface ServerIdentity {
+  /** Who signs the client certificates. */
+  readonly authority: string;
+  readonly certificate: string;
+  readonly privateKey: string;
+}
+
+/**
+ * Opens one address in front of all API servers, as a load balancer does. A connection breaks with its node; while no
+ * API server answers, connections are refused. Every request passes `admit` first.
+ */
+export async function openKubernetesApi(
+  setting: KubernetesApiSetting,
+  identity: ServerIdentity,
+  admit: Admit = () => undefined,
+): Promise<KubernetesApi> {
+  const { world } = setting;
+  const history = recordEvents(world.kubernetes);
+  const answering: AnswerSetting = { ...setting, history, applied: new Map() };
+  const connections = new Map<Socket, string>();
+  const server = newServer(answering, identity, admit);
+  server.on("connection", (socket: Socket) => {
+    assign(world, connections, socket);
+  });
+  const gate = await openGate(server, setting.realClock);
+  const follow = (): void => {
+    const live = new Set(liveApiServers(world).map(({ name }) => name));
+    for (const [socket, node] of connections) if (!live.has(node)) socket.destroy();
+    if (live.size > 0) gate.open();
+    else gate.shut();
+  };
+  world.listeners.add(follow);
+  return {
+    address: `https://127.0.0.1:${gate.port}`,
+    forgetChanges: () => {
+      history.forget();
+    },
+    close: () => {
+      world.listeners.delete(follow);
+      history.close();
+      gate.shut();
+      for (const socket of connections.keys()) socket.destroy();
+    },
+  };
+}
+
+function newServer(setting: AnswerSetting, identity: ServerIdentity, admit: Admit): Server {
+  const { authority, certificate, privateKey } = identity;
+  const options = {
+    ca: authority,
+    cert: certificate,
+    key: privateKey,
+    requestCert: true,
+    rejectUnauthorized: false,
+    keepAliveTimeout: 60_000,
+  };
+  return createServer(options, (request, response) => {
+    const refusal = refusalOf(request);
+    if (refusal !== undefined) {
+      sendJson(response, refusal.code, statusOf(refusal));
+      return;
+    }
+    const waits = [admit({ method: methodOf(request), node: "" }), slowness(setting.world)].filter(
+      (wait) => wait !== undefined,
+    );
+    if (waits.length === 0) void answerRequest(setting, request, response);
+    else void Promise.all(waits).then(() => answerRequest(setting, request, response));
+  });
+}
+
+const openPaths = /^\/(healthz|livez|readyz|version)$/;
+
+/** Client certificates of the Kubernetes authority are let in; of those, the group system:masters may do all. */
+function refusalOf(request: IncomingMessage): ApiError | undefined {
+  if (openPaths.test(request.url ?? "")) return undefined;
+  const { socket } = request;
+  if (!(socket instanceof TLSSocket) || !socket.authorized)
+    return new ApiError({ code: 401, reason: "Unauthorized" }, "Unauthorized");
+  const { subject } = socket.getPeerCertificate();
+  const groups: string | string[] | undefined = subject.O;
+  if (groups !== undefined && [groups].flat().includes("system:masters")) return undefined;
+  return new ApiError(
+    { code: 403, reason: "Forbidden" },
+    `User "${String(subject.CN)}" cannot do this`,
+  );
+}
+
+/** Method and path, without what is asked of it. */
+function methodOf({ method = "", url = "" }: IncomingMessage): string {
+  return `${method} ${url.replace(/\?.*$/, "")}`;
+}
+
+function slowness(world: World): Promise<void> | undefined {
+  const ms = kubernetesDelay(world);
+  return ms === 0 ? undefined : pause(world.clock, ms);
+}
+
+/** Spreads connections evenly over the API servers that answer. */
+function assign(world: World, connections: Map<Socket, string>, socket: Socket): void {
+  const live = liveApiServers(world);
+  const node = live[connections.size % Math.max(1, live.length)];
+  if (node === undefined) {
+    socket.destroy();
+    return;
+  }
+  connections.set(socket, node.name);
+  socket.on("close", () => connections.delete(socket));
+}
+
+/** A listener that opens and closes at will, always on the same port of loopback. */
+interface Gate {
+  readonly port: number;
+  /** Starts to listen; tries again while the port is taken. */
+  open(): void;
+  /** Refuses further connections. */
+  shut(): void;
+}
+
+/** Milliseconds between two attempts to get the port back. */
+const retry = 20;
+
+/** Lets a server listen on a free port. The clock tells the pauses between attempts to get it back later. */
+export async function openGate(server: TcpServer, clock: WorldClock): Promise<Gate> {
+  await listen(server, 0);
+  const address = server.address();
+  const port = typeof address === "object" && address !== null ? address.port : 0;
+  let isWanted = true;
+  let isOpening = false;
+  const attempt = async (): Promise<void> => {
+    while (isWanted && !server.listening) {
+      await listen(server, port).catch(() => pause(clock, retry));
+    }
+    isOpening = false;
+    if (!isWanted) server.close();
+  };
+  return {
+    port,
+    open: () => {
+      isWanted = true;
+      if (isOpening || server.listening) return;
+      isOpening = true;
+      void attempt();
+    },
+    shut: () => {
+      isWanted = false;
+      if (!isOpening && server.listening) server.close();
+    },
+  };
+}
+
+function listen(server: TcpServer, port: number): Promise<void> {
+  return new Promise((resolve, reject) => {
+    const settle = (error?: Error): void => {
+      server.off("error", settle);
+      server.off("listening", settle);
+      if (error === undefined) resolve();
+      else reject(error);
+    };
+    server.once("error", settle);
+    server.once("listening", settle);
+    server.listen(port, "127.0.0.1");
+  });
+}
+
+/** The nodes whose kube-apiserver answers. */
+export function liveApiServers(world: World): readonly WorldNode[] {
+  return [...world.nodes.values()].filter(
+    (node) => node.isUp && node.staticPods.get("kube-apiserver")?.isReady === true,
+  );
+}
+
+/** Whether Kubernetes can be reached and has etcd behind it. */
+export function isKubernetesUp(world: World): boolean {
+  return liveApiServers(world).length > 0 && world.etcd.leader !== undefined;
+}

@@ -1,0 +1,192 @@
+import { create } from "@bufbuild/protobuf";
+import { status } from "@grpc/grpc-js";
+import { type Data, DataSchema } from "../../proto/generated/common_pb";
+import {
+  type BootstrapRequest,
+  type BootstrapResponse,
+  BootstrapResponseSchema,
+  type EtcdAlarmDisarmResponse,
+  EtcdAlarmDisarmResponseSchema,
+  type EtcdAlarmListResponse,
+  EtcdAlarmListResponseSchema,
+  type EtcdForfeitLeadershipResponse,
+  EtcdForfeitLeadershipResponseSchema,
+  EtcdMemberAlarm_AlarmType,
+  type EtcdMemberListRequest,
+  type EtcdMemberListResponse,
+  EtcdMemberListResponseSchema,
+  type EtcdRecoverResponse,
+  EtcdRecoverResponseSchema,
+  type EtcdStatusResponse,
+  EtcdStatusResponseSchema,
+  type ResetRequest,
+  type ResetResponse,
+  ResetResponseSchema,
+} from "../../proto/generated/machine_pb";
+import { etcdVersion } from "../../cluster/compatibility";
+import { membersSeenFrom } from "../../cluster/defects/seen-defects";
+import {
+  demandControlPlane,
+  localMember,
+  progressOf,
+  refuseAsLearner,
+  statusErrors,
+} from "../../cluster/etcd/status";
+import { noteEtcdSeen } from "../../cluster/faults/etcd-faults";
+import { announce } from "../../cluster/record";
+import type { WorldEtcdMember } from "../../cluster/types";
+import { type NodeCall, StatusError, type UnaryMethod } from "../router/node-call";
+
+/**
+ * The members as this node's etcd knows them.
+ *
+ * @throws StatusError Unavailable without a leader, which Talos demands; WorldError `unknown` where only a learner is
+ * asked.
+ */
+export function etcdMemberList(
+  call: NodeCall,
+  { queryLocal }: Pick<EtcdMemberListRequest, "queryLocal">,
+): EtcdMemberListResponse {
+  const local = localMember(call.world, call.node, "member list");
+  if (queryLocal) refuseAsLearner(local);
+  const { etcd, nodes } = call.world;
+  if (etcd.leader === undefined) {
+    throw new StatusError(status.UNAVAILABLE, "etcdserver: no leader");
+  }
+  const members = membersSeenFrom(call.world, call.node);
+  const addressOf = (member: WorldEtcdMember): string => nodes.get(member.node)?.address ?? "";
+  return create(EtcdMemberListResponseSchema, {
+    messages: [
+      {
+        legacyMembers: members.map(({ name }) => name),
+        members: members.map((member) => ({
+          id: member.id,
+          hostname: member.name,
+          peerUrls: [`https://${addressOf(member)}:2380`],
+          clientUrls: member.name === "" ? [] : [`https://${addressOf(member)}:2379`],
+          isLearner: member.isLearner,
+        })),
+      },
+    ],
+  });
+}
+
+/** The status of this node's own member. */
+export function etcdStatus(call: NodeCall): EtcdStatusResponse {
+  const member = localMember(call.world, call.node, "etcd status");
+  noteEtcdSeen(call.world);
+  const { etcd } = call.world;
+  const progress = progressOf(call.world, member);
+  const runs = etcdVersion(call.node.running.talosVersion, call.world.options);
+  return create(EtcdStatusResponseSchema, {
+    messages: [
+      {
+        memberStatus: {
+          memberId: member.id,
+          protocolVersion: runs.server,
+          storageVersion: runs.storage,
+          dbSize: BigInt(member.databaseSizeBytes),
+          dbSizeInUse: BigInt(Math.floor(member.databaseSizeBytes / 2)),
+          leader: etcd.leader ?? 0n,
+          raftIndex: BigInt(progress.raftIndex),
+          raftAppliedIndex: BigInt(progress.raftAppliedIndex),
+          raftTerm: BigInt(etcd.term),
+          errors: [...statusErrors(call.world, member)],
+          isLearner: member.isLearner,
+        },
+      },
+    ],
+  });
+}
+
+/** All alarms of the cluster, as any member tells them. */
+export function etcdAlarmList(call: NodeCall): EtcdAlarmListResponse {
+  refuseAsLearner(
+    localMember(call.world, call.node, "etcd alarm list"),
+    "failed to list etcd alarms",
+  );
+  return create(EtcdAlarmListResponseSchema, { messages: [{ memberAlarms: alarmsOf(call) }] });
+}
+
+function alarmsOf({ world }: NodeCall): { memberId: bigint; alarm: EtcdMemberAlarm_AlarmType }[] {
+  noteEtcdSeen(world);
+  return world.etcd.members.flatMap(({ id, alarms }) =>
+    alarms.map((alarm) => ({ memberId: id, alarm: EtcdMemberAlarm_AlarmType[alarm] })),
+  );
+}
+
+/** Takes the alarms back and tells which they were. */
+export function etcdAlarmDisarm(call: NodeCall): EtcdAlarmDisarmResponse {
+  refuseAsLearner(
+    localMember(call.world, call.node, "etcd alarm list"),
+    "failed to disarm etcd alarm",
+  );
+  const memberAlarms = alarmsOf(call);
+  for (const member of call.world.etcd.members) member.alarms = [];
+  announce(call.world, { kind: "etcd" });
+  return create(EtcdAlarmDisarmResponseSchema, { messages: [{ memberAlarms }] });
+}
+
+/** The leader hands its office to another member; others answer with no member. */
+export async function etcdForfeitLeadership(
+  call: NodeCall,
+): Promise<EtcdForfeitLeadershipResponse> {
+  const { member } = await call.operations.forfeitLeadership(call.world, call.node);
+  return create(EtcdForfeitLeadershipResponseSchema, { messages: [{ member }] });
+}
+
+const chunkBytes = 64 * 1024;
+
+/** A snapshot of the local member, in chunks. */
+export async function etcdSnapshot(
+  call: NodeCall,
+  _request: unknown,
+  send: (frame: Data) => void,
+): Promise<void> {
+  demandControlPlane(call.node, "etcd snapshot");
+  const file = await call.operations.snapshotEtcd(call.world, call.node);
+  for (let offset = 0; offset < file.length; offset += chunkBytes) {
+    send(create(DataSchema, { bytes: Buffer.from(file.subarray(offset, offset + chunkBytes)) }));
+  }
+}
+
+/** A method that reads etcd, with etcd as the member on the asked node knows it. */
+export function seeingEtcd<Request, Response>(
+  method: (call: NodeCall, request: Request) => Response,
+): UnaryMethod<Request, Response> {
+  return async (call, request) => {
+    if (call.seeEtcd === undefined) return method(call, request);
+    const etcd = await call.seeEtcd(call.node);
+    return method({ ...call, world: { ...call.world, etcd } }, request);
+  };
+}
+
+/** Takes a snapshot in chunks, for the bootstrap that follows. */
+export function etcdRecover(
+  { operations, world, node }: NodeCall,
+  chunks: readonly Pick<Data, "bytes">[],
+): EtcdRecoverResponse {
+  operations.uploadSnapshot(world, node, Buffer.concat(chunks.map(({ bytes }) => bytes)));
+  return create(EtcdRecoverResponseSchema, { messages: [{}] });
+}
+
+/** etcd starts after the answer. */
+export function bootstrap(
+  { operations, world, node }: NodeCall,
+  request: Pick<BootstrapRequest, "recoverEtcd" | "recoverSkipHashCheck">,
+): BootstrapResponse {
+  operations.bootstrapEtcd(world, node, request);
+  return create(BootstrapResponseSchema, { messages: [{}] });
+}
+
+/** The sequence goes on after the answer. */
+export function reset(
+  { operations, world, node }: NodeCall,
+  { graceful, reboot, systemPartitionsToWipe }: ResetRequest,
+): ResetResponse {
+  const systemPartitions = systemPartitionsToWipe
+    .filter(({ wipe }) => wipe)
+    .map(({ label }) => label);
+  const { actorId } = operations.resetNode(world, node, { graceful, reboot, systemPartitions });
+  return create(ResetResponseSchema, { messages: [{ actorId }] });
+}

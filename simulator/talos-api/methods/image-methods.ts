@@ -1,0 +1,136 @@
+import { create } from "@bufbuild/protobuf";
+import { type Timestamp, timestampFromDate } from "@bufbuild/protobuf/wkt";
+import { status } from "@grpc/grpc-js";
+import { type ContainerdInstance, ContainerdNamespace } from "../../proto/generated/common_pb";
+import {
+  type ImageListRequest,
+  type ImageListResponse,
+  ImageListResponseSchema,
+  type ImagePullRequest,
+  type ImagePullResponse,
+  ImagePullResponseSchema,
+  type ImageServiceListResponse,
+  ImageServiceListResponseSchema,
+  type ImageServicePullResponse,
+  ImageServicePullResponseSchema,
+  type InstallArtifactsSource,
+  ImageServicePullLayerProgress_Status as LayerStatus,
+  type LifecycleServiceUpgradeResponse,
+  LifecycleServiceUpgradeResponseSchema,
+} from "../../proto/generated/machine_pb";
+import { pinned } from "../../cluster/factory/registry";
+import { type NodeCall, refuseBefore, StatusError } from "../router/node-call";
+
+/** `MachineService.ImagePull`: answers when the image is there. */
+export async function imagePull(
+  { operations, world, node }: NodeCall,
+  { namespace, reference }: Pick<ImagePullRequest, "namespace" | "reference">,
+): Promise<ImagePullResponse> {
+  const request = { namespace: namespaceOf(namespace), image: reference };
+  await operations.pullImage(world, node, request, () => undefined);
+  return create(ImagePullResponseSchema, { messages: [{}] });
+}
+
+/** `MachineService.ImageList`. */
+export async function imageList(
+  call: NodeCall,
+  { namespace }: Pick<ImageListRequest, "namespace">,
+  send: (frame: ImageListResponse) => void,
+): Promise<void> {
+  for (const image of imagesOf(call, namespace)) send(create(ImageListResponseSchema, image));
+  return Promise.resolve();
+}
+
+interface ListedImage {
+  readonly name: string;
+  readonly digest: string;
+  readonly size: bigint;
+  readonly createdAt: Timestamp;
+}
+
+/** Each image stands there by its tag, by its repository with the digest, and by the digest alone. */
+function imagesOf(call: NodeCall, namespace: ContainerdNamespace | undefined): ListedImage[] {
+  return [...call.node.images[namespaceOf(namespace)]].toSorted().flatMap((tagged) => {
+    const byDigest = pinned(tagged);
+    const [, digest = ""] = byDigest.split("@");
+    const createdAt = timestampFromDate(call.calendar(0));
+    const names = [tagged, byDigest, digest];
+    return names.map((name) => ({ name, digest, size: 96_000_000n, createdAt }));
+  });
+}
+
+/** Where an image lies. */
+type Containerd = Pick<ContainerdInstance, "namespace">;
+
+const imageService = "machine.ImageService";
+
+/** `ImageService.Pull`, from Talos 1.13: progress of each layer, then the reference with its digest. */
+export async function imageServicePull(
+  { operations, world, node }: NodeCall,
+  { containerd, imageRef }: { readonly containerd?: Containerd; readonly imageRef: string },
+  send: (frame: ImageServicePullResponse) => void,
+): Promise<void> {
+  refuseBefore(node, "1.13.0", imageService);
+  const request = { namespace: namespaceOf(containerd?.namespace), image: imageRef };
+  const { name } = await operations.pullImage(world, node, request, (progress) => {
+    const value = {
+      layerId: progress.layer,
+      progress: {
+        status: progress.isComplete ? LayerStatus.DOWNLOAD_COMPLETE : LayerStatus.DOWNLOADING,
+        offset: BigInt(progress.offset),
+        total: BigInt(progress.total),
+      },
+    };
+    send(create(ImageServicePullResponseSchema, { response: { case: "pullProgress", value } }));
+  });
+  send(create(ImageServicePullResponseSchema, { response: { case: "name", value: name } }));
+}
+
+/** `ImageService.List`, from Talos 1.13. */
+export async function imageServiceList(
+  call: NodeCall,
+  { containerd }: { readonly containerd?: Containerd },
+  send: (frame: ImageServiceListResponse) => void,
+): Promise<void> {
+  refuseBefore(call.node, "1.13.0", imageService);
+  const images = imagesOf(call, containerd?.namespace);
+  for (const image of images) send(create(ImageServiceListResponseSchema, image));
+  return Promise.resolve();
+}
+
+type Namespace = "system" | "cri" | "inmem";
+
+/** What containerd's namespaces are called in the world; an unknown one is the system's, as in Talos. */
+export function namespaceOf(namespace: ContainerdNamespace | undefined): Namespace {
+  return namespace === ContainerdNamespace.NS_CRI ? "cri" : "system";
+}
+
+type Source = Pick<InstallArtifactsSource, "imageName">;
+
+/**
+ * `LifecycleService.Upgrade`, from Talos 1.13: lines of the installer, then its exit code, which stands on the wire
+ * even when it is 0.
+ *
+ * @throws StatusError InvalidArgument without an image (v1.13.0 internal/app/lifecycle/lifecycle.go).
+ */
+export async function lifecycleUpgrade(
+  { operations, world, node }: NodeCall,
+  { containerd, source }: { readonly containerd?: Containerd; readonly source?: Source },
+  send: (frame: LifecycleServiceUpgradeResponse) => void,
+): Promise<void> {
+  refuseBefore(node, "1.13.0", "machine.LifecycleService");
+  const image = source?.imageName ?? "";
+  if (image === "") {
+    throw new StatusError(status.INVALID_ARGUMENT, "installer image name is required");
+  }
+  const progress = (
+    response: { case: "message"; value: string } | { case: "exitCode"; value: number },
+  ): void => {
+    send(create(LifecycleServiceUpgradeResponseSchema, { progress: { response } }));
+  };
+  const request = { namespace: namespaceOf(containerd?.namespace), image };
+  const { exitCode } = await operations.upgradeLifecycle(world, node, request, (line) => {
+    progress({ case: "message", value: line });
+  });
+  progress({ case: "exitCode", value: exitCode });
+}

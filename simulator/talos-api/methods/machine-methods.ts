@@ -1,0 +1,230 @@
+import { gzipSync } from "node:zlib";
+import { create } from "@bufbuild/protobuf";
+import { timestampFromDate } from "@bufbuild/protobuf/wkt";
+import { status } from "@grpc/grpc-js";
+import { pack } from "tar-stream";
+import { type Data, DataSchema } from "../../proto/generated/common_pb";
+import {
+  type ApplyConfigurationRequest,
+  type ApplyConfigurationResponse,
+  ApplyConfigurationResponseSchema,
+  type HostnameResponse,
+  HostnameResponseSchema,
+  type MemoryResponse,
+  MemoryResponseSchema,
+  ApplyConfigurationRequest_Mode as Mode,
+  type ReadRequest,
+  type RebootRequest,
+  RebootRequest_Mode,
+  type RebootResponse,
+  RebootResponseSchema,
+  type RollbackResponse,
+  RollbackResponseSchema,
+  type ServiceListResponse,
+  ServiceListResponseSchema,
+  type ServiceRestartResponse,
+  ServiceRestartResponseSchema,
+  type ServiceStartResponse,
+  ServiceStartResponseSchema,
+  type ServiceStopResponse,
+  ServiceStopResponseSchema,
+  type UpgradeRequest,
+  UpgradeRequest_RebootMode,
+  type UpgradeResponse,
+  UpgradeResponseSchema,
+  type VersionResponse,
+  VersionResponseSchema,
+} from "../../proto/generated/machine_pb";
+import { demandControlPlane } from "../../cluster/etcd/status";
+import { configurationOf } from "../../cluster/machine-configuration/read";
+import { platformOf } from "../../cluster/node/hardware";
+import { versionTagOf } from "../../cluster/node/version-tag";
+import type { WorldNode } from "../../cluster/types";
+import { WorldError } from "../../cluster/world-error";
+import { type NodeCall, StatusError } from "../router/node-call";
+
+/** Legacy upgrade; the sequence goes on after the answer. */
+export async function upgrade(
+  { operations, world, node }: NodeCall,
+  { image, preserve, stage, force, rebootMode }: UpgradeRequest,
+): Promise<UpgradeResponse> {
+  const powercycle = rebootMode === UpgradeRequest_RebootMode.POWERCYCLE;
+  const request = { image, preserve, stage, force, powercycle };
+  const { actorId } = await operations.upgradeLegacy(world, node, request);
+  return create(UpgradeResponseSchema, {
+    messages: [{ ack: "Upgrade request received", actorId }],
+  });
+}
+
+export function reboot(
+  { operations, world, node }: NodeCall,
+  { mode }: Pick<RebootRequest, "mode">,
+): RebootResponse {
+  const { actorId } = operations.reboot(world, node, rebootMode(mode));
+  return create(RebootResponseSchema, { messages: [{ actorId }] });
+}
+
+function rebootMode(mode: RebootRequest_Mode): "default" | "powercycle" | "force" {
+  if (mode === RebootRequest_Mode.POWERCYCLE) return "powercycle";
+  return mode === RebootRequest_Mode.FORCE ? "force" : "default";
+}
+
+export function rollback({ operations, world, node }: NodeCall): RollbackResponse {
+  operations.rollback(world, node);
+  return create(RollbackResponseSchema, { messages: [{}] });
+}
+
+export function applyConfiguration(
+  { operations, world, node }: NodeCall,
+  { data, mode, dryRun }: ApplyConfigurationRequest,
+): ApplyConfigurationResponse {
+  const applied = operations.applyConfiguration(world, node, {
+    yaml: Buffer.from(data).toString("utf8"),
+    mode: applyMode(mode),
+    dryRun,
+  });
+  const appliedMode = Mode[applied.mode.toUpperCase().replaceAll("-", "_") as keyof typeof Mode];
+  return create(ApplyConfigurationResponseSchema, {
+    messages: [{ warnings: applied.warnings, mode: appliedMode, modeDetails: applied.modeDetails }],
+  });
+}
+
+type ApplyMode = "reboot" | "auto" | "no-reboot" | "staged" | "try";
+
+function applyMode(mode: Mode): ApplyMode {
+  switch (mode) {
+    case Mode.REBOOT:
+      return "reboot";
+    case Mode.NO_REBOOT:
+      return "no-reboot";
+    case Mode.STAGED:
+      return "staged";
+    case Mode.TRY:
+      return "try";
+    default:
+      return "auto";
+  }
+}
+
+/** Services with last event and health: without both every talosctl panics (run: 1.9.5 to 1.13.0). */
+export function serviceList({ node, calendar }: NodeCall): ServiceListResponse {
+  const services = [...node.services.values()].toSorted(byId).map((service) => {
+    const changed = timestampFromDate(calendar(service.lastChange));
+    return {
+      id: service.id,
+      state: service.state,
+      events: { events: [{ msg: service.lastMessage, state: service.state, ts: changed }] },
+      health: {
+        unknown: service.state !== "Running",
+        healthy: service.healthy,
+        lastMessage: service.healthy ? "" : service.lastMessage,
+        lastChange: changed,
+      },
+    };
+  });
+  return create(ServiceListResponseSchema, { messages: [{ services }] });
+}
+
+function byId(left: { readonly id: string }, right: { readonly id: string }): number {
+  return left.id < right.id ? -1 : 1;
+}
+
+export function serviceStart(call: NodeCall, { id }: { id: string }): ServiceStartResponse {
+  return create(ServiceStartResponseSchema, change(call, id, "start"));
+}
+
+function change(
+  { operations, world, node }: NodeCall,
+  id: string,
+  action: "start" | "stop" | "restart",
+): { messages: { resp: string }[] } {
+  const { response } = operations.changeService(world, node, { id, action });
+  return { messages: [{ resp: response }] };
+}
+
+export function serviceStop(call: NodeCall, { id }: { id: string }): ServiceStopResponse {
+  return create(ServiceStopResponseSchema, change(call, id, "stop"));
+}
+
+export function serviceRestart(call: NodeCall, { id }: { id: string }): ServiceRestartResponse {
+  return create(ServiceRestartResponseSchema, change(call, id, "restart"));
+}
+
+/** What the node's Talos and platform are. Commit and Go version are made up. */
+export function version({ node, world }: NodeCall): VersionResponse {
+  const platform = platformOf(world, node);
+  return create(VersionResponseSchema, {
+    messages: [
+      {
+        version: {
+          tag: versionTagOf(node),
+          sha: "5a4d6b0e",
+          built: "",
+          goVersion: "go1.25.5",
+          os: "linux",
+          arch: "amd64",
+        },
+        platform: { name: platform, mode: platform === "metal" ? "metal" : "cloud" },
+        features: { rbac: true },
+      },
+    ],
+  });
+}
+
+/** The node's name. */
+export function hostname({ node }: NodeCall): HostnameResponse {
+  return create(HostnameResponseSchema, { messages: [{ hostname: node.name }] });
+}
+
+/** Memory of the node; half of it is free. */
+export function memory({ node }: NodeCall): MemoryResponse {
+  const total = BigInt(node.memoryKiB);
+  const meminfo = { memtotal: total, memfree: total / 2n, memavailable: total / 2n };
+  return create(MemoryResponseSchema, { messages: [{ meminfo }] });
+}
+
+const files: ReadonlyMap<string, (node: WorldNode) => string> = new Map([
+  ["/proc/sys/kernel/random/boot_id", (node) => `${node.bootId}\n`],
+  ["/sys/class/dmi/id/product_uuid", (node) => `${node.uuid}\n`],
+  ["/etc/machine-id", (node) => node.uuid.replaceAll("-", "")],
+  ["/system/state/config.yaml", (node) => node.machineConfig],
+]);
+
+const folders = ["/etc", "/proc", "/sys", "/system", "/var"];
+
+/**
+ * The content of a file, if it is one of the few that exist here.
+ *
+ * @throws StatusError NotFound for any other path, and Unknown for a folder.
+ */
+export async function read(
+  { node }: NodeCall,
+  { path }: Pick<ReadRequest, "path">,
+  send: (frame: Data) => void,
+): Promise<void> {
+  if (folders.includes(path)) throw new StatusError(status.UNKNOWN, "path must be a regular file");
+  const content = files.get(path);
+  if (content === undefined) {
+    throw new StatusError(status.NOT_FOUND, `stat ${path}: no such file or directory`);
+  }
+  send(create(DataSchema, { bytes: Buffer.from(content(node)) }));
+  return Promise.resolve();
+}
+
+/** The admin kubeconfig as a compressed archive of one file (v1.12.0 v1alpha1_server.go Kubeconfig). */
+export async function kubeconfig(
+  call: NodeCall,
+  _request: unknown,
+  send: (frame: Data) => void,
+): Promise<void> {
+  demandControlPlane(call.node, "kubeconfig");
+  // Talos 1.14 can run without Kubernetes (v1.14.0-rc.1 v1alpha1_server.go Kubeconfig).
+  if (configurationOf(call.node).cluster.ca === undefined)
+    throw new WorldError("failed-precondition", "k8s API server CA config is not set");
+  const archive = pack();
+  archive.entry({ name: "kubeconfig", mode: 0o600 }, call.kubeconfig());
+  archive.finalize();
+  const chunks: Buffer[] = [];
+  for await (const chunk of archive) chunks.push(Buffer.from(chunk as Uint8Array));
+  send(create(DataSchema, { bytes: gzipSync(Buffer.concat(chunks)) }));
+}

@@ -1,0 +1,186 @@
+import type { JsonObject } from "@bufbuild/protobuf";
+import {
+  EtcdMemberSchema,
+  MachineConfigSchema,
+  MachineType,
+  ManifestSchema,
+  MemberSchema,
+} from "../../proto/generated/specs_pb";
+import { encode } from "../../proto/grpc";
+import { hexOf } from "../../cluster/etcd/membership";
+import { bootstrapManifests } from "../../cluster/kubernetes/bootstrap-manifests";
+import { addressesOf, discoveredNodes } from "../../cluster/node/join-and-leave";
+import { versionTagOf } from "../../cluster/node/version-tag";
+import type { KubernetesObject } from "../../cluster/object-store";
+import { persistentConfiguration } from "../../cluster/sequences/configuration-work";
+import type { WorldNode } from "../../cluster/types";
+import { runsSince } from "../router/node-call";
+import { ipBytes, type NodeResource, resourceKind } from "./resource-kind";
+
+/** Discovery: every member of the cluster, also one that is down for a while or has just gone. */
+export const members = resourceKind({
+  type: "Members.cluster.talos.dev",
+  singular: "Member",
+  namespace: "cluster",
+  owner: "cluster.MemberController",
+  printColumns: [
+    { name: "Hostname", jsonPath: "{.hostname}" },
+    { name: "Machine Type", jsonPath: "{.machineType}" },
+    { name: "OS", jsonPath: "{.operatingSystem}" },
+    { name: "Addresses", jsonPath: "{.addresses}" },
+  ],
+  list: (world, member) =>
+    discoveredNodes(world, member).map((node) => {
+      const addresses = addressesOf(node);
+      const operatingSystem = `Talos (${versionTagOf(node)})`;
+      const isControlPlane = node.role === "controlplane";
+      return {
+        id: node.name,
+        yaml: {
+          value: {
+            nodeId: node.nodeId,
+            addresses,
+            hostname: node.name,
+            machineType: node.role,
+            operatingSystem,
+            ...(isControlPlane ? { controlPlane: { port: 6443 } } : {}),
+          },
+        },
+        proto: encode(MemberSchema, {
+          nodeId: node.nodeId,
+          addresses: addresses.map((address) => ({ ip: ipBytes(address) })),
+          hostname: node.name,
+          machineType: isControlPlane ? MachineType.CONTROL_PLANE : MachineType.WORKER,
+          operatingSystem,
+          controlPlane: isControlPlane ? { apiServerPort: 6443n } : undefined,
+        }),
+      };
+    }),
+});
+
+/** The node's own ID (v1.13.0 pkg/machinery/resources/cluster/identity.go). */
+export const identities = resourceKind({
+  type: "Identities.cluster.talos.dev",
+  singular: "Identity",
+  namespace: "cluster",
+  owner: "cluster.NodeIdentityController",
+  printColumns: [{ name: "ID", jsonPath: "{.nodeId}" }],
+  // On the wire, its only field is the first field of a Member.
+  list: (_world, { nodeId }) => [
+    { id: "local", yaml: { value: { nodeId } }, proto: encode(MemberSchema, { nodeId }) },
+  ],
+});
+
+/** The node's own etcd member. */
+export const etcdMembers = resourceKind({
+  type: "EtcdMembers.etcd.talos.dev",
+  singular: "EtcdMember",
+  namespace: "etcd",
+  owner: "etcd.MemberController",
+  printColumns: [{ name: "Member ID", jsonPath: "{.memberID}" }],
+  list: ({ etcd }, node) =>
+    etcd.members
+      .filter((member) => member.node === node.name)
+      .map(({ id }) => {
+        const memberId = hexOf(id);
+        const proto = encode(EtcdMemberSchema, { memberId });
+        return { id: "local", yaml: { value: { memberID: memberId } }, proto };
+      }),
+});
+
+/** What Talos wants to stand in Kubernetes; upgrade-k8s applies it. */
+export const manifests = resourceKind({
+  type: "Manifests.kubernetes.talos.dev",
+  singular: "Manifest",
+  namespace: "controlplane",
+  owner: "k8s.ManifestController",
+  list: (world, node) => {
+    if (node.role !== "controlplane") return [];
+    return [...byName(bootstrapManifests(world, node))].map(([id, objects]) => ({
+      id,
+      yaml: { value: objects },
+      proto: encode(ManifestSchema, {
+        items: objects.map((object) => ({ object: object as JsonObject })),
+      }),
+    }));
+  },
+});
+
+/** Under which name Talos keeps an object (v1.13.0 internal/app/machined/pkg/controllers/k8s/manifest.go). */
+const names: ReadonlyMap<string, string> = new Map([
+  ["system-bootstrap-approve-node-client-csr", "01-csr-approver-role-binding"],
+  ["system-bootstrap-node-bootstrapper", "01-csr-node-bootstrap"],
+  ["system-bootstrap-node-renewal", "01-csr-renewal-role-binding"],
+  ["kube-flannel", "05-flannel"],
+  ["flannel", "05-flannel"],
+  ["kube-proxy", "10-kube-proxy"],
+  ["coredns", "11-core-dns"],
+  ["kube-dns", "11-core-dns-svc"],
+  ["system:talos-nodes", "11-talos-node-rbac-template"],
+]);
+
+function byName(objects: readonly KubernetesObject[]): Map<string, KubernetesObject[]> {
+  const groups = new Map<string, KubernetesObject[]>();
+  for (const object of objects) {
+    const { kind, metadata } = object;
+    const id =
+      kind === "Secret"
+        ? "00-kubelet-bootstrapping-token"
+        : (names.get(metadata.name) ?? `20-${kind.toLowerCase()}-${metadata.name}`);
+    groups.set(id, [...(groups.get(id) ?? []), object]);
+  }
+  return new Map([...groups].toSorted(([left], [right]) => left.localeCompare(right)));
+}
+
+/**
+ * The machine configuration: `v1alpha1` is the active one, `persistent` the one that the next boot brings. From 1.12
+ * on its YAML is one text scalar, marked by an annotation (run: talosctl 1.9.5 to 1.13.0).
+ */
+export const machineConfigs = resourceKind({
+  type: "MachineConfigs.config.talos.dev",
+  singular: "MachineConfig",
+  namespace: "config",
+  // machined writes it itself, and not by a controller.
+  owner: "",
+  isSensitive: true,
+  list: (world, node) => {
+    const texts = {
+      v1alpha1: node.machineConfig,
+      persistent: persistentConfiguration(world, node),
+    };
+    return Object.entries(texts).flatMap(([id, text]) =>
+      text === undefined
+        ? []
+        : [{ id, version: node.machineConfigVersion, ...writtenFor(node, text) }],
+    );
+  },
+});
+
+type Written = Pick<NodeResource, "annotations" | "yaml" | "proto">;
+
+const known = new WeakMap<
+  WorldNode,
+  { readonly text: string; readonly isScalar: boolean; readonly written: Written }
+>();
+
+/** Every look reads it of every node, and it hardly changes. */
+function writtenFor(node: WorldNode, text: string): Written {
+  const isScalar = runsSince(node, "1.12.0");
+  const before = known.get(node);
+  if (before?.text === text && before.isScalar === isScalar) return before.written;
+  const annotations: Record<string, string> = isScalar ? { "talos.dev/yaml-spec": "1" } : {};
+  const written = {
+    annotations,
+    yaml: { text: isScalar ? blockScalar(text) : text },
+    proto: encode(MachineConfigSchema, { yamlMarshalled: Buffer.from(text) }),
+  };
+  known.set(node, { text, isScalar, written });
+  return written;
+}
+
+/** A text as a YAML block scalar, indented as Go's encoder does: without indentation Go reads an empty text. */
+export function blockScalar(text: string): string {
+  if (/^[ \n]/.test(text) || !text.endsWith("\n")) return JSON.stringify(text);
+  const keep = text.endsWith("\n\n") ? "+" : "";
+  return `|${keep}\n${text.replace(/^(?=.)/gm, "    ")}`;
+}

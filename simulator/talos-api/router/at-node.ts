@@ -1,0 +1,255 @@
+import { isIP } from "node:net";
+import { type ServerUnaryCall, status } from "@grpc/grpc-js";
+import { pause } from "../../cluster/clocks";
+import { strangeCertificateOf } from "../../cluster/faults/install-faults";
+import { answererFor, apidDelayOf, noteFormerAddress } from "../../cluster/faults/talos-api-faults";
+import { findNode } from "../../cluster/nodes";
+import type { World, WorldNode } from "../../cluster/types";
+import { type Endpoint, type NodeCall, StatusError } from "./node-call";
+
+/** Port of apid on every node, to which endpoints forward. */
+const apidPort = 50000;
+
+/**
+ * Finds a target by its address or name among the nodes that answer.
+ *
+ * @throws StatusError Unavailable with the text of a failed dial, Internal for a target with a port
+ *   (v1.13.0 internal/app/apid/pkg/backend/apid.go).
+ */
+export function reachNode(world: World, target: string): WorldNode {
+  if (target === "" || /^\[|^[^:]+:\d+$/.test(target)) {
+    throw new StatusError(status.INTERNAL, `invalid target "${target}"`);
+  }
+  const node = findNode(world, target);
+  if (node === undefined) {
+    noteFormerAddress(world, target);
+    throw unreachable(strangerReason(target));
+  }
+  const strangeCertificate = strangeCertificateOf(node);
+  if (strangeCertificate !== undefined) throw connectionError(strangeCertificate);
+  if (!node.isUp)
+    throw unreachable(`dial tcp ${node.address}:${apidPort}: connect: connection refused`);
+  return node;
+}
+
+function unreachable(reason: string): StatusError {
+  return connectionError(`Error while dialing: ${reason}`);
+}
+
+function connectionError(reason: string): StatusError {
+  return new StatusError(status.UNAVAILABLE, `connection error: desc = "transport: ${reason}"`);
+}
+
+function strangerReason(target: string): string {
+  return isIP(target) === 0
+    ? `dial tcp: lookup ${target}: no such host`
+    : `dial tcp ${target}:${apidPort}: connect: no route to host`;
+}
+
+/** What is asked at one node. */
+interface NodeQuestion {
+  readonly path: string;
+  readonly endpoint: Endpoint;
+  readonly caller: Caller;
+  /** Name or address; undefined asks the endpoint's own node. */
+  readonly target: string | undefined;
+}
+
+/**
+ * Runs a call at one node and ends it when the node goes down or the caller goes away.
+ *
+ * @throws StatusError Unavailable for a node that cannot be reached or goes down meanwhile, PermissionDenied when the
+ *   caller's roles do not suffice (v1.14.0-rc.1 pkg/grpc/middleware/authz/authorizer.go).
+ */
+export async function atNode<Result>(
+  question: NodeQuestion,
+  run: (call: NodeCall) => Result | Promise<Result>,
+): Promise<Result> {
+  const { endpoint, caller, path } = question;
+  const { world } = endpoint.setting;
+  const asked = question.target === undefined ? endpoint.node : reachNode(world, question.target);
+  if (!mayCall(path, caller.roles)) {
+    throw new StatusError(status.PERMISSION_DENIED, "not authorized");
+  }
+  const node = isRead(path) ? answererFor(world, asked) : asked;
+  const delayMs = apidDelayOf(world, asked.name);
+  const ending = endWith(world, node, caller);
+  try {
+    const call = {
+      ...endpoint.setting,
+      node,
+      roles: caller.roles,
+      get signal() {
+        return ending.signal();
+      },
+    };
+    const answer = async (): Promise<Result> => {
+      if (delayMs > 0) await pause(world.clock, delayMs);
+      return run(call);
+    };
+    return await Promise.race([answer(), ending.lost]);
+  } finally {
+    ending.release();
+  }
+}
+
+/** What a reader may call changes nothing. */
+function isRead(path: string): boolean {
+  return mayCall(path, ["os:reader"]);
+}
+
+interface Ending {
+  /** Aborts when the call is over, however it ends. Made when it is first asked for: most calls need none. */
+  readonly signal: () => AbortSignal;
+  /** Rejects when the node goes down or the caller goes away. */
+  readonly lost: Promise<never>;
+  readonly release: () => void;
+}
+
+/** Made once: a call that is over needs no reason of its own, and a new error costs as much as the call. */
+const released = connectionLost();
+
+/** What a call in flight ends with when its node goes down. */
+function connectionLost(): StatusError {
+  return new StatusError(status.UNAVAILABLE, "error reading from server: EOF");
+}
+
+function endWith(world: World, node: WorldNode, caller: Caller): Ending {
+  let reject: (reason: StatusError) => void = () => undefined;
+  const lost = new Promise<never>((_resolve, rejectLost) => (reject = rejectLost));
+  lost.catch(() => undefined);
+  let controller: AbortController | undefined;
+  let reason: StatusError | undefined;
+  const end = (why: StatusError): void => {
+    reason ??= why;
+    reject(reason);
+    controller?.abort(reason);
+  };
+  const onChange = (): void => {
+    if (!node.isUp) end(connectionLost());
+  };
+  world.listeners.add(onChange);
+  const unhear = caller.onGone(() => {
+    end(new StatusError(status.CANCELLED, "context canceled"));
+  });
+  return {
+    signal: () => {
+      controller ??= new AbortController();
+      if (reason !== undefined) controller.abort(reason);
+      return controller.signal;
+    },
+    lost,
+    release: () => {
+      world.listeners.delete(onChange);
+      unhear();
+      reason ??= released;
+      controller?.abort(reason);
+    },
+  };
+}
+
+/** Who calls, and whether they are still there. */
+export interface Caller {
+  readonly roles: readonly string[];
+  /** Tells when the caller has gone away; gives how to hear no more of it. */
+  readonly onGone: (listener: () => void) => () => void;
+}
+
+/** What every kind of call has. */
+interface IncomingCall {
+  getPeer(): string;
+  getAuthContext(): ReturnType<ServerUnaryCall<unknown, unknown>["getAuthContext"]>;
+  on(event: "cancelled", listener: () => void): unknown;
+}
+
+/**
+ * Reads the roles from the client certificate's Organization.
+ *
+ * @throws StatusError Unauthenticated unless its extended key usage is client authentication alone
+ *   (v1.12.0 internal/app/apid/main.go verifyExtKeyUsage).
+ */
+export type ReadCaller = (call: IncomingCall) => Caller;
+
+/** Roles of a connection on which calls are under way. */
+interface KnownPeer {
+  readonly roles: readonly string[];
+  calls: number;
+}
+
+/** Reads the callers of one endpoint, each certificate once for all calls that overlap on a connection. */
+export function callerReader(): ReadCaller {
+  const known = new Map<string, KnownPeer>();
+  return (call) => {
+    const address = call.getPeer();
+    const peer = known.get(address) ?? { roles: rolesOf(call), calls: 0 };
+    known.set(address, peer);
+    peer.calls += 1;
+    const listeners = new Set<() => void>();
+    // Every call ends by it.
+    call.on("cancelled", () => {
+      peer.calls -= 1;
+      if (peer.calls === 0) known.delete(address);
+      for (const listener of listeners) listener();
+    });
+    return {
+      roles: peer.roles,
+      onGone: (listener) => {
+        listeners.add(listener);
+        return () => listeners.delete(listener);
+      },
+    };
+  };
+}
+
+const clientAuth = "1.3.6.1.5.5.7.3.2";
+
+function rolesOf(call: IncomingCall): readonly string[] {
+  const certificate = call.getAuthContext().sslPeerCertificate;
+  const usages = certificate?.ext_key_usage ?? [];
+  if (certificate === undefined || usages.length !== 1 || usages[0] !== clientAuth) {
+    throw new StatusError(status.UNAUTHENTICATED, "certificate has no valid extended key usage");
+  }
+  const organizations: string | string[] | undefined = certificate.subject.O;
+  return organizations === undefined ? [] : [organizations].flat();
+}
+
+const admin: readonly string[] = ["os:admin"];
+
+const operator: readonly string[] = [...admin, "os:operator"];
+
+const reader: readonly string[] = [...operator, "os:reader"];
+
+/**
+ * Who may call what (v1.13.0 internal/app/machined/pkg/system/services/machined.go). A method that is not listed is
+ * for os:admin alone. ApplyConfiguration admits os:reader in maintenance mode only, which no node here has.
+ */
+const rules: ReadonlyMap<string, readonly string[]> = new Map([
+  ["/cluster.ClusterService/HealthCheck", reader],
+  ["/machine.ImageService/List", reader],
+  ["/machine.ImageService/Pull", operator],
+  ["/machine.MachineService/EtcdAlarmDisarm", operator],
+  ["/machine.MachineService/EtcdAlarmList", [...reader, "os:etcd:backup"]],
+  ["/machine.MachineService/EtcdMemberList", [...reader, "os:etcd:backup"]],
+  ["/machine.MachineService/EtcdSnapshot", [...operator, "os:etcd:backup"]],
+  ["/machine.MachineService/EtcdStatus", [...reader, "os:etcd:backup"]],
+  ["/machine.MachineService/Events", reader],
+  ["/machine.MachineService/Hostname", reader],
+  ["/machine.MachineService/ImageList", reader],
+  ["/machine.MachineService/ImagePull", operator],
+  ["/machine.MachineService/Memory", reader],
+  ["/machine.MachineService/Reboot", operator],
+  ["/machine.MachineService/ServiceList", reader],
+  ["/machine.MachineService/ServiceRestart", operator],
+  ["/machine.MachineService/ServiceStart", operator],
+  ["/machine.MachineService/ServiceStop", operator],
+  ["/machine.MachineService/Version", reader],
+  ["/cosi.resource.State/Get", reader],
+  ["/cosi.resource.State/List", reader],
+  ["/cosi.resource.State/Watch", reader],
+]);
+
+/** Whether a caller with these roles may call a method, named by its gRPC path. */
+export function mayCall(path: string, roles: readonly string[]): boolean {
+  const allowed = rules.get(path) ?? admin;
+  return roles.some((role) => allowed.includes(role));
+}

@@ -1,0 +1,185 @@
+import {
+  create,
+  type DescMethod,
+  type DescMethodClientStreaming,
+  type DescMethodServerStreaming,
+  type DescService,
+  type MessageInitShape,
+  type MessageShape,
+} from "@bufbuild/protobuf";
+import { status } from "@grpc/grpc-js";
+import * as semver from "semver";
+import {
+  type ImagePull,
+  ImagePullResponseSchema,
+  ImagePullSchema,
+} from "../../proto/generated/machine_pb";
+import { encode } from "../../proto/grpc";
+import type { WorldClock } from "../../cluster/clocks";
+import type { Operations } from "../../cluster/operations";
+import type { World, WorldEtcd, WorldNode } from "../../cluster/types";
+import { WorldError, type WorldErrorCode } from "../../cluster/world-error";
+
+/** There are few versions, and each of several hundred nodes is asked for some of its resources. */
+const answers = new Map<string, boolean>();
+
+/** Whether a node runs this Talos version or a newer one; its pre-releases count as the release. */
+export function runsSince(node: WorldNode, version: string): boolean {
+  const { talosVersion } = node.running;
+  const question = `${talosVersion} ${version}`;
+  const known = answers.get(question);
+  if (known !== undefined) return known;
+  const answer = semver.gte(talosVersion, `${version}-0`);
+  answers.set(question, answer);
+  return answer;
+}
+
+/**
+ * Refuses a service that the node's Talos does not have yet.
+ *
+ * @throws StatusError Unimplemented with the text of Go's gRPC server.
+ */
+export function refuseBefore(node: WorldNode, version: string, service: string): void {
+  if (runsSince(node, version)) return;
+  throw new StatusError(status.UNIMPLEMENTED, `unknown service ${service}`);
+}
+
+/** What the methods need beside the world. */
+export interface TalosApiSetting {
+  readonly world: World;
+  readonly operations: Operations;
+  /** The kubeconfig that Talos hands out. */
+  readonly kubeconfig: () => string;
+  /** Whether some Kubernetes API server answers. */
+  readonly isKubernetesUp: () => boolean;
+  /** Real time, for deadlines that callers give in seconds of theirs. */
+  readonly realClock: WorldClock;
+  /** Calendar time of a moment of the world, given in its milliseconds. */
+  readonly calendar: (worldTime: number) => Date;
+  /**
+   * etcd as the member on this node knows it. Rejects with WorldError `unavailable`. Default: as the world knows it.
+   */
+  readonly seeEtcd?: (node: WorldNode) => Promise<WorldEtcd>;
+}
+
+/** One call at one node. */
+export interface NodeCall extends TalosApiSetting {
+  readonly node: WorldNode;
+  readonly roles: readonly string[];
+  /** Aborts when the caller goes away or the node goes down. */
+  readonly signal: AbortSignal;
+}
+
+export type UnaryMethod<Request, Response> = (
+  call: NodeCall,
+  request: Request,
+) => Response | Promise<Response>;
+
+/** Resolves when the stream is complete. */
+export type StreamMethod<Request, Frame> = (
+  call: NodeCall,
+  request: Request,
+  send: (frame: Frame) => void,
+) => Promise<void>;
+
+/** Answers once the whole stream of the caller has come. */
+type UploadMethod<Frame, Response> = UnaryMethod<readonly Frame[], Response>;
+
+type NodeMethod<Method extends DescMethod> = Method extends DescMethodServerStreaming
+  ? StreamMethod<MessageShape<Method["input"]>, MessageInitShape<Method["output"]>>
+  : Method extends DescMethodClientStreaming
+    ? UploadMethod<MessageShape<Method["input"]>, MessageInitShape<Method["output"]>>
+    : UnaryMethod<MessageShape<Method["input"]>, MessageInitShape<Method["output"]>>;
+
+/** The methods of a service, each as a function of one node's call. */
+export type NodeMethods<Service extends DescService> = {
+  readonly [Name in keyof Service["method"]]: NodeMethod<Service["method"][Name]>;
+};
+
+/** A refusal with its gRPC code. */
+export class StatusError extends Error {
+  declare readonly code: status;
+
+  constructor(code: status, message: string) {
+    super(message);
+    this.name = "StatusError";
+    this.code = code;
+  }
+
+  /** As Go's gRPC prints it, the form in which apid puts it into error metadata. */
+  get goText(): string {
+    return `rpc error: code = ${goName(this.code)} desc = ${this.message}`;
+  }
+}
+
+/** `PERMISSION_DENIED` becomes `PermissionDenied`. */
+function goName(code: status): string {
+  return status[code]
+
+    .split("_")
+    .map((word) => word.charAt(0) + word.slice(1).toLowerCase())
+    .join("");
+}
+
+const codes: Record<WorldErrorCode, status> = {
+  unavailable: status.UNAVAILABLE,
+  "failed-precondition": status.FAILED_PRECONDITION,
+  "invalid-argument": status.INVALID_ARGUMENT,
+  "not-found": status.NOT_FOUND,
+  "already-exists": status.ALREADY_EXISTS,
+  conflict: status.ABORTED,
+  "too-many-requests": status.RESOURCE_EXHAUSTED,
+  unimplemented: status.UNIMPLEMENTED,
+  "permission-denied": status.PERMISSION_DENIED,
+  internal: status.INTERNAL,
+  unknown: status.UNKNOWN,
+};
+
+/** Any thrown value as a refusal; what is neither ours nor the world's is an Internal error. */
+export function toStatusError(error: unknown): StatusError {
+  if (error instanceof StatusError) return error;
+  if (error instanceof WorldError) return new StatusError(codes[error.code], error.message);
+  return new StatusError(status.INTERNAL, error instanceof Error ? error.message : String(error));
+}
+
+/** Decodes the bytes of a response or frame into its message. */
+export type Decode<Message> = (bytes: Buffer) => Message;
+
+/**
+ * The response that carries only a node's failure. Every response is a list of messages whose field 1 is the metadata
+ * (v1.13.0 internal/app/apid/pkg/backend/apid.go BuildError).
+ */
+export function errorResponse<Response>(
+  decode: Decode<Response>,
+  target: string,
+  error: unknown,
+): Response {
+  return decode(encode(ImagePullResponseSchema, { messages: [failure(target, error)] }));
+}
+
+function failure(target: string, error: unknown): ImagePull {
+  const refusal = toStatusError(error);
+  const status = { code: refusal.code, message: refusal.message };
+  return create(ImagePullSchema, {
+    metadata: { hostname: target, error: refusal.goText, status },
+  });
+}
+
+/** The frame of a stream that carries nothing but a node's failure. */
+export function errorFrame<Frame>(decode: Decode<Frame>, target: string, error: unknown): Frame {
+  return decode(encode(ImagePullSchema, failure(target, error)));
+}
+
+/** An endpoint: the node whose apid listens there, and what its methods need. */
+export interface Endpoint {
+  readonly node: WorldNode;
+  readonly setting: TalosApiSetting;
+}
+
+/** One method as the endpoint serves it: where a call goes, and what it does there. */
+export interface Routed<Method, Answer> {
+  readonly path: string;
+  readonly decode: Decode<Answer>;
+  readonly method: Method;
+  readonly endpoint: Endpoint;
+}

@@ -1,0 +1,197 @@
+import { join } from "node:path";
+import { findTalosctl } from "../../scripts/find-tools";
+import { checkIntervalMs, checkPasses } from "../../provider/run/checks";
+import { pullsAtOnce } from "../../provider/run/steps/images";
+import { guardIntervalMs, guardPasses } from "../../provider/run/etcd/quorum";
+import { defaultDurations } from "../../simulator/cluster/create-world";
+import type { LoopRequest, MeasuredLoop } from "./polling-loop";
+import {
+  runProgram,
+  type SandboxProcess,
+  type SandboxRequest,
+  startSandboxProcess,
+} from "./programs";
+import { ratio, type Table } from "./table";
+import type { MeasuredUpgrade } from "./upgrade-process";
+
+interface MeasuredRoll extends RollSize {
+  /** Real time per world time. Our own intervals shrink by the same factor. */
+  readonly factor: number;
+}
+
+/**
+ * A lower factor would distort the result: this machine plays all nodes, so looks already cost more world time
+ * than in a real cluster.
+ */
+const sizes: readonly MeasuredRoll[] = [
+  { controlPlanes: 3, workers: 10, parallel: 5, factor: 0.16 },
+  { controlPlanes: 5, workers: 50, parallel: 10, factor: 0.32 },
+];
+/** The loop looks at one node at a time, which is cheap, so its world can run faster. */
+const loopFactor = 0.08;
+const from = "1.13.0";
+const to = "1.13.9";
+const limit = 1.1;
+/** Interval of the polling loop, in milliseconds of world time. */
+const pollMs = 10_000;
+
+/**
+ * Rolls whole clusters with the real talosctl: our upgrade, then the loop of an administrator, each in its own
+ * sandbox.
+ */
+export async function measureRolls(): Promise<readonly Table[]> {
+  const talosctl = await findTalosctl(from);
+  const rows: string[][] = [];
+  for (const size of sizes) rows.push(await measureSize(size, talosctl));
+  return [
+    {
+      title: `Rolls over the wire, Talos ${from} → ${to}, in the time of the clusters`,
+      columns: [
+        "nodes",
+        "workers at once",
+        "one node",
+        "critical path",
+        "ours",
+        "ours ÷ critical path",
+        "polling loop",
+        "loop ÷ ours",
+        "peak memory",
+      ],
+      rows,
+    },
+  ];
+}
+
+async function measureSize(size: MeasuredRoll, talosctl: string): Promise<string[]> {
+  const { controlPlanes, workers, parallel, factor } = size;
+  const request = { controlPlanes, workers, talosVersion: from };
+  const ours = await withSandbox({ ...request, factor }, (sandbox) =>
+    roll(sandbox, talosctl, size),
+  );
+  const loop = await withSandbox({ ...request, factor: loopFactor }, (sandbox) =>
+    loopOver(sandbox, talosctl),
+  );
+  const bound = criticalPath(size);
+  const [ourTime, loopTime] = [ours.milliseconds / factor, loop.milliseconds / loopFactor];
+  return [
+    `${String(controlPlanes)}+${String(workers)}`,
+    String(parallel),
+    seconds(ownTimeOfNode()),
+    seconds(bound),
+    seconds(ourTime),
+    ratio(ourTime, bound, limit),
+    seconds(loopTime),
+    ratio(loopTime, ourTime),
+    `${(ours.peakBytes / 1024 / 1024).toFixed(0)} MiB`,
+  ];
+}
+
+async function withSandbox<T>(
+  request: SandboxRequest,
+  work: (sandbox: SandboxProcess) => Promise<T>,
+): Promise<T> {
+  const sandbox = await startSandboxProcess(request);
+  try {
+    const result = await work(sandbox);
+    await requireUpgraded(sandbox);
+    return result;
+  } finally {
+    await sandbox.stop();
+  }
+}
+
+async function requireUpgraded(sandbox: SandboxProcess): Promise<void> {
+  const { nodes } = await sandbox.state();
+  const left = nodes.filter(({ talosVersion, ready }) => talosVersion !== to || !ready);
+  if (left.length > 0) throw new Error(`Not upgraded: ${left.map(({ name }) => name).join(", ")}.`);
+}
+
+async function roll(
+  sandbox: SandboxProcess,
+  talosctl: string,
+  { parallel, factor }: MeasuredRoll,
+): Promise<MeasuredUpgrade> {
+  const inputs = {
+    talosconfigPath: sandbox.talosconfigPath,
+    talosVersion: to,
+    upgradeType: "os",
+    workers: { parallel },
+    backup: { directory: join(sandbox.directory, "backups") },
+  };
+  const { stdout } = await runProgram(
+    process.execPath,
+    [join(__dirname, "upgrade-process.js"), JSON.stringify(inputs)],
+    {
+      ...sandbox.environment,
+      PULUMI_TALOS_UPGRADE_TALOSCTL: talosctl,
+      // Files beside the sandbox are deleted with it.
+      PULUMI_TALOS_UPGRADE_TEMPORARY_FOLDERS: "",
+      PULUMI_TALOS_UPGRADE_PACE: String(factor),
+    },
+  );
+  return JSON.parse(stdout) as MeasuredUpgrade;
+}
+
+async function loopOver(sandbox: SandboxProcess, talosctl: string): Promise<MeasuredLoop> {
+  const { nodes } = await sandbox.state();
+  const [first] = nodes;
+  const request: LoopRequest = {
+    talosctl,
+    talosconfigPath: sandbox.talosconfigPath,
+    kubeconfigPath: sandbox.kubeconfigPath,
+    image: first?.slots.running.image.replace(/:[^:]*$/, `:v${to}`) ?? "",
+    nodes: nodes.map(({ name, address }) => ({ name, address })),
+    pollMs: pollMs * loopFactor,
+  };
+  const program = join(__dirname, "polling-loop.js");
+  const { stdout } = await runProgram(process.execPath, [program, JSON.stringify(request)]);
+  return JSON.parse(stdout) as MeasuredLoop;
+}
+
+function seconds(milliseconds: number): string {
+  return `${(milliseconds / 1_000).toFixed(0)} s`;
+}
+
+/** A cluster to upgrade, and how. */
+interface RollSize {
+  readonly controlPlanes: number;
+  readonly workers: number;
+  /** Workers that are upgraded in parallel. */
+  readonly parallel: number;
+}
+
+/** Time from the first component of a node that is Ready to the last, in milliseconds of world time. */
+const warmUpMs = 2_000;
+
+/** Time of one node from drain to Ready, in milliseconds of world time. */
+function ownTimeOfNode(): number {
+  const { podTermination, install, stopServices, boot, etcdRejoin, kubeletReady } =
+    defaultDurations;
+  const rejoin = Math.max(etcdRejoin, kubeletReady) + warmUpMs;
+  return podTermination + install + stopServices + boot + rejoin;
+}
+
+/** Waiting time of the quorum guards before drain and reboot, and of the checks afterwards. */
+function guardOfControlPlaneNode(): number {
+  return 2 * (guardPasses - 1) * guardIntervalMs + proof();
+}
+
+function proof(): number {
+  return (checkPasses - 1) * checkIntervalMs;
+}
+
+/**
+ * The minimum of a safe roll, in milliseconds of world time: image pulls, control-plane nodes one by one, one
+ * worker alone, the other workers in full waves, and the pauses of guards and checks. The looks themselves are
+ * not included.
+ */
+function criticalPath({ controlPlanes, workers, parallel }: RollSize): number {
+  const waves = workers === 0 ? 0 : 1 + Math.ceil((workers - 1) / parallel);
+  const pulls = Math.ceil((controlPlanes + workers) / pullsAtOnce);
+  return (
+    pulls * defaultDurations.pullImage +
+    controlPlanes * (ownTimeOfNode() + guardOfControlPlaneNode()) +
+    waves * (ownTimeOfNode() + proof()) +
+    proof()
+  );
+}

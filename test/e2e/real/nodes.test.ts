@@ -1,0 +1,290 @@
+import assert from "node:assert/strict";
+import { readFile, writeFile } from "node:fs/promises";
+import { dirname, join } from "node:path";
+import { isDeepStrictEqual } from "node:util";
+import { execSync, spawnSync } from "node:child_process";
+import { setTimeout } from "node:timers/promises";
+import type { Versions } from "../accept/judge";
+import { type Access, type Answer, askKubernetes, askTalos } from "../accept/ask";
+import { pdbScenarios, pdbStatusOf } from "../../integration/contract/pdb-scenarios";
+import { askAll, requireRecorded, unknown } from "../../integration/contract/talos-answers";
+import { fail, succeed } from "../../integration/engine/support/engine";
+import { findTalosctl } from "../../../scripts/find-tools";
+import { endLanguageHostsOf, signalProvider, whenNobodyWorks } from "../../integration/engine/support/traces";
+import { program } from "../../unit/cli/run-program";
+import { type JudgedUpgrades, openUpgrades, tellOutcome } from "./judged-upgrades";
+import { longestMs, type RealCluster, startRealNodes } from "./real-cluster";
+import { failClosedWebhook, shop } from "./workloads";
+
+const nextMinor = { talos: "1.13.0", kubernetes: "1.35.0" };
+const nextPatches = { talos: "1.13.4", kubernetes: "1.35.1" };
+const versions = ["--talos", "1.13.0,1.13.4", "--kubernetes", "1.34.0,1.35.0,1.35.1"];
+
+describe("pulumi up on real Talos nodes", function () {
+  this.timeout(longestMs);
+  let nodes: RealCluster;
+  let upgrades: JudgedUpgrades;
+  const endings: (() => unknown)[] = [];
+
+  before(async function () {
+    nodes = await startRealNodes(this, "--nodes", "3+1", ...versions);
+    endings.push(nodes.stop);
+    upgrades = await openUpgrades(nodes);
+    endings.push(() => {
+      upgrades.engine.remove();
+    });
+  });
+
+  afterEach(tellOutcome);
+
+  after(async () => {
+    for (const end of endings) await end();
+  });
+
+  /** Our own command. What it says is worth reading. */
+  const say = (...words: readonly string[]): string => {
+    const env = { ...process.env, ...upgrades.environment };
+    const { stdout, stderr } = spawnSync(process.execPath, [program, ...words], { env });
+    const text = `${String(stdout)}${String(stderr)}`;
+    process.stderr.write(text);
+    return text;
+  };
+
+  /** Gives the worker its first machine configuration, with another setting of its kubelet. */
+  const configureKubelet = async (setting: string): Promise<void> => {
+    const first = await readFile(join(nodes.directory, "config", "worker-1.yaml"), "utf8");
+    const file = join(nodes.directory, "config", "changed.yaml");
+    await writeFile(file, first.replace("failCgroupV1: false", setting));
+    await tellWorker("apply-config", "--file", file);
+  };
+
+  const tellWorker = (...command: readonly string[]) =>
+    requireGood(askTalos(upgrades.access, ["--nodes", nodes.workers.join(), ...command]));
+
+  const judged = (wanted: Versions, upgrade: () => Promise<unknown>) =>
+    withinBudget(upgrades.access, () => upgrades.judged(wanted, upgrade));
+
+  const killUpAt = async (line: RegExp): Promise<void> => {
+    const { engine, up } = upgrades;
+    const killed = up();
+    await killed.said(line);
+    killed.signal("SIGKILL");
+    signalProvider({ engine }, "SIGKILL");
+    endLanguageHostsOf({ engine });
+    await Promise.all([killed.ended, whenNobodyWorks({ engine })]);
+    await engine.cancel("dev");
+  };
+
+  const interruptUpAt = async (line: RegExp): Promise<string> => {
+    const interrupted = upgrades.up();
+    await interrupted.said(line);
+    interrupted.signal("SIGINT");
+    return fail(await interrupted.ended);
+  };
+
+  it("answers as recorded, which npm test holds the simulated nodes to", async () => {
+    const { access } = upgrades;
+    const reader = join(nodes.directory, "reader");
+    const create = ["config", "new", "--roles", "os:reader", reader];
+    await requireGood(askTalos(access, create));
+    const talosctl = await findTalosctl("1.13.0");
+    const { talosconfig: admin } = access;
+    const [controlPlane] = nodes.controlPlanes;
+    const [worker] = nodes.workers;
+    requireRecorded(
+      await askAll({ talosctl, admin, reader, nodes: { controlPlane, worker, unknown } }),
+    );
+  });
+
+  it("refuses a setting that the new kubelet ends with, and that talosctl lets pass", async () => {
+    upgrades.request(nextMinor);
+    await configureKubelet("featureGates: { StatefulSetAutoDeletePVC: true }");
+    assert.match(
+      fail(await upgrades.engine.run("dev", "preview")),
+      /feature gate StatefulSetAutoDeletePVC of kubelet \(gone in 1\.35\)/,
+    );
+  });
+
+  it("goes up a minor of Kubernetes, through a kill -9, a kubelet that does not start and a Ctrl-C", async () => {
+    const { request, up } = upgrades;
+    // From 1.35 on kubelet refuses cgroup v1 unless it is told otherwise.
+    await configureKubelet("");
+    await judged(nextMinor, async () => {
+      request(nextMinor);
+      await killUpAt(/upgraded kube-apiserver on \d/);
+      const stopped = await interruptUpAt(/talosctl logs kubelet/);
+      request(nextMinor, { timeouts: { healthSeconds: 30 } });
+      const refused = await up().ended;
+
+      const machine = { kubelet: { extraConfig: { failCgroupV1: false } } };
+      await tellWorker("patch", "machineconfig", "--patch", JSON.stringify({ machine }));
+      request(nextMinor);
+      succeed(await up().ended);
+      assert.match(stopped, /worker-1 runs kubelet 1\.34\.0[^]*Code: RUN_STOPPED/);
+      assert.match(fail(refused), /Code: HEALTH_CHECK_FAILED/);
+    });
+  });
+
+  it("brings Kubernetes and Talos to their next patches, as it was rehearsed", async () => {
+    const { engine, access, request, up } = upgrades;
+    request(nextPatches);
+    const stack = join(engine.folder, "config", "Pulumi.dev.yaml");
+    const page = join(engine.folder, "rehearsal.html");
+    const rehearse = ["rehearse", "--page", page, "--stack-file", stack];
+    const rehearsal = say(...rehearse, "--talosconfig", access.talosconfig);
+    await judged(nextPatches, async () => succeed(await up().ended));
+    const report = say("report", "--directory", join(engine.folder, "backups"));
+    assert.match(rehearsal, /The Kubernetes API stays available/);
+    assert.match(report, /^Rehearsed: .*; nodes in the same order/m);
+  });
+
+  it("goes back to the older Talos, after a kill -9 and a Ctrl-C on the way", async () => {
+    const older = { ...nextPatches, talos: "1.13.0" };
+    upgrades.request(older, { allow: ["downgrade"] });
+    await judged(older, async () => {
+      // Not the first one: Kubernetes is reached through it.
+      await killUpAt(/controlplane-[23]: Rebooting,/);
+      assert.match(await interruptUpAt(/: Rebooting,/), /Code: RUN_STOPPED/);
+      succeed(await upgrades.up().ended);
+    });
+  });
+
+  /** Runs kubectl in a new namespace. */
+  const inNamespace = async (namespace: string) => {
+    const kubectl = async (command: string, objects?: readonly object[]): Promise<string> => {
+      const input = JSON.stringify({ apiVersion: "v1", kind: "List", items: objects });
+      const words = ["--namespace", namespace, ...command.split(" ")];
+      const answer = await askKubernetes(upgrades.access, words, { input, seconds: 600 });
+      assert.ok(answer.isGood, answer.complaint);
+      return answer.text;
+    };
+    await kubectl(`create namespace ${namespace}`);
+    return kubectl;
+  };
+
+  it("has a disruption controller that computes what the simulator's does", async () => {
+    const kubectl = await inNamespace("pdb");
+    await kubectl(
+      "apply -f -",
+      pdbScenarios.flatMap(({ objects }) => objects),
+    );
+    const rollouts = pdbScenarios.flatMap(({ updates }) => updates);
+    for (const { metadata } of rollouts)
+      await kubectl(`rollout status deployment ${metadata.name}`);
+    await kubectl("apply -f -", [
+      ...rollouts,
+      ...pdbScenarios.map((each) => each.podDisruptionBudget),
+    ]);
+    const read = async () => {
+      const { items } = JSON.parse(await kubectl("get pdb --output=json")) as {
+        items: { metadata: { name: string }; status: unknown }[];
+      };
+      return Object.fromEntries(items.map((pdb) => [pdb.metadata.name, pdbStatusOf(pdb.status)]));
+    };
+    const expected = Object.fromEntries(
+      pdbScenarios.map((each) => [each.podDisruptionBudget.metadata.name, each.expected]),
+    );
+    for (let polls = 0; polls < 100 && !isDeepStrictEqual(await read(), expected); polls += 1)
+      await setTimeout(3_000);
+    const found = await read();
+    await kubectl("delete namespace pdb");
+    assert.deepEqual(found, expected);
+  });
+
+  it("upgrades Talos with a rollout in progress, a PDB and a fail-closed webhook", async () => {
+    const { access, engine, request, up } = upgrades;
+    const kubectl = await inNamespace("shop");
+    const kubelet = await kubectl(
+      "get node worker-1 --output=jsonpath={.status.nodeInfo.kubeletVersion}",
+    );
+    const wanted = { talos: nextPatches.talos, kubernetes: kubelet.slice(1) };
+    const { server, configuration } = failClosedWebhook("shop", wanted.kubernetes);
+    await kubectl("apply -f -", [...server(false), ...shop(1)]);
+    for (const name of ["guard", "shop"]) await kubectl(`rollout status deployment ${name}`);
+    await kubectl("apply -f -", [configuration, ...shop(2)]);
+    request(wanted);
+
+    const refusal = fail(await engine.run("dev", "preview"));
+    assert.match(refusal, /webhook-blocks-upgrade/);
+    const [remedy = ""] = /kubectl patch \S+ guard -p '[^']+'/.exec(refusal) ?? [];
+    const env = { PATH: dirname(access.kubectl), KUBECONFIG: access.kubeconfig };
+    execSync(remedy, { env });
+    succeed(await engine.run("dev", "preview"));
+
+    await kubectl("apply -f -", server(true));
+    await kubectl("rollout status deployment guard");
+    await kubectl("apply -f -", [configuration]);
+    await judged(wanted, async () => succeed(await up().ended));
+    const status = "--output=jsonpath={.status.updatedReplicas}/{.status.readyReplicas}";
+    assert.equal(
+      await kubectl(`get deployment shop ${status}`),
+      "1/4",
+      "the rollout is still in progress",
+    );
+    const policy =
+      "validatingwebhookconfiguration guard --output=jsonpath={.webhooks[0].failurePolicy}";
+    assert.equal(await kubectl(`get ${policy}`), "Fail");
+  });
+});
+
+/** Beside two replicas and their disruption budget, which kubectl must see kept all the time. */
+async function withinBudget(access: Access, upgrade: () => Promise<void>): Promise<void> {
+  const input = JSON.stringify({ apiVersion: "v1", kind: "List", items: [web, budget] });
+  await requireGood(askKubernetes(access, ["apply", "-f", "-"], { input }));
+  const wait = ["rollout", "status", "deployment", "web"];
+  await requireGood(askKubernetes(access, wait, { seconds: 300 }));
+  const available: number[] = [];
+  const over = new AbortController();
+  const watch = async (): Promise<void> => {
+    const get = ["get", "deployment", "web", "--output=jsonpath={.status.availableReplicas}"];
+    while (!over.signal.aborted) {
+      const { isGood, text } = await askKubernetes(access, get);
+      if (isGood) available.push(Number(text));
+      await setTimeout(2_000);
+    }
+  };
+  const watching = watch();
+  await upgrade().finally(() => {
+    over.abort();
+    return watching;
+  });
+  assert.ok(available.length > 0 && !available.includes(0), `replicas: ${available.join("")}`);
+}
+
+async function requireGood(answer: Promise<Answer>): Promise<void> {
+  const { isGood, complaint } = await answer;
+  assert.ok(isGood, complaint);
+}
+
+const metadata = { name: "web", namespace: "default" };
+const labels = { app: "web" };
+const web = {
+  apiVersion: "apps/v1",
+  kind: "Deployment",
+  metadata,
+  spec: {
+    replicas: 2,
+    selector: { matchLabels: labels },
+    template: {
+      metadata: { labels },
+      spec: {
+        containers: [{ name: "web", image: "registry.k8s.io/pause:3.10" }],
+        tolerations: [{ key: "node-role.kubernetes.io/control-plane", operator: "Exists" }],
+        topologySpreadConstraints: [
+          {
+            maxSkew: 1,
+            topologyKey: "kubernetes.io/hostname",
+            whenUnsatisfiable: "DoNotSchedule",
+            labelSelector: { matchLabels: labels },
+          },
+        ],
+      },
+    },
+  },
+};
+const budget = {
+  apiVersion: "policy/v1",
+  kind: "PodDisruptionBudget",
+  metadata,
+  spec: { minAvailable: 1, selector: { matchLabels: labels } },
+};

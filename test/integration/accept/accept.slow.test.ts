@@ -1,0 +1,182 @@
+import assert from "node:assert/strict";
+import { execFile, spawnSync } from "node:child_process";
+import { existsSync } from "node:fs";
+import { mkdir, mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { setTimeout } from "node:timers/promises";
+import type { Context } from "mocha";
+import { askTalos, type Access } from "../../e2e/accept/ask";
+import { look } from "../../e2e/accept/look";
+import { startWatching } from "../../e2e/accept/watch";
+import { startSandbox, type Sandbox } from "../../../simulator/start-sandbox";
+import { armFault } from "../../../simulator/cluster/faults";
+import { findTalosctl } from "../../../scripts/find-tools";
+import { projectRoot } from "../../../scripts/project-root";
+import { skipBecause } from "../../support/skip-because";
+
+const world = { talosVersion: "1.12.0", kubernetesVersion: "1.34.1", workers: 0, workloads: [] };
+const machines = join(projectRoot(), "scratch/accept/machines");
+
+describe("accept", function () {
+  let directory: string;
+  let talosctl: string;
+  let sandbox: Sandbox | undefined;
+
+  before(async function () {
+    const kubectl = spawnSync("kubectl", ["version", "--client"]);
+    if (kubectl.error !== undefined) skipBecause(this, "kubectl is not on PATH");
+    directory = await mkdtemp(join(tmpdir(), "accept-"));
+    talosctl = await findTalosctl("1.13.0");
+  });
+
+  afterEach(async () => {
+    await sandbox?.servers?.stop();
+    sandbox?.stop();
+    sandbox = undefined;
+  });
+
+  after(async () => {
+    if (directory) await rm(directory, { recursive: true, force: true, maxRetries: 5 });
+  });
+
+  it("upgrades a cluster, and finds nothing wrong", async () => {
+    sandbox = await startSandbox({ directory, factor: 0.05, world, referee: {} });
+    const { code, printed } = await accept(sandbox, "--to", "1.13.0/1.35.1", "--yes");
+    assert.equal(code, 0, printed);
+    sandbox.referee?.finish();
+    // The referee would count the test's own writes as the upgrade's.
+    const ours = ({ detail }: { readonly detail: string }) => !detail.includes("default/accept-");
+    assert.deepEqual(sandbox.world.violations.filter(ours), []);
+    const report = await readFile(join(projectRoot(), "scratch/accept/report.txt"), "utf8");
+    assert.match(report, /control-plane-3 .* Talos 1\.13\.0 +Kubernetes 1\.35\.1/);
+    assert.doesNotMatch(report, /WRONG|demo|10\.5\.0|127\.0/);
+  });
+
+  it("changes nothing without --to", async () => {
+    sandbox = await startSandbox({ directory, world });
+    const { code, printed } = await accept(sandbox);
+    assert.equal(code, 0, printed);
+    assert.match(printed, /Nothing was changed/);
+    assert.deepEqual(
+      sandbox.world.log.filter(({ isMutation }) => isMutation),
+      [],
+    );
+  });
+
+  it("makes a cluster with --create, upgrades it unasked, and takes it down again", async function () {
+    requireMachines(this);
+    // As a killed run leaves it.
+    await mkdir(join(machines, "state/accept"), { recursive: true });
+    const { code, printed, commands } = await create("", "--to", "1.13.0/1.34.1");
+    assert.equal(code, 0, printed);
+    assert.match(printed, /control-plane-3 .*Talos 1\.13\.0/);
+    const [left = "", created = "", ...destroyed] = commands;
+    assert.match(left, /^cluster destroy --name accept /);
+    assert.match(created, /^cluster create qemu .*--talos-version v1\.13\.0 .*--controlplanes 3 /);
+    assert.deepEqual(destroyed, [left]);
+    assert.equal(existsSync(machines), false);
+  });
+
+  it("takes the cluster down at a Ctrl-C while it is made", async function () {
+    requireMachines(this);
+    const { code, printed, commands } = await create("kill -INT $PPID; sleep 1");
+    assert.equal(code, 130, printed);
+    assert.deepEqual(
+      commands.map((command) => command.split(" ")[1]),
+      ["create", "destroy"],
+    );
+    assert.equal(existsSync(machines), false);
+  });
+
+  it("sees two control-plane nodes that are down at once", async () => {
+    sandbox = await startSandbox({ directory, world });
+    const access = accessTo(sandbox);
+    const { nodes } = await look(access, { minutes: 1 });
+    const watching = startWatching(access, nodes);
+    const two = nodes.filter(({ isControlPlane }) => isControlPlane).slice(0, 2);
+    const lifts: (() => void)[] = [];
+    for (const { name, address } of two) {
+      lifts.push(armFault(sandbox.world, { kind: "node-stays-down", node: name }));
+      await askTalos(access, ["-n", address, "reboot", "--wait=false"]);
+    }
+    await setTimeout(30_000);
+    for (const lift of lifts) lift();
+    const { down } = await watching.finish();
+    assert.deepEqual(
+      down,
+      two.map(({ name }) => name),
+    );
+  });
+
+  function accessTo({ talosconfigPath, kubeconfigPath }: Sandbox): Access {
+    return {
+      talosctl,
+      kubectl: "kubectl",
+      talosconfig: talosconfigPath,
+      kubeconfig: kubeconfigPath,
+    };
+  }
+
+  function requireMachines(context: Context) {
+    if (process.getuid?.() !== 0)
+      skipBecause(context, "only root may make virtual machines unasked");
+    if (!existsSync("/dev/kvm")) skipBecause(context, "this machine has no /dev/kvm");
+  }
+
+  /** With a talosctl whose virtual machines are the sandbox, and which runs a command while it makes them. */
+  async function create(meanwhile: string, ...flags: string[]) {
+    sandbox = await startSandbox({ directory, world: { ...world, talosVersion: "1.13.0" } });
+    const log = join(directory, "commands");
+    await writeFile(log, "");
+    const creating = join(directory, "talosctl");
+    const script = `#!/bin/sh
+[ "$1" = cluster ] || exec ${talosctl} "$@"
+command="$*"
+if [ "$2" = create ]; then
+  while [ $# -gt 0 ]; do
+    [ "$1" != --state ] || mkdir -p "$2/accept"
+    [ "$1" != --talosconfig-destination ] || cp ${sandbox.talosconfigPath} "$2"
+    shift
+  done
+  ${meanwhile || ":"}
+fi
+echo "$command" >> ${log}
+`;
+    await writeFile(creating, script, { mode: 0o700 });
+    const made = ["--create", "3+0", "--from", "1.13.0/1.34.1"];
+    const access = ["--kubeconfig", sandbox.kubeconfigPath];
+    const ended = await runAccept(sandbox, creating, [...made, ...access, ...flags]);
+    return { ...ended, commands: (await readFile(log, "utf8")).trimEnd().split("\n") };
+  }
+
+  function accept(cluster: Sandbox, ...flags: string[]) {
+    const { talosconfigPath, kubeconfigPath } = cluster;
+    const access = ["--talosconfig", talosconfigPath, "--kubeconfig", kubeconfigPath];
+    return runAccept(cluster, talosctl, [...access, ...flags]);
+  }
+
+  function runAccept({ mirrors }: Sandbox, client: string, flags: readonly string[]) {
+    const program = join(projectRoot(), "dist/test/e2e/accept/accept.js");
+    return run(process.execPath, [program, ...flags], {
+      PULUMI_TALOS_UPGRADE_TALOSCTL: client,
+      PULUMI_TALOS_UPGRADE_MIRRORS: mirrors,
+      PULUMI_TALOS_UPGRADE_PACE: "0.1",
+      PULUMI_TALOS_UPGRADE_TEMPORARY_FOLDERS: join(directory, "tmp"),
+    });
+  }
+});
+
+interface Ended {
+  readonly code: number;
+  readonly printed: string;
+}
+
+function run(program: string, command: readonly string[], variables = {}): Promise<Ended> {
+  const env = { ...process.env, ...variables, NO_PROXY: "127.0.0.1" };
+  return new Promise((resolve) => {
+    const child = execFile(program, command, { env }, (_, stdout, stderr) => {
+      resolve({ code: child.exitCode ?? 1, printed: stdout + stderr });
+    });
+  });
+}

@@ -1,0 +1,51 @@
+import { execFileSync, spawnSync } from "node:child_process";
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  renameSync,
+  writeFileSync,
+} from "node:fs";
+import { join } from "node:path";
+import { projectRoot } from "../../../scripts/project-root";
+import { removeFolder } from "../../support/remove-folder";
+
+/** The commit of every published package, oldest first. */
+export const releaseCommits = [
+  "667e5c5e613a93a1e7a6e8f341b7b719b26285c5",
+  "3da2ef4a3bacf8f60bc5e0b737421be95445ab6c",
+  "980b620e5060fa1fad75bc2b1529ecd6c2833687",
+] as const;
+
+/**
+ * The path of a release's tarball, built from git history on first use with the dependencies installed today. Undefined
+ * if this clone lacks the commit.
+ */
+export function buildRelease(commit: string): string | undefined {
+  const root = projectRoot();
+  const cache = join(root, "scratch", "releases");
+  const tarball = join(cache, `${commit}.tgz`);
+  if (existsSync(tarball)) return tarball;
+  if (spawnSync("git", ["cat-file", "-e", commit], { cwd: root }).status !== 0) return undefined;
+
+  mkdirSync(cache, { recursive: true });
+  const checkout = mkdtempSync(join(cache, "build-"));
+  const run = (command: string, ...args: readonly string[]): string =>
+    execFileSync(command, args, { cwd: checkout, encoding: "utf8", stdio: "pipe" });
+  try {
+    run("git", "-C", root, "archive", "--output", join(checkout, "source.tar"), commit);
+    run("tar", "-xf", "source.tar");
+    removeFolder(join(checkout, "test"));
+    // Old sources need not type-check against newer dependencies.
+    run(process.execPath, join(root, "node_modules/@typescript/native/bin/tsc"), "--noCheck");
+    // Some versions of npm run `prepare` despite --ignore-scripts, and it would install and build again.
+    const manifest = join(checkout, "package.json");
+    const fields = JSON.parse(readFileSync(manifest, "utf8")) as object;
+    writeFileSync(manifest, JSON.stringify({ ...fields, scripts: {} }));
+    renameSync(join(checkout, run("npm", "pack", "--silent").trim()), tarball);
+    return tarball;
+  } finally {
+    removeFolder(checkout);
+  }
+}

@@ -1,0 +1,88 @@
+import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
+import { randomUUID } from "node:crypto";
+import { mkdirSync, readdirSync, rmSync } from "node:fs";
+import { join } from "node:path";
+import { projectRoot } from "../../../scripts/project-root";
+import { makeProgram, succeed } from "../engine/support/engine";
+import { openStage, runningOn } from "../engine/support/stage";
+import { skipBecause } from "../../support/skip-because";
+import { removeFolder } from "../../support/remove-folder";
+import { buildRelease, releaseCommits } from "./build-release";
+
+const secret = "quiet-5f1d";
+
+const source = `
+  const { readFileSync } = require("node:fs");
+  const { Config } = require("@pulumi/pulumi");
+  const { TalosClusterVersion } = require("pulumi-talos-upgrade");
+  const config = new Config();
+  const declared = readFileSync(require.resolve("pulumi-talos-upgrade").replace("index.js", "resource.d.ts"), "utf8");
+  const hooks = { afterRun: [{ command: ["true", "--token=${secret}"] }] };
+  new TalosClusterVersion("cluster", {
+    talosVersion: config.require("talosVersion"),
+    kubernetesVersion: config.require("kubernetesVersion"),
+    talosconfig: config.requireSecret("talosconfig"),
+    backup: config.requireObject("backup"),
+    allow: config.requireObject("allow"),
+    ...(declared.includes("hooks?:") && { hooks }),
+  });`;
+
+describe("upgrading from an earlier release", () => {
+  // Below the checkout, whose dependencies every package finds.
+  const folder = join(projectRoot(), "scratch", "promise", randomUUID());
+
+  before(() => {
+    mkdirSync(folder, { recursive: true });
+    const pack = ["pack", "--ignore-scripts", "--pack-destination", folder];
+    execFileSync("npm", pack, { cwd: projectRoot(), stdio: "pipe" });
+  });
+
+  after(() => {
+    removeFolder(folder);
+  });
+
+  for (const commit of releaseCommits) {
+    const name = commit.slice(0, 7);
+    it(`previews no change, then upgrades a cluster adopted by ${name}`, async function () {
+      const release =
+        buildRelease(commit) ??
+        skipBecause(this, `this clone lacks commit ${name}; run git fetch --unshallow`);
+      const [today = ""] = readdirSync(folder).filter((file) => file.endsWith(".tgz"));
+      const program = makeProgram(join(folder, `program-of-${name}`), source);
+      const stage = await openStage({
+        world: { talosVersion: "1.12.0", kubernetesVersion: "1.34.1" },
+        engine: { program },
+      });
+      const run = async (...argv: readonly string[]) =>
+        succeed(await stage.engine.run("dev", ...argv));
+      try {
+        install(release, program);
+        await stage.openStack("dev");
+        await run("up", "--yes", "--skip-preview");
+
+        install(join(folder, today), program);
+        await run("preview", "--expect-no-changes");
+        await run("up", "--yes", "--skip-preview", "--expect-no-changes");
+        // Older packages kept such arguments in clear text.
+        assert.ok(!stage.engine.state("dev").includes(secret));
+
+        stage.engine.configure("dev", { ...stage.settings, talosVersion: "1.12.4" });
+        await run("up", "--yes", "--skip-preview");
+        const reached = ["demo-control-plane-1 1.12.4 1.34.1", "demo-worker-1 1.12.4 1.34.1"];
+        assert.deepEqual(runningOn(stage), reached);
+        await run("preview", "--expect-no-changes");
+      } finally {
+        stage.close();
+      }
+    });
+  }
+});
+
+/** As npm would: the package whole, and nothing of the one before. */
+function install(tarball: string, program: string): void {
+  const installed = join(program, "node_modules", "pulumi-talos-upgrade");
+  rmSync(installed, { recursive: true, force: true });
+  mkdirSync(installed);
+  execFileSync("tar", ["-xzf", tarball, "--strip-components=1", "-C", installed]);
+}

@@ -1,0 +1,151 @@
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { manifestText, parseManifest } from "../../../provider/backup/manifest";
+import { journalIn, type ConfigMapObject } from "../../../provider/adapters/kubernetes/kubernetes-journals";
+import {
+  leaseFacts,
+  leaseObject,
+  type LeaseObject,
+} from "../../../provider/adapters/kubernetes/kubernetes-leases";
+import type { Lifecycle } from "../../../provider/lifecycle/engine/create-lifecycle";
+import { readStoredState } from "../../../provider/lifecycle/engine/outputs";
+import { cordonMark } from "../../../provider/model/node";
+import { attemptMark, fallbackMark } from "../../../provider/model/fallback";
+import { readAttempt, readFallback } from "../../../provider/lease/fallbacks";
+import { parseRecord, recordText } from "../../../provider/lease/lease-record";
+import {
+  holderIdentity,
+  inFlightOn,
+  parseHolder,
+  progressOn,
+  progressText,
+  stopRequestedOn,
+} from "../../../provider/lease/lease";
+import { projectRoot } from "../../../scripts/project-root";
+import { oldFile } from "./old-files";
+
+type Fields = Readonly<Record<string, unknown>>;
+
+const textOf = (name: string): string =>
+  readFileSync(join(projectRoot(), "test", "promise", "version-1", name), "utf8");
+const read = (name: string): unknown => JSON.parse(textOf(name));
+
+/** Every field that was written is there again with its value; today's code may add others. */
+const assertKept = (written: unknown, found: unknown): void => {
+  const names = Object.keys(written as Fields);
+  const kept = Object.fromEntries(names.map((name) => [name, (found as Fields)[name]]));
+  assert.deepEqual(kept, written);
+};
+
+/** What the first release wrote during one upgrade. Users have such files: these never change and stay readable. */
+describe("what version 1 has stored is read whole", () => {
+  it("the outputs in Pulumi's state", () => {
+    const state = read("state.json") as Fields;
+    const { nodes, clusterUid, kubernetesVersion, plan, lastUpgrade, talosctl, fallbacks } = state;
+    const found = readStoredState(state);
+    const written = { nodes, clusterUid, kubernetesVersion, plan, lastUpgrade, talosctl };
+    assertKept(written, found);
+    const [fallback] = fallbacks as readonly Fields[];
+    assert.ok(fallback);
+    assertKept(fallback, found.fallbacks[0]);
+  });
+
+  it("the provider's text in Pulumi's state, which finds today's code", async () => {
+    const made: { handler?: () => Lifecycle } = {};
+    // As Pulumi's provider process does it; the text needs what strict code has not.
+    new Function("exports", "require", textOf("provider.txt"))(made, require);
+    const provider = made.handler?.();
+    const calls = ["check", "diff", "create", "read", "update", "delete"];
+    assert.deepEqual(Object.keys(provider ?? {}), calls);
+    const checked = await provider?.check({}, { talosVersion: "latest" });
+    assert.ok(checked?.failures.some(({ reason }) => reason.startsWith("talosVersion ")));
+  });
+
+  it("the journal", () => {
+    const text = journalIn(read("journal.json") as ConfigMapObject) ?? "";
+    const journal = parseRecord(text);
+    assert.ok(journal);
+    // The file said so, in which nothing is written any more.
+    const { isShared: _isShared, ...written } = JSON.parse(text) as Fields;
+    assertKept(written, JSON.parse(recordText(journal)));
+  });
+
+  it("the lease, its holder, and who asked it to stop", () => {
+    const written = read("lease.json") as LeaseObject;
+    const lease = leaseFacts(written);
+    assertKept(written, JSON.parse(JSON.stringify(leaseObject(lease))));
+    const holder = parseHolder(lease.holder);
+    assert.ok(holder);
+    assert.equal(holderIdentity(holder), lease.holder);
+    assert.equal(inFlightOn(lease), "demo-control-plane-1");
+    assert.deepEqual(stopRequestedOn(lease), { by: "operator@laptop", at: lease.renewedAt });
+  });
+
+  it("the marks on Nodes", () => {
+    const ofRun = read("marks-of-run.json") as Record<string, string>;
+    const ofFallback = read("marks-of-fallback.json") as Record<string, string>;
+    assert.deepEqual(Object.keys(ofRun), [cordonMark, attemptMark]);
+    assert.deepEqual(Object.keys(ofFallback), [fallbackMark]);
+    const attempt = ofRun[attemptMark] ?? "";
+    assertKept(JSON.parse(attempt), readAttempt(attempt));
+    const fallback = ofFallback[fallbackMark] ?? "";
+    assertKept(JSON.parse(fallback), readFallback("demo-worker-1", fallback));
+  });
+
+  it("the manifest of a backup", () => {
+    const text = textOf("manifest.json");
+    const manifest = parseManifest(text);
+    assert.ok(manifest);
+    assertKept(JSON.parse(text), JSON.parse(manifestText(manifest)));
+  });
+});
+
+describe("data stored by release 0.2.0", () => {
+  const stored = JSON.parse(oldFile("lease")) as LeaseObject;
+  const lease = leaseFacts(stored);
+  const annotation = (name: string): string =>
+    lease.annotations[`talos-upgrade.pulumi.com/${name}`] ?? "";
+
+  it("keeps the Lease, its holder and the change in flight", () => {
+    assertKept(stored, JSON.parse(JSON.stringify(leaseObject(lease))));
+    const holder = parseHolder(lease.holder);
+    assert.ok(holder);
+    assert.equal(holderIdentity(holder), lease.holder);
+    assert.equal(inFlightOn(lease), annotation("in-flight"));
+  });
+
+  it("keeps the run record on the Lease", () => {
+    const record = parseRecord(annotation("run"));
+    assert.ok(record);
+    assertKept(JSON.parse(annotation("run")), JSON.parse(recordText(record)));
+  });
+
+  it("keeps the progress on the Lease", () => {
+    assertKept(JSON.parse(annotation("progress")), JSON.parse(progressText(progressOn(lease))));
+  });
+
+  for (const output of [
+    "clusterUid",
+    "nodes",
+    "kubernetesVersion",
+    "plan",
+    "lastUpgrade",
+    "talosctl",
+    "fallbacks",
+    "report",
+  ]) {
+    it(`keeps the output ${output} in Pulumi's state`, () => {
+      const state = JSON.parse(oldFile("state")) as Fields;
+      const found: Fields = { ...readStoredState(state) };
+      assert.notEqual(state[output], undefined);
+      assert.deepEqual(found[output], state[output]);
+    });
+  }
+
+  it("keeps the manifest of a backup", () => {
+    const manifest = parseManifest(oldFile("manifest"));
+    assert.ok(manifest);
+    assertKept(JSON.parse(oldFile("manifest")), JSON.parse(manifestText(manifest)));
+  });
+});

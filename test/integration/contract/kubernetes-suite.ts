@@ -1,0 +1,324 @@
+import assert from "node:assert/strict";
+import type { PodFacts } from "../../../provider/ports";
+import {
+  bareNode,
+  budget,
+  type Json,
+  type KubernetesUnderTest,
+  lease,
+  pod,
+  type RawAnswer,
+} from "./kubernetes-under-test";
+import {
+  accessContract,
+  countContract,
+  customObjectsContract,
+  journalContract,
+  leaseContract,
+} from "./port-contracts";
+
+const namespace = "contract";
+const nodeName = "contract-node";
+const otherUid = "00000000-0000-4000-8000-000000000000";
+
+/** What the provider's adapter and the sandbox take for granted of an API server, asked of one. */
+export function kubernetesSuite(title: string, open: () => Promise<KubernetesUnderTest>): void {
+  describe(`Kubernetes as ${title} serves it`, function () {
+    let opened: KubernetesUnderTest | undefined;
+    const cluster = (): KubernetesUnderTest => {
+      if (opened === undefined) throw new Error("The cluster is not open yet.");
+      return opened;
+    };
+
+    before(async () => {
+      opened = await open();
+      await fill(opened);
+    });
+
+    after(() => opened?.stop());
+
+    nodeContract(cluster);
+    podContract(cluster);
+    evictionContract(cluster);
+    countContract(cluster);
+    leaseContract(() => cluster().leases);
+    accessContract(cluster);
+    journalContract(cluster);
+    customObjectsContract(cluster);
+    objectContract(cluster);
+
+    it("reports the stage of each feature gate in its metrics", async () => {
+      const gates = await cluster().inspection.featureStages();
+      const stages = new Map(gates.map(({ name, stage }) => [name, stage]));
+      const names = ["EventedPLEG", "GracefulNodeShutdown", "ImageMaximumGCAge", "KMSv1"];
+      assert.deepEqual(
+        names.map((name) => stages.get(name)),
+        ["ALPHA", "BETA", "GA", "DEPRECATED"],
+      );
+    });
+  });
+}
+
+const podsPath = `/api/v1/namespaces/${namespace}/pods`;
+const budgetPath = `/apis/policy/v1/namespaces/${namespace}/poddisruptionbudgets`;
+const leasesPath = `/apis/coordination.k8s.io/v1/namespaces/${namespace}/leases`;
+const mapsPath = `/api/v1/namespaces/${namespace}/configmaps`;
+
+type Send = KubernetesUnderTest["send"];
+
+async function create(send: Send, path: string, body: object): Promise<void> {
+  const { code, body: answer } = await send({ method: "POST", path, body });
+  assert.equal(code, 201, JSON.stringify(answer));
+}
+
+async function patch(send: Send, path: string, body: object): Promise<void> {
+  const contentType = "application/merge-patch+json";
+  const { code, body: answer } = await send({ method: "PATCH", path, contentType, body });
+  assert.equal(code, 200, JSON.stringify(answer));
+}
+
+async function fill({ send }: KubernetesUnderTest): Promise<void> {
+  const metadata = { name: namespace };
+  await create(send, "/api/v1/namespaces", { apiVersion: "v1", kind: "Namespace", metadata });
+  await create(send, "/api/v1/nodes", bareNode(nodeName));
+  for (const name of ["one", "two", "free"]) {
+    const app = name === "free" ? "free" : "web";
+    await create(send, podsPath, pod({ namespace, name, node: nodeName, app }));
+    // No kubelet and no controller runs beside a real API server: the test writes what they would.
+    const lastTransitionTime = "2026-01-01T00:00:00Z";
+    const conditions = [{ type: "Ready", status: "True", lastTransitionTime }];
+    await patch(send, `${podsPath}/${name}/status`, { status: { phase: "Running", conditions } });
+  }
+  await create(send, budgetPath, budget({ namespace, name: "web", minAvailable: 2 }));
+  await judgeBudget(send, { disruptionsAllowed: 0, desiredHealthy: 2 });
+}
+
+async function judgeBudget(
+  send: Send,
+  judged: { readonly disruptionsAllowed: number; readonly desiredHealthy: number },
+): Promise<void> {
+  const found = await send({ method: "GET", path: `${budgetPath}/web` });
+  const { generation: observedGeneration } = found.body.metadata as { generation: number };
+  const status = { ...judged, currentHealthy: 2, expectedPods: 2, observedGeneration };
+  await patch(send, `${budgetPath}/web/status`, { status });
+}
+
+function nodeContract(cluster: () => KubernetesUnderTest): void {
+  const read = async () => {
+    const node = (await cluster().api.nodes()).find(({ name }) => name === nodeName);
+    assert.ok(node);
+    return node;
+  };
+
+  it("lists nodes with what kubelet told", async () => {
+    const { role, kubeletVersion, addresses, ready, unschedulable, labels } = await read();
+    assert.deepEqual([role, kubeletVersion, addresses], ["worker", "1.35.0", ["10.5.9.9"]]);
+    assert.deepEqual([ready, unschedulable, labels.zone], [true, false, "a"]);
+  });
+
+  it("cordons by one patch that sets and removes annotations and keeps the others", async () => {
+    const { api } = cluster();
+    for (const [unschedulable, mark] of [
+      [true, "false"],
+      [false, null],
+    ] as const) {
+      await api.patchNode(nodeName, { unschedulable, annotations: { "a.test/mark": mark } });
+      const node = await read();
+      assert.equal(node.unschedulable, unschedulable);
+      assert.equal(node.annotations["a.test/mark"], mark ?? undefined);
+      assert.equal(node.annotations["a.test/kept"], "yes");
+    }
+  });
+
+  it("annotates without a word on the cordon", async () => {
+    const { api } = cluster();
+    await api.patchNode(nodeName, { unschedulable: true, annotations: {} });
+    await api.annotateNode(nodeName, { "a.test/note": "text" });
+    assert.equal((await read()).unschedulable, true);
+    await api.patchNode(nodeName, { unschedulable: false, annotations: { "a.test/note": null } });
+  });
+
+  it("refuses to patch a Node that is not there", async () => {
+    const patch = { unschedulable: true, annotations: {} };
+    await assert.rejects(cluster().api.patchNode("nowhere", patch), { kind: "not-found" });
+  });
+}
+
+function podContract(cluster: () => KubernetesUnderTest): void {
+  it("lists the pods of one node as they are", async () => {
+    const podsOn = async (node: string, name?: string) => {
+      const named = name === undefined ? {} : { name };
+      const selection = { apiVersion: "v1", kind: "Pod", namespace: undefined, node, ...named };
+      const pods = await cluster().api.objects(selection);
+      return pods?.map(({ metadata }) => (metadata as { name: string }).name).toSorted();
+    };
+    assert.deepEqual(await podsOn(nodeName), ["free", "one", "two"]);
+    assert.deepEqual(await podsOn(nodeName, "one"), ["one"]);
+    assert.deepEqual(await podsOn("nowhere"), []);
+  });
+
+  it("lists the pods of one node", async () => {
+    const pods = await cluster().api.podsOnNode(nodeName);
+    assert.deepEqual(pods.map(({ name }) => name).toSorted(), ["free", "one", "two"]);
+    const one = pods.find(({ name }) => name === "one");
+    const { ready, phase, hasLocalData, terminating, controller } = one ?? {};
+    assert.deepEqual([ready, phase, hasLocalData], [true, "Running", true]);
+    assert.deepEqual([terminating, controller], [false, undefined]);
+  });
+
+  it("applies a budget's matchExpressions and tells how many pods are ready", async () => {
+    const budgets = await cluster().api.budgets();
+    const web = budgets.find((each) => each.namespace === namespace);
+    assert.deepEqual(web?.pods.toSorted(), ["one", "two"]);
+    assert.deepEqual([web.disruptionsAllowed, web.currentHealthy, web.expectedPods], [0, 2, 2]);
+  });
+}
+
+function evictionContract(cluster: () => KubernetesUnderTest): void {
+  const podNamed = async (name: string): Promise<PodFacts> => {
+    const found = (await cluster().api.podsOnNode(nodeName)).find((each) => each.name === name);
+    assert.ok(found);
+    return found;
+  };
+
+  it("refuses an eviction that a budget forbids, with 429 and a body that names it", async () => {
+    const metadata = { name: "one", namespace };
+    const body = { apiVersion: "policy/v1", kind: "Eviction", metadata };
+    const path = `${podsPath}/one/eviction`;
+    const answer = await cluster().send({ method: "POST", path, body });
+    assert.deepEqual(told(answer), {
+      code: 429,
+      kind: "Status",
+      apiVersion: "v1",
+      status: "Failure",
+      reason: "TooManyRequests",
+      message: "Cannot evict pod as it would violate the pod's disruption budget.",
+      causes: [
+        {
+          reason: "DisruptionBudget",
+          message: "The disruption budget web needs 2 healthy pods and has 2 currently",
+        },
+      ],
+    });
+  });
+
+  it("tells that refusal through the adapter", async () => {
+    const refusal = await cluster().api.evict(await podNamed("one"));
+    assert.equal(refusal.kind, "refused");
+    assert.match(refusal.reason, /budget web needs 2 healthy pods and has 2 currently/);
+  });
+
+  it("takes a pod with another uid for gone", async () => {
+    const stranger = { namespace, name: "free", uid: otherUid };
+    assert.deepEqual(await cluster().api.evict(stranger), { kind: "gone" });
+    assert.deepEqual(await cluster().api.evict({ ...stranger, name: "nobody" }), { kind: "gone" });
+    assert.equal((await podNamed("free")).terminating, false);
+  });
+
+  it("asks the budget first, whichever pod of that name is meant", async () => {
+    const stranger = { namespace, name: "one", uid: otherUid };
+    assert.equal((await cluster().api.evict(stranger)).kind, "refused");
+    assert.equal((await podNamed("one")).terminating, false);
+  });
+
+  it("evicts when the budget lets go", async () => {
+    const { send } = cluster();
+    await patch(send, `${budgetPath}/web`, { spec: { minAvailable: 1 } });
+    await judgeBudget(send, { disruptionsAllowed: 1, desiredHealthy: 1 });
+    assert.deepEqual(await cluster().api.evict(await podNamed("two")), { kind: "accepted" });
+    const left = (await cluster().api.podsOnNode(nodeName)).find(({ name }) => name === "two");
+    assert.equal(left?.terminating ?? true, true);
+  });
+
+  it("deletes exactly the pod that is meant", async () => {
+    const free = await podNamed("free");
+    await cluster().api.deletePod({ ...free, uid: otherUid });
+    assert.equal((await podNamed("free")).terminating, false);
+    await cluster().api.deletePod(free);
+    const left = (await cluster().api.podsOnNode(nodeName)).find(({ name }) => name === "free");
+    assert.equal(left?.terminating ?? true, true);
+    await cluster().api.deletePod({ namespace, name: "nobody", uid: free.uid });
+  });
+}
+
+const configMap = (name: string) => ({
+  ...{ apiVersion: "v1", kind: "ConfigMap", metadata: { name, namespace } },
+});
+
+function objectContract(cluster: () => KubernetesUnderTest): void {
+  it("lets only one of two writers change a lease", async () => {
+    const { send } = cluster();
+    const made = await send({ method: "POST", path: leasesPath, body: lease(namespace, "first") });
+    assert.equal(made.code, 201);
+    const again = await send({ method: "POST", path: leasesPath, body: lease(namespace, "other") });
+    assert.deepEqual([again.code, again.body.reason], [409, "AlreadyExists"]);
+    const path = `${leasesPath}/upgrade`;
+    const spec = { holderIdentity: "second", leaseDurationSeconds: 60 };
+    const renewed = await send({ method: "PUT", path, body: { ...made.body, spec } });
+    assert.equal(renewed.code, 200);
+    const stale = await send({ method: "PUT", path, body: { ...made.body, spec } });
+    assert.deepEqual([stale.code, stale.body.reason], [409, "Conflict"]);
+    assert.match(
+      String(stale.body.message),
+      /the object has been modified; please apply your changes to the latest version and try again$/,
+    );
+    const kept = await send({ method: "GET", path });
+    assert.equal((kept.body.spec as Json).holderIdentity, "second");
+  });
+
+  it("creates and changes by server-side apply", async () => {
+    const apply = (value: string): Promise<RawAnswer> =>
+      cluster().send({
+        method: "PATCH",
+        path: `${mapsPath}/applied?fieldManager=contract`,
+        contentType: "application/apply-patch+yaml",
+        body: { ...configMap("applied"), data: { key: value } },
+      });
+    for (const value of ["one", "two", "two"]) {
+      const { code, body } = await apply(value);
+      assert.ok(code === 200 || code === 201, JSON.stringify(body));
+      assert.deepEqual(body.data, { key: value });
+    }
+  });
+
+  it("tells a watcher what changes after the version that it names", async () => {
+    const { send, watch } = cluster();
+    const list = await send({ method: "GET", path: mapsPath });
+    const { resourceVersion } = list.body.metadata as { resourceVersion: string };
+    const query = `watch=true&resourceVersion=${resourceVersion}&timeoutSeconds=30`;
+    const seen = watch(`${mapsPath}?${query}`, 3);
+    await create(send, mapsPath, configMap("watched"));
+    const path = `${mapsPath}/watched`;
+    await patch(send, path, { data: { a: "b" } });
+    await send({ method: "DELETE", path });
+    const events = await seen;
+    assert.deepEqual(
+      events.map(({ type, object }) => [type, (object.metadata as Json).name]),
+      [
+        ["ADDED", "watched"],
+        ["MODIFIED", "watched"],
+        ["DELETED", "watched"],
+      ],
+    );
+  });
+
+  it("tells a watcher that its version is too old", async () => {
+    const { send, forgetChanges, watch } = cluster();
+    const { body } = await send({ method: "GET", path: mapsPath });
+    const { resourceVersion } = body.metadata as { resourceVersion: string };
+    await create(send, mapsPath, configMap("watched-later"));
+    await send({ method: "DELETE", path: `${mapsPath}/watched-later` });
+    await forgetChanges();
+    const query = `watch=true&resourceVersion=${resourceVersion}&timeoutSeconds=30`;
+    const [event] = await watch(`${mapsPath}?${query}`, 1);
+    assert.equal(event?.type, "ERROR");
+    assert.deepEqual([event.object.code, event.object.reason], [410, "Expired"]);
+  });
+}
+
+/** The parts of a refusal on which callers rely. */
+function told({ code, body }: RawAnswer): Json {
+  const { kind, apiVersion, status, reason, message, details } = body;
+  const causes = (details as { causes?: unknown } | undefined)?.causes;
+  return { code, kind, apiVersion, status, reason, message, causes };
+}

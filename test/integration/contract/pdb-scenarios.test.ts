@@ -1,0 +1,21 @@
+import assert from "node:assert/strict";
+import { objectOf, smallWorld } from "../../unit/simulator/cluster/fixtures/small-world";
+import { type Manifest, pdbScenarios, pdbStatusOf } from "./pdb-scenarios";
+
+function inDefault(manifest: Manifest) {
+  return { ...manifest, metadata: { ...manifest.metadata, namespace: "default" } };
+}
+
+describe("the simulator's PodDisruptionBudget status", () => {
+  for (const { title, objects, updates, podDisruptionBudget, expected } of pdbScenarios)
+    it(`is that of Kubernetes for ${title}`, () => {
+      const { world, rest } = smallWorld({ workers: 1, workloads: [] });
+      for (const object of objects) world.kubernetes.create(inDefault(object));
+      rest();
+      for (const object of updates) world.kubernetes.update(inDefault(object));
+      const { kind, metadata } = world.kubernetes.create(inDefault(podDisruptionBudget));
+      rest();
+      const { status } = objectOf(world, kind, metadata.name, "default");
+      assert.deepEqual(pdbStatusOf(status), expected);
+    });
+});

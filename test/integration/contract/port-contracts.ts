@@ -1,0 +1,202 @@
+import assert from "node:assert/strict";
+import { setTimeout as sleep } from "node:timers/promises";
+import { askHealthChecks } from "../../../provider/health-checks/ask-health-checks";
+import type { HealthCheck } from "../../../provider/model/request";
+import type { LeaseContent, LeaseKey, Leases } from "../../../provider/ports/leases";
+import type { ObjectCount } from "../../../provider/ports/object-counts";
+import { recordMark } from "../../../provider/lease/lease";
+import { longestRecord } from "../../../provider/lease/lease-record";
+import type { KubernetesUnderTest } from "./kubernetes-under-test";
+
+/** What the rehearsal takes for granted of the questions about rights. */
+export function accessContract(cluster: () => Pick<KubernetesUnderTest, "send">): void {
+  const ask = (spec: object) =>
+    cluster().send({
+      method: "POST",
+      path: "/apis/authorization.k8s.io/v1/selfsubjectaccessreviews",
+      body: {
+        apiVersion: "authorization.k8s.io/v1",
+        kind: "SelfSubjectAccessReview",
+        spec,
+      },
+    });
+
+  it("tells an administrator that all is permitted, and keeps no review", async () => {
+    const leases = { group: "coordination.k8s.io", resource: "leases", namespace: "kube-system" };
+    for (const verb of ["get", "create", "update", "delete"]) {
+      const { code, body } = await ask({ resourceAttributes: { ...leases, verb } });
+      assert.equal(code, 201);
+      assert.equal((body.status as { readonly allowed: boolean }).allowed, true);
+    }
+    const eviction = { group: "", resource: "pods", subresource: "eviction", verb: "create" };
+    assert.equal((await ask({ resourceAttributes: eviction })).code, 201);
+  });
+}
+
+const mapsPath = "/api/v1/namespaces/default/configmaps";
+
+/** How many objects there are, and of which revision of etcd that is. */
+export function countContract(cluster: () => KubernetesUnderTest): void {
+  const countMaps = async (): Promise<ObjectCount> => {
+    const counts = await cluster().api.objectCounts();
+    const maps = counts.find(({ resource }) => resource === "configmaps");
+    assert.ok(maps !== undefined);
+    return maps;
+  };
+
+  it("tells how many objects there are, exactly and with the revision of that", async () => {
+    const before = await countMaps();
+    for (const name of ["count-a", "count-b", "count-c"]) {
+      const body = { apiVersion: "v1", kind: "ConfigMap", metadata: { name } };
+      const { code } = await cluster().send({ method: "POST", path: mapsPath, body });
+      assert.equal(code, 201);
+    }
+    const after = await countMaps();
+    assert.equal(after.count, before.count + 3);
+    assert.ok(after.revision >= before.revision + 3);
+    await cluster().send({ method: "DELETE", path: `${mapsPath}/count-b` });
+    const last = await countMaps();
+    assert.equal(last.count, before.count + 2);
+    assert.ok(last.revision > after.revision);
+  });
+}
+
+const apiVersion = "ceph.rook.io/v1";
+
+const definitions = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions";
+
+const definition = {
+  apiVersion: "apiextensions.k8s.io/v1",
+  kind: "CustomResourceDefinition",
+  metadata: { name: "cephclusters.ceph.rook.io" },
+  spec: {
+    group: "ceph.rook.io",
+    names: { kind: "CephCluster", plural: "cephclusters", singular: "cephcluster" },
+    scope: "Namespaced",
+    versions: [
+      {
+        ...{ name: "v1", served: true, storage: true },
+        schema: {
+          openAPIV3Schema: { type: "object", "x-kubernetes-preserve-unknown-fields": true },
+        },
+      },
+    ],
+  },
+};
+
+/** The user's health checks, asked of custom resources. */
+export function customObjectsContract(cluster: () => KubernetesUnderTest): void {
+  const check = (expression: string, objectKind = "CephCluster"): HealthCheck => ({
+    ...{ kind: "object", apiVersion, objectKind, expression, timeoutMs: 0 },
+    ...{ namespace: undefined, name: undefined, labels: undefined, description: undefined },
+    skipAfterHooks: false,
+  });
+  const reasons = async (...checks: readonly HealthCheck[]): Promise<readonly string[]> => {
+    const outside = { run: refuse, send: refuse };
+    const closed = await askHealthChecks(checks, { kubernetes: cluster().api, outside });
+    return closed.map(({ reason }) => reason);
+  };
+
+  it("answers health checks about custom resources", async () => {
+    const { send } = cluster();
+    const healthy = check('status.ceph.health == "HEALTH_OK"');
+    assert.deepEqual(await reasons(healthy), [`the cluster has no CephCluster of ${apiVersion}`]);
+    const made = await send({ method: "POST", path: definitions, body: definition });
+    assert.equal(made.code, 201, JSON.stringify(made.body));
+    const path = "/apis/ceph.rook.io/v1/namespaces/contract/cephclusters";
+    // An API server serves a new kind only after a while.
+    while ((await send({ method: "GET", path })).code === 404) await sleep(100);
+    for (const [name, health] of [
+      ["one", "HEALTH_OK"],
+      ["two", "HEALTH_WARN"],
+    ]) {
+      const body = {
+        ...{ apiVersion, kind: "CephCluster", metadata: { name } },
+        status: { ceph: { health } },
+      };
+      const { code, body: answer } = await send({ method: "POST", path, body });
+      assert.equal(code, 201, JSON.stringify(answer));
+    }
+    assert.deepEqual(await reasons(check("has(status.ceph)")), []);
+    const [reason = "", ...others] = await reasons(healthy, check("has(status.ceph)"));
+    assert.deepEqual(others, []);
+    assert.match(reason, /contract\/two/);
+    assert.match(reason, /HEALTH_WARN/);
+  });
+}
+
+function refuse(): Promise<never> {
+  return Promise.reject(new Error("Nothing outside of the cluster is asked."));
+}
+
+/** What is taken for granted of the API server that keeps the journals of earlier releases. */
+export function journalContract(cluster: () => KubernetesUnderTest): void {
+  it("removes a journal, and one that is gone as well", async () => {
+    const { journals, send } = cluster();
+    const key: LeaseKey = { namespace: "kube-system", name: "gone-journal" };
+    assert.equal(await journals.read(key), undefined);
+    const data = { "journal.json": 'text "ä"' };
+    const body = { apiVersion: "v1", kind: "ConfigMap", metadata: key, data };
+    const path = "/api/v1/namespaces/kube-system/configmaps";
+    assert.equal((await send({ method: "POST", path, body })).code, 201);
+    assert.equal(await journals.read(key), 'text "ä"');
+    await journals.remove(key);
+    assert.equal(await journals.read(key), undefined);
+    await journals.remove(key);
+  });
+}
+
+const content: LeaseContent = {
+  holder: "alice@laptop, run 1",
+  durationMs: 60_000,
+  acquiredAt: Date.parse("2026-01-01T00:00:00.123Z"),
+  renewedAt: Date.parse("2026-01-01T00:00:20.456Z"),
+  transitions: 2,
+  annotations: { "a.test/note": "worker-1" },
+};
+
+/** What a holder of a lease relies on. */
+export function leaseContract(leases: () => Leases): void {
+  const key = (name: string): LeaseKey => ({ namespace: "kube-system", name });
+
+  it("keeps all that a lease says", async () => {
+    assert.equal(await leases().read(key("absent")), undefined);
+    const made = await leases().create({ ...key("kept"), ...content });
+    assert.deepEqual({ ...made, ...content, ...key("kept") }, made);
+    assert.deepEqual(await leases().read(key("kept")), made);
+  });
+
+  it("creates a lease for one of two only", async () => {
+    await leases().create({ ...key("made"), ...content });
+    const again = leases().create({ ...key("made"), ...content, holder: "bob" });
+    await assert.rejects(again, { kind: "conflict" });
+    assert.equal((await leases().read(key("made")))?.holder, content.holder);
+  });
+
+  it("replaces a lease for one of two only, annotations and all", async () => {
+    const made = await leases().create({ ...key("replaced"), ...content });
+    const mine = { ...made, holder: "bob", annotations: {} };
+    const replaced = await leases().replace(mine);
+    assert.deepEqual(replaced, { ...mine, resourceVersion: replaced.resourceVersion });
+    await assert.rejects(leases().replace({ ...made, holder: "eve" }), { kind: "conflict" });
+    assert.deepEqual(await leases().read(key("replaced")), replaced);
+  });
+
+  it("takes the longest record of a run, in the longest characters", async () => {
+    const annotations = { [recordMark]: "€".repeat(longestRecord) };
+    const made = await leases().create({ ...key("long"), ...content, annotations });
+    assert.deepEqual(made.annotations, annotations);
+  });
+
+  it("gives a lease up, without a holder", async () => {
+    const made = await leases().create({ ...key("free"), ...content });
+    const given = {
+      holder: "",
+      durationMs: undefined,
+      acquiredAt: undefined,
+      renewedAt: undefined,
+    };
+    const free = await leases().replace({ ...made, ...given });
+    assert.deepEqual({ ...free, ...given }, free);
+  });
+}

@@ -1,0 +1,190 @@
+import assert from "node:assert/strict";
+import { readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { askTalos, type Answer } from "../../e2e/accept/ask";
+import { projectRoot } from "../../../scripts/project-root";
+import { rowsOf } from "../../support/rows-of";
+
+/** A cluster, real or simulated, and what talosctl needs to ask it. */
+export interface AskedCluster {
+  readonly talosctl: string;
+  /** Talosconfigs with the role os:admin and os:reader. */
+  readonly admin: string;
+  readonly reader: string;
+  /** Addresses by the names in the questions. Only those about a node with an address are asked. */
+  readonly nodes: Readonly<Partial<Record<string, string>>>;
+}
+
+/** A documentation address (RFC 5737): no cluster has such a node. */
+export const unknown = "192.0.2.1";
+
+/**
+ * What the product, or a command of talosctl that it runs, relies on: who asks which node, and the command. Of the real
+ * ones, controlPlane and worker are containers; machine has disks and a boot loader.
+ */
+const questions = rowsOf(`
+  admin  | controlPlane | version
+  admin  | controlPlane | services
+  admin  | worker       | services
+  admin  | controlPlane | etcd members
+  admin  | controlPlane | etcd status
+  admin  | controlPlane | etcd alarm list
+  admin  | controlPlane | read /proc/sys/kernel/random/boot_id
+  admin  | controlPlane | read /etc/machine-id
+  admin  | controlPlane | read /etc
+  admin  | controlPlane | read /no/such/file
+  admin  | controlPlane | image list --namespace system
+  admin  | controlPlane | get members
+  admin  | worker       | get members
+  admin  | controlPlane | get machinestatus
+  admin  | controlPlane | get machinestatus other
+  admin  | controlPlane | get diagnostics
+  admin  | controlPlane | get machineconfig
+  admin  | controlPlane | get nodename
+  admin  | controlPlane | get nodestatus
+  admin  | controlPlane | get manifests
+  admin  | worker       | get manifests
+  admin  | controlPlane | get kubeletspec
+  admin  | controlPlane | get kubeletconfig
+  admin  | controlPlane | get staticpods
+  admin  | controlPlane | get staticpodstatus
+  admin  | controlPlane | get apiserverconfig
+  admin  | controlPlane | get controllermanagerconfig
+  admin  | controlPlane | get schedulerconfig
+  admin  | controlPlane | get bootstrapmanifestsconfig
+  admin  | controlPlane | get etcdmember
+  admin  | worker       | get etcdmember
+  admin  | controlPlane | get services kubelet
+  admin  | controlPlane | get nosuchresource
+  admin  | worker       | etcd members
+  admin  | worker       | etcd status
+  admin  | worker       | etcd forfeit-leadership
+  admin  | worker       | etcd snapshot /dev/null
+  admin  | worker       | kubeconfig -
+  admin  | controlPlane | image pull --namespace system example.invalid/none:v1
+  admin  | worker       | image pull --namespace system ghcr.io/siderolabs/kubelet:v1.34.0
+  admin  | controlPlane | events --tail 20 --duration 1s
+  admin  | unknown      | version
+  admin  | machine      | version
+  admin  | machine      | get extensions
+  admin  | machine      | get securitystate
+  admin  | machine      | get discoveredvolumes
+  admin  | machine      | get volumestatus EPHEMERAL
+  reader | controlPlane | get machineconfig
+  reader | controlPlane | get machinestatus
+  reader | controlPlane | etcd status
+  reader | controlPlane | etcd snapshot /dev/null
+  reader | controlPlane | etcd forfeit-leadership
+  reader | controlPlane | read /proc/sys/kernel/random/boot_id
+  reader | controlPlane | kubeconfig -
+  reader | controlPlane | upgrade --image example.invalid/none:v1 --legacy --wait=false
+`);
+
+/** Lines of each answer, by question. What differs between any two clusters is replaced by its kind. */
+export type Answers = Readonly<Record<string, readonly string[]>>;
+
+/** Asks all that is to be asked, a few questions at a time. */
+export async function askAll(cluster: AskedCluster): Promise<Answers> {
+  const answers: Record<string, readonly string[]> = {};
+  const left = questions.filter(([, node = ""]) => cluster.nodes[node] !== undefined);
+  const asked = left.map(nameOf);
+  const askOn = async (): Promise<void> => {
+    for (let row = left.shift(); row !== undefined; row = left.shift())
+      answers[nameOf(row)] = await askOne(cluster, row);
+  };
+  await Promise.all([askOn(), askOn(), askOn()]);
+  return Object.fromEntries(asked.map((question) => [question, answers[question] ?? []]));
+}
+
+function nameOf([who = "", node = "", command = ""]: readonly string[]): string {
+  return `${who}, ${node}: ${command}`;
+}
+
+async function askOne(cluster: AskedCluster, [who, node = "", command = ""]: readonly string[]) {
+  const { talosctl, nodes } = cluster;
+  const talosconfig = who === "reader" ? cluster.reader : cluster.admin;
+  const words = command.split(" ");
+  const form = words[0] === "get" ? ["--output", "json"] : [];
+  const asked = ["--nodes", nodes[node] ?? "", ...words, ...form];
+  return describe(await askTalos({ talosctl, talosconfig }, asked, { seconds: 60 }));
+}
+
+function describe({ isGood, text, complaint }: Answer): readonly string[] {
+  const documents = text.split(/^(?=\{$)/m).filter((document) => document.startsWith("{\n"));
+  const told = documents.length === 0 ? text.split("\n") : documents.flatMap(linesOf);
+  const lines = [...told, ...(isGood ? [] : ["exit code 1"]), ...complaint.split("\n")]
+    .map((line) => mask(line).trim())
+    .filter((line) => line !== "" && !byChance.test(line));
+  return [...new Set(lines)];
+}
+
+/**
+ * talosctl says the first only if the answer is slower than its own display. The second is known only to the node that
+ * won the race to apply the manifests (v1.13.0 internal/app/machined/pkg/controllers/k8s/manifest_apply.go). The third
+ * tells of a container that has restarted, as some do while a slow cluster starts.
+ */
+const byChance = /waiting for actor ID$|\/owning-inventory: |\.lastState\./;
+
+/** Each value with its path, such as `spec.status.ready: true`. */
+function linesOf(document: string): readonly string[] {
+  return valuesOf(JSON.parse(document), "").filter((line) => !everywhere.test(line));
+}
+
+/** What every resource of every cluster has. */
+const everywhere = /^(?:node|metadata\.(?:created|updated|version|phase)): /;
+
+function valuesOf(value: unknown, path: string): readonly string[] {
+  if (Array.isArray(value)) {
+    return value.length === 0
+      ? [`${path}: []`]
+      : value.flatMap((item) => valuesOf(item, `${path}[]`));
+  }
+  if (typeof value === "object" && value !== null) {
+    return Object.entries(value).flatMap(([key, item]) =>
+      valuesOf(item, path === "" ? key : `${path}.${key}`),
+    );
+  }
+  const isLong = typeof value === "string" && (value.includes("\n") || value.length > 100);
+  return [`${path}: ${isLong ? "<text>" : String(value)}`];
+}
+
+const masks: readonly (readonly [RegExp, string])[] = [
+  [/(?<=\bstringData\.[\w-]+: ).*/, "<secret>"],
+  [/(?<=\bbootstrap-token-)\w+/g, "<id>"],
+  [/\/devices\/pci\S+(?=\/block\/)/, "/devices/<bus>"],
+  [/\b\d{4}-\d\d-\d\dT[\d:.]+(?:Z|[+-]\d\d:\d\d)/g, "<time>"],
+  [/\b(?:\d+[hms])+ ago/g, "<time> ago"],
+  [/\b[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}\b/g, "<uuid>"],
+  [/\b\d{1,3}(?:\.\d{1,3}){3}(?:[:/]\d+)?\b/g, "<address>"],
+  [/\b(?:demo-)?(?:control-?plane|worker)-\d+\b/g, "<node>"],
+  [/\b(?:[0-9a-f]{12,}|[0-9A-Za-z]{43,45})\b/g, "<id>"],
+  [/\b\d+(?:\.\d+)? ?[kMGT]?i?B\b/g, "<size>"],
+  [/\b\d+\.\d+%/g, "<share>"],
+  [/(?<=: | {2})\d+(?=$| {2})/g, "<number>"],
+  [/ {2,}/g, "  "],
+];
+
+function mask(line: string): string {
+  return masks.reduce((text, [pattern, kind]) => text.replace(pattern, kind), line);
+}
+
+const file = join(projectRoot(), "test/integration/contract/talos-1.13.0.json");
+
+/** What real nodes with Talos 1.13.0 answered. */
+export function readRecordedAnswers(): Answers {
+  return JSON.parse(readFileSync(file, "utf8")) as Answers;
+}
+
+/** With RECORD=1 these answers are recorded; else they must be as recorded. */
+export function requireRecorded(answers: Answers): void {
+  const recorded = readRecordedAnswers();
+  if (process.env["RECORD"] === "1") {
+    const all = { ...recorded, ...answers };
+    const known = questions.map(nameOf).filter((question) => question in all);
+    const sorted = Object.fromEntries(known.map((question) => [question, all[question]]));
+    writeFileSync(file, `${JSON.stringify(sorted, undefined, 2)}\n`);
+    return;
+  }
+  const known = Object.keys(answers).map((question) => [question, recorded[question]]);
+  assert.deepEqual(answers, Object.fromEntries(known));
+}

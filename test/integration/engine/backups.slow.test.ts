@@ -1,0 +1,201 @@
+import assert from "node:assert/strict";
+import { createHash } from "node:crypto";
+import { readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { ListObjectsV2Command } from "@aws-sdk/client-s3";
+import { openSealing } from "../../../provider/backup/encryption/age";
+import { manifestEnding } from "../../../provider/backup/file-names";
+import { type BackupManifest, parseManifest } from "../../../provider/backup/manifest";
+import type { LastUpgrade } from "../../../provider/model/state";
+import { type S3Server, startS3Server } from "../../unit/provider/backup/stores/s3-server";
+import { mutationsOf, openStage, secretsOf, type Stage } from "./support/stage";
+
+describe("engine: backups that are kept", function () {
+  let stage: Stage;
+  let s3: S3Server;
+  let identity: string;
+  let recipient: string;
+
+  before(async () => {
+    s3 = await startS3Server();
+    const environment = {
+      AWS_ACCESS_KEY_ID: s3.credentials.accessKeyId,
+      AWS_SECRET_ACCESS_KEY: s3.credentials.secretAccessKey,
+    };
+    stage = await openStage({ referee: { controlPlaneMayStop: true }, engine: { environment } });
+    await stage.openStack("dev");
+    const age = await import("age-encryption");
+    identity = await age.generateX25519Identity();
+    recipient = await age.identityToRecipient(identity);
+  });
+
+  after(async () => {
+    stage.close();
+    await s3.close();
+  });
+
+  const folders = () => ["one", "two"].map((name) => join(stage.engine.folder, name));
+  const backupsTaken = () =>
+    stage.sandbox.world.log.filter(({ action }) => action === "etcd-snapshot").length;
+  const request = (kubernetesVersion: string, change: object = {}) => {
+    stage.configure({
+      upgradeType: "k8s",
+      kubernetesVersion,
+      backup: {
+        ...(stage.settings["backup"] as object),
+        proof: "read",
+        stores: folders().map((directory) => ({ kind: "folder", directory })),
+        encryption: { recipients: [recipient] },
+        ...change,
+      },
+    });
+  };
+
+  it("lie encrypted in every store, with what it takes to use them, before anything changes", async () => {
+    request("1.35.1");
+    const { output } = await stage.succeeds("up");
+    const { backup } = (await stage.engine.outputs("dev"))["lastUpgrade"] as LastUpgrade;
+    assert.equal(backup?.places?.length, 2);
+    for (const folder of folders()) {
+      const manifest = manifestIn(folder);
+      assert.equal(manifest.encryption, "age");
+      assert.deepEqual(
+        manifest.machineConfigurations.map(({ node }) => node),
+        ["demo-control-plane-1"],
+      );
+      const { name, sha256, plain } = manifest.snapshot;
+      const sealed = readFileSync(join(folder, name));
+      assert.equal(tallyOf(sealed), sha256);
+      assert.equal(tallyOf(await unsealed(sealed, identity)), plain.sha256);
+      assert.equal(plain.sha256, backup.sha256);
+      for (const secret of secretsOf(stage)) {
+        for (const file of readdirSync(folder))
+          assert.ok(!readFileSync(join(folder, file)).includes(secret), file);
+      }
+    }
+    const working = readdirSync(join(stage.engine.folder, "backups"));
+    assert.deepEqual(
+      working.filter(
+        (name) => name !== ".gitignore" && !/^(?:durations|talosctl|upgrade-)/.test(name),
+      ),
+      [],
+    );
+    assert.ok(!output.includes("AGE-SECRET-KEY"));
+    assert.deepEqual(stage.sandbox.world.violations, []);
+  });
+
+  const changesSince = (before: number) =>
+    mutationsOf(stage)
+      .slice(before)
+      .filter(
+        ({ action, detail }) => action !== "etcd-snapshot" && !/^(Lease|ConfigMap) /.test(detail),
+      );
+
+  it("are not even begun where too few places can take them", async () => {
+    const [before, taken] = [mutationsOf(stage).length, backupsTaken()];
+    const nowhere = {
+      kind: "folder",
+      directory: join(stage.engine.folder, "one", ".gitignore", "x"),
+    };
+    request("1.35.2", { stores: [nowhere, { kind: "folder", directory: folders()[0] }] });
+    const output = await stage.fails("up");
+    assert.match(output, /Cannot use a backup store/);
+    assert.match(output, /BACKUP_STORE_UNUSABLE/);
+    assert.equal(backupsTaken(), taken);
+    assert.deepEqual(changesSince(before), []);
+  });
+
+  it("stop the run with nothing touched where a store of the user's own does not keep them", async () => {
+    const before = mutationsOf(stage).length;
+    const module = join(stage.engine.folder, "forgetful-store.js");
+    writeFileSync(module, forgetfulStore);
+    const own = { kind: "module", module, options: { url: "memory://nowhere" } };
+    request("1.35.2", { stores: [own, { kind: "folder", directory: folders()[0] }] });
+    const output = await stage.fails("up");
+    assert.match(output, /1 of 2 required stores have it/);
+    assert.match(output, /memory:\/\/nowhere: there is no such file/);
+    assert.match(output, /BACKUP_NOT_KEPT/);
+    assert.deepEqual(changesSince(before), []);
+    const kept = readdirSync(join(stage.engine.folder, "backups"));
+    assert.ok(kept.some((name) => name.endsWith(".snapshot.age")));
+  });
+
+  it("are used again while they are young, which the preview says", async () => {
+    const before = backupsTaken();
+    const stores = [{ kind: "folder", directory: folders()[0] }];
+    request("1.35.2", { stores, maxAgeSeconds: 86_400 });
+    const preview = await stage.succeeds("preview");
+    assert.match(
+      preview.output,
+      /The etcd backup \S+ of \S+ is younger than backup\.maxAgeSeconds/,
+    );
+    const { output } = await stage.succeeds("up");
+    assert.match(output, /is recent enough\. This run uses it again/);
+    assert.equal(backupsTaken(), before);
+    const { backup } = (await stage.engine.outputs("dev"))["lastUpgrade"] as LastUpgrade;
+    assert.equal(backup?.reused, true);
+    assert.deepEqual(stage.sandbox.world.violations, []);
+  });
+
+  it("lie encrypted in a bucket of S3, whose keys reach no state and no output", async () => {
+    const { bucket, endpoint = "" } = await s3.newBucket();
+    request("1.35.3", { stores: [{ kind: "s3", bucket, prefix: "prod", endpoint }] });
+    const { output } = await stage.succeeds("up");
+    const { backup } = (await stage.engine.outputs("dev"))["lastUpgrade"] as LastUpgrade;
+    assert.match(backup?.path ?? "", new RegExp(`^s3://${bucket}/prod/demo-.*\\.snapshot\\.age$`));
+    const { Contents = [] } = await s3.client.send(new ListObjectsV2Command({ Bucket: bucket }));
+    const names = Contents.map(({ Key = "" }) => Key.replace(/^prod\/demo-\d+-\w+\./, ""));
+    assert.deepEqual(names.sort(), [
+      "demo-control-plane-1.machine-configuration.yaml.age",
+      "manifest.json",
+      "snapshot.age",
+    ]);
+    const { accessKeyId, secretAccessKey } = s3.credentials;
+    for (const told of [output, stage.engine.state("dev")]) {
+      assert.ok(!told.includes(secretAccessKey) && !told.includes(accessKeyId));
+    }
+    assert.deepEqual(stage.sandbox.world.violations, []);
+  });
+});
+
+/** Accepts everything and stores nothing. */
+const forgetfulStore = `
+  exports.openStore = ({ url }) => ({
+    place: url,
+    isRemote: true,
+    placeOf: (name) => url + "/" + name,
+    assertWritable: async () => {},
+    write: async (name, content) => {
+      for await (const piece of content) void piece;
+    },
+    read: async function* () {
+      throw new Error("there is no such file");
+    },
+    list: async () => [],
+    remove: async () => ({ kind: "removed" }),
+    close: async () => {},
+  });
+`;
+
+function manifestIn(folder: string): BackupManifest {
+  const names = readdirSync(folder).filter((name) => name.endsWith(manifestEnding));
+  assert.equal(names.length, 1);
+  const manifest = parseManifest(readFileSync(join(folder, names[0] ?? ""), "utf8"));
+  assert.ok(manifest !== undefined);
+  return manifest;
+}
+
+async function unsealed(bytes: Uint8Array, identities: string): Promise<Uint8Array> {
+  const sealing = await openSealing();
+  const content = (async function* () {
+    yield await Promise.resolve(bytes);
+  })();
+  const pieces: Uint8Array[] = [];
+  for await (const piece of sealing.unseal(content, { identities, passphrase: undefined }))
+    pieces.push(piece);
+  return Buffer.concat(pieces);
+}
+
+function tallyOf(bytes: Uint8Array): string {
+  return createHash("sha256").update(bytes).digest("hex");
+}

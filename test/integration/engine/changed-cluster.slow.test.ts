@@ -1,0 +1,190 @@
+import assert from "node:assert/strict";
+import { join } from "node:path";
+import { createServer, type Server } from "node:net";
+import { changeOutOfBand } from "../../../simulator/control/control-server";
+import { type Sandbox, startSandbox } from "../../../simulator/start-sandbox";
+import { storedCluster } from "./support/engine";
+import { mutationsOf, openStage, type Stage } from "./support/stage";
+
+describe("engine: a cluster that somebody else changes", function () {
+  let stage: Stage;
+
+  before(async () => {
+    stage = await openStage({ world: { controlPlanes: 1, workers: 2 } });
+    await stage.openStack("dev");
+    await stage.succeeds("up");
+    stage.configure({ talosVersion: "1.13.0" });
+  });
+
+  after(() => {
+    stage.close();
+  });
+
+  it("drops a node that was upgraded out of band from the plan", async () => {
+    const before = await stage.plan();
+    changeOutOfBand(stage.sandbox.world, { node: "demo-worker-1", talosVersion: "1.13.0" });
+    const after = await stage.plan();
+    const movesIn = (plan: readonly string[]) => plan.filter((line) => /^\[.*→/.test(line));
+    assert.equal(movesIn(before).filter((line) => line.includes("demo-worker-1")).length, 1);
+    assert.deepEqual(
+      movesIn(after),
+      movesIn(before).filter((line) => !line.includes("demo-worker-1")),
+    );
+    const drift = after.filter((line) => line.includes("demo-worker-1"));
+    assert.equal(drift.length, 1, after.join("\n"));
+    assert.match(drift[0] ?? "", /^\[demo-worker-1 [\d.]+\] ahead: Talos 1\.13\.0, /);
+  });
+
+  it("puts live values into state on refresh, and touches nothing", async () => {
+    const before = mutationsOf(stage).length;
+    await stage.succeeds("refresh");
+    const { outputs } = storedCluster(stage.engine, "dev");
+    assert.deepEqual(
+      outputs.nodes.map(({ name, talosVersion }) => `${name} ${talosVersion}`),
+      ["demo-control-plane-1 1.12.0", "demo-worker-1 1.13.0", "demo-worker-2 1.12.0"],
+    );
+    // Refresh compares with the request of the last `up`, which was reached.
+    assert.equal(outputs.talosVersion, "1.12.0");
+    assert.equal(mutationsOf(stage).length, before);
+  });
+
+  it("only writes into state what runs, once all nodes are where the request wants them", async () => {
+    for (const node of ["demo-control-plane-1", "demo-worker-2"]) {
+      changeOutOfBand(stage.sandbox.world, { node, talosVersion: "1.13.0" });
+    }
+    const before = mutationsOf(stage).length;
+    assert.deepEqual(await stage.plan(), []);
+    await stage.succeeds("up");
+    assert.equal(storedCluster(stage.engine, "dev").outputs.talosVersion, "1.13.0");
+    assert.equal(mutationsOf(stage).length, before);
+    await stage.succeeds("preview --expect-no-changes");
+  });
+});
+
+describe("engine: the identity of a cluster", function () {
+  let stage: Stage;
+  let other: Sandbox;
+
+  before(async () => {
+    stage = await openStage();
+    await stage.openStack("dev");
+    const directory = join(stage.engine.folder, "other");
+    const world = { controlPlanes: 1, workers: 1, workloads: [], seed: 2 };
+    other = await startSandbox({ world, directory });
+    await stage.succeeds("up");
+  });
+
+  after(() => {
+    assert.deepEqual(mutationsOf(stage), []);
+    assert.deepEqual(
+      other.world.log.filter(({ isMutation }) => isMutation),
+      [],
+    );
+    other.stop();
+    stage.close();
+  });
+
+  it("refuses a kubeconfig of another cluster than the talosconfig's", async () => {
+    stage.configure({ talosVersion: "1.13.0", kubeconfigPath: other.kubeconfigPath });
+    assert.match(await stage.fails("preview"), /CLUSTER_MISMATCH/);
+  });
+
+  it("accepts the cluster's own kubeconfig", async () => {
+    stage.configure({ kubeconfigPath: stage.sandbox.kubeconfigPath });
+    await stage.succeeds("preview");
+  });
+
+  it("refuses another cluster than the one in state, and prints the setting that allows it", async () => {
+    await stage.engine.setSecret("dev", "talosconfig", other.talosconfig);
+    stage.configure();
+    const output = await stage.fails("preview");
+    assert.match(output, /CLUSTER_CHANGED/);
+    assert.match(output, /pulumi config set allow '\[.*"cluster-changed"\]'/);
+  });
+
+  it("keeps the old values on refresh when another cluster answers", async () => {
+    // Refresh uses the credentials of the last `up`, which still lead to the first cluster.
+    await stage.succeeds("refresh");
+    assert.ok(stage.engine.state("dev").includes("demo-control-plane-1"));
+  });
+
+  it("takes the other cluster when the hazard is allowed", async () => {
+    const allow = ["control-plane-downtime", "cluster-changed"];
+    stage.configure({ allow });
+    await stage.succeeds("up");
+    const uid = other.world.kubernetes.get("Namespace", undefined, "kube-system")?.metadata.uid;
+    assert.ok(typeof uid === "string" && stage.engine.state("dev").includes(uid));
+    stage.configure();
+    await stage.succeeds("preview --expect-no-changes");
+  });
+});
+
+describe("engine: a cluster that cannot be reached", function () {
+  let stage: Stage;
+  let silence: Server;
+
+  before(async () => {
+    stage = await openStage();
+    await stage.openStack("dev");
+    await stage.succeeds("up");
+    // Accepts connections and never answers: the slowest way to be unreachable.
+    silence = createServer();
+    await new Promise<void>((resolve) => silence.listen(0, "127.0.0.1", resolve));
+    const port = (silence.address() as { port: number }).port;
+    const talosconfig = stage.sandbox.talosconfig.replace(
+      /127\.0\.0\.1:\d+/g,
+      `127.0.0.1:${String(port)}`,
+    );
+    await stage.engine.setSecret("dev", "talosconfig", talosconfig);
+  });
+
+  after(() => {
+    silence.close();
+    stage.close();
+  });
+
+  it("keeps old values in a preview, warns loudly and plans nothing", async () => {
+    const { output } = await stage.succeeds("preview --expect-no-changes");
+    assert.match(output, /warning: THE CLUSTER CANNOT BE REACHED/);
+  });
+
+  it("plans nothing for another request either, and fails up before anything is touched", async () => {
+    stage.configure({ talosVersion: "1.13.0" });
+    assert.deepEqual(await stage.plan(), []);
+    const before = stage.engine.state("dev");
+    const output = await stage.fails("up");
+    assert.match(output, /The cluster cannot be reached\..*Changed so far: nothing\./s);
+    assert.deepEqual(outputsIn(stage.engine.state("dev")), outputsIn(before));
+  });
+
+  it("keeps the cluster on refresh", async () => {
+    // Refresh uses the credentials of the last `up`, which still lead to the sandbox.
+    stage.sandbox.stop();
+    stage.configure();
+    const { output } = await stage.succeeds("refresh");
+    assert.match(output, /the old ones are kept/);
+    assert.match(stage.engine.state("dev"), /demo-control-plane-1/);
+  });
+
+  it("is an error always with onUnreachable: fail", async () => {
+    stage.configure({ onUnreachable: "fail" });
+    const output = await stage.fails("preview");
+    assert.match(output, /CLUSTER_UNREACHABLE/);
+  });
+
+  it("is forgotten by destroy all the same", async () => {
+    await stage.succeeds("destroy");
+  });
+});
+
+function outputsIn(state: string): unknown {
+  const { checkpoint } = JSON.parse(state) as {
+    checkpoint: { latest: { resources: { type: string; outputs?: object }[] } };
+  };
+  const isCluster = ({ type }: { type: string }) => type.endsWith("/talos:Talos");
+  const outputs = checkpoint.latest.resources.find(isCluster)?.outputs ?? {};
+  // Secrets are encrypted anew whenever the state is written.
+  return Object.fromEntries(
+    Object.entries(outputs).filter(([, value]) => !JSON.stringify(value).includes("ciphertext")),
+  );
+}

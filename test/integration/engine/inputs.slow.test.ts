@@ -1,0 +1,190 @@
+import assert from "node:assert/strict";
+import { randomBytes } from "node:crypto";
+import { join } from "node:path";
+import { mkdtempSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { projectRoot } from "../../../scripts/project-root";
+import { findTalosctl } from "../../../scripts/find-tools";
+import { removeFolder } from "../../support/remove-folder";
+import { mutationsOf, openStage, secretsOf, type Stage } from "./support/stage";
+import { clusterIn, makeProgram, storedCluster } from "./support/engine";
+
+const hour = 3_600_000;
+
+describe("engine: bad configuration", function () {
+  let stage: Stage;
+
+  before(async () => {
+    stage = await openStage();
+    await stage.openStack("dev");
+  });
+
+  after(() => {
+    assert.deepEqual(mutationsOf(stage), []);
+    stage.close();
+  });
+
+  const refuses = (title: string, settings: () => Settings, ...messages: readonly RegExp[]) => {
+    it(title, async () => {
+      stage.configure({ ...settings() });
+      const output = await stage.fails("preview");
+      for (const message of messages) assert.match(output, message);
+    });
+  };
+
+  // The specs of provider/inputs check each text. Here all of them must reach the terminal together.
+  refuses(
+    "names every wrong setting at once",
+    () => ({
+      talosVersion: "1.13",
+      kubernetesVersion: "1.35.1+abc",
+      talosVersoin: "1.13.0",
+      talosconfigPath: stage.sandbox.talosconfigPath,
+      workers: { parallel: 0, paralel: 2 },
+      allow: ["downtime"],
+    }),
+    /talosVersion.*"1\.13" names a minor release line.*"1\.13\.0"/,
+    /kubernetesVersion.*"1\.35\.1\+abc" has a build suffix.*write "1\.35\.1"/,
+    /talosVersoin.*did you mean "talosVersion"\?/,
+    /talosconfig.*cannot be used with talosconfigPath/,
+    /workers\.parallel.*must be a whole number from 1 on/,
+    /workers\.paralel.*did you mean "parallel"\?/,
+    /allow\[0\] names no hazard.*control-plane-downtime/,
+  );
+  refuses(
+    "refuses a version below the running one",
+    () => ({ talosVersion: "1.11.0" }),
+    /talosVersion.*1\.12\.0.*TALOS_DOWNGRADE/s,
+  );
+  refuses(
+    "refuses hazards that are not named, with the whole line to write",
+    () => ({ talosVersion: "1.14.0", allow: [] }),
+    /etcd-minor-crossing: .*write: allow: \["control-plane-downtime", "etcd-minor-crossing"\]/s,
+  );
+
+  it("refuses a talosconfig that expired, without printing it", async () => {
+    const now = Date.now();
+    const expired = await stage.sandbox.sign({
+      validity: { notBefore: new Date(now - 2 * hour), notAfter: new Date(now - hour) },
+    });
+    stage.configure();
+    await stage.engine.setSecret("dev", "talosconfig", expired);
+    const output = await stage.fails("preview");
+    assert.match(output, /the certificate in crt expired on/);
+    for (const secret of [...secretsOf(stage), /key: (\S+)/.exec(expired)?.[1] ?? ""]) {
+      assert.ok(!output.includes(secret), "a secret was printed");
+    }
+  });
+});
+
+type Settings = Readonly<Record<string, unknown>>;
+
+/** A version that is known only after another resource has been created. */
+const source = `
+const pulumi = require("@pulumi/pulumi");
+const { TalosClusterVersion } = require("pulumi-talos-upgrade");
+const later = { create: async (inputs) => ({ id: "later", outs: { told: inputs.request } }) };
+class Later extends pulumi.dynamic.Resource {
+  constructor(name, request) { super(later, name, { request, told: undefined }); }
+}
+const config = new pulumi.Config();
+const cluster = new TalosClusterVersion("cluster", {
+  talosVersion: new Later("later", config.require("talosVersion")).told,
+  kubernetesVersion: config.require("kubernetesVersion"),
+  talosconfig: config.requireSecret("talosconfig"),
+  backup: config.requireObject("backup"),
+});
+exports.plan = cluster.plan;
+exports.talosVersion = cluster.talosVersion;
+`;
+
+describe("engine: inputs that are not known in a preview", function () {
+  let stage: Stage;
+
+  before(async () => {
+    const folder = join(projectRoot(), "scratch", "engine", randomBytes(6).toString("hex"));
+    const program = makeProgram(join(folder, "program"), source);
+    stage = await openStage({ engine: { folder, program } });
+    await stage.openStack("dev");
+  });
+
+  after(() => {
+    assert.deepEqual(mutationsOf(stage), []);
+    stage.close();
+  });
+
+  it("leave the plan open and break nothing", async () => {
+    const { newState } = clusterIn(await stage.engine.preview("dev"));
+    assert.notEqual(newState?.inputs?.["plan"], undefined);
+    assert.ok(!Array.isArray(newState?.inputs?.["plan"]));
+  });
+
+  it("do not hide what is wrong with those that are known", async () => {
+    stage.configure({ kubernetesVersion: "1.34" });
+    const output = await stage.fails("preview");
+    assert.match(output, /kubernetesVersion.*names a minor release line/);
+    stage.configure();
+  });
+
+  it("are known to up, in a user's own program too", async () => {
+    await stage.succeeds("up --yes");
+    const outputs = await stage.engine.outputs("dev");
+    assert.deepEqual(outputs, { plan: [], talosVersion: "1.12.0" });
+  });
+});
+
+describe("engine: a setting that was set with --secret", function () {
+  let stage: Stage;
+
+  before(async () => {
+    stage = await openStage({ world: { controlPlanes: 1, workers: 1 } });
+    await stage.openStack("dev");
+  });
+
+  after(() => {
+    stage.close();
+  });
+
+  it("stays one on its way to the resource, also where it is a list", async () => {
+    await stage.engine.setSecret("dev", "nodes", JSON.stringify(["demo-worker-1"]));
+    const { newState } = clusterIn(await stage.engine.preview("dev"));
+    assert.equal(newState?.inputs?.["nodes"], "[secret]");
+    assert.equal(newState.inputs["talosVersion"], "1.12.0");
+  });
+});
+
+describe("engine: a run of a large cluster that fails early", () => {
+  const folder = mkdtempSync(join(tmpdir(), "large-failure-"));
+  const talosctl = join(folder, "talosctl");
+
+  before(async () => {
+    const real = await findTalosctl("1.13.0");
+    const refuse = `case "$*" in *"etcd snapshot"*) echo "no snapshot today" >&2; exit 1;; esac`;
+    writeFileSync(talosctl, `#!/bin/sh\n${refuse}\nexec "${real}" "$@"\n`, { mode: 0o755 });
+  });
+
+  after(() => {
+    removeFolder(folder);
+  });
+
+  it("ends, and stores what was reached, with 500 workers", async () => {
+    const workers = 500;
+    const environment = { PULUMI_TALOS_UPGRADE_TALOSCTL: talosctl };
+    const stage = await openStage({ world: { workers }, engine: { environment } });
+    try {
+      await stage.openStack("dev");
+      const request = { talosVersion: "1.13.0", kubernetesVersion: "1.34.1" };
+      stage.configure(request);
+      const output = await stage.fails("up");
+      assert.match(output, /no snapshot today/);
+      const { initErrors, outputs } = storedCluster(stage.engine, "dev");
+      assert.match(initErrors?.join() ?? "", /no snapshot today/);
+      assert.ok(outputs.nodes.length > 50, String(outputs.nodes.length));
+      assert.ok(outputs.plan.length > 0);
+      await stage.succeeds("refresh --yes");
+      assert.equal(storedCluster(stage.engine, "dev").outputs.nodes.length, workers + 1);
+    } finally {
+      stage.close();
+    }
+  });
+});

@@ -1,0 +1,173 @@
+import assert from "node:assert/strict";
+import { resolve } from "node:path";
+import { execa } from "execa";
+import { kubernetesLeases } from "../../../provider/adapters/kubernetes/kubernetes-leases";
+import { withoutHolder } from "../../../provider/lease/lease";
+import type { Leases } from "../../../provider/ports/leases";
+import { systemClock } from "../../../provider/adapters/system/clock";
+import { armFault } from "../../../simulator/cluster/faults";
+import { fail, storedCluster } from "./support/engine";
+import { mutationsOf, openStage, runningOn, type Stage, whenLogged } from "./support/stage";
+
+const program = resolve(__dirname, "../../../cli/pulumi-talos-upgrade.js");
+const key = { namespace: "kube-system", name: "pulumi-talos-upgrade" };
+
+describe("engine: the lease of a cluster", () => {
+  let stage: Stage;
+  let leases: Leases;
+  const request = {
+    talosVersion: "1.13.0",
+    kubernetesVersion: "1.34.1",
+    lease: { durationSeconds: 15 },
+  };
+
+  before(async () => {
+    stage = await openStage({ world: { workers: 2 } });
+    await stage.openStack("dev");
+    stage.configure(request);
+    leases = kubernetesLeases(stage.sandbox.kubeconfig, { clock: systemClock });
+  });
+
+  after(() => {
+    stage.close();
+  });
+
+  it("keeps a second run out, which says who is at work and what to type", async () => {
+    const now = systemClock.now();
+    const held = await leases.create({
+      ...key,
+      holder: "alice@laptop, stack prod, process 1, run 1",
+      durationMs: 3_600_000,
+      acquiredAt: now,
+      renewedAt: now,
+      transitions: 0,
+      annotations: {},
+    });
+    const output = await stage.fails("up");
+    assert.match(output, /held by alice@laptop, stack prod, process 1/);
+    assert.match(output, /pulumi-talos-upgrade stop[^]*pulumi-talos-upgrade unlock/);
+    assert.match(output, /Code: LEASE_HELD/);
+    assert.deepEqual(runningOn(stage), [
+      "demo-control-plane-1 1.12.0 1.34.1",
+      "demo-worker-1 1.12.0 1.34.1",
+      "demo-worker-2 1.12.0 1.34.1",
+    ]);
+    await leases.replace(withoutHolder(held));
+  });
+
+  it("carries a stop to the run that holds it, wherever that is", async () => {
+    const letBoot = armFault(stage.sandbox.world, {
+      kind: "node-stays-down",
+      node: "demo-worker-1",
+    });
+    const run = stage.start("up");
+    const stopping = run.said(/Stopping: /);
+    await whenLogged(stage, ({ node, action }) => node === "demo-worker-1" && action === "down");
+    await execa("node", [program, "stop", "--talosconfig", stage.sandbox.talosconfigPath]);
+    await stopping;
+    letBoot();
+    const output = fail(await run.ended);
+    assert.match(output, /Stopping: \S+ asked for it at \S+, through the lease of the cluster/);
+    assert.match(output, /Code: RUN_STOPPED/);
+    assert.deepEqual(runningOn(stage), [
+      "demo-control-plane-1 1.13.0 1.34.1",
+      "demo-worker-1 1.13.0 1.34.1",
+      "demo-worker-2 1.12.0 1.34.1",
+    ]);
+    assert.equal((await leases.read(key))?.holder, "");
+  });
+
+  it("is given back by the run that goes on", async () => {
+    await stage.succeeds("up");
+    assert.equal((await leases.read(key))?.holder, "");
+    await stage.succeeds("preview --expect-no-changes");
+  });
+});
+
+/** Uses the upgrade API of Talos 1.13: on 1.12 a node whose installer fails reboots into its old system. */
+const start = { talosVersion: "1.13.0", kubernetesVersion: "1.35.0" };
+const request = { talosVersion: "1.13.9", kubernetesVersion: "1.36.0" };
+
+/** In the order of an upgrade; the last two are workers. */
+const halfWay = [
+  "demo-control-plane-1 1.13.9 1.36.0",
+  "demo-worker-1 1.13.0 1.36.0",
+  "demo-worker-2 1.13.0 1.36.0",
+];
+
+describe("engine: a run that fails in the middle", () => {
+  let stage: Stage;
+  let liftFault: () => void;
+
+  before(async () => {
+    stage = await openStage({ world: { workers: 2, ...start } });
+    await stage.openStack("dev");
+    stage.configure(request);
+    liftFault = armFault(stage.sandbox.world, { kind: "installer-fails", node: "demo-worker-1" });
+  });
+
+  after(() => {
+    stage.close();
+  });
+
+  it("stops, and says what happened, why, what was changed and what to do next", async () => {
+    assert.match(await stage.fails("up"), /Code: NODE_NOT_UPGRADED/);
+    assert.deepEqual(runningOn(stage), halfWay);
+  });
+
+  it("leaves in state what is true, and the reason in words", () => {
+    const { outputs, initErrors = [] } = storedCluster(stage.engine, "dev");
+    assert.deepEqual(
+      outputs.nodes.map(({ name, talosVersion }) => `${name} ${talosVersion}`),
+      halfWay.map((line) => line.replace(/ \S+$/, "")),
+    );
+    assert.equal(outputs.kubernetesVersion, request.kubernetesVersion);
+    assert.deepEqual(movesIn(outputs.plan), ["demo-worker-1", "demo-worker-2"]);
+    assert.equal(initErrors.length, 1);
+    const lines = (initErrors[0] ?? "").split("\n");
+    assert.equal(lines.length, 5, initErrors[0]);
+    const [title = "", why = "", changed = "", next = "", code = ""] = lines;
+    assert.equal(title, "A node did not upgrade.");
+    assert.match(why, /^Why: demo-worker-1 has not rebooted into Talos 1\.13\.9 /);
+    assert.match(changed, /^Changed so far: Talos 1\.13\.0 → 1\.13\.9 on demo-control-plane-1;/);
+    assert.match(changed, /; Kubernetes 1\.35\.0 → 1\.36\.0 on all 3 nodes[;.]/);
+    assert.match(next, /^Do next: .* run pulumi up again: it skips what is done\.$/);
+    assert.equal(code, "Code: NODE_NOT_UPGRADED");
+  });
+
+  it("has its remains shown by the preview, also after a refresh, which changes nothing", async () => {
+    const before = mutationsOf(stage).length;
+    const plan = await stage.plan();
+    assert.ok(plan.includes("back up etcd before the first change"), plan.join("\n"));
+    assert.ok(!plan.some((line) => line.includes("Kubernetes 1.35.0 →")), plan.join("\n"));
+    assert.deepEqual(movesIn(plan), ["demo-worker-1", "demo-worker-2"]);
+    await stage.succeeds("refresh");
+    const { outputs } = storedCluster(stage.engine, "dev");
+    assert.deepEqual(
+      outputs.nodes.map(({ talosVersion }) => talosVersion),
+      ["1.13.9", "1.13.0", "1.13.0"],
+    );
+    assert.deepEqual(await stage.plan(), plan);
+    assert.equal(mutationsOf(stage).length, before);
+  });
+
+  it("is continued by the next up without a change of the inputs, with a backup of its own", async () => {
+    liftFault();
+    await stage.succeeds("up");
+    assert.deepEqual(
+      runningOn(stage),
+      halfWay.map((line) => line.replace(" 1.13.0 ", " 1.13.9 ")),
+    );
+    const { log } = stage.sandbox.world;
+    const downs = log.filter(({ action }) => action === "down").map(({ node }) => node);
+    assert.deepEqual(downs, ["demo-control-plane-1", "demo-worker-1", "demo-worker-2"]);
+    assert.equal(log.filter(({ action }) => action === "etcd-snapshot").length, 2);
+    assert.equal(storedCluster(stage.engine, "dev").initErrors, undefined);
+    await stage.succeeds("preview --expect-no-changes");
+  });
+});
+
+/** Nodes that are upgraded, in order. */
+function movesIn(plan: readonly string[]): readonly string[] {
+  return plan.flatMap((line) => /^\[(\S+) .*→/.exec(line)?.[1] ?? []);
+}

@@ -1,0 +1,223 @@
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { join, resolve } from "node:path";
+import { execa } from "execa";
+import { armFault } from "../../../simulator/cluster/faults";
+import { findTalosctl } from "../../../scripts/find-tools";
+import { projectRoot } from "../../../scripts/project-root";
+import { rawRequests } from "../contract/kubernetes-under-test";
+import type { RawRequest } from "../contract/kubernetes-under-test";
+import { clusterIn, type CommandOutcome, type StartedCommand, succeed } from "./support/engine";
+import { openStage, runningOn, type Stage, whenLogged } from "./support/stage";
+import {
+  assertNothingLeft,
+  endLanguageHostsOf,
+  requireProcesses,
+  signalProvider,
+  whenNobodyWorks,
+} from "./support/traces";
+
+const programs = "pulumi|kubectl|talosctl|npx|npm|node|etcdctl|etcdutl";
+
+/** All commands of a Markdown page, from code blocks and between backticks, without duplicates. */
+function commandsOf(markdown: string): readonly string[] {
+  const lines: string[] = [];
+  const fenced = /^```\w*\n([^]*?)^```$/gm;
+  const prose = markdown
+    .replace(fenced, (_block, text: string) => {
+      lines.push(...text.split("\n"));
+      return "";
+    })
+    .replace(/^ {4}(\S.*)$/gm, (_line, text: string) => {
+      lines.push(text);
+      return "";
+    });
+  const spans = [...prose.matchAll(/`([^`]+)`/g)].map(([, span = ""]) => span.replace(/\s+/g, " "));
+  const isCommand = new RegExp(`^(?:${programs}) `);
+  return [...new Set([...lines, ...spans].filter((text) => isCommand.test(text)))];
+}
+
+const ourProgram = resolve(__dirname, "../../../cli/pulumi-talos-upgrade.js");
+
+/** Commands of the page that are not run here: where they are tested, or what they mean. */
+const elsewhere: Readonly<Record<string, string>> = {
+  "talosctl upgrade-k8s": "test/integration/wire/suites/kubernetes-upgrades.ts",
+  "kubectl cordon": "test/simulation/node-objects.ts",
+  // A notation for selectors, not a command.
+  "kubectl -l": "provider/model/kubernetes-objects.ts",
+};
+
+const documented = commandsOf(readFileSync(join(projectRoot(), "docs", "operations.md"), "utf8"));
+
+describe("engine: the commands of docs/operations.md", () => {
+  let stage: Stage;
+  const typed = new Set<string>();
+
+  /** Returns the command. It must appear on the page exactly so. */
+  const type = (command: string): string => {
+    assert.ok(documented.includes(command), `docs/operations.md does not say: ${command}`);
+    typed.add(command);
+    return command;
+  };
+  const startPulumi = (command: string): StartedCommand => {
+    const [, name = "", ...rest] = type(command).split(" ");
+    // Nobody can answer a prompt.
+    const unasked = name === "preview" ? ["--json"] : ["--yes", "--skip-preview"];
+    return stage.engine.start("dev", name, ...rest, ...unasked);
+  };
+  const pulumi = (command: string): Promise<CommandOutcome> => startPulumi(command).ended;
+  const kubectl = async (command: string): Promise<string> => {
+    const request = asKubectl(type(command).replace("node w-3", "node demo-worker-2"));
+    const { code, body } = await rawRequests(stage.sandbox.kubeconfig).send(request);
+    assert.equal(code, 200);
+    return JSON.stringify(body);
+  };
+  const ours = async (command: string, ...more: readonly string[]) => {
+    const [, , ...argv] = type(command).split(" ");
+    const access = argv.map((word) => (word === "<file>" ? stage.sandbox.talosconfigPath : word));
+    return execa("node", [ourProgram, ...access, ...more], { reject: false });
+  };
+  const wishFor = (leaseSeconds: number): void => {
+    const request = { talosVersion: "1.13.0", lease: { durationSeconds: leaseSeconds } };
+    stage.configure({ ...request, upgradeType: "os" });
+  };
+
+  before(async function () {
+    requireProcesses(this);
+    const environment = { PULUMI_TALOS_UPGRADE_PACE: "0.05" };
+    stage = await openStage({ world: { workers: 2 }, engine: { environment } });
+    await stage.openStack("dev");
+    // With a short lease the run sees sooner that it should stop.
+    wishFor(15);
+  });
+
+  after(() => {
+    endLanguageHostsOf(stage);
+    stage.close();
+  });
+
+  it("keep a node out, and take it in again", async () => {
+    await kubectl(
+      'kubectl annotate node w-3 talos-upgrade.pulumi.com/locked="disk is being replaced"',
+    );
+    const { stdout } = succeed(await pulumi("pulumi preview"));
+    const { newState } = clusterIn(JSON.parse(stdout) as Parameters<typeof clusterIn>[0]);
+    const plan = (newState?.inputs?.["plan"] as readonly string[]).join("\n");
+    assert.match(plan, /\[demo-worker-2 \S+\] locked: disk is being replaced/);
+    assert.match(plan, /\[demo-worker-1 \S+\] Talos 1\.12\.0 → 1\.13\.0/);
+    await kubectl("kubectl annotate node w-3 talos-upgrade.pulumi.com/locked-");
+  });
+
+  it("stop a run, which finishes the node under way and begins no other", async () => {
+    const node = "demo-worker-1";
+    // The node stays down until the command has reached the run.
+    const letBoot = armFault(stage.sandbox.world, { kind: "node-stays-down", node });
+    const up = startPulumi("pulumi up");
+    const stopping = up.said(/Stopping: /);
+    await whenLogged(stage, (entry) => entry.node === node && entry.action === "down");
+    assert.equal((await ours("npx pulumi-talos-upgrade stop --talosconfig <file>")).exitCode, 0);
+    await stopping;
+    letBoot();
+    assert.match((await up.ended).output, /Code: RUN_STOPPED/);
+    assert.deepEqual(talosOn(stage), ["1.13.0", "1.13.0", "1.12.0"]);
+  });
+
+  it("look at what a run has left whose machine died, and take it away", async () => {
+    // Longer than this test, so the lease never expires.
+    wishFor(600);
+    const up = startPulumi("pulumi up");
+    await whenLogged(stage, ({ node, action }) => node === "demo-worker-2" && action === "cordon");
+    up.signal("SIGKILL");
+    signalProvider(stage, "SIGKILL");
+    await Promise.all([up.ended, whenNobodyWorks(stage)]);
+    const lease = await kubectl("kubectl -n kube-system get lease pulumi-talos-upgrade -o yaml");
+    assert.match(lease, /talos-upgrade\.pulumi\.com\/run\b.*demo-worker-2/);
+    const status = await ours("npx pulumi-talos-upgrade status --talosconfig <file>");
+    assert.equal(status.exitCode, 0, status.stderr);
+    assert.match(status.stdout, /demo-worker-2/);
+    const asked = await ours("npx pulumi-talos-upgrade unlock --talosconfig <file>");
+    assert.match(asked.stdout, /kube-system\/pulumi-talos-upgrade/);
+    assert.equal(asked.exitCode, 1);
+    assert.equal(
+      (await ours("npx pulumi-talos-upgrade unlock --talosconfig <file>", "--yes")).exitCode,
+      0,
+    );
+    const locked = await pulumi("pulumi up");
+    assert.match(locked.output, /the stack is currently locked by 1 lock/);
+    type("pulumi cancel --yes");
+    await stage.engine.cancel("dev");
+  });
+
+  it("go on where it was, and forget the cluster", async () => {
+    succeed(await pulumi("pulumi up"));
+    assert.deepEqual(talosOn(stage), ["1.13.0", "1.13.0", "1.13.0"]);
+    await assertNothingLeft(stage);
+    succeed(await pulumi("pulumi refresh"));
+    succeed(await pulumi("pulumi refresh --yes --clear-pending-creates"));
+    const { output } = succeed(await pulumi("pulumi destroy"));
+    assert.match(output, /Nothing on the cluster is touched/);
+  });
+
+  it("forget it also where nobody can load the package any more", async () => {
+    succeed(await pulumi("pulumi up"));
+    const [, ...show] = type("pulumi stack --show-urns").split(" ");
+    const { stdout } = succeed(await stage.engine.runPlain("dev", ...show));
+    const urn = /urn:\S+talos:Talos::\S+/.exec(stdout)?.[0] ?? assert.fail(stdout);
+    const [, ...forget] = type("pulumi state delete '<urn>'").replace("'<urn>'", urn).split(" ");
+    succeed(await stage.engine.runPlain("dev", ...forget, "--yes"));
+    assert.ok(!stage.engine.state("dev").includes("/talos:Talos"));
+  });
+
+  it("make a talosconfig in ways that talosctl has", async () => {
+    for (const command of [
+      "talosctl config new <file> --roles os:admin -n <control-plane node>",
+      "talosctl gen config --with-secrets",
+    ]) {
+      const [, group = "", name = "", ...rest] = type(command).split(" ");
+      const { stdout } = await execa(await findTalosctl("1.13.0"), [group, name, "--help"]);
+      const flags = rest.filter((word) => word.startsWith("-"));
+      assert.deepEqual(
+        flags.filter((flag) => !stdout.includes(` ${flag}`)),
+        [],
+        stdout,
+      );
+    }
+  });
+
+  it("are all typed above, or played elsewhere", () => {
+    assert.deepEqual([...documented].toSorted(), [...typed, ...Object.keys(elsewhere)].toSorted());
+    for (const [command, file] of Object.entries(elsewhere)) {
+      const text = readFileSync(join(projectRoot(), file), "utf8");
+      const [, word = ""] = command.split(" ");
+      assert.ok(text.includes(word), `${file} does not play ${command}`);
+    }
+  });
+});
+
+function talosOn(stage: Stage): readonly (string | undefined)[] {
+  return runningOn(stage).map((line) => line.split(" ")[1]);
+}
+
+/**
+ * The API request behind a kubectl command, because not every machine has kubectl. Throws for commands that the
+ * documents do not use.
+ */
+function asKubectl(command: string): RawRequest {
+  const annotate = /^kubectl annotate node (\S+) ([^\s=]+?)(?:-|="([^"]*)")$/.exec(command);
+  if (annotate !== null) {
+    const [, node = "", key = "", value = null] = annotate;
+    return {
+      method: "PATCH",
+      path: `/api/v1/nodes/${node}`,
+      contentType: "application/merge-patch+json",
+      body: { metadata: { annotations: { [key]: value } } },
+    };
+  }
+  const get = /^kubectl -n (\S+) get lease (\S+) -o yaml$/.exec(command);
+  if (get !== null) {
+    const [, namespace = "", name = ""] = get;
+    const leases = `/apis/coordination.k8s.io/v1/namespaces/${namespace}/leases`;
+    return { method: "GET", path: `${leases}/${name}` };
+  }
+  throw new Error(`kubectl is not known to do this: ${command}`);
+}

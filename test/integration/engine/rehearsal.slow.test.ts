@@ -1,0 +1,86 @@
+import assert from "node:assert/strict";
+import { armFault } from "../../../simulator/cluster/faults";
+import { plantDefect } from "../../../simulator/cluster/defects/plant-defect";
+import { clusterIn } from "./support/engine";
+import { mutationsOf, openStage, type Stage } from "./support/stage";
+
+describe("engine: what a preview rehearses", function () {
+  let stage: Stage;
+  const request = { talosVersion: "1.13.0", kubernetesVersion: "1.35.1" };
+  const worker = "demo-worker-1";
+
+  before(async () => {
+    stage = await openStage({ world: { controlPlanes: 1, workers: 2 } });
+    await stage.openStack("dev");
+    stage.configure(request);
+  });
+
+  after(() => {
+    assert.deepEqual(mutationsOf(stage), []);
+    stage.close();
+  });
+
+  const rehearsed = async () => {
+    const digest = await stage.engine.preview("dev");
+    return {
+      plan: clusterIn(digest).newState?.inputs?.["plan"],
+      told: (digest.diagnostics ?? []).map(({ message }) => message).join("\n"),
+    };
+  };
+
+  it("says nothing of a healthy cluster, and warns beside a plan that stays the same", async () => {
+    const healthy = await rehearsed();
+    const codes = healthy.told.match(/\((?:[a-z]+-)+[a-z]+\)$/gm);
+    assert.deepEqual(codes, ["(talos-patch-newer)"]);
+    const lift = plantDefect(stage.sandbox.world, {
+      kind: "long-grace-period",
+      node: worker,
+      seconds: 7_200,
+    });
+    const { plan, told } = await rehearsed();
+    assert.match(told, /\[demo-worker-1\] .*\(grace-period-too-long\)/);
+    assert.deepEqual(plan, healthy.plan);
+    lift();
+  });
+
+  it("refuses what cannot work, all of it at once, with the remedies", async () => {
+    const lifts = [
+      plantDefect(stage.sandbox.world, { kind: "budget-without-disruptions", node: worker }),
+      plantDefect(stage.sandbox.world, { kind: "managed-elsewhere", by: "omni" }),
+      plantDefect(stage.sandbox.world, {
+        kind: "missing-permission",
+        verb: "create",
+        resource: "leases",
+      }),
+    ];
+    const output = await stage.fails("preview --diff");
+    assert.match(output, /\(drain-blocked-by-budget\)/);
+    assert.match(output, /\(managed-by-omni\)/);
+    assert.match(output, /may not create leases\.coordination\.k8s\.io.* kube-system\./);
+    for (const lift of lifts) lift();
+  });
+
+  it("asks the factory for the image before the plan is called good", async () => {
+    const image =
+      "factory.talos.dev/metal-installer/613e1592b2da41ae5e265e8789429f22e121aab91cb4deb6bc3c0b6262961245:v1.13.0";
+    const lift = armFault(stage.sandbox.world, { kind: "image-missing", reference: image });
+    const output = await stage.fails("preview --diff");
+    assert.match(output, /\(image-missing\)/);
+    lift();
+  });
+
+  it("takes a factory that cannot be asked from here for unknown", async () => {
+    const lift = armFault(stage.sandbox.world, { kind: "factory-unreachable" });
+    const { output } = await stage.succeeds("preview --diff");
+    assert.match(output, /\(image-unknown\)/);
+    lift();
+  });
+
+  it("refuses a talosconfig that may only read, before the cluster is asked", async () => {
+    const talosconfig = await stage.sandbox.sign({ roles: ["os:reader"] });
+    await stage.engine.setSecret("dev", "talosconfig", talosconfig);
+    const output = await stage.fails("preview --diff");
+    assert.match(output, /os:reader[^]*\(role-too-weak\)/);
+    await stage.engine.setSecret("dev", "talosconfig", stage.sandbox.talosconfig);
+  });
+});

@@ -1,0 +1,164 @@
+import assert from "node:assert/strict";
+import { readdirSync } from "node:fs";
+import type { LastUpgrade } from "../../../provider/model/state";
+import { findEtcd, findEtcdutl } from "../../../scripts/find-tools";
+import { clusterIn } from "./support/engine";
+import { mutationsOf, openStage, runningOn, type Stage } from "./support/stage";
+
+describe("engine: upgradeType", function () {
+  let stage: Stage;
+  const backups = () => stage.sandbox.world.log.filter(({ action }) => action === "etcd-snapshot");
+
+  before(async () => {
+    const environment = {
+      PULUMI_TALOS_UPGRADE_ETCD: await findEtcd(),
+      PULUMI_TALOS_UPGRADE_ETCDUTL: await findEtcdutl(),
+    };
+    stage = await openStage({ referee: { controlPlaneMayStop: true }, engine: { environment } });
+    await stage.openStack("dev");
+  });
+
+  after(() => {
+    stage.close();
+  });
+
+  it("k8s moves Kubernetes only, and needs no Talos version", async () => {
+    const request = { talosVersion: undefined, kubernetesVersion: "1.35.1" };
+    stage.configure({ ...request, upgradeType: "k8s" });
+    await stage.succeeds("up");
+    assert.deepEqual(runningOn(stage), [
+      "demo-control-plane-1 1.12.0 1.35.1",
+      "demo-worker-1 1.12.0 1.35.1",
+    ]);
+    assert.equal(backups().length, 1);
+    assert.ok(!mutationsOf(stage).some(({ action }) => action === "upgrade"));
+  });
+
+  it("os moves Talos only, and needs no Kubernetes version", async () => {
+    const backup = { ...(stage.settings["backup"] as object), proof: "restore" };
+    const request = { talosVersion: "1.13.0", kubernetesVersion: undefined };
+    stage.configure({ ...request, upgradeType: "os", backup });
+    await stage.succeeds("up");
+    assert.deepEqual(runningOn(stage), [
+      "demo-control-plane-1 1.13.0 1.35.1",
+      "demo-worker-1 1.13.0 1.35.1",
+    ]);
+    assert.equal(backups().length, 2);
+    const { lastUpgrade } = await stage.engine.outputs("dev");
+    const taken = (lastUpgrade as LastUpgrade).backup;
+    assert.ok(taken?.proof === "restore" && (taken.keys ?? 0) > 0, JSON.stringify(taken));
+    const folder = (backup as unknown as { readonly directory: string }).directory;
+    assert.deepEqual(
+      readdirSync(folder).filter(
+        (name) =>
+          !/^\.gitignore$|^talosctl.*\.log$|\.snapshot$|\.machine-configuration\.yaml$|\.json$/.test(
+            name,
+          ),
+      ),
+      [],
+    );
+    assert.deepEqual(stage.sandbox.world.violations, []);
+  });
+
+  it("both finds nothing left to do", async () => {
+    const request = { talosVersion: "1.13.0", kubernetesVersion: "1.35.1", upgradeType: "both" };
+    stage.configure(request);
+    await stage.succeeds("preview --expect-no-changes");
+  });
+});
+
+describe("engine: a schematic given as a customization", function () {
+  let stage: Stage;
+  const extensions = ["siderolabs/iscsi-tools", "siderolabs/util-linux-tools", "siderolabs/zfs"];
+  const schematic = {
+    customization: { systemExtensions: { officialExtensions: extensions } },
+  };
+
+  before(async () => {
+    stage = await openStage({ world: { controlPlanes: 1, workers: 0 } });
+    await stage.openStack("dev");
+    await stage.succeeds("up");
+  });
+
+  after(() => {
+    stage.close();
+  });
+
+  it("shows which extension comes, posts nothing in a preview, and says what will be posted", async () => {
+    stage.configure({ schematic });
+    const digest = await stage.engine.preview("dev");
+    const plan = clusterIn(digest).newState?.inputs?.["plan"] as readonly string[];
+    assert.ok(
+      plan.some((line) => /zfs/.test(line)),
+      plan.join("\n"),
+    );
+    const messages = (digest.diagnostics ?? []).map(({ message }) => message).join("\n");
+    assert.match(messages, /\(schematic-new\)/);
+    assert.deepEqual(mutationsOf(stage), []);
+    assert.ok(!stage.sandbox.world.log.some(({ action }) => action === "schematic-created"));
+  });
+
+  it("is an upgrade like any other: the node boots it", async () => {
+    await stage.succeeds("up");
+    const [node] = [...stage.sandbox.world.nodes.values()];
+    assert.equal(node?.running.talosVersion, "1.12.0");
+    assert.deepEqual(node.running.extensions.map(({ name }) => name).toSorted(), [
+      "iscsi-tools",
+      "util-linux-tools",
+      "zfs",
+    ]);
+    await stage.succeeds("preview --expect-no-changes");
+  });
+
+  it("refuses one that would lose an extension, with both lists", async () => {
+    const fewer = extensions.filter((name) => !name.endsWith("zfs"));
+    stage.configure({
+      schematic: { customization: { systemExtensions: { officialExtensions: fewer } } },
+    });
+    const output = await stage.fails("preview");
+    assert.match(output, /EXTENSIONS_WOULD_BE_LOST/);
+    assert.match(output, /zfs/);
+    assert.match(output, /generic-image/);
+  });
+});
+
+/** A daily window of four hours that opens in this many hours. */
+function windowIn(hours: number): object {
+  const at = (after: number): string =>
+    new Date(Date.now() + after * 3_600_000).toISOString().slice(11, 16);
+  return { start: at(hours), end: at(hours + 4) };
+}
+
+describe("engine: maintenance windows", function () {
+  let stage: Stage;
+  const request = (...maintenanceWindows: readonly object[]) => {
+    stage.configure({ talosVersion: "1.12.4", maintenanceWindows });
+  };
+
+  before(async () => {
+    stage = await openStage();
+    await stage.openStack("dev");
+    await stage.succeeds("up");
+  });
+
+  after(() => {
+    stage.close();
+  });
+
+  it("refuse an upgrade while none is open, before anything is touched", async () => {
+    request(windowIn(10));
+    const output = await stage.fails("up");
+    assert.match(output, /No maintenance window is open until \w{3} \d\d:\d\d \(UTC\)/);
+    assert.match(output, /Changed so far: nothing\.[^]*Code: RUN_STOPPED/);
+    assert.deepEqual(mutationsOf(stage), []);
+    assert.match(stage.engine.state("dev"), /demo-control-plane-1/);
+  });
+
+  it("let the same upgrade run while one is open", async () => {
+    request(windowIn(10), windowIn(-1));
+    await stage.succeeds("up");
+    for (const { name, running } of stage.sandbox.world.nodes.values()) {
+      assert.equal(running.talosVersion, "1.12.4", name);
+    }
+  });
+});

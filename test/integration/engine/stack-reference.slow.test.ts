@@ -1,0 +1,109 @@
+import assert from "node:assert/strict";
+import { readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { findTalosctl } from "../../../scripts/find-tools";
+import { projectRoot } from "../../../scripts/project-root";
+import { type Engine, openEngine, succeed } from "./support/engine";
+import { openStage, runningOn, secretsOf, type Stage } from "./support/stage";
+
+const clusterStack = "organization/talos-provisioning/provisioning";
+const profileText = `# The cluster that we all share.
+talos:
+  version: v1.12.0   # bumped by the upgrade
+  kubernetes_version: "1.34.1"
+`;
+
+describe("engine: a cluster that another stack provisions", function () {
+  let stage: Stage;
+  let provisioning: Engine;
+  let profile: string;
+
+  before(async () => {
+    stage = await openStage();
+    const { folder } = stage.engine;
+    profile = join(folder, "profile.yaml");
+    writeFileSync(profile, profileText);
+    provisioning = await openEngine({
+      folder,
+      program: join(projectRoot(), "stacks", "provisioning"),
+    });
+    await provisioning.init("provisioning");
+    const { world, talosconfigPath, kubeconfigPath } = stage.sandbox;
+    provisioning.configure("provisioning", {
+      profile,
+      talosconfigPath,
+      kubeconfigPath,
+      talosctl: await findTalosctl("1.12.0"),
+      machines: [...world.nodes.values()].map(({ name, address, role, running }) => ({
+        name,
+        address,
+        role,
+        installer: running.image.replace(/:[^:/]*$/, ""),
+      })),
+    });
+    succeed(await provisioning.run("provisioning", "up", "--yes", "--skip-preview"));
+    await stage.engine.init("dev");
+    stage.configure({ clusterStack });
+  });
+
+  after(() => {
+    stage.close();
+  });
+
+  it("takes its access from that stack's outputs, which stay secret", async () => {
+    const { output } = await stage.succeeds("up --yes");
+    const state = stage.engine.state("dev");
+    for (const secret of secretsOf(stage)) {
+      assert.ok(!state.includes(secret) && !output.includes(secret), "a secret was told");
+    }
+    assert.ok(state.includes("demo-control-plane-1"));
+  });
+
+  it("says which output is missing", async () => {
+    const settings = { ...stage.settings, clusterStack, clusterStackOutputs: { talosconfig: "x" } };
+    stage.engine.configure("dev", settings);
+    const output = await stage.fails("preview");
+    assert.match(output, /The stack .*provisioning has no output "x" with a talosconfig/);
+  });
+
+  it("takes no requested version for one that the cluster runs already", async () => {
+    const request = { talosVersion: "1.13.0", kubernetesVersion: "1.35.1", clusterStack };
+    stage.configure(request);
+    const { output } = await stage.succeeds("preview");
+    assert.match(output, /1 to update/);
+    assert.doesNotMatch(output, /still declares/);
+  });
+
+  it("upgrades, and writes the versions into the profile that both stacks share", async () => {
+    const request = { talosVersion: "1.13.0", kubernetesVersion: "1.35.1", profile, clusterStack };
+    stage.configure(request);
+    await stage.succeeds("up");
+    assert.equal(
+      readFileSync(profile, "utf8"),
+      profileText.replace("v1.12.0", "v1.13.0").replace("1.34.1", "1.35.1"),
+    );
+  });
+
+  it("warns while that stack still declares older versions than live", async () => {
+    const { output } = await stage.succeeds("preview --expect-no-changes");
+    assert.match(output, /warning: The stack .*provisioning still declares Talos 1\.12\.0, older/);
+    assert.match(
+      output,
+      /warning: The stack .*provisioning still declares Kubernetes 1\.34\.1, older/,
+    );
+  });
+
+  it("lets that stack run again without moving anything back", async () => {
+    const upgraded = ["demo-control-plane-1 1.13.0 1.35.1", "demo-worker-1 1.13.0 1.35.1"];
+    assert.deepEqual(runningOn(stage), upgraded);
+    const boots = [...stage.sandbox.world.nodes.values()].map(({ bootId }) => bootId);
+    succeed(await provisioning.run("provisioning", "up", "--yes", "--skip-preview"));
+    const { output } = await stage.succeeds("preview --expect-no-changes");
+    assert.doesNotMatch(output, /still declares/);
+    assert.deepEqual(runningOn(stage), upgraded);
+    assert.deepEqual(
+      [...stage.sandbox.world.nodes.values()].map(({ bootId }) => bootId),
+      boots,
+    );
+  });
+});

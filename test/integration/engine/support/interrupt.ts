@@ -1,0 +1,84 @@
+import type { WorldChange } from "../../../../simulator/cluster/types";
+import { type CommandOutcome, type StartedCommand, succeed } from "./engine";
+import { assertNothingLeft, endLanguageHostsOf, signalProvider, whenNobodyWorks } from "./traces";
+import { judge, stepsIn, type Judgement } from "./judge";
+import { openScene, type Scenario, type Scene } from "./scene";
+
+/** Something that interrupts a run. */
+export interface Interruption {
+  /** Before the run begins. */
+  readonly prepare?: (scene: Scene) => Promise<void> | void;
+  /** At the step. */
+  readonly act: (scene: Scene, run: StartedCommand) => Promise<void> | void;
+  /** After the run: checks how it ended, and repairs what the interruption has broken. */
+  readonly after?: (scene: Scene, outcome: CommandOutcome) => Promise<void> | void;
+  /** Always called in the end. */
+  readonly cleanUp?: (scene: Scene) => void;
+}
+
+/** Interrupts a run at a step, or at its start if none is given, and then runs `pulumi up` again. */
+export async function interruptAtStep(
+  scenario: Scenario,
+  step: string | undefined,
+  interruption: Interruption,
+): Promise<Judgement> {
+  const scene = await openScene(scenario);
+  try {
+    await interruption.prepare?.(scene);
+    const outcome = await runInterrupted(scene, step, interruption);
+    await whenNobodyWorks(scene.stage);
+    await interruption.after?.(scene, outcome);
+    await assertNothingLeft(scene.stage, { but: ["lease", "record", "cordon", "mark"] });
+    const wentOnAt = scene.stage.sandbox.world.log.length;
+    return await judge(scene, await scene.upToTheEnd(), wentOnAt);
+  } finally {
+    endLanguageHostsOf(scene.stage);
+    interruption.cleanUp?.(scene);
+    scene.close();
+  }
+}
+
+async function runInterrupted(
+  scene: Scene,
+  step: string | undefined,
+  { act }: Interruption,
+): Promise<CommandOutcome> {
+  const { world } = scene.stage.sandbox;
+  const run = scene.up();
+  let acted = step === undefined ? Promise.resolve(act(scene, run)) : undefined;
+  const listener = (change: WorldChange): void => {
+    if (acted !== undefined || step === undefined) return;
+    if (change.kind !== "log" || !stepsIn(world.log).includes(step)) return;
+    acted = Promise.resolve(act(scene, run));
+  };
+  world.listeners.add(listener);
+  try {
+    const outcome = await run.ended;
+    if (acted === undefined) throw new Error(`${String(step)} did not come:\n${outcome.output}`);
+    await acted;
+    return outcome;
+  } finally {
+    world.listeners.delete(listener);
+  }
+}
+
+/** The steps of an uninterrupted upgrade. Throws if that run itself is not good. */
+export async function stepsOf(scenario: Scenario): Promise<readonly string[]> {
+  const scene = await openScene(scenario);
+  try {
+    const outcome = succeed(await scene.upToTheEnd());
+    const { complaints } = await judge(scene, outcome, 0);
+    if (complaints.length > 0) throw new Error(complaints.join("; "));
+    return stepsIn(scene.stage.sandbox.world.log);
+  } finally {
+    scene.close();
+  }
+}
+
+/** Kills the provider by SIGKILL at a step, and runs `pulumi up` again. */
+export function killAtStep(scenario: Scenario, step: string): Promise<Judgement> {
+  const act: Interruption["act"] = ({ stage }) => {
+    signalProvider(stage, "SIGKILL");
+  };
+  return interruptAtStep(scenario, step, { act });
+}

@@ -1,0 +1,142 @@
+import type { LogEntry } from "../../../../simulator/cluster/types";
+import type { CommandOutcome } from "./engine";
+import { runningOn } from "./stage";
+import { tracesLeft } from "./traces";
+import type { Scene } from "./scene";
+
+/** The verdict on an interrupted run and the run after it. */
+export interface Judgement {
+  /** How often each node went down, in the order of the nodes. */
+  readonly boots: readonly number[];
+  /** Most nodes that were down at the same time. */
+  readonly mostDown: number;
+  readonly backups: number;
+  /** Empty if all is well. */
+  readonly complaints: readonly string[];
+}
+
+/**
+ * Judges by the cluster's log, the referee and what is left over. `wentOnAt` is the length of the log when the
+ * last run began.
+ */
+export async function judge(
+  scene: Scene,
+  last: CommandOutcome,
+  wentOnAt: number,
+): Promise<Judgement> {
+  const { stage } = scene;
+  const { world, referee } = stage.sandbox;
+  const boots = [...world.nodes.keys()].map((name) => bootsOf(world.log, name));
+  const mostDown = mostDownIn(world.log);
+  const backups = world.log.filter(({ action }) => action === "etcd-snapshot").length;
+  const violations = (referee?.finish() ?? []).map(
+    ({ invariant, detail }) => `${invariant}: ${detail}`,
+  );
+  const complaints = [
+    ...(last.exitCode === 0 ? [] : [`the last run failed: ${last.output}`]),
+    ...runningOn(stage).filter((line) => !isAsWished(line, scene.request)),
+    ...wrongBoots(scene, boots),
+    ...(mostDown > 1 ? [`${mostDown} nodes were down at once`] : []),
+    ...unguardedChange(world.log.slice(wentOnAt)),
+    ...violations,
+    ...(await tracesLeft(stage)).map((what) => `left: ${what}`),
+  ];
+  return { boots, mostDown, backups, complaints };
+}
+
+export function describeJudgement(what: string, judgement: Judgement): string {
+  const { boots, mostDown, backups, complaints } = judgement;
+  const counts = `boots ${boots.join(" ")}, at once ${mostDown}, backups ${backups}`;
+  const verdict = complaints.length === 0 ? "well" : `NOT WELL: ${complaints.join("; ")}`;
+  return `${what}: ${counts}, ${verdict}`;
+}
+
+function wrongBoots({ scenario }: Scene, boots: readonly number[]): readonly string[] {
+  const expected = scenario.upgradeType === "k8s" ? 0 : 1;
+  return boots.every((count) => count === expected)
+    ? []
+    : [`nodes went down ${boots.join(", ")} times`];
+}
+
+function isAsWished(line: string, { talosVersion, kubernetesVersion }: Scene["request"]): boolean {
+  return line.endsWith(` ${talosVersion} ${kubernetesVersion}`);
+}
+
+function bootsOf(log: readonly LogEntry[], name: string): number {
+  return log.filter(({ node, action }) => node === name && action === "down").length;
+}
+
+function mostDownIn(log: readonly LogEntry[]): number {
+  const down = new Set<string>();
+  let most = 0;
+  for (const { node, action } of log) {
+    if (node === undefined) continue;
+    if (action === "down") down.add(node);
+    if (action === "up") down.delete(node);
+    most = Math.max(most, down.size);
+  }
+  return most;
+}
+
+/** A run that continues must take its own backup before it changes anything. */
+function unguardedChange(log: readonly LogEntry[]): readonly string[] {
+  const changes = log.findIndex(({ isMutation, action, detail }) => {
+    if (!isMutation || action === "pull-image") return false;
+    return !detail.startsWith("Lease ");
+  });
+  const backedUp = log.findIndex(({ action }) => action === "etcd-snapshot");
+  const isGuarded = changes === -1 || (backedUp !== -1 && backedUp < changes);
+  return isGuarded ? [] : [`changed before a backup of its own: ${String(log[changes]?.action)}`];
+}
+
+/** The upgrade step that a log entry belongs to. Undefined for repetitions. */
+function stepOf(entry: LogEntry): string | undefined {
+  const { action, detail, node, by } = entry;
+  if (by !== undefined) return undefined;
+  const onNode = `${action} ${node ?? ""}`;
+  switch (action) {
+    case "etcd-snapshot":
+      return "etcd-snapshot";
+    case "cordon":
+    case "uncordon":
+    case "evict":
+    case "upgrade":
+    case "lifecycle-upgrade":
+    case "reboot":
+    case "down":
+    case "up":
+    case "forfeit-leadership":
+      return onNode;
+    case "pull-image":
+      // For Kubernetes one node stands for all: talosctl pulls the image on one after the other and changes nothing.
+      return detail.includes("installer") ? onNode : `pull-image ${nameIn(detail)}`;
+    case "apply-configuration":
+      return `${onNode} ${nameIn(detail)}`;
+    case "kubernetes-create":
+    case "kubernetes-delete":
+      return `${action} ${detail}`;
+    case "kubernetes-update":
+      // The lease is written all the time, independently of steps.
+      return detail.startsWith("Node ") ? `mark ${detail}` : undefined;
+    default:
+      return undefined;
+  }
+}
+
+/** The steps in a log, in order. Repeated steps are numbered. */
+export function stepsIn(log: readonly LogEntry[]): readonly string[] {
+  const counts = new Map<string, number>();
+  return log.flatMap((entry) => {
+    const step = stepOf(entry);
+    if (step === undefined) return [];
+    const count = (counts.get(step) ?? 0) + 1;
+    counts.set(step, count);
+    // Pulls of one image on several nodes count as one step, and so do renewals.
+    if (step.startsWith("pull-image")) return count === 1 ? [step] : [];
+    return count === 1 ? [step] : [`${step} (${count})`];
+  });
+}
+
+function nameIn(detail: string): string {
+  return /([a-z-]+):v/.exec(detail)?.[1] ?? detail;
+}

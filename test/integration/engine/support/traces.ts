@@ -1,0 +1,235 @@
+import assert from "node:assert/strict";
+import { existsSync, readdirSync, readFileSync, readlinkSync, statSync } from "node:fs";
+import { join } from "node:path";
+import { setTimeout } from "node:timers/promises";
+import type { Context } from "mocha";
+import { internalsOf } from "../../../../simulator/cluster/internals";
+import { cordonedNodes } from "../../../simulation/node-objects";
+import { skipBecause } from "../../../support/skip-because";
+import { secretsOf, type Stage } from "./stage";
+
+/** Something that a run of ours has left, on this machine or in the cluster. */
+interface Trace {
+  readonly kind: TraceKind;
+  /** Description of the trace. */
+  readonly what: string;
+}
+
+type TraceKind =
+  /** A process of the stage's engine: the provider, talosctl or their supervisor. */
+  | "process"
+  /** A port on which such a process listens. */
+  | "listener"
+  /** A file or folder that should be deleted at the end of a run. */
+  | "scratch"
+  /** A private key of the cluster in clear text, anywhere in the engine's folder except in backups. */
+  | "secret"
+  /** A lease with a holder. */
+  | "lease"
+  /** A record on the lease for the next run. */
+  | "record"
+  | "cordon"
+  /** An annotation of ours on a Node. */
+  | "mark";
+
+/** How long processes get to end: the shell around a provider ends after the provider. */
+const graceMs = 60_000;
+
+/** Fails if anything of ours is left. `but` lists what a killed run may leave for the next one. */
+export async function assertNothingLeft(
+  stage: Stage,
+  { but = [] }: { readonly but?: readonly TraceKind[] } = {},
+): Promise<void> {
+  assert.deepEqual(await tracesLeft(stage, but), []);
+}
+
+/** What is left after everything had time to end. */
+export async function tracesLeft(
+  stage: Stage,
+  but: readonly TraceKind[] = [],
+): Promise<readonly string[]> {
+  const left = (): readonly string[] =>
+    [...processTraces(stage), ...fileTraces(stage), ...clusterTraces(stage)]
+      .filter(({ kind }) => !but.includes(kind))
+      .map(({ kind, what }) => `${kind} ${what}`);
+  const until = performance.now() + graceMs;
+  while (left().length > 0 && performance.now() < until) await setTimeout(100);
+  return left();
+}
+
+/** Ends the language hosts of a killed command line. */
+export function endLanguageHostsOf(stage: Pick<Stage, "engine">): void {
+  const hosts = processesOf(stage).filter((pid) => languageHost.test(textOf(pid, "cmdline")));
+  for (const pid of hosts) {
+    try {
+      process.kill(Number(pid), "SIGKILL");
+    } catch {
+      // It has already ended.
+    }
+  }
+}
+
+/** The ids of all processes that run for an engine. */
+function processesOf({ engine }: Pick<Stage, "engine">): readonly string[] {
+  return readdirSync("/proc").filter(
+    (name) => /^\d+$/.test(name) && belongsTo(name, engine.folder),
+  );
+}
+
+/** Recognized by environment, command line, working directory or open files. */
+function belongsTo(pid: string, folder: string): boolean {
+  const says = (file: string): boolean => textOf(pid, file).includes(folder);
+  return says("environ") || says("cmdline") || linksOf(pid).some((to) => to.startsWith(folder));
+}
+
+function linksOf(pid: string): readonly string[] {
+  return [linkAt(join("/proc", pid, "cwd")), ...descriptorsOf(pid)];
+}
+
+function descriptorsOf(pid: string): readonly string[] {
+  const folder = join("/proc", pid, "fd");
+  try {
+    return readdirSync(folder).map((name) => linkAt(join(folder, name)));
+  } catch {
+    // It has already ended.
+    return [];
+  }
+}
+
+/** Pulumi's language host, which outlives a killed command line. */
+const languageHost = /^\S*pulumi-language-nodejs /;
+
+function processTraces(stage: Stage): readonly Trace[] {
+  const listening = listeningSockets();
+  return processesOf(stage).flatMap((pid) => {
+    const command = textOf(pid, "cmdline").trim();
+    // A process that has ended has no command line.
+    if (command === "" || languageHost.test(command)) return [];
+    const ports = descriptorsOf(pid).flatMap((to) => listening.get(to) ?? []);
+    return [
+      { kind: "process" as const, what: `${pid} ${command}` },
+      ...ports.map((port) => ({ kind: "listener" as const, what: `${port} of ${pid}` })),
+    ];
+  });
+}
+
+/**
+ * Ports by the name of the listening socket, as file descriptors link to it (proc(5), /proc/net/tcp: state 0A is
+ * LISTEN).
+ */
+function listeningSockets(): ReadonlyMap<string, number> {
+  const lines = ["tcp", "tcp6"].flatMap((name) => textOf("net", name).split("\n").slice(1));
+  const found = lines
+    .map((line) => line.trim().split(/\s+/))
+    .filter(([, , , state]) => state === "0A")
+    .map((fields): [string, number] => [
+      `socket:[${fields[9] ?? ""}]`,
+      Number.parseInt(fields[1]?.split(":")[1] ?? "0", 16),
+    ]);
+  return new Map(found);
+}
+
+/** Cache of Pulumi's TypeScript compiler, and pipes that its language host leaves after a failed command. */
+const ofPulumiItself = /^(?:ts-node-|pulumi-node-pipes)/;
+
+function fileTraces(stage: Stage): readonly Trace[] {
+  const { folder } = stage.engine;
+  const keys = secretsOf(stage);
+  const scratch = namesBelow(join(folder, "tmp"))
+    .filter((name) => !ofPulumiItself.test(name))
+    .map((name) => join("tmp", name));
+  const halves = namesBelow(folder).filter((name) => name.endsWith(".part"));
+  const secrets = namesBelow(folder)
+    .filter((name) => !/\.(?:snapshot|unproven|bad|machine-configuration\.yaml)$/.test(name))
+    .filter((name) => holdsOneOf(join(folder, name), keys));
+  return [
+    ...[...scratch, ...halves].map((what) => ({ kind: "scratch" as const, what })),
+    ...secrets.map((what) => ({ kind: "secret" as const, what })),
+  ];
+}
+
+function namesBelow(folder: string): readonly string[] {
+  if (!existsSync(folder)) return [];
+  return readdirSync(folder, { recursive: true, encoding: "utf8" });
+}
+
+function holdsOneOf(path: string, keys: readonly string[]): boolean {
+  const isFile = statSync(path, { throwIfNoEntry: false })?.isFile() ?? false;
+  if (!isFile) return false;
+  const text = readFileSync(path, "utf8");
+  return keys.some((key) => text.includes(key));
+}
+
+function clusterTraces(stage: Stage): readonly Trace[] {
+  // Reads the store itself: the API server is away while a single control plane reboots.
+  const { store } = internalsOf(stage.sandbox.world);
+  const nodes = store.peekAll("Node");
+  const leases = store
+    .peekAll("Lease")
+    .filter(({ metadata }) => metadata.name.startsWith("pulumi-talos-upgrade"));
+  const held = leases.filter(
+    ({ spec }) => (spec as { holderIdentity?: string }).holderIdentity !== undefined,
+  );
+  const marksOn = (objects: typeof nodes) =>
+    objects.flatMap(({ metadata }) =>
+      Object.keys(metadata.annotations ?? {})
+        .filter((name) => name.startsWith("talos-upgrade.pulumi.com/"))
+        .map((name) => `${name} on ${metadata.name}`),
+    );
+  return [
+    ...held.map(({ metadata }) => ({ kind: "lease" as const, what: metadata.name })),
+    ...marksOn(leases).map((what) => ({ kind: "record" as const, what })),
+    ...cordonedNodes(stage.sandbox.world).map((what) => ({ kind: "cordon" as const, what })),
+    ...marksOn(nodes).map((what) => ({ kind: "mark" as const, what })),
+  ];
+}
+
+function textOf(pid: string, file: string): string {
+  try {
+    return readFileSync(join("/proc", pid, file), "utf8").replaceAll("\0", " ");
+  } catch {
+    // It has already ended.
+    return "";
+  }
+}
+
+function linkAt(path: string): string {
+  try {
+    return readlinkSync(path);
+  } catch {
+    return "";
+  }
+}
+
+/** Skips a test if processes cannot be inspected. */
+export function requireProcesses(context: Context): void {
+  if (!existsSync("/proc/self/environ")) skipBecause(context, "there is no /proc on this system");
+}
+
+/**
+ * Command lines of the provider's processes: its server, talosctl, their supervisor, and the one that deletes
+ * its folder.
+ */
+export function workersOf(stage: Pick<Stage, "engine">): readonly string[] {
+  return processesOf(stage)
+    .map((pid) => textOf(pid, "cmdline"))
+    .filter((command) => /dynamic-provider|talosctl|remover\.js/.test(command));
+}
+
+/** Signals the engine's provider: Pulumi's server for dynamic resources. */
+export function signalProvider(stage: Pick<Stage, "engine">, signal: NodeJS.Signals): void {
+  for (const pid of processesOf(stage))
+    if (textOf(pid, "cmdline").includes("dynamic-provider")) process.kill(Number(pid), signal);
+}
+
+/** Folders with secrets on the engine's disk. */
+export function secretFoldersOf({ engine }: Stage): readonly string[] {
+  return readdirSync(join(engine.folder, "tmp")).filter((name) =>
+    name.startsWith("pulumi-talos-upgrade-"),
+  );
+}
+
+/** Waits until no provider process of the engine is left. The time limit is the test's own. */
+export async function whenNobodyWorks(stage: Pick<Stage, "engine">): Promise<void> {
+  while (workersOf(stage).length > 0) await setTimeout(50);
+}

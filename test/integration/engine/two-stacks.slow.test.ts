@@ -1,0 +1,100 @@
+import assert from "node:assert/strict";
+import { randomUUID } from "node:crypto";
+import { readdirSync, readFileSync } from "node:fs";
+import { delimiter, join } from "node:path";
+import { parseManifest } from "../../../provider/backup/manifest";
+import type { LastUpgrade, UpgradeReport } from "../../../provider/model/state";
+import { armFault } from "../../../simulator/cluster/faults";
+import { findPulumi } from "../../../scripts/find-tools";
+import { projectRoot } from "../../../scripts/project-root";
+import { runProgram } from "../../unit/cli/run-program";
+import { fail, succeed } from "./support/engine";
+import { openStage, type Stage, whenLogged } from "./support/stage";
+
+describe("engine: two stacks share a backup directory and run at the same time", () => {
+  const folder = join(projectRoot(), "scratch", "engine", randomUUID());
+  const directory = join(folder, "backups");
+  const stages = new Map<string, Stage>();
+
+  const stageOf = (stack: string): Stage => stages.get(stack) ?? assert.fail(stack);
+  const up = (stack: string) => stageOf(stack).engine.start(stack, "up", "--yes", "--skip-preview");
+
+  async function report(stack: string) {
+    const env = {
+      PATH: [(await findPulumi()).directory, process.env["PATH"]].join(delimiter),
+      PULUMI_BACKEND_URL: `file://${join(folder, "state")}`,
+      PULUMI_HOME: join(folder, "home"),
+      PULUMI_CONFIG_PASSPHRASE: "",
+    };
+    const place = { cwd: join(folder, "config"), env };
+    const words = ["report", "--stack", stack, "--directory", directory, "--json"];
+    const { exitCode, stdout, stderr } = await runProgram(place, ...words);
+    assert.notEqual(exitCode, 1, stderr);
+    return { exitCode, ...(JSON.parse(stdout) as UpgradeReport) };
+  }
+
+  before(async () => {
+    // Both clusters are called demo.
+    for (const [stack, seed, workers] of [
+      ["prod", 1, 2],
+      ["test", 2, 1],
+    ] as const) {
+      const world = { seed, workers, talosVersion: "1.12.0", kubernetesVersion: "1.34.1" };
+      const stage = await openStage({ world, engine: { folder } });
+      stages.set(stack, stage);
+      await stage.openStack(stack);
+      stage.engine.configure(stack, { ...stage.settings, talosVersion: "1.13.0" });
+    }
+  });
+
+  after(() => {
+    for (const stage of stages.values()) stage.close();
+  });
+
+  it("reports each stack's own upgrade", async () => {
+    const fault = { kind: "node-stays-down", node: "demo-worker-1" } as const;
+    const letBoot = armFault(stageOf("prod").sandbox.world, fault);
+    const [prod, test] = [up("prod"), up("test")];
+    const stopping = prod.said(/Stopping: /);
+    await whenLogged(
+      stageOf("prod"),
+      ({ node, action }) => node === "demo-worker-1" && action === "down",
+    );
+    prod.signal("SIGINT");
+    await stopping;
+    letBoot();
+    fail(await prod.ended);
+    succeed(await test.ended);
+    const reports = [await report("prod"), await report("test")];
+    assert.deepEqual(
+      reports.map(({ exitCode, nodes }) => [exitCode, nodes.length]),
+      [
+        [2, 3],
+        [0, 2],
+      ],
+    );
+    for (const { clusterUid } of reports)
+      for (const name of [`durations-${clusterUid}.json`, `talosctl-${clusterUid}.log`])
+        assert.ok(readdirSync(directory).includes(name), name);
+  });
+
+  it("resumes one without touching the other, and names the backup from before the upgrade", async () => {
+    const untouched = await report("test");
+    succeed(await up("prod").ended);
+    assert.deepEqual(await report("test"), untouched);
+    const { exitCode, runs, backups = [] } = await report("prod");
+    assert.deepEqual([exitCode, runs.length], [0, 2]);
+    const { lastUpgrade } = await stageOf("prod").engine.outputs("prod");
+    assert.deepEqual((lastUpgrade as LastUpgrade).backups, backups);
+    const described = backups.map(({ path, beforeUpgrade }) => {
+      const manifest = parseManifest(
+        readFileSync(path.replace(/snapshot$/, "manifest.json"), "utf8"),
+      );
+      return [beforeUpgrade, manifest?.upgrade, manifest?.highestVersions?.talos];
+    });
+    assert.deepEqual(described, [
+      [true, "before", undefined],
+      [false, "resumed", "1.13.0"],
+    ]);
+  });
+});

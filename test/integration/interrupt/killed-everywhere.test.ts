@@ -1,0 +1,10 @@
+import { killed } from "../../simulation/interrupts/interruptions";
+import { rows } from "../../simulation/interrupts/rows";
+import { tableTimeoutMs, tellTable } from "../../simulation/interrupts/table";
+
+describe("interrupt: kill -9 at every event", () => {
+  it("the next run goes on, and nothing was hurt", async function () {
+    this.timeout(tableTimeoutMs);
+    await tellTable("kill -9 at every event", { rows, interruptions: [killed], least: 1_600 });
+  });
+});

@@ -1,0 +1,293 @@
+import assert from "node:assert/strict";
+import { appendFileSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { execFileSync } from "node:child_process";
+import { tmpdir } from "node:os";
+import { stringify } from "yaml";
+import { armFault } from "../../../simulator/cluster/faults";
+import type { Fault } from "../../../simulator/cluster/fault";
+import type { ErrorCode } from "../../../provider/errors/catalogue";
+import { kubernetesLeases } from "../../../provider/adapters/kubernetes/kubernetes-leases";
+import { withoutHolder } from "../../../provider/lease/lease";
+import { systemClock } from "../../../provider/adapters/system/clock";
+import {
+  type CommandOutcome,
+  type Engine,
+  openEngine,
+  type StartedCommand,
+  succeed,
+} from "../engine/support/engine";
+import { describeJudgement, type Judgement } from "../engine/support/judge";
+import { interruptAtStep, type Interruption } from "../engine/support/interrupt";
+import { describeScenario, type Scenario, type Scene } from "../engine/support/scene";
+import { requireProcesses } from "../engine/support/traces";
+import { skipBecause } from "../../support/skip-because";
+import { atMost } from "../wire/wait-until";
+
+const scenario: Scenario = { api: "lifecycle", controlPlanes: 1, workers: 2, upgradeType: "os" };
+const key = { namespace: "kube-system", name: "pulumi-talos-upgrade" };
+const atDrain = "cordon demo-worker-1";
+const atBoot = "down demo-worker-1";
+
+/** How long the network is cut, in milliseconds: longer than the immediate retries of a call. */
+const cutMs = 10_000;
+
+const interruptions: readonly (readonly [string, string | undefined, Interruption])[] = [
+  ["Ctrl-C", atBoot, { act: signalled("SIGINT"), after: failed }],
+  ["Ctrl-C, twice", atBoot, { act: interruptTwice, after: failed }],
+  ["SIGTERM", atDrain, { act: signalled("SIGTERM"), after: failed }],
+  [
+    "the command line is killed",
+    atBoot,
+    { act: signalled("SIGKILL"), after: ({ stage }) => stage.engine.cancel("dev") },
+  ],
+  ["the network to the cluster is cut while a node is drained", atDrain, { act: cutTheNetwork }],
+  ["the network to the cluster is cut while a node boots", atBoot, { act: cutTheNetwork }],
+  ["the lease is stolen", atDrain, { act: stealLease, after: endTheft }],
+  ["a second up is begun from another folder", "etcd-snapshot", upFromElsewhere()],
+  [
+    "the disk has no room for a snapshot",
+    undefined,
+    diskFull("backups", failedBy("DISK_FULL", "backups")),
+  ],
+  // No talosctl runs at this step. Its temporary talosconfig would free space when it ends.
+  [
+    "the disk has no room for a talosconfig",
+    atDrain,
+    diskFull("tmp", failedBy("FILE_UNUSABLE", "tmp")),
+  ],
+  ["the disk has no room when the backup is taken", atDrain, diskFull("backups", wentWell)],
+  [
+    "the disk has no room for the profile",
+    atBoot,
+    diskFull("profiles", failedBy("FILE_UNUSABLE", "profiles"), nameProfile),
+  ],
+];
+
+describe("interrupt: one of each kind", function () {
+  this.timeout(3_600_000);
+  let judgements: readonly Promise<Judgement>[];
+  const failures: string[] = [];
+
+  before(function () {
+    requireProcesses(this);
+    // Scenes run in parallel, because they mostly wait.
+    const oneOfFew = atMost(4);
+    const canMount = mayMount();
+    judgements = interruptions
+      .filter(([what]) => !needsDisk(what) || canMount)
+      .map(([, step, interruption]) =>
+        oneOfFew(() => interruptAtStep(scenario, step, interruption)),
+      );
+    // Each test awaits its own judgement.
+    void Promise.allSettled(judgements);
+  });
+
+  after(() => {
+    process.stdout.write(
+      `${describeScenario(scenario)}: ${interruptions.length} interruptions, ${failures.length} of them not well\n`,
+    );
+  });
+
+  for (const [index, [what, step]] of interruptions.entries()) {
+    const where = `${what}, at ${step ?? "its beginning"}`;
+
+    it(`${where}, and the next up goes on`, async function () {
+      const judgement = judgements[index];
+      if (judgement === undefined) skipBecause(this, "this process may not mount a small disk");
+      failures.push(where);
+      const judged = await judgement;
+      process.stdout.write(`${describeJudgement(where, judged)}\n`);
+      assert.deepEqual(judged.complaints, []);
+      failures.pop();
+    });
+  }
+});
+
+function failed(_scene: Scene, { exitCode, output }: CommandOutcome): void {
+  assert.notEqual(exitCode, 0, output);
+}
+
+/** The run must fail with this code, and name the command that shows the free space of this folder. */
+function failedBy(code: ErrorCode, folder: string): NonNullable<Interruption["after"]> {
+  return (scene, outcome) => {
+    failed(scene, outcome);
+    assert.match(outcome.output, new RegExp(`Code: ${code}\\b`));
+    const command = `df -h ${join(scene.stage.engine.folder, folder)}`;
+    assert.ok(outcome.output.includes(command), outcome.output);
+  };
+}
+
+function wentWell(_scene: Scene, outcome: CommandOutcome): void {
+  succeed(outcome);
+}
+
+function signalled(name: NodeJS.Signals): Interruption["act"] {
+  return (_scene, run) => {
+    run.signal(name);
+  };
+}
+
+async function interruptTwice(_scene: Scene, run: StartedCommand): Promise<void> {
+  const stopping = run.said(/Stopping: Pulumi was interrupted/);
+  run.signal("SIGINT");
+  await stopping;
+  run.signal("SIGINT");
+}
+
+function cutTheNetwork({ stage }: Scene): void {
+  const { world } = stage.sandbox;
+  const endpoints = [...world.nodes.values()].filter(({ role }) => role === "controlplane");
+  const faults: readonly Fault[] = [
+    { kind: "kubernetes-api-away" },
+    ...endpoints.map(({ name }): Fault => ({ kind: "endpoint-dead", node: name })),
+  ];
+  const lifts = faults.map((fault) => armFault(world, fault));
+  setTimeout(() => {
+    for (const lift of lifts) lift();
+  }, cutMs);
+}
+
+async function stealLease({ stage }: Scene): Promise<void> {
+  const leases = kubernetesLeases(stage.sandbox.kubeconfig, { clock: systemClock });
+  const thief = "mallory@elsewhere, stack dev, process 1, run 1";
+  for (;;) {
+    const found = await leases.read(key);
+    if (found === undefined) throw new Error("there is no lease to steal");
+    try {
+      await leases.replace({ ...found, holder: thief, renewedAt: systemClock.now() });
+      return;
+    } catch {
+      // Its holder has already renewed it.
+    }
+  }
+}
+
+async function endTheft(scene: Scene, outcome: CommandOutcome): Promise<void> {
+  failed(scene, outcome);
+  assert.match(outcome.output, /Code: LEASE_LOST/);
+  const { stage } = scene;
+  const leases = kubernetesLeases(stage.sandbox.kubeconfig, { clock: systemClock });
+  const stolen = await leases.read(key);
+  assert.match(stolen?.holder ?? "", /^mallory/);
+  if (stolen !== undefined) await leases.replace(withoutHolder(stolen));
+}
+
+function upFromElsewhere(): Interruption {
+  let engine: Engine | undefined;
+  return {
+    prepare: async ({ stage, request }) => {
+      engine = await openEngine({ environment: stage.environment });
+      await engine.init("other");
+      await engine.setSecret("other", "talosconfig", stage.sandbox.talosconfig);
+      engine.configure("other", { ...stage.settings, ...request, upgradeType: "os" });
+    },
+    act: async ({ stage }) => {
+      assert.ok(engine !== undefined);
+      // The first run takes no other node down until this one is back, however long the second run needs.
+      const lift = armFault(stage.sandbox.world, {
+        kind: "kubelet-not-ready",
+        node: "demo-worker-2",
+      });
+      try {
+        const { exitCode, output } = await engine.run("other", "up", "--yes", "--skip-preview");
+        assert.notEqual(exitCode, 0);
+        assert.match(output, /Code: LEASE_HELD/, output);
+      } finally {
+        lift();
+      }
+    },
+    after: wentWell,
+    cleanUp: () => engine?.remove(),
+  };
+}
+
+function needsDisk(what: string): boolean {
+  return what.startsWith("the disk ");
+}
+
+/** Puts the profile on the small disk, with the current versions. */
+function nameProfile({ stage, settings }: Scene, folder: string): void {
+  const { talosVersion, kubernetesVersion } = stage.settings;
+  const profile = join(folder, "cluster.yaml");
+  const versions = { version: talosVersion, kubernetes_version: kubernetesVersion };
+  writeFileSync(profile, stringify({ talos: versions }));
+  stage.engine.configure("dev", { ...settings, profile });
+}
+
+/** Fills the disk from this step until the run has ended. */
+function diskFull(
+  name: "backups" | "tmp" | "profiles",
+  look: NonNullable<Interruption["after"]>,
+  furnish: (scene: Scene, folder: string) => void = () => undefined,
+): Interruption {
+  const folderOf = ({ stage }: Scene): string => join(stage.engine.folder, name);
+  let disk: SmallDisk | undefined;
+  return {
+    prepare: (scene) => {
+      disk = mountSmallDisk(folderOf(scene));
+      furnish(scene, folderOf(scene));
+    },
+    act: () => disk?.fill(),
+    after: async (scene, outcome) => {
+      disk?.free();
+      await look(scene, outcome);
+    },
+    cleanUp: (scene) => {
+      if (disk !== undefined) unmountSmallDisk(folderOf(scene));
+    },
+  };
+}
+
+/** An engine folder on a real, small file system that can be full. Needs the right to mount. */
+interface SmallDisk {
+  fill(): void;
+  free(): void;
+}
+
+const bytes = 64 * 1024 * 1024;
+const fillerName = "filler";
+
+function mountSmallDisk(folder: string): SmallDisk {
+  mkdirSync(folder, { recursive: true });
+  execFileSync("mount", ["-t", "tmpfs", "-o", `size=${bytes},mode=0700`, "tmpfs", folder], {
+    stdio: "pipe",
+  });
+  const filler = join(folder, fillerName);
+  return {
+    fill: () => {
+      for (const chunk of [1024 * 1024, 4096]) appendUntilFull(filler, chunk);
+    },
+    free: () => {
+      rmSync(filler, { force: true });
+    },
+  };
+}
+
+/** Works even while it is in use. */
+function unmountSmallDisk(folder: string): void {
+  execFileSync("umount", ["--lazy", folder], { stdio: "pipe" });
+}
+
+/** Whether this process may mount. */
+function mayMount(): boolean {
+  const folder = mkdtempSync(join(tmpdir(), "small-disk-"));
+  try {
+    mountSmallDisk(folder);
+    unmountSmallDisk(folder);
+    return true;
+  } catch {
+    return false;
+  } finally {
+    rmSync(folder, { recursive: true, force: true });
+  }
+}
+
+function appendUntilFull(file: string, chunkBytes: number): void {
+  const chunk = Buffer.alloc(chunkBytes);
+  try {
+    for (;;) appendFileSync(file, chunk);
+  } catch (error) {
+    if (!(error instanceof Error && "code" in error && error.code === "ENOSPC")) throw error;
+  }
+}

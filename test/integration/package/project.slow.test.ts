@@ -1,0 +1,73 @@
+import assert from "node:assert/strict";
+import { existsSync, mkdirSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { execa } from "execa";
+import { projectRoot } from "../../../scripts/project-root";
+import { succeed } from "../engine/support/engine";
+import { openStage } from "../engine/support/stage";
+import { removeFolder } from "../../support/remove-folder";
+
+const program = `
+  const pulumi = require("@pulumi/pulumi");
+  const { TalosClusterVersion } = require("pulumi-talos-upgrade");
+  const config = new pulumi.Config();
+  new TalosClusterVersion("cluster", {
+    talosVersion: config.require("talosVersion"),
+    kubernetesVersion: config.require("kubernetesVersion"),
+    talosconfig: config.requireSecret("talosconfig"),
+    backup: config.requireObject("backup"),
+  });`;
+
+/** Creates a source for `npm install` and returns its argument. */
+const sources = {
+  package: async (folder: string) => {
+    const argv = ["pack", "--silent", "--ignore-scripts", "--pack-destination", folder];
+    const { stdout } = await execa("npm", argv, { cwd: projectRoot() });
+    return join(folder, stdout.trim());
+  },
+  "git URL": async (folder: string) => {
+    const clone = join(folder, "clone.git");
+    await execa("git", ["clone", "--quiet", "--bare", projectRoot(), clone]);
+    const { stdout } = await execa("git", ["rev-parse", "HEAD"], { cwd: projectRoot() });
+    return `git+file://${clone}#${stdout.trim()}`;
+  },
+};
+
+describe("a Pulumi project of a user's own", () => {
+  for (const { source, sdk } of [
+    { source: "package", sdk: "3.52.0" },
+    { source: "git URL", sdk: "latest" },
+  ] as const) {
+    it(`adopts a cluster and forgets it, installed from a ${source} beside @pulumi/pulumi ${sdk}`, async () => {
+      const folder = realpathSync(mkdtempSync(join(tmpdir(), "own-project-")));
+      const project = join(folder, "project");
+      mkdirSync(project);
+      const runtime = "runtime:\n  name: nodejs\n  options:\n    typescript: false\n";
+      writeFileSync(join(project, "Pulumi.yaml"), `name: own\n${runtime}`);
+      writeFileSync(join(project, "package.json"), '{ "name": "own", "main": "index.js" }');
+      writeFileSync(join(project, "index.js"), program);
+      const packages = [await sources[source](folder), `@pulumi/pulumi@${sdk}`];
+      await execa("npm", ["install", "--allow-git=all", "--no-audit", "--no-fund", ...packages], {
+        cwd: project,
+      });
+      const installed = join(project, "node_modules", "pulumi-talos-upgrade");
+      // With a second copy of the SDK, programs of the Automation API would upgrade nothing and report success.
+      assert.ok(!existsSync(join(installed, "node_modules", "@pulumi")));
+
+      const stage = await openStage({ engine: { program: project } });
+      try {
+        await stage.openStack("dev");
+        const up = ["up", "--yes", "--skip-preview"];
+        assert.match(succeed(await stage.engine.run("dev", ...up)).output, /2 created/);
+        // Resource and package leave with one commit.
+        writeFileSync(join(project, "index.js"), "");
+        rmSync(installed, { recursive: true });
+        assert.match(succeed(await stage.engine.run("dev", ...up)).output, /1 deleted/);
+      } finally {
+        stage.close();
+        removeFolder(folder);
+      }
+    });
+  }
+});

@@ -1,0 +1,215 @@
+import { joinAsLearner, untilAccepted } from "../../unit/simulator/processes/fixtures/join-as-learner";
+import { waitUntil } from "../wire/wait-until";
+import { demandMember, lead, type Stage, type StageOptions } from "./stage";
+import { type EngineWatch, saysIn } from "./witness";
+import { base64, etcdCall } from "./clients";
+
+/** The moment at which a control-plane node has been checked and is about to be upgraded. */
+export interface Scene {
+  readonly stage: Stage;
+  readonly engine: EngineWatch;
+  /** The node that is about to be upgraded. */
+  readonly node: string;
+  /** Another node whose etcd member is not the leader. */
+  readonly other: string;
+}
+
+/** A disturbance that makes it unsafe to take the node down now. */
+export interface Harm {
+  readonly what: string;
+  /** What the engine must print while it waits. */
+  readonly told: RegExp;
+  readonly lift: () => Promise<void> | void;
+}
+
+/** One scenario of an upgrade. */
+export interface Leg {
+  readonly title: string;
+  readonly options: StageOptions;
+  /** Nodes that must be upgraded in the end. */
+  readonly nodes: readonly string[];
+  /**
+   * Called once at this scene, while the engine waits. Returns the harm that must be lifted after the engine has
+   * waited for it.
+   */
+  readonly disturb?: (scene: Scene) => Promise<Harm | undefined>;
+  /** How often the disturbance itself changes the leader. */
+  readonly ownLeaderMoves: number;
+}
+
+const first = "demo-control-plane-1";
+const second = "demo-control-plane-2";
+const all = [first, second, "demo-control-plane-3"];
+
+/**
+ * Three control-plane nodes, upgraded by one patch release through the lifecycle API, which does not check etcd
+ * itself.
+ */
+const small: StageOptions = {
+  world: { workers: 0, workloads: [], talosVersion: "1.13.0", kubernetesVersion: "1.35.1" },
+  request: {
+    upgradeType: "os",
+    talosVersion: "1.13.9",
+    kubernetesVersion: undefined,
+    // The real members' snapshot has no Kubernetes objects to read.
+    backupProof: "checksum",
+  },
+};
+
+/** The same, but only one follower is upgraded. */
+const oneNode: StageOptions = { ...small, request: { ...small.request, nodes: [second] } };
+
+/**
+ * In every leg a reboot ends etcd by SIGKILL, and the first node's member leads at the start.
+ * `test/integration/quorum/wire-roll.slow.test.ts` upgrades a whole, larger cluster without any disturbance.
+ */
+export const legs = {
+  controlPlane: {
+    title: "three control-plane nodes, of which the first leads",
+    options: small,
+    nodes: all,
+    ownLeaderMoves: 0,
+  },
+  frozen: {
+    title: "a member stands still before a node goes",
+    options: oneNode,
+    nodes: [second],
+    disturb: freeze,
+    ownLeaderMoves: 0,
+  },
+  lagging: {
+    title: "a member is thousands of entries behind before a node goes",
+    options: oneNode,
+    nodes: [second],
+    disturb: fallBehind,
+    ownLeaderMoves: 0,
+  },
+  learner: {
+    title: "a member has become a learner before a node goes",
+    options: oneNode,
+    nodes: [second],
+    disturb: joinAnew,
+    ownLeaderMoves: 0,
+  },
+  leaderMoved: {
+    title: "the leader moves to the node between guard and reboot",
+    options: oneNode,
+    nodes: [second],
+    disturb: moveLeader,
+    ownLeaderMoves: 1,
+  },
+} as const satisfies Readonly<Record<string, Leg>>;
+
+export type LegName = keyof typeof legs;
+
+/** The guard must refuse this many times before the harm is lifted. */
+const refusals = 3;
+/** Keys per log entry while a member is frozen, so that catching up takes it longer than one check. */
+const keysPerEntry = 32;
+
+/** What the guard prints about a frozen member. */
+const toldOfSilence = /waiting for etcd to be safe without it: .* no answer/;
+
+async function untilRefused({ stage, engine, node }: Scene, told: RegExp): Promise<void> {
+  const address = stage.world.nodes.get(node)?.address ?? "";
+  const before = engine.asked(address);
+  const isRefused = (): boolean =>
+    engine.asked(address) > before + refusals && saysIn(engine, told);
+  await waitUntil(`the guard refuses: ${told.source}`, isRefused);
+}
+
+function freeze(scene: Scene): Promise<Harm> {
+  const { stage, other } = scene;
+  const { process } = demandMember(stage.etcd, other);
+  process.freeze();
+  return Promise.resolve({
+    what: `${other} stands still`,
+    told: toldOfSilence,
+    lift: async () => {
+      await untilRefused(scene, toldOfSilence);
+      process.thaw();
+    },
+  });
+}
+
+/**
+ * Freezes the member while the others write, and wakes it when the guard asks it, far behind the others. The
+ * witness judges what the engine does from then on.
+ */
+async function fallBehind(scene: Scene): Promise<Harm> {
+  const { stage, engine, other } = scene;
+  const { process } = demandMember(stage.etcd, other);
+  const living = stage.leaders.statuses;
+  process.freeze();
+  await waitUntil("the member is silent", () => !living.has(other));
+  await writeMany(
+    [...living.keys()].map((name) => demandMember(stage.etcd, name).clientUrl),
+    6_000,
+  );
+  const address = stage.world.nodes.get(other)?.address ?? "";
+  return {
+    what: `${other} stands still, far behind`,
+    told: toldOfSilence,
+    lift: async () => {
+      await waitUntil("the guard waits", () => saysIn(engine, toldOfSilence));
+      const asked = engine.asked(address);
+      const isAsked = (): boolean => engine.asked(address) > asked && engine.waiting(address) > 0;
+      await waitUntil("the guard asks it", isAsked);
+      process.thaw();
+    },
+  };
+}
+
+/** Writes many log entries quickly, and repeats those without an answer. */
+async function writeMany(urls: readonly string[], count: number): Promise<void> {
+  let left = count;
+  let failures = 0;
+  const lane = async (url: string): Promise<void> => {
+    while (left > 0) {
+      left -= 1;
+      try {
+        await etcdCall(url, "kv/txn", { success: putsOf(left) });
+      } catch (error) {
+        failures += 1;
+        if (failures > count) throw error;
+        left += 1;
+      }
+    }
+  };
+  await Promise.all(urls.flatMap((url) => Array.from({ length: 16 }, () => lane(url))));
+}
+
+function putsOf(entry: number): readonly object[] {
+  return Array.from({ length: keysPerEntry }, (_, index) => ({
+    request_put: { key: base64(`/many/${String(index)}`), value: base64(String(entry)) },
+  }));
+}
+
+/** Removes the member of the other node and lets it join again. */
+async function joinAnew(scene: Scene): Promise<Harm> {
+  const { stage, other } = scene;
+  const id = await joinAsLearner(stage.etcd, other);
+  const { statuses } = stage.leaders;
+  await waitUntil("the learner knows the leader", () => {
+    const status = statuses.get(other);
+    return status?.isLearner === true && status.leaderId !== 0n;
+  });
+  const told = new RegExp(
+    `waiting for etcd to be safe without it: .*etcd on ${other} is a learner`,
+  );
+  return {
+    what: `${other} is a learner`,
+    told,
+    lift: async () => {
+      await untilRefused(scene, told);
+      const voter = [...stage.etcd.members.values()].find(({ name }) => name !== other);
+      if (voter === undefined) throw new Error("There is no other member.");
+      // Etcd promotes it only when it is in sync.
+      await untilAccepted(() => voter.gateway.promote(id));
+    },
+  };
+}
+
+async function moveLeader({ stage, node }: Scene): Promise<undefined> {
+  await lead(stage.etcd, node);
+}

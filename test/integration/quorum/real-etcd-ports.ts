@@ -1,0 +1,153 @@
+import type { EtcdMember } from "../../../provider/model/snapshot";
+import {
+  type CommandResult,
+  type EtcdStatusFacts,
+  PortError,
+  type TalosApi,
+  type Talosctl,
+} from "../../../provider/ports";
+import type { InProcess } from "../../../simulator/in-process";
+import { EtcdFailure, type EtcdGateway } from "../../../simulator/processes/etcd-gateway";
+import { etcdOperations } from "../../../simulator/processes/follow-members";
+import { type RealEtcd, type RealMember } from "../../../simulator/processes/real-etcd";
+import type { World, WorldNode } from "../../../simulator/cluster/types";
+import { WorldError } from "../../../simulator/cluster/world-error";
+
+/** How long the engine waits for a silent member, in real milliseconds. The real adapter waits 10 s. */
+const silenceMs = 500;
+
+/** The engine's ports with etcd data from the real processes, read at each call. */
+export function withRealEtcd(ports: InProcess, world: World, etcd: RealEtcd): InProcess {
+  return {
+    ...ports,
+    talos: { ...ports.talos, ...etcdReads(world, etcd) },
+    talosctl: { ...ports.talosctl, ...etcdCommands(ports, world, etcd) },
+  };
+}
+
+function etcdReads(
+  world: World,
+  etcd: RealEtcd,
+): Pick<TalosApi, "etcdStatus" | "etcdMembers" | "etcdAlarms"> {
+  const ask = <T>(address: string, read: (gateway: EtcdGateway) => Promise<T>): Promise<T> =>
+    inPortWords(() => {
+      const { name } = reachNode(world, address);
+      const member = etcd.members.get(name);
+      if (member !== undefined) return askMember(member, silenceMs, read);
+      const message = "etcd is only available on control plane nodes";
+      throw new PortError({ kind: "unsupported", message });
+    });
+  return {
+    etcdStatus: (address) => ask(address, statusOf),
+    etcdMembers: (address) => ask(address, membersOf),
+    etcdAlarms: (address = anyEndpoint(world)) => ask(address, alarmsOf),
+  };
+}
+
+function etcdCommands(
+  { files }: InProcess,
+  world: World,
+  etcd: RealEtcd,
+): Pick<Talosctl, "etcdSnapshot" | "forfeitLeadership"> {
+  const operations = etcdOperations(etcd);
+  return {
+    etcdSnapshot: (address, path) =>
+      asCommand(async () => {
+        const bytes = await operations.snapshotEtcd(world, reachNode(world, address));
+        files.writeBytes(path, bytes);
+      }),
+    forfeitLeadership: (address) =>
+      asCommand(async () => {
+        await operations.forfeitLeadership(world, reachNode(world, address));
+      }),
+  };
+}
+
+/** The first control-plane node whose apid answers. */
+function anyEndpoint({ nodes }: World): string {
+  const endpoints = [...nodes.values()].filter(({ role }) => role === "controlplane");
+  return endpoints.find(({ isUp }) => isUp)?.address ?? "";
+}
+
+function reachNode(world: World, address: string): WorldNode {
+  const node = [...world.nodes.values()].find((candidate) => candidate.address === address);
+  if (node?.isUp === true) return node;
+  throw new PortError({ kind: "unreachable", message: `${address} does not answer` });
+}
+
+async function inPortWords<T>(call: () => Promise<T>): Promise<T> {
+  try {
+    return await call();
+  } catch (error) {
+    if (!(error instanceof EtcdFailure)) throw error;
+    throw new PortError({ kind: "unreachable", message: reasonIn(error) }, { cause: error });
+  }
+}
+
+/** Without the address, which is local to this machine. */
+function reasonIn({ message }: EtcdFailure): string {
+  const told = /"message":"([^"]+)"/.exec(message)?.[1];
+  return told ?? "its etcd gives no answer";
+}
+
+async function statusOf(gateway: EtcdGateway): Promise<EtcdStatusFacts> {
+  const status = await gateway.status();
+  return {
+    memberId: hex(status.memberId),
+    leaderId: hex(status.leaderId),
+    raftTerm: status.raftTerm,
+    raftIndex: status.raftIndex,
+    raftAppliedIndex: status.raftAppliedIndex,
+    isLearner: status.isLearner,
+    errors: status.errors,
+    databaseSizeBytes: status.databaseSizeBytes,
+  };
+}
+
+async function membersOf(gateway: EtcdGateway): Promise<readonly EtcdMember[]> {
+  const members = await gateway.members();
+  return members.map(({ id, ...facts }) => ({ id: hex(id), ...facts }));
+}
+
+async function alarmsOf(gateway: EtcdGateway): Promise<readonly string[]> {
+  const alarms = await gateway.alarms();
+  return alarms.map(({ memberId, alarm }) => `${alarm} ${hex(memberId)}`);
+}
+
+/** Runs `act` and reports it as talosctl would. */
+async function asCommand(act: () => Promise<void>): Promise<CommandResult> {
+  const end = { signal: undefined, timedOut: false, stdout: "", durationMs: 0 };
+  try {
+    await act();
+    return { ...end, exitCode: 0, stderr: "" };
+  } catch (error) {
+    if (!(error instanceof WorldError) && !(error instanceof PortError)) throw error;
+    return { ...end, exitCode: 1, stderr: error.message };
+  }
+}
+
+function hex(id: bigint): string {
+  return id.toString(16).padStart(16, "0");
+}
+
+/**
+ * Asks a member. A frozen one is given up after `silenceMs`; one that only lacks processor time is waited for.
+ * Throws EtcdFailure.
+ */
+export async function askMember<T>(
+  { process, gateway }: Pick<RealMember, "process" | "gateway">,
+  silenceMs: number,
+  ask: (gateway: EtcdGateway) => Promise<T>,
+): Promise<T> {
+  let timer: NodeJS.Timeout | undefined;
+  const silence = new Promise<never>((_resolve, reject) => {
+    timer = setInterval(() => {
+      if (process.isFrozen()) reject(new EtcdFailure("It stands still."));
+    }, silenceMs);
+  });
+  try {
+    return await Promise.race([ask(gateway), silence]);
+  } finally {
+    clearInterval(timer);
+  }
+}

@@ -1,0 +1,199 @@
+import { mkdtemp, rm } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import type { Request } from "../../../provider/model/request";
+import { observe } from "../../../provider/observe/observe";
+import { makePlan } from "../../../provider/plan/make-plan";
+import { createStopping } from "../../../provider/run/stopping";
+import { runUpgrade } from "../../../provider/run/run";
+import type { RunResult } from "../../../provider/run/run-result";
+import { type Referee, watchInvariants } from "../../../simulator/invariants";
+import { type InProcess, inProcessPorts } from "../../../simulator/in-process";
+import {
+  etcdAsService,
+  type RealEtcd,
+  type RealMember,
+  startRealEtcd,
+} from "../../../simulator/processes/real-etcd";
+import { followMembers } from "../../../simulator/processes/follow-members";
+import { createWorld, type CreateWorldOptions } from "../../../simulator/cluster/create-world";
+import { scaledClock, type WorldClock } from "../../../simulator/cluster/clocks";
+import type { World } from "../../../simulator/cluster/types";
+import { findEtcd } from "../../../scripts/find-tools";
+import type { EtcdStatus } from "../../../simulator/processes/etcd-gateway";
+import { buildRequest } from "../../support/request-builder";
+import { type Load, startLoad } from "./load";
+import { askMember, withRealEtcd } from "./real-etcd-ports";
+
+/** A minute of the world takes three seconds. */
+const factor = 0.05;
+
+/** Short, except for the reboot: a node is down for a minute, or 3 s of real time, long enough for two elections. */
+const durations = {
+  pullImage: 1_000,
+  install: 2_000,
+  stopServices: 1_500,
+  boot: 60_000,
+  etcdRejoin: 4_000,
+  kubeletReady: 6_000,
+  kubeletRestart: 2_000,
+  staticPodRestart: 2_000,
+};
+
+export interface StageOptions {
+  readonly world?: CreateWorldOptions;
+  readonly request?: Partial<Request>;
+  /** Wraps the engine's ports. */
+  readonly ports?: (ports: InProcess, stage: Omit<Stage, "run" | "close">) => InProcess;
+}
+
+/** A world with real etcd processes under load. */
+export interface Stage {
+  readonly world: World;
+  readonly etcd: RealEtcd;
+  readonly leaders: FollowedLeaders;
+  readonly load: Load;
+  readonly referee: Referee;
+  readonly urls: () => readonly string[];
+  /** Runs the real engine from the first step to the last. */
+  run(): Promise<RunResult>;
+  /** Ends all processes and deletes all files. */
+  close(): Promise<void>;
+}
+
+export async function openStage(options: StageOptions): Promise<Stage> {
+  const directory = await mkdtemp(join(tmpdir(), "quorum-"));
+  const realTime = scaledClock(1);
+  const worldTime = scaledClock(factor);
+  const ending: (() => Promise<void> | void)[] = [
+    () => rm(directory, { recursive: true, force: true, maxRetries: 5 }),
+    () => {
+      realTime.close();
+      worldTime.close();
+    },
+  ];
+  const close = async (): Promise<void> => {
+    for (let end = ending.pop(); end !== undefined; end = ending.pop()) await end();
+  };
+  try {
+    const world = createWorld({ ...options.world, durations }, worldTime);
+    const etcd = await startRealEtcd({
+      program: await findEtcd(),
+      directory: join(directory, "etcd"),
+      names: controlPlanesOf(world),
+      clock: realTime,
+    });
+    ending.push(() => etcd.stop());
+    await lead(etcd, controlPlanesOf(world)[0] ?? "");
+    const members = await followMembers(world, etcd, realTime);
+    ending.push(
+      () => {
+        members.stop();
+      },
+      etcdAsService(world, etcd),
+    );
+    const leaders = followLeaders(etcd, realTime);
+    const urls = (): readonly string[] =>
+      [...etcd.members.values()].map(({ clientUrl }) => clientUrl);
+    const load = startLoad(urls, 1);
+    ending.push(
+      () => {
+        leaders.stop();
+      },
+      () => load.stop(),
+    );
+    const referee = watchInvariants(world);
+    const stage = { world, etcd, leaders, load, referee, urls };
+    return { ...stage, run: () => run(stage, options), close };
+  } catch (error) {
+    await close();
+    throw error;
+  }
+}
+
+function run(stage: Omit<Stage, "run" | "close">, options: StageOptions): Promise<RunResult> {
+  const { world, etcd } = stage;
+  const simulated = inProcessPorts(world, { talosctlVersion: "1.13.0" });
+  const real = withRealEtcd(simulated, world, etcd);
+  const ports = options.ports?.(real, stage) ?? real;
+  const request = buildRequest(options.request);
+  return runUpgrade({
+    ports,
+    request,
+    clusterName: world.options.clusterName,
+    toolVersion: "0.0.0",
+    neededBackups: () => Promise.resolve([]),
+    isUnverified: false,
+    stopping: createStopping(ports),
+    observe: () => observe(ports, request),
+    plan: (snapshot) => Promise.resolve(makePlan(snapshot, request, {})),
+    updateProfile: () => Promise.resolve(),
+  });
+}
+
+/** Names in the order of the upgrade. */
+function controlPlanesOf({ nodes }: World): readonly string[] {
+  return [...nodes.values()].filter(({ role }) => role === "controlplane").map(({ name }) => name);
+}
+
+/** Makes this member the leader. */
+export async function lead(etcd: RealEtcd, name: string): Promise<void> {
+  const target = (await demandMember(etcd, name).gateway.status()).memberId;
+  for (const { gateway } of etcd.members.values()) {
+    const { memberId, leaderId } = await gateway.status();
+    if (memberId === leaderId && memberId !== target) await gateway.moveLeader(target);
+  }
+}
+
+export function demandMember(etcd: RealEtcd, name: string): RealMember {
+  const member = etcd.members.get(name);
+  if (member === undefined) throw new Error(`There is no member on ${name}.`);
+  return member;
+}
+
+const intervalMs = 40;
+const silenceMs = 300;
+
+/** Continuously updated status of the members. */
+export interface FollowedLeaders {
+  /** The last status of each member, by name. Members that do not answer are missing. */
+  readonly statuses: ReadonlyMap<string, EtcdStatus>;
+  /** How often the leader changed, with or without a hand-off. */
+  readonly changes: () => number;
+  stop(): void;
+}
+
+/** Asks every process for its status again and again. `clock` is real time. */
+function followLeaders(etcd: RealEtcd, clock: WorldClock): FollowedLeaders {
+  const statuses = new Map<string, EtcdStatus>();
+  const terms = new Set<number>();
+  const isAsked = new Set<string>();
+  let isOver = false;
+  const ask = async (member: RealMember): Promise<void> => {
+    const { name } = member;
+    isAsked.add(name);
+    try {
+      const status = await askMember(member, silenceMs, (gateway) => gateway.status());
+      statuses.set(name, status);
+      if (status.leaderId !== 0n) terms.add(status.raftTerm);
+    } catch {
+      statuses.delete(name);
+    }
+    isAsked.delete(name);
+  };
+  const look = (): void => {
+    if (isOver) return;
+    for (const member of etcd.members.values()) {
+      if (!isAsked.has(member.name)) void ask(member);
+    }
+    clock.after(intervalMs, look);
+  };
+  look();
+  return {
+    statuses,
+    changes: () => Math.max(0, terms.size - 1),
+    stop: () => {
+      isOver = true;
+    },
+  };
+}

@@ -1,0 +1,152 @@
+import assert from "node:assert/strict";
+import { fork } from "node:child_process";
+import { once } from "node:events";
+import { mkdtemp, readdir, rm, stat } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { type Sandbox, startSandbox } from "../../../simulator/start-sandbox";
+import { imageVersion } from "../../../simulator/cluster/compatibility";
+import { findEtcd, findKubeApiserver, findTalosctl } from "../../../scripts/find-tools";
+import {
+  describeLoad,
+  handOffsIn,
+  judgeLoad,
+  startLoad,
+  type LeaderReport,
+  type LoadReport,
+} from "./load";
+import type { RollAnswer } from "./roll-process";
+
+/** Real time per world time: a boot of a minute takes 2.4 s, longer than two elections. */
+const factor = 0.04;
+const request = { talosVersion: "1.13.0", kubernetesVersion: "1.35.1" };
+const world = {
+  controlPlanes: 3,
+  workers: 2,
+  talosVersion: "1.12.0",
+  kubernetesVersion: "1.34.1",
+  workloads: [{ namespace: "default", name: "web", replicas: 3, minAvailable: 2 }],
+};
+
+describe("a roll over real etcd members and a real kube-apiserver, with the real talosctl", () => {
+  it("3+2 nodes, Kubernetes and then Talos: no acknowledged write and no event is lost", async () => {
+    const directory = await mkdtemp(join(tmpdir(), "quorum-wire-"));
+    const [etcd, kubeApiserver] = await Promise.all([findEtcd(), findKubeApiserver()]);
+    const real = { etcd, kubeApiserver };
+    const sandbox = await startSandbox({ directory, factor, world, referee: {}, real });
+    try {
+      const report = await rollUnderLoad(sandbox);
+      const moves = `API server killed and started elsewhere ${report.apiserverMoves} times`;
+      process.stdout.write(`${describeLoad("wire", report, [moves])}\n`);
+      assert.deepEqual(report.outcome, { kind: "done", text: "" });
+      judgeWorld(sandbox);
+      judgeLoad(report, { least: 100 });
+      await judgeServers(sandbox, report);
+    } finally {
+      await sandbox.servers?.stop();
+      sandbox.stop();
+      await rm(directory, { recursive: true, force: true, maxRetries: 5 });
+    }
+  });
+});
+
+function judgeWorld({ world: { nodes, violations } }: Sandbox): void {
+  for (const { name, running, kubelet } of nodes.values()) {
+    const runs = { name, talos: running.talosVersion, kubelet: imageVersion(kubelet.image) };
+    assert.deepEqual(runs, {
+      name,
+      talos: request.talosVersion,
+      kubelet: request.kubernetesVersion,
+    });
+  }
+  assert.deepEqual(violations, []);
+}
+
+async function judgeServers({ world: { etcd }, servers }: Sandbox, report: RollReport) {
+  assert.ok(servers);
+  assert.deepEqual(servers.mirror.refusals, []);
+  assert.ok(report.apiserverMoves >= 1, "the API server outlived its node");
+  const [member] = servers.etcd.members.values();
+  assert.ok(member);
+  const listed = (await member.gateway.members()).map(({ id }) => id);
+  assert.deepEqual(etcd.members.map(({ id }) => id).toSorted(), listed.toSorted());
+  const { databaseSizeBytes } = await member.gateway.status();
+  assert.ok(report.backupBytes > 32 && report.backupBytes <= databaseSizeBytes + 32);
+  // The etcd key of the Node.
+  const node = await member.gateway.get("/registry/minions/demo-worker-1");
+  assert.match(node ?? "", /demo-worker-1/);
+}
+
+/** The result of an upgrade, with its measurements. */
+interface RollReport extends LoadReport, LeaderReport {
+  readonly outcome: RollAnswer;
+  /** Real time of the run, in milliseconds. */
+  readonly runMs: number;
+  /** How often the API server went down with its node and started on another. */
+  readonly apiserverMoves: number;
+  readonly backupBytes: number;
+}
+
+/** Upgrades the cluster under load, with the real talosctl and the real lifecycle. */
+async function rollUnderLoad(sandbox: Sandbox): Promise<RollReport> {
+  const { servers, world, directory } = sandbox;
+  if (servers === undefined) throw new Error("The servers are not real.");
+  const urls = [...servers.etcd.members.values()].map(({ clientUrl }) => clientUrl);
+  const backups = join(directory, "backups");
+  const before = world.etcd.term;
+  const load = startLoad(() => urls, 1);
+  try {
+    const began = performance.now();
+    const outcome = await runInProcess(sandbox, { ...request, backup: { directory: backups } });
+    const runMs = performance.now() - began;
+    sandbox.referee?.finish();
+    return {
+      ...(await load.finish()),
+      outcome,
+      runMs,
+      leaderChanges: world.etcd.term - before,
+      handOffs: handOffsIn(world),
+      apiserverMoves: servers.apiserver.process.starts() - 1,
+      backupBytes: await bytesOf(backups),
+    };
+  } finally {
+    await load.stop();
+  }
+}
+
+async function runInProcess(sandbox: Sandbox, request: object): Promise<RollAnswer> {
+  const child = fork(join(__dirname, "roll-process.js"), {
+    execArgv: [],
+    stdio: ["ignore", "ignore", "ignore", "ipc"],
+    env: {
+      ...process.env,
+      CI: "",
+      NO_PROXY: "127.0.0.1,localhost",
+      PULUMI_TALOS_UPGRADE_TALOSCTL: await findTalosctl("1.13.0"),
+      PULUMI_TALOS_UPGRADE_PACE: "0.1",
+      PULUMI_TALOS_UPGRADE_MIRRORS: sandbox.mirrors,
+      // The sandbox is in a temporary folder, where backups are otherwise refused.
+      PULUMI_TALOS_UPGRADE_TEMPORARY_FOLDERS: join(sandbox.directory, "tmp"),
+    },
+  });
+  try {
+    const answered = once(child, "message");
+    child.send({ ...request, talosconfig: sandbox.talosconfig });
+    const [answer] = (await Promise.race([answered, once(child, "exit").then(refuse)])) as [
+      RollAnswer,
+    ];
+    return answer;
+  } finally {
+    if (child.connected) child.disconnect();
+  }
+}
+
+function refuse(): never {
+  throw new Error("The process that rolled the cluster ended without a word.");
+}
+
+async function bytesOf(folder: string): Promise<number> {
+  const files = await readdir(folder);
+  const sizes = await Promise.all(files.map(async (file) => (await stat(join(folder, file))).size));
+  return Math.max(0, ...sizes);
+}

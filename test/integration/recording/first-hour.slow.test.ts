@@ -1,0 +1,162 @@
+import assert from "node:assert/strict";
+import { createHash } from "node:crypto";
+import {
+  copyFileSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  realpathSync,
+  writeFileSync,
+} from "node:fs";
+import { tmpdir } from "node:os";
+import { delimiter, dirname, join } from "node:path";
+import { execa } from "execa";
+import { startSandbox, type Sandbox } from "../../../simulator/start-sandbox";
+import { findPulumi, findTalosctl } from "../../../scripts/find-tools";
+import { projectRoot } from "../../../scripts/project-root";
+import { steady } from "./steady";
+import { openTerminal, type Terminal } from "./terminal";
+import { removeFolder } from "../../support/remove-folder";
+
+const program = `const pulumi = require("@pulumi/pulumi");
+const { TalosClusterVersion } = require("pulumi-talos-upgrade");
+const config = new pulumi.Config();
+new TalosClusterVersion("cluster", {
+  talosVersion: config.require("talosVersion"),
+  kubernetesVersion: config.require("kubernetesVersion"),
+  talosconfig: config.requireSecret("talosconfig"),
+});
+`;
+
+/** What a user sees. RECORD=1 writes it anew. */
+const recording = join(projectRoot(), "test/integration/recording/first-hour.txt");
+
+describe("the first hour of a new user, on a terminal of 100 columns", () => {
+  let folder: string;
+  let project: string;
+  let sandbox: Sandbox;
+  let terminal: Terminal;
+
+  before(async () => {
+    folder = realpathSync(mkdtempSync(join(tmpdir(), "first-hour-")));
+    project = join(folder, "homelab");
+    for (const name of ["home", "homelab", "state", "tmp"]) mkdirSync(join(folder, name));
+    writeFileSync(join(project, "Pulumi.yaml"), "name: homelab\nruntime: nodejs\n");
+    writeFileSync(join(project, "package.json"), '{ "name": "homelab", "main": "index.js" }');
+    writeFileSync(join(project, "index.js"), program);
+    const pack = ["pack", "--silent", "--ignore-scripts", "--pack-destination", project];
+    await execa("npm", pack, { cwd: projectRoot() });
+    sandbox = await startSandbox({
+      world: { controlPlanes: 3, workers: 2, talosVersion: "1.12.0", kubernetesVersion: "1.34.1" },
+      factor: 0.03,
+      referee: {},
+      directory: join(folder, "sandbox"),
+    });
+    writeFileSync(join(project, "talosconfig"), sandbox.talosconfig, { mode: 0o600 });
+    const { directory } = await findPulumi();
+    terminal = openTerminal({
+      columns: 100,
+      rows: 30,
+      folder: project,
+      environment: {
+        // This machine has only Node.js and pulumi.
+        PATH: [directory, dirname(process.execPath), "/usr/bin", "/bin"].join(delimiter),
+        HOME: join(folder, "home"),
+        TMPDIR: join(folder, "tmp"),
+        npm_config_cache: process.env["npm_config_cache"] ?? (await npmCache()),
+        ...registryOf(process.env),
+        PULUMI_BACKEND_URL: `file://${join(folder, "state")}`,
+        PULUMI_CONFIG_PASSPHRASE: "",
+        PULUMI_SKIP_UPDATE_CHECK: "true",
+        PULUMI_TALOS_UPGRADE_TALOS_RELEASES: await releasesIn(folder),
+        PULUMI_TALOS_UPGRADE_MIRRORS: sandbox.mirrors,
+        PULUMI_TALOS_UPGRADE_PACE: "0.2",
+        PULUMI_TALOS_UPGRADE_TEMPORARY_FOLDERS: join(folder, "tmp"),
+        NO_PROXY: "127.0.0.1",
+      },
+    });
+  });
+
+  after(() => {
+    terminal.close();
+    sandbox.stop();
+    removeFolder(folder);
+  });
+
+  it("reads as it was recorded, and upgrades the cluster", async function () {
+    this.timeout(1_200_000);
+    const frames: string[] = [];
+    const show = async (title: string, pattern: RegExp, part = /[^]*/): Promise<void> => {
+      const [seen = ""] = part.exec(await terminal.shows(pattern)) ?? [];
+      frames.push(`## ${title}\n\n${steady(seen, folder)}\n`);
+    };
+    const run = (line: string): void => {
+      terminal.type(`clear; ${line}; echo "exit code $?"`);
+    };
+    const ended = /exit code \d+$/m;
+
+    terminal.type("PS1='$ '");
+    run(
+      "npm install --loglevel=error --no-audit --no-fund @pulumi/pulumi ./pulumi-talos-upgrade-*.tgz",
+    );
+    await show("Install", ended);
+    for (const line of [
+      "pulumi stack init prod",
+      "pulumi config set talosVersion 1.13.0",
+      "pulumi config set kubernetesVersion 1.35.1",
+      "pulumi config set --secret talosconfig < talosconfig",
+    ]) {
+      run(line);
+      await terminal.shows(/exit code 0$/m);
+    }
+    run("pulumi preview");
+    await show("Preview", ended);
+    run("pulumi up");
+    await show("The question", /Do you want to perform this update/);
+    terminal.press("Up", "Enter");
+    await show("On the way", /2\/6 done/);
+    terminal.press("C-c");
+    // The table above it may already tell the end.
+    await show("Ctrl-C", /System Messages\n.*\n.*\n/, /System Messages(?:\n.+)+/);
+    const stopped = await terminal.shows(ended);
+    assert.match(stopped, /Do next: Run pulumi up again: it skips what is done/);
+    run("pulumi up --yes --skip-preview");
+    await terminal.shows(/exit code 0$/m);
+    run("pulumi preview");
+    await show("After another pulumi up", ended);
+
+    const running = [...sandbox.world.nodes.values()].map((node) => node.running.talosVersion);
+    assert.deepEqual(new Set(running), new Set(["1.13.0"]));
+    assert.deepEqual(sandbox.world.violations, []);
+    const seen = frames.join("\n");
+    if (process.env["RECORD"] === "1") writeFileSync(recording, seen);
+    assert.equal(seen, readFileSync(recording, "utf8"));
+  });
+});
+
+/** A server with the official release, from the files of this machine. */
+async function releasesIn(folder: string): Promise<string> {
+  const release = join(folder, "releases", "v1.13.0");
+  mkdirSync(release, { recursive: true });
+  const name = `talosctl-${process.platform}-${process.arch === "x64" ? "amd64" : process.arch}`;
+  copyFileSync(await findTalosctl("1.13.0"), join(release, name));
+  const sum = createHash("sha256")
+    .update(readFileSync(join(release, name)))
+    .digest("hex");
+  writeFileSync(join(release, "sha256sum.txt"), `${sum}  ${name}\n`);
+  return dirname(release);
+}
+
+async function npmCache(): Promise<string> {
+  return (await execa("npm", ["config", "get", "cache"])).stdout.trim();
+}
+
+/** Settings with which npm reaches its registry here. */
+function registryOf(variables: NodeJS.ProcessEnv): Record<string, string> {
+  const wanted = /^(?:npm_config_\w+|https?_proxy|node_extra_ca_certs|ssl_cert_file)$/i;
+  return Object.fromEntries(
+    Object.entries(variables).flatMap(([name, value]) =>
+      wanted.test(name) && value !== undefined ? [[name, value]] : [],
+    ),
+  );
+}

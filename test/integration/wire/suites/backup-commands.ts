@@ -1,0 +1,80 @@
+import assert from "node:assert/strict";
+import { execa } from "execa";
+import { statSync } from "node:fs";
+import { join, resolve } from "node:path";
+import {
+  talosctlBinary,
+  titleOf,
+  useWireCluster,
+  type WireCluster,
+  type WirePair,
+} from "../wire-cluster";
+
+const program = resolve(__dirname, "../../../../cli/pulumi-talos-upgrade.js");
+
+interface Taken {
+  readonly places: readonly string[];
+  readonly sha256: string;
+  readonly revision: number;
+}
+
+/** The backup commands of the CLI with the real talosctl. */
+export function backupCommandsSuite(pair: WirePair): void {
+  describe(`The commands of backups, with ${titleOf(pair)}`, function () {
+    const cluster = useWireCluster(pair);
+    let taken: Taken;
+
+    it("take a backup and change nothing in the cluster", async () => {
+      const { exitCode, stdout, stderr } = await run(cluster(), pair, [
+        ...["backup", "--talosconfig", cluster().sandbox.talosconfigPath],
+        ...["--directory", "backups", "--json"],
+      ]);
+      assert.deepEqual([exitCode, stderr], [0, ""]);
+      taken = JSON.parse(stdout) as Taken;
+      const [path = ""] = taken.places;
+      assert.equal(join(path, ".."), join(cluster().scratch, "backups"));
+      assert.equal(statSync(path).mode & 0o777, 0o600);
+      const { log } = cluster().sandbox.world;
+      assert.ok(log.some(({ action }) => action === "etcd-snapshot"));
+      assert.deepEqual(
+        log.filter(({ isMutation }) => isMutation),
+        [],
+      );
+    });
+
+    it("prove it, and list it", async () => {
+      const [path = ""] = taken.places;
+      const verified = await run(cluster(), pair, ["verify-backup", path, "--json"]);
+      assert.equal(verified.exitCode, 0, verified.stderr);
+      const proof = JSON.parse(verified.stdout) as Record<string, unknown>;
+      assert.deepEqual(
+        [proof["verdict"], proof["manifest"], proof["sha256"], proof["revision"]],
+        ["proven", "same", taken.sha256, taken.revision],
+      );
+      const listed = await run(cluster(), pair, ["list-backups", "backups", "--json"]);
+      const { backups } = JSON.parse(listed.stdout) as { backups: { readonly place: string }[] };
+      assert.deepEqual(
+        backups.map(({ place }) => place),
+        [path],
+      );
+    });
+
+    it("say in sentences where it lies", async () => {
+      const { talosconfigPath } = cluster().sandbox;
+      const line = ["backup", "--talosconfig", talosconfigPath, "--directory", "others"];
+      const { exitCode, stdout } = await run(cluster(), pair, [...line, "--level", "checksum"]);
+      assert.equal(exitCode, 0);
+      assert.match(stdout, /etcd backup at .*\/others\/.*\.snapshot: \d+ bytes, revision \d+/);
+    });
+  });
+}
+
+async function run({ scratch }: WireCluster, pair: WirePair, words: readonly string[]) {
+  const binary = await talosctlBinary(pair.client);
+  assert.ok("path" in binary);
+  return execa("node", [program, ...words], {
+    cwd: scratch,
+    reject: false,
+    env: { HOME: scratch, PULUMI_TALOS_UPGRADE_TALOSCTL: binary.path },
+  });
+}

@@ -1,0 +1,112 @@
+import assert from "node:assert/strict";
+import { backupSubjectOf } from "../../../../provider/backup/subject";
+import { proofLevels } from "../../../../provider/backup/settings";
+import { readdirSync, statSync } from "node:fs";
+import { basename, join } from "node:path";
+import type { BackupPorts, TalosApi } from "../../../../provider/ports";
+import { type BackupOptions, takeBackup } from "../../../../provider/backup/snapshot/take-backup";
+import { kubernetesApi } from "../../../../provider/adapters/kubernetes/kubernetes-api";
+import { backupStores } from "../../../../provider/backup/stores/open-stores";
+import { openRestorations } from "../../../../provider/backup/verify/open-restorations";
+import { observe } from "../../../../provider/observe/observe";
+import { systemClock } from "../../../../provider/adapters/system/clock";
+import { readEnvironment } from "../../../../provider/adapters/system/environment";
+import { systemFiles } from "../../../../provider/adapters/system/files";
+import { talosApi } from "../../../../provider/adapters/talos/talos-api";
+import { parseTalosconfig } from "../../../../provider/adapters/talos/talosconfig";
+import { talosctl } from "../../../../provider/adapters/talosctl/talosctl";
+import { findEtcd, findEtcdutl } from "../../../../scripts/find-tools";
+import { buildRequest } from "../../../support/request-builder";
+import {
+  talosctlBinary,
+  titleOf,
+  useWireCluster,
+  type WireCluster,
+  type WirePair,
+} from "../wire-cluster";
+
+/** A backup with the real talosctl, proven at each level. `restore` uses a real etcdutl and a real etcd. */
+export function backupsSuite(pair: WirePair): void {
+  describe(`A backup with ${titleOf(pair)}`, function () {
+    const cluster = useWireCluster(pair);
+    let opened: TalosApi | undefined;
+
+    after(() => opened?.close());
+
+    for (const level of proofLevels) {
+      it(`is taken, and proven to the level ${level}`, async () => {
+        const lines: string[] = [];
+        const talos = (opened ??= openTalosApi(cluster()));
+        const directory = join(cluster().scratch, `backups-${level}`);
+        const ports = await portsOn(pair, cluster(), { talos, lines });
+        const options = { ...(await lookAt(talos)), directory, proof: level };
+        const backup = await takeBackup(ports, options);
+        assert.equal(backup.proof, level);
+        const { revision } = cluster().sandbox.world.etcd;
+        assert.ok(backup.etcdRevision > 0 && backup.etcdRevision <= revision);
+        assert.equal(statSync(backup.path).mode & 0o777, 0o600);
+        assert.equal(backup.keys === undefined, level === "checksum");
+        assert.equal(/restored in \d/.test(lines.join("\n")), level === "restore");
+        const left = readdirSync(directory).filter((name) => name !== ".gitignore");
+        const base = basename(backup.path, ".snapshot");
+        assert.deepEqual(
+          left.filter((name) => !name.endsWith(".machine-configuration.yaml")),
+          [`${base}.manifest.json`, `${base}.snapshot`],
+        );
+        const controlPlanes = options.subject.nodes.filter(({ role }) => role === "controlplane");
+        assert.equal(left.length, 2 + controlPlanes.length);
+      });
+    }
+  });
+}
+
+function openTalosApi({ sandbox }: WireCluster): TalosApi {
+  const parsed = parseTalosconfig(sandbox.talosconfig, { now: Date.now() });
+  assert.equal(parsed.kind, "access");
+  return talosApi(parsed.access, { clock: systemClock });
+}
+
+async function portsOn(
+  pair: WirePair,
+  { sandbox }: WireCluster,
+  { talos, lines }: { readonly talos: TalosApi; readonly lines: string[] },
+): Promise<BackupPorts> {
+  const binary = await talosctlBinary(pair.client);
+  assert.ok("path" in binary);
+  const say = (line: string): void => void lines.push(line);
+  return {
+    talosctl: talosctl({
+      path: binary.path,
+      talosconfigPath: sandbox.talosconfigPath,
+      context: undefined,
+      environment: readEnvironment().variables,
+    }),
+    talos,
+    backupStores: backupStores({ files: systemFiles, clock: systemClock }),
+    files: systemFiles,
+    clock: systemClock,
+    reporter: { status: say, info: say, warn: say },
+  };
+}
+
+async function lookAt(talos: TalosApi): Promise<Omit<BackupOptions, "directory" | "proof">> {
+  const kubernetes = kubernetesApi(await talos.kubeconfig(), { clock: systemClock });
+  const programs = {
+    PULUMI_TALOS_UPGRADE_ETCD: await findEtcd(),
+    PULUMI_TALOS_UPGRADE_ETCDUTL: await findEtcdutl(),
+  };
+  return {
+    subject: backupSubjectOf(
+      await observe({ talos, kubernetes, clock: systemClock }, buildRequest()),
+    ),
+    clusterName: "wire",
+    keeping: { stores: [], required: 1, encryption: undefined },
+    tool: "1.2.3",
+    deadlineMs: 280_000,
+    countObjects: () => kubernetes.objectCounts(),
+    restorations: openRestorations({
+      clock: systemClock,
+      environment: () => readEnvironment(programs),
+    }),
+  };
+}

@@ -1,0 +1,260 @@
+import assert from "node:assert/strict";
+import { mkdtemp, rm, writeFile } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { proveSnapshot, type SnapshotProof } from "../../../../provider/backup/verify/prove-snapshot";
+import { openRestorations } from "../../../../provider/backup/verify/open-restorations";
+import { type ProofLevel, proofLevels } from "../../../../provider/backup/settings";
+import {
+  type CountedResource,
+  countedResources,
+  type ObjectCount,
+} from "../../../../provider/ports/object-counts";
+import { systemClock } from "../../../../provider/adapters/system/clock";
+import { readEnvironment } from "../../../../provider/adapters/system/environment";
+import { systemFiles } from "../../../../provider/adapters/system/files";
+import { talosctl } from "../../../../provider/adapters/talosctl/talosctl";
+import { type RealMember, startRealEtcd } from "../../../../simulator/processes/real-etcd";
+import { scaledClock } from "../../../../simulator/cluster/clocks";
+import { findEtcd, findEtcdutl } from "../../../../scripts/find-tools";
+import type { EtcdStatus } from "../../../../simulator/processes/etcd-gateway";
+import { talosctlBinary, titleOf, useWireCluster, type WirePair } from "../wire-cluster";
+
+/** A snapshot of a real etcd, and what that etcd reported at that time. */
+interface RealData {
+  readonly live: LiveEtcd;
+  readonly file: Uint8Array;
+}
+
+/**
+ * A real etcd with 200,000 keys. Its snapshot is checked directly and through each talosctl, and compared with
+ * the live etcd.
+ */
+export function realDataSuite(pairs: readonly WirePair[]): void {
+  describe("A snapshot of a real etcd with 200,000 keys", function () {
+    let data: RealData | undefined;
+    const dataOf = (): RealData => data ?? assert.fail("it is not filled yet");
+
+    before(async () => {
+      data = await takeRealData();
+    });
+
+    it("is of an etcd with deletions, leases and compactions", () => {
+      const { keys, status } = dataOf().live;
+      assert.ok(keys > 150_000 && keys < 200_000, String(keys));
+      assert.ok(status.revision > 1_000);
+    });
+
+    for (const level of proofLevels) {
+      it(`is proven as it is, to the level ${level}`, async () => {
+        await withFolder(async (folder) => {
+          const path = join(folder, "whole.snapshot");
+          await writeFile(path, dataOf().file, { mode: 0o600 });
+          assertProven(await prove(path, level, dataOf().live), level, dataOf());
+        });
+      });
+    }
+
+    it("is refused where the live etcd tells one object more", async () => {
+      const { file, live } = dataOf();
+      await withFolder(async (folder) => {
+        const path = join(folder, "whole.snapshot");
+        await writeFile(path, file, { mode: 0o600 });
+        const other = { ...live, counts: { ...live.counts, secrets: live.counts.secrets + 1 } };
+        const problem = `it holds ${live.counts.secrets} secrets, and the cluster has ${live.counts.secrets + 1}`;
+        assert.deepEqual(await prove(path, "read", other), { kind: "unproven", problem });
+      });
+    });
+
+    for (const pair of pairs) describePair(pair, dataOf);
+  });
+}
+
+function describePair(pair: WirePair, dataOf: () => RealData): void {
+  describe(`with ${titleOf(pair)}`, () => {
+    const cluster = useWireCluster(pair, { etcdSnapshot: () => dataOf().file });
+
+    it("comes whole, and is proven to every level", async () => {
+      const { scratch, sandbox, controlPlanes } = cluster();
+      const binary = await talosctlBinary(pair.client);
+      assert.ok("path" in binary);
+      const client = talosctl({
+        path: binary.path,
+        talosconfigPath: sandbox.talosconfigPath,
+        context: undefined,
+        environment: readEnvironment().variables,
+      });
+      const path = join(scratch, "brought.snapshot");
+      const address = controlPlanes[0]?.address ?? assert.fail();
+      const result = await client.etcdSnapshot(address, path, { deadlineMs: 280_000 });
+      assert.equal(result.exitCode, 0, result.stderr);
+      for (const level of proofLevels) {
+        assertProven(await prove(path, level, dataOf().live), level, dataOf());
+      }
+    });
+  });
+}
+
+async function takeRealData(): Promise<RealData> {
+  return withFolder(async (directory) => {
+    const clock = scaledClock(1);
+    const program = await findEtcd();
+    const etcd = await startRealEtcd({ program, directory, names: ["filled"], clock });
+    try {
+      const member = etcd.members.get("filled") ?? assert.fail();
+      await fillEtcd(member);
+      return { live: await askLiveEtcd(member), file: await member.gateway.snapshot() };
+    } finally {
+      await etcd.stop();
+      clock.close();
+    }
+  });
+}
+
+async function prove(path: string, level: ProofLevel, live: LiveEtcd): Promise<SnapshotProof> {
+  const programs = {
+    PULUMI_TALOS_UPGRADE_ETCD: await findEtcd(),
+    PULUMI_TALOS_UPGRADE_ETCDUTL: await findEtcdutl(),
+  };
+  const restorations = openRestorations({
+    clock: systemClock,
+    environment: () => readEnvironment(programs),
+  });
+  const told = countedResources.map((resource): ObjectCount => {
+    return { resource, count: live.counts[resource], revision: live.status.revision };
+  });
+  return proveSnapshot(systemFiles, path, {
+    level,
+    around: { before: told, after: told, memberIds: live.memberIds },
+    restore: (task) => restorations.restore({ ...task, path, deadlineMs: 280_000 }),
+  });
+}
+
+function assertProven(proof: SnapshotProof, level: ProofLevel, { live, file }: RealData): void {
+  assert.ok(proof.kind === "proven", JSON.stringify(proof));
+  assert.equal(proof.size, file.length);
+  assert.equal(proof.etcdRevision, live.status.revision);
+  assert.equal(proof.keys, level === "checksum" ? undefined : live.keys);
+  assert.equal(proof.restoreMs === undefined, level !== "restore");
+}
+
+async function withFolder<T>(body: (folder: string) => Promise<T>): Promise<T> {
+  const folder = await mkdtemp(join(tmpdir(), "talos-upgrade-data-"));
+  try {
+    return await body(folder);
+  } finally {
+    await rm(folder, { recursive: true, force: true, maxRetries: 5 });
+  }
+}
+
+/** Key prefixes of Kubernetes (pkg/registry/core/rest/storage_core.go, pkg/registry/apps/rest/storage_apps.go). */
+const prefixes: Readonly<Record<CountedResource, string>> = {
+  namespaces: "/registry/namespaces/",
+  nodes: "/registry/minions/",
+  pods: "/registry/pods/",
+  services: "/registry/services/specs/",
+  configmaps: "/registry/configmaps/",
+  secrets: "/registry/secrets/",
+  serviceaccounts: "/registry/serviceaccounts/",
+  persistentvolumeclaims: "/registry/persistentvolumeclaims/",
+  deployments: "/registry/deployments/",
+  daemonsets: "/registry/daemonsets/",
+  statefulsets: "/registry/statefulsets/",
+};
+
+/** Kinds that are not counted. A cluster has most of these. */
+const furtherPrefixes = ["/registry/events/", "/registry/leases/", "/registry/replicasets/"];
+
+const keyCount = 200_000;
+/** The most operations of one transaction (etcd v3.6 server/embed/config.go, DefaultMaxTxnOps). */
+const mostOperations = 128;
+const revokedKeys = 2_500;
+
+/** What a live etcd reports. */
+interface LiveEtcd {
+  readonly status: EtcdStatus;
+  readonly memberIds: readonly string[];
+  readonly keys: number;
+  readonly counts: Readonly<Record<CountedResource, number>>;
+}
+
+type Operation = Readonly<Record<string, unknown>>;
+
+/**
+ * Fills an etcd as years of use would: 200,000 keys, some rewritten, some deleted one by one, in ranges or with
+ * their lease, and two compactions that remove old revisions.
+ */
+async function fillEtcd({ clientUrl, gateway }: RealMember): Promise<void> {
+  const call = (path: string, body: object) => post(`${clientUrl}/v3/${path}`, body);
+  const write = async (operations: readonly Operation[]) => {
+    for (let index = 0; index < operations.length; index += mostOperations) {
+      await call("kv/txn", { success: operations.slice(index, index + mostOperations) });
+    }
+  };
+  const lease = async () => ((await call("lease/grant", { TTL: "86400" })) as { ID: string }).ID;
+  const [lasting, revoked] = [await lease(), await lease()];
+  const leaseOf = (index: number): string | undefined => {
+    if (index < revokedKeys) return revoked;
+    return index % 50 === 0 ? lasting : undefined;
+  };
+  const indices = Array.from({ length: keyCount }, (_, index) => index);
+  await write(indices.map((index) => put(keyOf(index), `first ${index}`, leaseOf(index))));
+  await write(indices.filter((index) => index % 20 === 7).map((index) => remove(keyOf(index))));
+  await gateway.compact((await gateway.status()).revision);
+  await write(
+    indices.filter((index) => index % 10 === 3).map((index) => put(keyOf(index), "second")),
+  );
+  await write(
+    indices.filter((index) => index % 40 === 7).map((index) => put(keyOf(index), "back")),
+  );
+  await call("lease/revoke", { ID: revoked });
+  await call("kv/deleterange", rangeOf("/registry/replicasets/namespace-1"));
+  await gateway.compact((await gateway.status()).revision - 100);
+}
+
+/** Reads the current state. */
+async function askLiveEtcd({ clientUrl, gateway }: RealMember): Promise<LiveEtcd> {
+  const count = async (range: object): Promise<number> => {
+    const answer = await post(`${clientUrl}/v3/kv/range`, { ...range, count_only: true });
+    return Number((answer as { count?: string }).count ?? "0");
+  };
+  const counts = await Promise.all(
+    countedResources.map(async (kind) => [kind, await count(rangeOf(prefixes[kind]))] as const),
+  );
+  return {
+    status: await gateway.status(),
+    memberIds: (await gateway.members()).map(({ id }) => id.toString(16)),
+    keys: await count({ key: base64("\0"), range_end: base64("\0") }),
+    counts: Object.fromEntries(counts) as Record<CountedResource, number>,
+  };
+}
+
+function keyOf(index: number): string {
+  const all = [...Object.values(prefixes), ...furtherPrefixes];
+  return `${all[index % all.length] ?? ""}namespace-${index % 97}/object-${index}`;
+}
+
+function put(key: string, value: string, lease?: string): Operation {
+  const content = Buffer.from(value.padEnd(40 + (key.length % 64), "."));
+  return {
+    request_put: { key: base64(key), value: content.toString("base64"), ...(lease && { lease }) },
+  };
+}
+
+function remove(key: string): Operation {
+  return { request_delete_range: { key: base64(key) } };
+}
+
+function rangeOf(prefix: string): { readonly key: string; readonly range_end: string } {
+  return { key: base64(prefix), range_end: base64(`${prefix}\u007f`) };
+}
+
+async function post(url: string, body: object): Promise<unknown> {
+  const response = await fetch(url, { method: "POST", body: JSON.stringify(body) });
+  if (!response.ok) throw new Error(`${url}: ${await response.text()}`);
+  return response.json();
+}
+
+function base64(text: string): string {
+  return Buffer.from(text).toString("base64");
+}

@@ -1,0 +1,115 @@
+import assert from "node:assert/strict";
+import { execa } from "execa";
+import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
+import { delimiter, join, resolve } from "node:path";
+import { loseEtcd } from "../../../../simulator/cluster/operations/etcd";
+import {
+  talosctlBinary,
+  titleOf,
+  useWireCluster,
+  type WireCluster,
+  type WirePair,
+} from "../wire-cluster";
+
+const program = resolve(__dirname, "../../../../cli/pulumi-talos-upgrade.js");
+
+/** Runs the commands that `restore-help` prints, with the real talosctl. */
+export function restoreHelpSuite(pair: WirePair): void {
+  describe(`The commands of restore-help, with ${titleOf(pair)}`, function () {
+    const cluster = useWireCluster(pair);
+
+    it("do nothing to a cluster whose etcd lives", async () => {
+      const snapshot = await takeBackup(cluster(), pair);
+      const script = await restoreHelp(cluster(), snapshot);
+      const { exitCode, stderr } = await run(cluster(), pair, script);
+      assert.equal(exitCode, 1);
+      assert.match(stderr, /etcd answers on .*: it is not lost/);
+      const { log } = cluster().sandbox.world;
+      assert.deepEqual(
+        log.filter(({ isMutation }) => isMutation),
+        [],
+      );
+    });
+
+    it("are printed for a snapshot of another cluster only where that is said", async () => {
+      const snapshot = await takeBackup(cluster(), pair);
+      const manifest = snapshot.replace(/\.snapshot$/, ".manifest.json");
+      const told = readFileSync(manifest, "utf8");
+      writeFileSync(manifest, told.replace(/(?<="talosAuthority": ")[^"]+/, "0".repeat(64)));
+      const words = ["restore-help", snapshot, "--talosconfig", cluster().sandbox.talosconfigPath];
+      const ask = (...more: readonly string[]) =>
+        execa("node", [program, ...words, ...more], { reject: false });
+      const refused = await ask();
+      assert.deepEqual([refused.exitCode, refused.stdout], [1, ""]);
+      assert.match(refused.stderr, /The backup belongs to another cluster[^]*Code: BACKUP_FOREIGN/);
+      const printed = await ask("--other-cluster");
+      assert.equal(printed.exitCode, 0);
+      assert.match(printed.stdout, /^# IT IS OF ANOTHER CLUSTER: /m);
+      assert.match(printed.stderr, /^IT IS OF ANOTHER CLUSTER: /);
+    });
+
+    it("recover a cluster whose etcd is lost", async () => {
+      const { world } = cluster().sandbox;
+      const snapshot = await takeBackup(cluster(), pair);
+      world.kubernetes.delete("Deployment", "default", "web");
+      for (const node of cluster().controlPlanes) loseEtcd(world, node);
+      const script = await restoreHelp(cluster(), snapshot);
+      const { exitCode, stdout, stderr } = await run(cluster(), pair, script);
+      assert.equal(exitCode, 0, stderr);
+      assert.match(script, /^# It is of this cluster: /m);
+      assert.ok(stdout.includes(`${snapshot}: OK`), stdout);
+      assert.ok(world.kubernetes.get("Deployment", "default", "web"));
+      const { members } = world.etcd;
+      assert.equal(members.length, 3);
+      assert.ok(members.every(({ isStarted }) => isStarted));
+      for (const { name, ready } of world.nodes.values()) assert.ok(ready, name);
+    });
+  });
+}
+
+/** Takes a backup, and returns the path of its snapshot. */
+async function takeBackup(cluster: WireCluster, pair: WirePair): Promise<string> {
+  const { talosconfigPath } = cluster.sandbox;
+  const words = ["backup", "--talosconfig", talosconfigPath, "--directory", "backups", "--json"];
+  const { path } = await talosctlOf(pair);
+  const { stdout } = await execa("node", [program, ...words], {
+    cwd: cluster.scratch,
+    env: { PULUMI_TALOS_UPGRADE_TALOSCTL: path },
+  });
+  const { places } = JSON.parse(stdout) as { readonly places: readonly string[] };
+  assert.ok(places[0] !== undefined);
+  return places[0];
+}
+
+async function restoreHelp({ sandbox, scratch }: WireCluster, snapshot: string): Promise<string> {
+  const words = ["restore-help", snapshot, "--talosconfig", sandbox.talosconfigPath];
+  const { stdout } = await execa("node", [program, ...words], { cwd: scratch });
+  return stdout;
+}
+
+async function talosctlOf({ client }: WirePair): Promise<{ readonly path: string }> {
+  const binary = await talosctlBinary(client);
+  assert.ok("path" in binary);
+  return binary;
+}
+
+/** Runs the printed script, with shorter pauses because the sandbox is faster. */
+async function run({ scratch }: WireCluster, pair: WirePair, script: string) {
+  const binary = await talosctlOf(pair);
+  const folder = join(scratch, "bin");
+  if (mkdirSync(folder, { recursive: true }) !== undefined)
+    symlinkSync(binary.path, join(folder, "talosctl"));
+  return execa("sh", ["-s"], {
+    input: script.replaceAll("sleep 5", "sleep 0.2"),
+    cwd: scratch,
+    reject: false,
+    timeout: 240_000,
+    env: {
+      PATH: [folder, process.env["PATH"]].join(delimiter),
+      HOME: scratch,
+      TALOS_HOME: join(scratch, ".talos"),
+      NO_PROXY: "127.0.0.1,localhost",
+      no_proxy: "127.0.0.1,localhost",
+    },
+  });
+}

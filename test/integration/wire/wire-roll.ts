@@ -1,0 +1,160 @@
+import { chmodSync, writeFileSync } from "node:fs";
+import { rm } from "node:fs/promises";
+import { join } from "node:path";
+import { setTimeout } from "node:timers/promises";
+import type { ErrorCode } from "../../../provider/errors/catalogue";
+import { UpgradeError } from "../../../provider/errors/upgrade-error";
+import { createLifecycle } from "../../../provider/lifecycle/engine/create-lifecycle";
+import { PartialFailure } from "../../../provider/lifecycle/engine/outputs";
+import { withTalosctl } from "../../../provider/lifecycle/connect/with-talosctl";
+import { joints } from "../../../provider/lifecycle";
+import type { Clock, Reporter } from "../../../provider/ports";
+import { readEnvironment } from "../../../provider/adapters/system/environment";
+import { type Sandbox, startSandbox } from "../../../simulator/start-sandbox";
+import type { CreateWorldOptions } from "../../../simulator/cluster/create-world";
+import type { World } from "../../../simulator/cluster/types";
+import { makeScratch } from "./wire-cluster";
+
+const tickMs = 5;
+/** If a tick comes later than this, the process had no processor time or too much to do. */
+const longestTickMs = 20;
+
+/**
+ * Real milliseconds in which this process could run. World time is faster: if a busy machine pauses for a
+ * second, a deadline of a minute would pass without a single look at the cluster.
+ */
+function awakeTime(): () => number {
+  let counted = 0;
+  let countedAt = performance.now();
+  const sinceThen = (): number => Math.min(performance.now() - countedAt, longestTickMs);
+  const tick = (): void => {
+    counted += sinceThen();
+    countedAt = performance.now();
+  };
+  setInterval(tick, tickMs).unref();
+  return () => counted + sinceThen();
+}
+
+/** How a run ended. */
+export type RollEnd =
+  | { readonly kind: "done" }
+  | { readonly kind: "failed"; readonly code: ErrorCode; readonly message: string };
+
+/** A sandbox on loopback, upgraded by our real lifecycle with the real talosctl. */
+export interface WireRoll {
+  readonly sandbox: Sandbox;
+  /** Runs `pulumi up` with additional arguments. */
+  up(request?: Readonly<Record<string, unknown>>): Promise<RollEnd>;
+  /** Removes the wrapper around talosctl. */
+  straighten(): void;
+  /** All output so far, for the report of a failed test. */
+  told(): readonly string[];
+  close(): Promise<void>;
+}
+
+export interface WireRollOptions {
+  readonly world: CreateWorldOptions;
+  /** Path of the real talosctl. */
+  readonly talosctl: string;
+  /**
+   * Shell commands that replace talosctl and can call it by `"$talosctl" "$@"`. The file `"$did-<action>"`
+   * appears as soon as the world has logged that action, such as `reboot`.
+   */
+  readonly wrapper?: string;
+  /** Arguments of every run. */
+  readonly request: Readonly<Record<string, unknown>>;
+}
+
+/** Real time per world time, also for our engine: the two minutes of one node take 2.6 s. */
+const factor = 0.02;
+
+/** Starts the cluster. The engine's clock is as fast as the world's, so that its deadlines fit. */
+export async function openWireRoll(options: WireRollOptions): Promise<WireRoll> {
+  const scratch = await makeScratch();
+  const sandbox = await startSandbox({
+    directory: join(scratch, "sandbox"),
+    factor,
+    world: options.world,
+  });
+  const path = writeWrapper(scratch, options);
+  if (options.wrapper !== undefined) leaveFilePerAction(sandbox.world, `${path}-did`);
+  const lines: string[] = [];
+  const lifecycle = createLifecycle({
+    ...joints,
+    clock: worldClock,
+    inputContext: () => ({
+      environment: { CI: undefined },
+      programDirectory: join(scratch, "program"),
+      temporaryDirectories: [],
+    }),
+    openProgress: () => ({
+      ...tellerInto(lines),
+      overview: () => undefined,
+      end: () => Promise.resolve(),
+    }),
+    withTalosctl: (request, work) =>
+      withTalosctl(request, work, {
+        clock: worldClock,
+        files: joints.files,
+        environment: () => ({ ...readEnvironment(), talosctl: path }),
+      }),
+  });
+  const inputs = {
+    talosconfig: sandbox.talosconfig,
+    backup: { directory: join(scratch, "backups") },
+    ...options.request,
+  };
+  return {
+    sandbox,
+    up: (request = {}) => endOf(lifecycle.create({ ...inputs, ...request })),
+    straighten: () => {
+      writeFileSync(join(scratch, "talosctl-straight"), "");
+    },
+    told: () => lines,
+    close: async () => {
+      sandbox.stop();
+      await rm(scratch, { recursive: true, force: true });
+    },
+  };
+}
+
+const startedAt = Date.now();
+const awake = awakeTime();
+
+/** Starts today, because certificates are checked against it. */
+const worldClock: Clock = {
+  now: () => startedAt + awake() / factor,
+  sleep: (ms) => setTimeout(ms * factor),
+};
+
+function tellerInto(lines: string[]): Reporter {
+  const tell = (line: string): void => void lines.push(line);
+  return { status: tell, info: tell, warn: tell };
+}
+
+function writeWrapper(scratch: string, { talosctl, wrapper }: WireRollOptions): string {
+  if (wrapper === undefined) return talosctl;
+  const path = join(scratch, "talosctl");
+  const straight = `[ -e '${path}-straight' ] && exec "$talosctl" "$@"`;
+  const names = `talosctl='${talosctl}'\ndid='${path}-did'`;
+  writeFileSync(path, `#!/bin/sh\n${names}\n${straight}\n${wrapper}\n`);
+  chmodSync(path, 0o700);
+  return path;
+}
+
+function leaveFilePerAction({ listeners }: World, prefix: string): void {
+  listeners.add((change) => {
+    if (change.kind === "log") writeFileSync(`${prefix}-${change.entry.action}`, "");
+  });
+}
+
+async function endOf(run: Promise<unknown>): Promise<RollEnd> {
+  try {
+    await run;
+    return { kind: "done" };
+  } catch (error) {
+    const cause = error instanceof PartialFailure ? error.cause : error;
+    if (!(cause instanceof UpgradeError)) throw error;
+    return { kind: "failed", code: cause.code, message: cause.message };
+  }
+}

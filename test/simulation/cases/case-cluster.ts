@@ -1,0 +1,77 @@
+import type { Properties } from "../../../provider/lifecycle/engine/outputs";
+import { runInVirtualTime, type ToldLine } from "../../../simulator/in-process";
+import { type MemoryFiles, memoryFiles } from "../../../simulator/in-process/memory-files";
+import { createWorld, type CreateWorldOptions } from "../../../simulator/cluster/create-world";
+import type { World } from "../../../simulator/cluster/types";
+import { virtualClock, type VirtualClock } from "../../../simulator/cluster/clocks";
+import type { Failure } from "../../../provider/lifecycle/engine/failures";
+import { startProcess } from "../play/engine-process";
+import { newStack, type Outcome, preview, up } from "../play/pulumi";
+import { talosconfig } from "../play/stage";
+
+/** A simulated cluster that a user wants to upgrade. */
+export interface CaseCluster {
+  readonly world: World;
+  readonly clock: VirtualClock;
+  /** The disk of the machine that runs Pulumi. */
+  readonly files: MemoryFiles;
+  /** The pending plan or the refusal, as `pulumi preview` shows it. */
+  readonly preview: (request?: Properties) => Promise<string>;
+  readonly up: (request?: Properties) => Promise<Outcome>;
+  /** The arguments that are refused. */
+  readonly check: (request: Properties) => Promise<readonly Failure[]>;
+  /** Output of the last run. */
+  readonly lines: readonly string[];
+}
+
+/** By default both versions are upgraded. */
+const usual = { talosVersion: "1.13.0", kubernetesVersion: "1.35.1" };
+
+/** In memory and in virtual time. */
+export function caseCluster(options: CreateWorldOptions = {}): CaseCluster {
+  const clock = virtualClock();
+  const world = createWorld(options, clock);
+  const files = memoryFiles();
+  const lines: string[] = [];
+  const start = () => {
+    lines.length = 0;
+    const onLine = ({ text }: ToldLine): void => void lines.push(text);
+    return startProcess({ world, files, name: "case", onLine }).lifecycle;
+  };
+  const complete = async (request: Properties): Promise<Properties> => ({
+    talosconfig: await talosconfig(),
+    allow: ["unproven-backup"],
+    ...usual,
+    ...request,
+  });
+  const play = <T>(promise: Promise<T>): Promise<T> => runInVirtualTime({ clock }, promise);
+  return {
+    world,
+    clock,
+    files,
+    lines,
+    preview: async (request = {}) => {
+      const news = await complete(request);
+      return (await play(preview(start(), newStack(), news))).join("\n");
+    },
+    up: async (request = {}) => {
+      const news = await complete(request);
+      return play(up(start(), newStack(), news));
+    },
+    check: async (request) => {
+      const news = { talosconfig: await talosconfig(), ...request };
+      return (await play(start().check({}, news))).failures;
+    },
+  };
+}
+
+/** Checks the arguments after something has happened to the cluster. Returns the failures and the output. */
+export async function previewOn(
+  options: CreateWorldOptions,
+  request: Properties,
+  happened: (world: World) => void = () => undefined,
+): Promise<{ readonly failures: readonly Failure[]; readonly told: readonly string[] }> {
+  const { world, check, lines } = caseCluster(options);
+  happened(world);
+  return { failures: await check(request), told: lines };
+}

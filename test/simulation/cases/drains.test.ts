@@ -1,0 +1,252 @@
+import assert from "node:assert/strict";
+import type { Properties } from "../../../provider/lifecycle/engine/outputs";
+import { installAdmissionWebhook } from "../../../simulator/cluster/add-ons/admission-webhook";
+import { installCiRunners } from "../../../simulator/cluster/add-ons/ci-runners";
+import { installCloudNativePg } from "../../../simulator/cluster/add-ons/cloudnative-pg";
+import { installObjects, pauseImage } from "../../../simulator/cluster/add-ons/install-objects";
+import { installLocalPath } from "../../../simulator/cluster/add-ons/local-path";
+import { installLonghorn } from "../../../simulator/cluster/add-ons/longhorn";
+import { installRollout } from "../../../simulator/cluster/add-ons/rollout";
+import { installRook } from "../../../simulator/cluster/add-ons/rook";
+import { harmOf, pdbObject, workloadObject } from "../../../simulator/cluster/add-ons/stateful-operators";
+import type { CreateWorldOptions } from "../../../simulator/cluster/create-world";
+import { internalsOf } from "../../../simulator/cluster/internals";
+import type { World } from "../../../simulator/cluster/types";
+import { hasChanged, upgradeUnattended } from "../reference-clusters/upgrade-cluster";
+import { cordonedNodes } from "../node-objects";
+import { caseCluster } from "./case-cluster";
+
+const minute = 60_000;
+const request = { upgradeType: "os", talosVersion: "1.13.9", allow: ["control-plane-downtime"] };
+
+function clusterWith(options: CreateWorldOptions, install: (world: World) => unknown) {
+  const versions = { talosVersion: "1.13.0", kubernetesVersion: "1.35.1" };
+  const cluster = caseCluster({ controlPlanes: 1, workloads: [], ...versions, ...options });
+  install(cluster.world);
+  return cluster;
+}
+
+/** The longest time from a cordon to the uncordon. */
+function longestCordonMs({ log }: World): number {
+  const cordons = log.filter(({ action }) => action === "cordon");
+  const durations = cordons.map(({ node, at }) => {
+    const end = log.find(
+      (each) => each.action === "uncordon" && each.node === node && each.at >= at,
+    );
+    return (end?.at ?? Infinity) - at;
+  });
+  return Math.max(0, ...durations);
+}
+
+function installWeb(world: World, spec: object, pod: object = {}): void {
+  const web = { namespace: "default", name: "web" };
+  installObjects(world, [
+    workloadObject("Deployment", { ...web, image: pauseImage, replicas: 2, pod }),
+    pdbObject(web, { ...spec, selector: { matchLabels: { app: "web" } } }),
+  ]);
+}
+
+/** Closes the PDB of `installWeb` for a while after the first worker is back, as a backup operator might. */
+function closePdbAfterFirstWorker(world: World, forMs: number): void {
+  const { store } = internalsOf(world);
+  const allow = (maxUnavailable: number): void => {
+    const pdb = store.get("PodDisruptionBudget", "default", "web") ?? assert.fail();
+    store.write({ ...pdb, spec: { ...(pdb.spec as object), maxUnavailable } });
+  };
+  installWeb(world, { maxUnavailable: 1 });
+  world.listeners.add((change) => {
+    if (change.kind !== "log" || change.entry.action !== "uncordon") return;
+    if (change.entry.node !== "demo-worker-1") return;
+    world.clock.after(0, () => void allow(0));
+    if (forMs < Infinity) world.clock.after(forMs, () => void allow(1));
+  });
+}
+
+describe("what resolves itself", () => {
+  for (const [title, options, install] of [
+    [
+      "a Longhorn rebuild",
+      { workers: 2 },
+      (world: World) => void installLonghorn(world, { rebuildMs: 20 * minute }),
+    ],
+    [
+      "Ceph's recovery",
+      { workers: 3 },
+      (world: World) => void installRook(world, { recoveryMs: 20 * minute }),
+    ],
+    [
+      "a PDB that is closed for a while",
+      { workers: 2 },
+      (world: World) => void closePdbAfterFirstWorker(world, 20 * minute),
+    ],
+    [
+      "a CI job",
+      { workers: 2 },
+      (world: World) => installCiRunners(world, { jobSeconds: 1_200, jobs: 2 }),
+    ],
+    [
+      "a CI job with a PDB",
+      { workers: 2 },
+      (world: World) =>
+        installCiRunners(world, { kind: "arc", hasPdb: true, jobSeconds: 1_200, jobs: 2 }),
+    ],
+  ] as const)
+    for (const allow of [request.allow, [...request.allow, "force-drain"]])
+      it(`is waited for before the cordon: ${title}, with ${allow.join(" and ")}`, async () => {
+        const cluster = clusterWith(options, install);
+        assert.equal((await cluster.up({ ...request, allow })).kind, "done");
+        assert.deepEqual(harmOf(cluster.world), []);
+        assert.ok(cluster.clock.now() > 20 * minute);
+        assert.ok(longestCordonMs(cluster.world) < 5 * minute);
+        assert.ok(cluster.lines.some((line) => /waiting up to 1 h/.test(line)));
+      });
+
+  it("includes CI jobs that start during the wait, so that none is interrupted", async () => {
+    const cluster = clusterWith({ workers: 2 }, () => undefined);
+    const { interrupted } = installCiRunners(cluster.world, { concurrent: 4, jobs: 1_000 });
+    await upgradeUnattended({ cluster, request });
+    assert.deepEqual(interrupted, []);
+  });
+
+  for (const [title, install, code, isChanged] of [
+    [
+      "a rebuild",
+      (world: World) => void installLonghorn(world, { rebuildMs: 600 * minute }),
+      "STORAGE_NOT_READY",
+      true,
+    ],
+    [
+      "a PDB",
+      (world: World) => void closePdbAfterFirstWorker(world, Infinity),
+      "DRAIN_BLOCKED",
+      true,
+    ],
+    [
+      "a CI job",
+      (world: World) => installCiRunners(world, { jobSeconds: 36_000 }),
+      "DRAIN_REFUSED",
+      false,
+    ],
+    [
+      "a rollout",
+      (world: World) => void installRollout(world, { isStuck: true, replicas: 4 }),
+      "DRAIN_BLOCKED",
+      false,
+    ],
+  ] as const)
+    it(`has a deadline, at which the node is not cordoned: ${title}`, async () => {
+      const { up, world, clock } = clusterWith({ workers: 2 }, install);
+      const outcome = await up({ ...request, drain: { waitSeconds: 900 } });
+      assert.ok(outcome.kind !== "done");
+      assert.deepEqual(
+        outcome.reasons.map((reason) => reason.code),
+        [code],
+      );
+      assert.equal(hasChanged(world), isChanged);
+      assert.ok(
+        !world.log.some(({ action, node }) => action === "cordon" && node === "demo-worker-2"),
+      );
+      assert.ok(clock.now() < 30 * minute);
+      if (title !== "a PDB") assert.doesNotMatch(outcome.reasons[0]?.text ?? "", /force-drain/);
+    });
+});
+
+describe("what cannot change", () => {
+  const large = {
+    containers: [{ name: "web", image: pauseImage, resources: { requests: { cpu: "3" } } }],
+  };
+  for (const [title, workers, install, codes] of [
+    [
+      "a PDB whose pods only one worker can run",
+      1,
+      (world: World) => void installWeb(world, { minAvailable: 1 }),
+      ["drain-has-no-place"],
+    ],
+    [
+      "a PDB that requires every replica",
+      2,
+      (world: World) => void installWeb(world, { minAvailable: 2 }),
+      ["drain-blocked-by-budget"],
+    ],
+    [
+      "a PDB over local volumes",
+      1,
+      (world: World) => void installLocalPath(world, { replicas: 2, minAvailable: 1 }),
+      ["drain-has-no-place"],
+    ],
+    [
+      "a PDB whose other replica fits nowhere",
+      1,
+      (world: World) => void installWeb(world, { minAvailable: 1 }, large),
+      ["drain-blocked-by-budget"],
+    ],
+    [
+      "a database without a replica",
+      2,
+      (world: World) => void installCloudNativePg(world, { instances: 1 }),
+      ["drain-blocked-by-budget"],
+    ],
+    [
+      "a Longhorn volume with one replica",
+      2,
+      (world: World) => void installLonghorn(world, { replicas: 1 }),
+      ["volume-with-one-copy"],
+    ],
+    [
+      "Longhorn on the only worker",
+      1,
+      (world: World) => void installLonghorn(world, { replicas: 3 }),
+      ["volume-with-one-copy"],
+    ],
+    [
+      "Longhorn's block-for-eviction without a free node",
+      2,
+      (world: World) => void installLonghorn(world, { drainPolicy: "block-for-eviction" }),
+      ["volume-with-one-copy"],
+    ],
+  ] as const)
+    it(`is refused with a remedy that works: ${title}`, async () => {
+      const cluster = clusterWith({ workers }, install);
+      assert.deepEqual(await upgradeUnattended({ cluster, request }), codes);
+    });
+
+  it("is no blocker if a hook may remove it", async () => {
+    const { check } = clusterWith({ workers: 2 }, (world) => {
+      installCloudNativePg(world, { instances: 1 });
+      installLonghorn(world, { replicas: 1 });
+      installAdmissionWebhook(world, { kind: "capsule", node: "demo-worker-1" });
+    });
+    assert.ok((await check(request)).length >= 3);
+    assert.deepEqual(
+      await check({ ...request, hooks: { beforeRun: [{ command: ["prepare"] }] } }),
+      [],
+    );
+  });
+
+  it("is not waited for: a replica that was unschedulable before the run", async () => {
+    const big = { namespace: "default", name: "big", image: pauseImage, replicas: 2, pod: large };
+    const cluster = clusterWith(
+      { workers: 1 },
+      (world) => void installObjects(world, [workloadObject("Deployment", big)]),
+    );
+    assert.deepEqual(await upgradeUnattended({ cluster, request }), []);
+  });
+});
+
+describe("a single node", () => {
+  for (const more of [{}, { storage: "wait" }] as readonly Properties[])
+    it(`is neither cordoned nor drained, whatever its PDBs say, with ${JSON.stringify(more)}`, async () => {
+      const cluster = clusterWith({ workers: 0 }, (world) => {
+        installWeb(world, { minAvailable: 2 });
+        installLonghorn(world, { replicas: 3 });
+        installCloudNativePg(world, { instances: 1 });
+      });
+      assert.deepEqual(await upgradeUnattended({ cluster, request: { ...request, ...more } }), []);
+      assert.deepEqual(
+        cluster.world.log.filter(({ action }) => /^(?:cordon|evict)$/.test(action)),
+        [],
+      );
+      assert.deepEqual(cordonedNodes(cluster.world), []);
+      assert.ok(cluster.clock.now() < 5 * minute);
+    });
+});

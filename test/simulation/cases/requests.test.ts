@@ -1,0 +1,215 @@
+import assert from "node:assert/strict";
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { parse, stringify } from "yaml";
+import { armFault } from "../../../simulator/cluster/faults";
+import { UpgradeError } from "../../../provider/errors/upgrade-error";
+import { openCluster } from "../../../provider/lifecycle/connect/open-cluster";
+import { systemFiles } from "../../../provider/adapters/system/files";
+import { type Sandbox, startSandbox } from "../../../simulator/start-sandbox";
+import { assertDone, assertRuns } from "../judge";
+import { simulate } from "../simulate";
+import { buildRequest } from "../../support/request-builder";
+import { patientClock } from "../../unit/provider/lifecycle/support/patient-clock";
+import { previewOn } from "./case-cluster";
+
+describe("an upgrade of one side alone that does not fit the other", () => {
+  const tooOld = { talosVersion: "1.12.0", kubernetesVersion: "1.30.4" };
+  const tooNew = { talosVersion: "1.12.0", kubernetesVersion: "1.35.1" };
+
+  it("of Talos says that upgradeType must change, too", async () => {
+    const request = { upgradeType: "os", talosVersion: "1.13.0" };
+    const { failures } = await previewOn(tooOld, request);
+    const [{ reason } = { reason: "" }, ...more] = failures;
+    assert.deepEqual(more, []);
+    assert.match(reason, /\(TALOS_REFUSES_KUBERNETES\)$/);
+    assert.match(
+      reason,
+      /, or write upgradeType: "both" and kubernetesVersion: "1\.31\.14" \(pulumi config set /,
+    );
+    const advised = { ...request, upgradeType: "both", kubernetesVersion: "1.31.14" };
+    assert.deepEqual((await previewOn(tooOld, advised)).failures, []);
+  });
+
+  it("of Kubernetes says what leaves Talos as it is, and likewise", async () => {
+    const request = { upgradeType: "k8s", kubernetesVersion: "1.36.1", talosVersion: "1.13.0" };
+    const { failures } = await previewOn(tooNew, request);
+    const [{ reason } = { reason: "" }] = failures;
+    assert.match(reason, /\(KUBERNETES_UNSUPPORTED\)$/);
+    assert.match(reason, /upgradeType "k8s" does not change Talos/);
+    const advised = /upgradeType: "both" and talosVersion: "(.+?)"/;
+    const [, talosVersion = ""] = advised.exec(reason) ?? [];
+    const releases = { talos: [talosVersion] };
+    const both = { ...request, upgradeType: "both", talosVersion };
+    assert.deepEqual((await previewOn({ ...tooNew, releases }, both)).failures, []);
+  });
+});
+
+describe("an installer image that is written wrong", () => {
+  const schematic = "613e1592b2da41ae5e265e8789429f22e121aab91cb4deb6bc3c0b6262961245";
+  const factory = "factory.talos.dev/metal-installer";
+  const digest = `sha256:${"ab".repeat(32)}`;
+
+  /** The nodes have this schematic, but their public image does not name it. */
+  const preview = (installerImage: string) =>
+    previewOn(
+      {
+        talosVersion: "1.12.0",
+        kubernetesVersion: "1.34.1",
+        schematic: { id: schematic, extensions: [], factory: "factory.talos.dev" },
+      },
+      { talosVersion: "1.13.0", kubernetesVersion: "1.34.1", installerImage },
+    );
+
+  const failureOf = async (installerImage: string): Promise<string> => {
+    const [failure, ...more] = (await preview(installerImage)).failures;
+    assert.ok(failure);
+    assert.deepEqual(more, []);
+    return failure.reason;
+  };
+
+  it("as an address of the web is to be written without its beginning", async () => {
+    const reason = await failureOf(`https://${factory}/${schematic}:v1.13.0`);
+    assert.match(reason, /^installerImage .*write it without https:\/\/$/);
+  });
+
+  it("without its schematic is told so", async () => {
+    for (const image of ["factory.talos.dev/installer/", "factory.talos.dev/installer/:v1.13.0"]) {
+      assert.equal(
+        await failureOf(image),
+        "installerImage ends with a slash: the schematic is missing",
+      );
+    }
+  });
+
+  it("with the tag of another version, or with a digest alone, is right as the advice has it", async () => {
+    for (const ending of [":v1.12.0", ":latest", `@${digest}`, `:v1.12.0@${digest}`]) {
+      const reason = await failureOf(`${factory}/${schematic}${ending}`);
+      const [, advised = ""] = /installerImage: "(.+?)"/.exec(reason) ?? [];
+      assert.ok(advised.startsWith(`${factory}/${schematic}:v1.13.0`), reason);
+      assert.deepEqual((await preview(advised)).failures, []);
+    }
+  });
+});
+
+describe("Kubernetes images that are pinned by digest", () => {
+  const world = {
+    ...{ talosVersion: "1.12.0", kubernetesVersion: "1.34.1" },
+    kubernetesDigest: `sha256:${"0c1e".repeat(16)}`,
+  };
+  const request = { talosVersion: "1.12.0", kubernetesVersion: "1.35.1" };
+
+  it("are noted in the preview: their pins go", async () => {
+    const { failures, told } = await previewOn(world, request);
+    assert.deepEqual(failures, []);
+    assert.equal(told.filter((line) => line.includes("(kubernetes-digest-dropped)")).length, 1);
+  });
+
+  it("are upgraded also by a talosctl that takes the digest for their version", async () => {
+    const simulation = simulate({ world, request, talosctlVersion: "1.12.0" });
+    assertDone(await simulation.start().run());
+    assertRuns(simulation.world, request);
+  });
+});
+
+describe("a preview while etcd cannot spare a node", () => {
+  for (const [kind, told] of [
+    // For these there is nothing to add, remove or allow.
+    ["etcd-learner", /is a learner without a vote\. Wait until Talos promotes it/],
+    ["etcd-alarm", /etcd is out of space \(alarm on demo-control-plane-3\)\. .* Free space with/],
+  ] as const)
+    it(`tells ${kind} once, with what to do`, async () => {
+      const { failures } = await previewOn(
+        { talosVersion: "1.12.0", kubernetesVersion: "1.34.1" },
+        { talosVersion: "1.12.4", kubernetesVersion: "1.34.1" },
+        (world) => {
+          armFault(world, { kind, node: "demo-control-plane-3" });
+        },
+      );
+      assert.equal(failures.length, 1, failures.map(({ reason }) => reason).join("\n"));
+      assert.match(failures[0]?.reason ?? "", told);
+    });
+});
+
+interface Kubeconfig {
+  readonly clusters: { cluster: Record<string, unknown> }[];
+  readonly users: { user: Record<string, unknown> }[];
+}
+
+/** The text of a Pulumi Output that was put into a string. */
+const output = "<pulumi.output.Output object at 0x7f00deadbeef>";
+
+describe("a kubeconfig that cannot be used", () => {
+  const directory = mkdtempSync(join(tmpdir(), "kubeconfig-"));
+  let sandbox: Sandbox;
+
+  before(async () => {
+    const world = { controlPlanes: 1, workers: 0, workloads: [] };
+    sandbox = await startSandbox({ world, directory });
+  });
+
+  after(() => {
+    sandbox.stop();
+    rmSync(directory, { recursive: true });
+  });
+
+  /** The error of opening the cluster with a changed kubeconfig. */
+  const errorWith = async (change: (kubeconfig: Kubeconfig) => void): Promise<UpgradeError> => {
+    const kubeconfig = parse(sandbox.kubeconfig) as Kubeconfig;
+    change(kubeconfig);
+    const request = buildRequest({
+      talosconfig: { kind: "path", path: sandbox.talosconfigPath },
+      kubeconfig: { kind: "content", content: stringify(kubeconfig) },
+    });
+    const ports = { clock: patientClock, files: systemFiles };
+    const error: unknown = await openCluster(request, ports).then(
+      (cluster) => {
+        cluster.close();
+      },
+      (thrown: unknown) => thrown,
+    );
+    assert.ok(error instanceof UpgradeError);
+    assert.equal(error.code, "KUBECONFIG_UNREADABLE", error.message);
+    assert.match(error.message, /^The kubeconfig cannot be used\.\n/);
+    assert.match(error.message, /\nDo next: Correct it, or leave it out/);
+    return error;
+  };
+
+  it("names the field that holds something else", async () => {
+    for (const [field, holder, kind] of [
+      ["client-key-data", "user", "private key"],
+      ["client-certificate-data", "user", "certificate"],
+      ["certificate-authority-data", "cluster", "certificate"],
+    ] as const) {
+      const { message } = await errorWith(({ users, clusters }) => {
+        for (const each of users) if (holder === "user") each.user[field] = output;
+        for (const each of clusters) if (holder === "cluster") each.cluster[field] = output;
+      });
+      assert.ok(message.includes(`${field} is not the base64 of a PEM ${kind}`), message);
+    }
+  });
+
+  const withPlugin = (command: string, args: readonly string[]) => (kubeconfig: Kubeconfig) => {
+    const apiVersion = "client.authentication.k8s.io/v1beta1";
+    for (const each of kubeconfig.users) each.user = { exec: { apiVersion, command, args } };
+  };
+
+  it("names its credential plugin where that is not installed", async () => {
+    const { message } = await errorWith(withPlugin("kubelogin-of-nobody", ["get-token"]));
+    assert.match(message, /its credential plugin kubelogin-of-nobody is not installed here/);
+  });
+
+  it("tells in its own words why its credential plugin fails", async () => {
+    const program = `console.error("Your session has expired."); process.exit(1)`;
+    const { message } = await errorWith(withPlugin(process.execPath, ["-e", program]));
+    assert.match(message, /its credential plugin \S+ failed: Your session has expired\./);
+  });
+
+  it("names a file of its own that is not there", async () => {
+    const { message } = await errorWith(({ users }) => {
+      for (const each of users) each.user = { tokenFile: join(directory, "no-token") };
+    });
+    assert.match(message, /no such file or directory, \w+ '.*no-token'/);
+  });
+});

@@ -1,0 +1,132 @@
+import { installAdmissionWebhook } from "../../../simulator/cluster/add-ons/admission-webhook";
+import {
+  installClusterAutoscaler,
+  installKarpenter,
+} from "../../../simulator/cluster/add-ons/autoscalers";
+import { addBoards, boardsOptions } from "../../../simulator/cluster/add-ons/boards";
+import { installCiRunners } from "../../../simulator/cluster/add-ons/ci-runners";
+import { installCilium } from "../../../simulator/cluster/add-ons/cilium";
+import { installCloudNativePg } from "../../../simulator/cluster/add-ons/cloudnative-pg";
+import { installCronJobs } from "../../../simulator/cluster/add-ons/cron-jobs";
+import { installCsiDriver } from "../../../simulator/cluster/add-ons/csi-driver";
+import { installFlux } from "../../../simulator/cluster/add-ons/flux";
+import { installKubePrometheusStack } from "../../../simulator/cluster/add-ons/kube-prometheus-stack";
+import { installLocalPath } from "../../../simulator/cluster/add-ons/local-path";
+import { installLonghorn } from "../../../simulator/cluster/add-ons/longhorn";
+import { installPostgresOperator } from "../../../simulator/cluster/add-ons/postgres-operator";
+import { installRollout } from "../../../simulator/cluster/add-ons/rollout";
+import { installRook } from "../../../simulator/cluster/add-ons/rook";
+import type { CreateWorldOptions } from "../../../simulator/cluster/create-world";
+import type { World } from "../../../simulator/cluster/types";
+import type { Weighted } from "../story/choose";
+
+/** Picks a value by weight. Without a seed it picks the first, which is the cluster in its usual form. */
+export type Pick = <T>(...choices: readonly Weighted<T>[]) => T;
+
+export interface ReferenceCluster {
+  readonly name: string;
+  readonly options: CreateWorldOptions;
+  readonly install: (world: World, pick: Pick) => void;
+}
+
+const minute = 60_000;
+
+function rebuildTime(pick: Pick): number {
+  return minute * pick([2, 12], [4, 2], [1, 35]);
+}
+
+/**
+ * Five clusters as people run them. The weights are our estimate, not a survey. Choices marked "blocker" make the
+ * preview refuse some upgrades.
+ */
+export const referenceClusters: readonly ReferenceCluster[] = [
+  {
+    name: "single node",
+    options: { controlPlanes: 1, workers: 0 },
+    install: (world, pick) => {
+      // Three replicas are Longhorn's default, and many leave it so on one node.
+      installLonghorn(world, { replicas: pick([3, 1], [1, 3]) });
+      installCloudNativePg(world, { instances: 1, storage: pick([1, "local"], [1, "longhorn"]) });
+      installLocalPath(world, pick([2, {}], [1, { minAvailable: 1 }]));
+      // Blocker: Capsule, where Talos itself drains the node.
+      installAdmissionWebhook(world, {
+        kind: pick([5, "kyverno"], [4, "cert-manager"], [1, "capsule"]),
+      });
+    },
+  },
+  {
+    name: "three control planes",
+    options: { controlPlanes: 3, workers: 0 },
+    install: (world, pick) => {
+      // Blocker: an outdated bootstrap manifest.
+      installCilium(
+        world,
+        pick([12, {}], [6, { bootstrapVersion: "1.19.4" }], [1, { bootstrapVersion: "1.16.5" }]),
+      );
+      installFlux(world);
+      installLonghorn(world, {
+        replicas: pick([1, 2], [1, 3]),
+        rebuildMs: rebuildTime(pick),
+        drainPolicy: pick(
+          [6, "block-if-contains-last-replica"],
+          [1, "allow-if-replica-is-stopped"],
+          [1, "block-for-eviction-if-contains-last-replica"],
+        ),
+      });
+      // Blocker: a database without a replica.
+      installCloudNativePg(world, {
+        instances: pick([12, 3], [7, 2], [1, 1]),
+        storage: pick([2, "local"], [1, "longhorn"]),
+      });
+      installKubePrometheusStack(world);
+    },
+  },
+  {
+    name: "3+3 with Rook",
+    options: { controlPlanes: 3, workers: 3 },
+    install: (world, pick) => {
+      installRook(world, { recoveryMs: rebuildTime(pick), osdsPerNode: pick([2, 1], [1, 2]) });
+      installRollout(world, {
+        replicas: pick([2, 3], [1, 6]),
+        readySeconds: pick([3, 90], [2, 10], [1, 330]),
+        terminationSeconds: pick([3, 10], [1, 25]),
+        pdb: pick(
+          [2, { maxUnavailable: 1 }],
+          [1, { minAvailable: 2 }],
+          [1, { minAvailable: "50%" }],
+        ),
+      });
+      installCronJobs(world, { runSeconds: pick([2, 60], [1, 240]) });
+    },
+  },
+  {
+    name: "cloud 3+6",
+    options: { controlPlanes: 3, workers: 6, platform: "aws" },
+    install: (world, pick) => {
+      pick([1, installKarpenter], [1, installClusterAutoscaler])(world);
+      installCsiDriver(world, { detachSeconds: pick([3, 20], [1, 90]) });
+      pick(
+        [1, installPostgresOperator],
+        [1, (each: World) => void installCloudNativePg(each, { storage: "network" })],
+      )(world);
+      installCiRunners(world, {
+        kind: pick([2, "gitlab"], [1, "arc"]),
+        jobSeconds: pick([3, 240], [1, 900]),
+        hasPdb: pick([3, false], [1, true]),
+      });
+      if (pick([2, false], [1, true]))
+        installAdmissionWebhook(world, { kind: pick([3, "kyverno"], [1, "capsule"]) });
+    },
+  },
+  {
+    name: "boards",
+    options: boardsOptions,
+    install: (world, pick) => {
+      // Blocker: a machine configuration that still names the official installer.
+      addBoards(world, {
+        isConfigured: pick([14, true], [1, false]),
+        versionSuffix: pick([2, "-1-g0123abcde-dirty"], [1, "-dirty"], [1, "-rpi5"]),
+      });
+    },
+  },
+];

@@ -1,0 +1,41 @@
+import type { Facts } from "../../provider/preflight/facts";
+import { healthyCluster, now, type RehearsalCluster } from "./rehearsal-cluster";
+import { fixedMatrix } from "./releases";
+
+/** The facts of a healthy cluster, with changes. */
+export function buildFacts(
+  facts: Partial<Facts> = {},
+  changes: Partial<RehearsalCluster> = {},
+): Facts {
+  const cluster = healthyCluster({
+    ...changes,
+    ...(facts.snapshot === undefined ? {} : { snapshot: facts.snapshot }),
+  });
+  const { snapshot, plan, request, access, budgets, pods, capacities } = cluster;
+  return {
+    snapshot,
+    plan,
+    request,
+    matrix: fixedMatrix,
+    estimatedMs: 3_600_000,
+    kubeconfigExpiresAt: undefined,
+    ownPod: undefined,
+    now,
+    access,
+    budgets,
+    pods,
+    capacities,
+    persistentVolumes: cluster.persistentVolumes,
+    leases: { askedAt: now, answeredAt: now, renewals: cluster.renewals },
+    deprecatedCalls: cluster.deprecatedCalls,
+    customResources: cluster.customResources,
+    volumes: new Map(snapshot.nodes.map(({ name }) => [name, cluster.volumes])),
+    staged: [],
+    manifests: cluster.manifests.map((manifest) => ({ manifest, live: manifest.object })),
+    staleObjects: [],
+    denied: [],
+    rejected: [],
+    unread: [],
+    ...facts,
+  };
+}

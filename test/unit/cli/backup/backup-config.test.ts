@@ -1,0 +1,86 @@
+import assert from "node:assert/strict";
+import { stringify } from "yaml";
+import { memoryFiles } from "../../../../simulator/in-process/memory-files";
+import { readBackupConfig } from "../../../../cli/backup/backup-config";
+import { redact } from "../../../../provider/errors/redact";
+
+async function read(text: string | undefined, variables = {}) {
+  const files = memoryFiles();
+  if (text !== undefined) files.writeBytes("/srv/job/backup.yaml", Buffer.from(text));
+  return readBackupConfig("job/backup.yaml", { directory: "/srv", files, variables });
+}
+
+const good = {
+  talosconfigPath: "talosconfig",
+  kubeconfigPath: "/etc/kubeconfig",
+  backup: { directory: "work", proof: "checksum", retention: { newest: 3 } },
+};
+
+async function mistakesOf(text: string | undefined): Promise<readonly string[]> {
+  const config = await read(text);
+  assert.equal(config.kind, "mistakes");
+  return config.mistakes.map(({ property, reason }) => `${property} ${reason}`);
+}
+
+describe("readBackupConfig", () => {
+  it("reads where the cluster is and how its backup is kept; paths count from the file", async () => {
+    const config = await read(stringify(good));
+    assert.equal(config.kind, "request", JSON.stringify(config));
+    const { talosconfig, kubeconfig, backupDirectory, backupProof, backupKeeping } = config.request;
+    assert.deepEqual(talosconfig, { kind: "path", path: "/srv/job/talosconfig" });
+    assert.deepEqual(kubeconfig, { kind: "path", path: "/etc/kubeconfig" });
+    assert.equal(backupDirectory, "/srv/job/work");
+    assert.equal(backupProof, "checksum");
+    assert.equal(backupKeeping.retention?.newest, 3);
+  });
+
+  it("reads the cluster's name, which no talosconfig of a service account tells", async () => {
+    const named = await read(stringify({ ...good, clusterName: "production" }));
+    assert.equal(named.kind === "request" && named.clusterName, "production");
+    const nameless = await read(stringify(good));
+    assert.equal(nameless.kind === "request" && nameless.clusterName, undefined);
+    const mistakes = await mistakesOf(stringify({ ...good, clusterName: "" }));
+    assert.deepEqual(mistakes, [
+      "job/backup.yaml: clusterName must be text of 1 to 100 characters",
+    ]);
+  });
+
+  it("tells every mistake at once, by its property in the file", async () => {
+    const wrong = { ...good, talosVersion: "1.13.0", inCluster: "yes", backup: { prof: "read" } };
+    const mistakes = await mistakesOf(stringify(wrong));
+    assert.ok(mistakes.includes("job/backup.yaml: talosVersion is not a setting of this file"));
+    assert.ok(mistakes.includes("job/backup.yaml: inCluster must be true or false"));
+    assert.ok(mistakes.some((each) => each.startsWith("job/backup.yaml: backup.prof ")));
+    assert.equal(mistakes.length, 3, mistakes.join("\n"));
+  });
+
+  it("wants to be told how Kubernetes is reached, once", async () => {
+    const { kubeconfigPath: _none, ...neither } = good;
+    assert.match((await mistakesOf(stringify(neither))).join(), /inCluster must be true, or kube/);
+    const both = await mistakesOf(stringify({ ...good, inCluster: true }));
+    assert.match(both.join(), /kubeconfigPath is not needed where inCluster is true/);
+  });
+
+  it("says in a cluster what of its pod is missing", async () => {
+    const { kubeconfigPath: _none, ...neither } = good;
+    const text = stringify({ ...neither, inCluster: true });
+    await assert.rejects(read(text), /KUBERNETES_SERVICE_HOST is not set/);
+  });
+
+  it("remembers the secrets of the file", async () => {
+    const stores = [{ kind: "module", module: "./store.js", options: { token: "of-the-store" } }];
+    assert.equal((await read(stringify({ ...good, backup: { stores } }))).kind, "request");
+    assert.equal(redact("of-the-store"), "[redacted]");
+  });
+
+  it("says what is wrong with a file that holds no settings, and quotes nothing of it", async () => {
+    assert.deepEqual(await mistakesOf(undefined), [
+      "--config job/backup.yaml: there is no such file",
+    ]);
+    assert.match(
+      (await mistakesOf("secret: [")).join(),
+      /: it is not readable YAML: line 1, column 10 \(bad indent\)$/,
+    );
+    assert.match((await mistakesOf("just text")).join(), /: it holds no settings$/);
+  });
+});

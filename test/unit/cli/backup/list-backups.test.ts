@@ -1,0 +1,141 @@
+import assert from "node:assert/strict";
+import { answerTo } from "../../../../cli/command-line/run-command-line";
+import {
+  describeFailures,
+  describeListings,
+  listBackupsCommand,
+  listFailureAsJson,
+  listingsAsJson,
+} from "../../../../cli/backup/list-backups";
+import { plainTerminal } from "../../../../cli/command-line/terminal";
+import type { Listing } from "../../../../provider/backup/archive/read-backups";
+import { type StoredSnapshot, storeSnapshot } from "./restore/stored-snapshot";
+import { exampleManifest } from "./restore/example-recovery";
+
+describe("list-backups", () => {
+  let stored: StoredSnapshot;
+
+  before(async () => {
+    stored = await storeSnapshot();
+  });
+
+  after(() => {
+    stored.remove();
+  });
+
+  const ask = (...words: readonly string[]) =>
+    answerTo(
+      ["list-backups", ...words],
+      { commands: [listBackupsCommand], version: "1.2.3" },
+      plainTerminal(stored.folder),
+    );
+
+  it("needs a store, or a stack that has some", async () => {
+    assert.match((await ask()).stderr, /the store is missing/);
+    assert.match((await ask("https://host/a")).stderr, /the store is not a place for backups/);
+    assert.match((await ask("--stack-file", "nowhere.yaml")).stderr, /Code: STACK_FILE_UNUSABLE/);
+  });
+
+  it("lists a folder", async () => {
+    const { exitCode, stdout, stderr } = await ask(".");
+    assert.deepEqual([exitCode, stderr], [0, ""]);
+    assert.match(stdout, /: 1 backup\n {2}2026-01-02T03:04:05Z demo, .*demo-1\.snapshot\n$/);
+    const json = JSON.parse((await ask(".", "--json")).stdout) as { backups: unknown[] };
+    assert.equal(json.backups.length, 1);
+  });
+
+  it("shows mixed versions, and when in an upgrade a backup was taken", () => {
+    const highestVersions = { ...exampleManifest.versions, talos: "1.99.0" };
+    const manifest = { ...exampleManifest, highestVersions, upgrade: "resumed" } as const;
+    const backups = [{ base: "b", manifest, size: 1, isWhole: true, snapshotPlace: "/b" }];
+    const listed = [{ kind: "listed", place: "/", backups }] as const;
+    assert.match(describeListings(listed), /to 1\.99\.0 \(mixed\), Kubernetes [\d.]+, .*resumed/);
+    const [json] = listingsAsJson(listed).backups;
+    assert.deepEqual([json?.highestVersions, json?.upgrade], [highestVersions, "resumed"]);
+  });
+
+  it("lists nothing where there is nothing", async () => {
+    const { exitCode, stdout } = await ask("nowhere");
+    assert.equal(exitCode, 0);
+    assert.match(stdout, /nowhere: 0 backups/);
+  });
+});
+
+const listings: readonly Listing[] = [
+  {
+    kind: "listed",
+    place: "/backups",
+    backups: [
+      {
+        base: "demo-4193",
+        manifest: exampleManifest,
+        size: 9_100,
+        isWhole: true,
+        snapshotPlace: "/backups/demo-4193.snapshot.age",
+      },
+      {
+        base: "demo-4100",
+        manifest: { ...exampleManifest, takenAt: exampleManifest.takenAt - 1_000 },
+        size: 100,
+        isWhole: false,
+        snapshotPlace: "/backups/demo-4100.snapshot.age",
+      },
+    ],
+  },
+  { kind: "failed", place: "s3://b", reason: "s3://b: access denied. Ask for it." },
+];
+
+describe("a listing", () => {
+  it("reads store by store", () => {
+    assert.equal(
+      describeListings(listings),
+      `/backups: 2 backups
+  2026-01-02T03:04:05Z demo, Talos 1.12.0, Kubernetes 1.34.1, revision 4193, proven to read, encrypted, 9100 bytes: /backups/demo-4193.snapshot.age
+  2026-01-02T03:04:04Z demo, Talos 1.12.0, Kubernetes 1.34.1, revision 4193, proven to read, encrypted, 100 bytes, NOT WHOLE: files are missing or cut off: /backups/demo-4100.snapshot.age
+`,
+    );
+    const nothing: Listing = { kind: "listed", place: "/empty", backups: [] };
+    assert.equal(describeListings([nothing]), "/empty: 0 backups\n");
+    assert.equal(describeFailures(listings), "s3://b cannot be read: access denied. Ask for it.\n");
+  });
+
+  it("tells clusters apart that are called alike", () => {
+    const { cluster } = exampleManifest;
+    const others = listings.map((listing) =>
+      listing.kind === "failed"
+        ? listing
+        : {
+            ...listing,
+            backups: listing.backups.map((backup) => ({
+              ...backup,
+              manifest: { ...exampleManifest, cluster: { ...cluster, uid: "2222" } },
+            })),
+          },
+    );
+    const lines = describeListings([...listings, ...others]);
+    assert.match(lines, /Z demo \(11111111-1111-4111-8111-111111111111\), Talos/);
+    assert.match(lines, /Z demo \(2222\), Talos/);
+  });
+
+  it("has one shape for programs", () => {
+    const { backups, failures } = listingsAsJson(listings);
+    assert.deepEqual(
+      backups.map(({ takenAt, revision, keys, size, whole }) => [
+        takenAt,
+        revision,
+        keys,
+        size,
+        whole,
+      ]),
+      [
+        ["2026-01-02T03:04:05Z", 4193, 1287, 9_100, true],
+        ["2026-01-02T03:04:04Z", 4193, 1287, 100, false],
+      ],
+    );
+    assert.deepEqual(failures, [{ place: "s3://b", reason: "s3://b: access denied. Ask for it." }]);
+    assert.deepEqual(listFailureAsJson({ code: "COMMAND_LINE_WRONG", message: "It is wrong." }), {
+      backups: [],
+      failures: [{ place: null, reason: "It is wrong." }],
+    });
+  });
+});

@@ -1,0 +1,99 @@
+import { mkdtempSync, rmSync } from "node:fs";
+import { join } from "node:path";
+import { tmpdir } from "node:os";
+import assert from "node:assert/strict";
+import { systemFiles } from "../../../../provider/adapters/system/files";
+import { type Sandbox, startSandbox } from "../../../../simulator/start-sandbox";
+import { openForBackup, openTalos } from "../../../../cli/backup/open-cluster";
+import { loseEtcd } from "../../../../simulator/cluster/operations/etcd";
+import { patientClock } from "../../provider/lifecycle/support/patient-clock";
+
+const ports = { clock: patientClock, files: systemFiles };
+
+describe("openForBackup", () => {
+  let folder: string;
+  let sandbox: Sandbox;
+
+  before(async () => {
+    folder = mkdtempSync(join(tmpdir(), "open-for-backup-"));
+    const world = { controlPlanes: 3, workers: 1, workloads: [], talosVersion: "1.12.0" };
+    sandbox = await startSandbox({ world, directory: folder });
+  });
+  after(() => {
+    sandbox.stop();
+    rmSync(folder, { recursive: true });
+  });
+
+  const request = async () => ({
+    talosconfig: {
+      kind: "content",
+      content: await sandbox.signServiceAccount(["os:etcd:backup"]),
+    } as const,
+    context: undefined,
+    clusterName: "production",
+    kubeconfig: { kind: "path", path: sandbox.kubeconfigPath } as const,
+  });
+
+  it("sees etcd's members and their nodes with the role os:etcd:backup alone", async () => {
+    const cluster = await openForBackup(await request(), ports);
+    assert.equal(cluster.name, "production");
+    const { nodes, etcd, versions } = await cluster.subject();
+    assert.equal(nodes.length, 4);
+    assert.equal(etcd.length, 3);
+    assert.equal(versions.talos, "1.12.0");
+    assert.equal(
+      await cluster.journals.read({ namespace: "kube-system", name: "none" }),
+      undefined,
+    );
+    await assert.rejects(cluster.talos.machineConfiguration("10.5.0.2"), /not authorized/);
+    cluster.close();
+  });
+
+  it("takes the context of the talosconfig for the cluster's name where none is said", async () => {
+    const cluster = await openForBackup({ ...(await request()), clusterName: undefined }, ports);
+    assert.equal(cluster.name, "default");
+    cluster.close();
+  });
+
+  it("wants a kubeconfig, which Talos gives to no such role", async () => {
+    const without = { ...(await request()), kubeconfig: undefined };
+    await assert.rejects(openForBackup(without, ports), /Code: KUBECONFIG_UNREADABLE$/);
+  });
+});
+
+describe("openTalos", () => {
+  const folder = mkdtempSync(join(tmpdir(), "open-talos-"));
+  const ports = { files: systemFiles, clock: patientClock };
+
+  after(() => {
+    rmSync(folder, { recursive: true });
+  });
+
+  it("reads a cluster whose etcd is lost", async () => {
+    const sandbox = await startSandbox({
+      directory: folder,
+      world: { controlPlanes: 1, workers: 0, workloads: [] },
+    });
+    const talosconfig = { kind: "path", path: sandbox.talosconfigPath } as const;
+    const opened = await openTalos({ talosconfig, context: undefined }, ports);
+    try {
+      for (const node of sandbox.world.nodes.values()) loseEtcd(sandbox.world, node);
+      assert.deepEqual([opened.name, opened.endpoints], ["demo", ["127.0.0.1"]]);
+      const members = await opened.talos.members();
+      assert.deepEqual(
+        members.map(({ name }) => name),
+        ["demo-control-plane-1"],
+      );
+    } finally {
+      opened.talos.close();
+      sandbox.stop();
+    }
+  });
+
+  it("refuses a talosconfig that is none", async () => {
+    const talosconfig = { kind: "content", content: "contexts: {}" } as const;
+    await assert.rejects(openTalos({ talosconfig, context: undefined }, ports), {
+      code: "TALOSCONFIG_UNUSABLE",
+    });
+  });
+});

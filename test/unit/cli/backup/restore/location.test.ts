@@ -1,0 +1,114 @@
+import assert from "node:assert/strict";
+import {
+  bucketAccess,
+  nameAt,
+  parseLocation,
+  parseStore,
+  readLocation,
+  storeAround,
+  textOf,
+} from "../../../../../cli/backup/restore/location";
+import type { Given } from "../../../../../cli/command-line/command";
+
+const access = { endpoint: "http://127.0.0.1:9000", region: undefined, pathStyle: true };
+
+function read(text: string) {
+  const location = parseLocation(text, "/srv");
+  return location && { text: textOf(location), name: nameAt(location), ...location };
+}
+
+describe("parseLocation", () => {
+  it("reads paths from the folder", () => {
+    assert.deepEqual(read("a/b.snapshot"), {
+      kind: "file",
+      path: "/srv/a/b.snapshot",
+      text: "/srv/a/b.snapshot",
+      name: "b.snapshot",
+    });
+    assert.equal(read("/b")?.text, "/b");
+  });
+
+  it("reads buckets and web addresses, and tells no signature of these", () => {
+    assert.deepEqual(read("s3://bucket/a/b.snapshot"), {
+      kind: "s3",
+      bucket: "bucket",
+      key: "a/b.snapshot",
+      text: "s3://bucket/a/b.snapshot",
+      name: "b.snapshot",
+    });
+    const web = read("https://host/a/b.snapshot?signature=secret");
+    assert.deepEqual([web?.text, web?.name], ["https://host/a/b.snapshot", "b.snapshot"]);
+  });
+
+  it("refuses what leads to no file, and passwords", () => {
+    const wrong = ["s3://bucket", "s3://bucket/", "s3://b/a/", "ftp://host/a", "https://host/"];
+    for (const text of [...wrong, "https://me:secret@host/a", "https://"])
+      assert.equal(read(text), undefined, text);
+  });
+});
+
+describe("storeAround", () => {
+  const around = (text: string) => {
+    const location = parseLocation(text, "/srv");
+    assert.ok(location !== undefined && location.kind !== "web");
+    return storeAround(location, access);
+  };
+
+  it("is the folder, or the bucket with the prefix", () => {
+    assert.deepEqual(around("a/b"), { kind: "folder", directory: "/srv/a" });
+    const s3 = { kind: "s3", bucket: "b", ...access, serverSideEncryption: { kind: "none" } };
+    assert.deepEqual(around("s3://b/x/y/z"), { ...s3, prefix: "x/y" });
+    assert.deepEqual(around("s3://b/z"), { ...s3, prefix: "" });
+  });
+});
+
+describe("parseStore", () => {
+  const parse = (text: string) => parseStore(text, { directory: "/srv", ...access });
+
+  it("reads folders and buckets", () => {
+    assert.deepEqual(parse("a"), { kind: "folder", directory: "/srv/a" });
+    const s3 = { kind: "s3", bucket: "b", ...access, serverSideEncryption: { kind: "none" } };
+    for (const [text, prefix] of [
+      ["s3://b", ""],
+      ["s3://b/", ""],
+      ["s3://b/x/y/", "x/y"],
+    ] as const)
+      assert.deepEqual(parse(text), { ...s3, prefix });
+  });
+
+  it("refuses what is neither", () => {
+    for (const text of ["https://host/a", "s3://", "s3://b?x"])
+      assert.equal(parse(text), undefined, text);
+  });
+});
+
+const given: Given = {
+  texts: new Map([["endpoint", "http://127.0.0.1:9000"]]),
+  lists: new Map(),
+  switches: new Set(["path-style"]),
+  positional: undefined,
+};
+
+describe("readLocation", () => {
+  it("asks for what is missing, and for something that leads to a file", () => {
+    for (const [text, reason] of [
+      [undefined, /is missing/],
+      ["s3://bucket", /is not a file/],
+    ] as const) {
+      const read = readLocation(text, "/srv");
+      assert.equal(read.kind, "mistakes");
+      assert.match(read.mistakes[0]?.reason ?? "", reason);
+    }
+    assert.equal(readLocation("a.snapshot", "/srv").kind, "location");
+  });
+});
+
+describe("bucketAccess", () => {
+  it("is what the flags say", () => {
+    assert.deepEqual(bucketAccess(given), {
+      endpoint: "http://127.0.0.1:9000",
+      region: undefined,
+      pathStyle: true,
+    });
+  });
+});

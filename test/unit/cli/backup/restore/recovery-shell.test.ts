@@ -1,0 +1,61 @@
+import assert from "node:assert/strict";
+import { execa } from "execa";
+import fc from "fast-check";
+import {
+  inComment,
+  shellFunctions,
+  shellLine,
+  shellWord,
+} from "../../../../../cli/backup/restore/recovery-shell";
+
+/** Calls one of them, with a talosctl that says something of etcd. */
+function call(words: string, says: string, context?: string) {
+  const talosctl = `talosctl() { ${says}; }`;
+  const input = [talosctl, "sleep() { :; }", ...shellFunctions(context), words].join("\n");
+  return execa("sh", ["-s"], { reject: false, input });
+}
+
+// Whole recoveries are told in recovery-script.test.ts.
+describe("shellFunctions", () => {
+  it("take etcd for lost only where its node says so", async () => {
+    const state = (health: string) =>
+      `case "$*" in *service*) printf 'STATE Running\\nHEALTH ${health}\\n';; *) false;; esac`;
+    assert.equal((await call("is_lost cp-1", state("Fail"))).exitCode, 0);
+    assert.equal((await call("is_lost cp-1", state("?"))).exitCode, 0);
+    assert.equal((await call("is_lost cp-1", state("OK"))).exitCode, 1);
+    assert.equal((await call("is_lost cp-1", "false")).exitCode, 1);
+  });
+
+  it("name the context in each call, and in what is to be typed", async () => {
+    const context = "a'b $(id)";
+    const { stderr } = await call("is_lost cp-1", `[ "$2" = "a'b \\$(id)" ]`, context);
+    assert.match(stderr, /talosctl --context 'a'\\''b \$\(id\)' --nodes cp-1 health/);
+  });
+});
+
+describe("shellWord", () => {
+  it("is one word for a shell, whatever is in it", async () => {
+    const texts = fc.array(fc.string({ unit: "binary-ascii" }), { minLength: 1, maxLength: 40 });
+    await fc.assert(
+      fc.asyncProperty(texts, async (words) => {
+        const given = words.map((word) => word.replaceAll("\0", ""));
+        const { stdout } = await execa("sh", ["-s"], {
+          input: shellLine("printf", "[%s]", ...given),
+          stripFinalNewline: false,
+        });
+        assert.equal(stdout, given.map((word) => `[${word}]`).join(""));
+      }),
+      { numRuns: 20 },
+    );
+  });
+
+  it("quotes nothing that needs no quotes", () => {
+    assert.equal(shellWord("s3://bucket/a-b_c.snapshot"), "s3://bucket/a-b_c.snapshot");
+  });
+});
+
+describe("inComment", () => {
+  it("keeps a text on its line", () => {
+    assert.equal(inComment("a\nb\r\u0085c"), "a b c");
+  });
+});

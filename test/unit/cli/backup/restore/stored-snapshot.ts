@@ -1,0 +1,65 @@
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { tmpdir } from "node:os";
+import { systemFiles } from "../../../../../provider/adapters/system/files";
+import { backupStores } from "../../../../../provider/backup/stores/open-stores";
+import { systemClock } from "../../../../../provider/adapters/system/clock";
+import { type BackupManifest, manifestText } from "../../../../../provider/backup/manifest";
+import { snapshotEtcd } from "../../../../../simulator/cluster/operations/etcd";
+import { tallyOf } from "../../../../../provider/backup/content";
+import { smallWorld } from "../../../simulator/cluster/fixtures/small-world";
+import { sealed } from "../../../provider/backup/encryption/scenarios";
+import { exampleManifest } from "./example-recovery";
+
+/** Ports of this machine, of which nothing is restored. */
+export const machinePorts = {
+  files: systemFiles,
+  backupStores: backupStores({ files: systemFiles, clock: systemClock }),
+  restorations: {
+    assertReady: () => Promise.resolve(),
+    restore: () => Promise.resolve({ kind: "failed" as const, reason: "etcd ended with 1" }),
+  },
+};
+
+export interface StoredSnapshot {
+  readonly folder: string;
+  /** Of the snapshot itself. */
+  readonly file: Uint8Array;
+  /** Path of the snapshot as it is stored. */
+  readonly path: string;
+  /** What its manifest tells. */
+  readonly manifest: BackupManifest;
+  remove(): void;
+}
+
+/** A snapshot of the sandbox with its manifest, encrypted where a recipient is given. */
+export async function storeSnapshot(recipient?: string): Promise<StoredSnapshot> {
+  const folder = mkdtempSync(join(tmpdir(), "stored-snapshot-"));
+  const { world, controlPlane } = smallWorld();
+  const file = snapshotEtcd(world, controlPlane(1));
+  const stored = recipient === undefined ? file : await seal(file, recipient);
+  const name = `demo-1.snapshot${recipient === undefined ? "" : ".age"}`;
+  const path = join(folder, name);
+  writeFileSync(path, stored, { mode: 0o600 });
+  const manifest: BackupManifest = {
+    ...exampleManifest,
+    etcd: { revision: world.etcd.revision, keys: undefined },
+    encryption: recipient === undefined ? "none" : "age",
+    snapshot: { name, ...(await tallyOf(once(stored))), plain: await tallyOf(once(file)) },
+    machineConfigurations: [],
+  };
+  writeFileSync(join(folder, "demo-1.manifest.json"), manifestText(manifest), { mode: 0o600 });
+  const remove = (): void => {
+    rmSync(folder, { recursive: true });
+  };
+  return { folder, file, path, manifest, remove };
+}
+
+async function seal(file: Uint8Array, recipient: string): Promise<Uint8Array> {
+  const to = { recipients: [recipient], passphrase: undefined };
+  return sealed(await machinePorts.backupStores.openSealing(), file, to);
+}
+
+async function* once(bytes: Uint8Array): AsyncGenerator<Uint8Array> {
+  yield await Promise.resolve(bytes);
+}

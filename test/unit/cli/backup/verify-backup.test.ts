@@ -1,0 +1,144 @@
+import assert from "node:assert/strict";
+import { truncateSync } from "node:fs";
+import { answerTo } from "../../../../cli/command-line/run-command-line";
+import {
+  describeVerification,
+  readIdentities,
+  verificationAsJson,
+  verifyBackupCommand,
+  verifyFailureAsJson,
+} from "../../../../cli/backup/verify-backup";
+import { plainTerminal } from "../../../../cli/command-line/terminal";
+import type { Verification } from "../../../../cli/backup/restore/verify-snapshot";
+import { type StoredSnapshot, storeSnapshot } from "./restore/stored-snapshot";
+
+describe("verify-backup", () => {
+  let stored: StoredSnapshot;
+
+  before(async () => {
+    stored = await storeSnapshot();
+  });
+
+  after(() => {
+    stored.remove();
+  });
+
+  const ask = (...words: readonly string[]) =>
+    answerTo(
+      ["verify-backup", ...words],
+      { commands: [verifyBackupCommand], version: "1.2.3" },
+      plainTerminal(stored.folder),
+    );
+
+  it("tells everything that is wrong with the command line at once", async () => {
+    const { exitCode, stderr } = await ask("--level", "deep", "--identiy", "x");
+    assert.equal(exitCode, 1);
+    assert.match(stderr, /the snapshot is missing/);
+    assert.match(stderr, /--level "deep" is not a level of proof: write checksum, read, restore/);
+    assert.match(stderr, /did you mean --identity\?/);
+  });
+
+  it("proves a good one, and ends with 1 at a bad one", async () => {
+    const good = await ask("demo-1.snapshot");
+    assert.deepEqual([good.exitCode, good.stderr], [0, ""]);
+    assert.match(good.stdout, /is good \(proof level read\): .*\n.*\nIt matches its manifest/);
+    const json = await ask("demo-1.snapshot", "--level", "checksum", "--json");
+    const told = JSON.parse(json.stdout) as Record<string, unknown>;
+    assert.deepEqual([told["verdict"], told["level"], told["keys"]], ["proven", "checksum", null]);
+
+    truncateSync(stored.path, 4_096);
+    const bad = await ask("demo-1.snapshot");
+    assert.deepEqual([bad.exitCode, bad.stdout], [1, ""]);
+    assert.match(bad.stderr, /Code: BACKUP_BAD/);
+    const badJson = await ask("demo-1.snapshot", "--json");
+    assert.equal(badJson.exitCode, 1);
+    assert.match(badJson.stdout, /"verdict":"bad"/);
+  });
+
+  it("gives programs the same shape where it fails", async () => {
+    const { exitCode, stdout } = await ask("nowhere.snapshot", "--json");
+    assert.equal(exitCode, 1);
+    assert.match(stdout, /"verdict":"failed".*it is not there/);
+  });
+});
+
+const proven: Verification = {
+  place: "/backups/a.snapshot",
+  level: "restore",
+  manifest: "same",
+  problems: [],
+  found: { size: 8_224, sha256: "b".repeat(64), revision: 4193, keys: 1287, restoreMs: 1_234 },
+};
+
+describe("a verification", () => {
+  it("reads as sentences", () => {
+    assert.equal(
+      describeVerification(proven),
+      `/backups/a.snapshot is good (proof level restore): 8224 bytes, revision 4193, 1287 keys, restored in 1.2 s.
+SHA-256 ${"b".repeat(64)}.
+It matches its manifest.
+`,
+    );
+    assert.match(describeVerification({ ...proven, manifest: "absent" }), /no readable manifest/);
+  });
+
+  it("has one shape for programs", () => {
+    const bad = { ...proven, problems: ["it is short"], found: undefined };
+    const shapes = [
+      verificationAsJson(proven),
+      verificationAsJson(bad),
+      verifyFailureAsJson({ code: "BACKUP_UNREADABLE", message: "It is not there." }),
+    ];
+    assert.deepEqual(
+      shapes.map(({ verdict, problems }) => [verdict, problems.length]),
+      [
+        ["proven", 0],
+        ["bad", 1],
+        ["failed", 1],
+      ],
+    );
+    for (const shape of shapes) assert.deepEqual(Object.keys(shape), Object.keys(shapes[0] ?? {}));
+  });
+});
+
+const texts: Readonly<Record<string, string>> = {
+  "/srv/key.txt": "AGE-SECRET-KEY-1ABC\n",
+  "/srv/phrase": "one two\nthree\n",
+};
+const place = {
+  directory: "/srv",
+  files: { readText: (path: string) => Promise.resolve(texts[path]) },
+};
+const given = (flags: Readonly<Record<string, string>>) => ({
+  texts: new Map(Object.entries(flags)),
+  lists: new Map<string, readonly string[]>(),
+  switches: new Set<string>(),
+  positional: undefined,
+});
+
+describe("readIdentities", () => {
+  it("reads the files that are named", async () => {
+    assert.equal(await readIdentities(given({}), place), undefined);
+    assert.deepEqual(
+      await readIdentities(given({ identity: "key.txt", "passphrase-file": "phrase" }), place),
+      { identities: "AGE-SECRET-KEY-1ABC\n", passphrase: "one two" },
+    );
+    assert.deepEqual(await readIdentities(given({ "passphrase-file": "/srv/phrase" }), place), {
+      identities: "",
+      passphrase: "one two",
+    });
+  });
+
+  it("tells of a file that cannot be read by its flag: the path may be the passphrase itself", async () => {
+    const files = { readText: (path: string) => Promise.reject(new Error(`cannot read ${path}`)) };
+    const flags = given({ "passphrase-file": "correct horse" });
+    for (const [unread, reason] of [
+      [readIdentities(flags, place), "it is not there"],
+      [readIdentities(flags, { ...place, files }), "cannot read it"],
+    ] as const)
+      await assert.rejects(unread, {
+        code: "BACKUP_UNREADABLE",
+        values: { place: "the file of --passphrase-file", reason },
+      });
+  });
+});

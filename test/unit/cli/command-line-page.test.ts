@@ -1,0 +1,71 @@
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { allCommands as commands } from "../../../cli/all-commands";
+import { parseCommandLine } from "../../../cli/command-line/parse-command-line";
+import { longestManifest } from "../../../provider/backup/manifest";
+import { longestFile } from "../../../provider/model/parse-yaml";
+import { describeLimit, fileLimits } from "../../../provider/ports/file-limits";
+import { projectRoot } from "../../../scripts/project-root";
+
+const page = readFileSync(join(projectRoot(process.cwd()), "docs", "command-line.md"), "utf8");
+const program = { commands, version: "1.2.3", columns: 80 };
+
+/** The words behind the program's name, without what the shell takes for itself. */
+function wordsOf(line: string): readonly string[] {
+  return line.replace(/ >.*$/, "").split(" ").slice(2);
+}
+
+const mistakesOf = (words: readonly string[]) => {
+  const parsed = parseCommandLine(words, program);
+  return parsed.kind === "text" ? [] : parsed.mistakes;
+};
+
+describe("the page of the command line", () => {
+  it("holds only lines that can be typed", () => {
+    const lines = page.split("\n").filter((line) => line.startsWith("npx pulumi-talos-upgrade"));
+    assert.ok(lines.length >= 5);
+    for (const line of lines) assert.deepEqual(mistakesOf(wordsOf(line)), [], line);
+  });
+
+  it("states every file size limit", () => {
+    const limits = [
+      ...Object.values(fileLimits).map(describeLimit),
+      `${longestManifest / 1024} KiB`,
+      `${longestFile.toLocaleString("en")} characters`,
+    ];
+    for (const limit of limits) assert.ok(page.includes(` ${limit}`), limit);
+  });
+
+  it("lists exactly the commands that have --json", () => {
+    const row = /^\| `--json` .*one line of JSON.*/m.exec(page)?.[0] ?? "";
+    for (const { name, flags } of commands)
+      assert.equal(row.includes(`\`${name}\``), "json" in flags, name);
+  });
+
+  it("names every command and every flag", () => {
+    for (const { name, flags } of commands) {
+      assert.ok(page.includes(`## ${name}\n`), name);
+      for (const flag of Object.keys(flags)) assert.ok(page.includes(`\`--${flag}`), flag);
+    }
+  });
+});
+
+describe("the help of each command", () => {
+  it("fits 80 columns", () => {
+    for (const words of [[], ...commands.map(({ name }) => [name, "--help"])]) {
+      const help = parseCommandLine(words, program);
+      assert.equal(help.kind, "text");
+      for (const line of help.text.split("\n")) assert.ok(line.length <= 80, line);
+    }
+  });
+
+  it("holds only examples that can be typed", () => {
+    for (const { name, examples } of commands) {
+      assert.ok(examples.length > 0, name);
+      for (const [line] of examples) {
+        assert.deepEqual(mistakesOf(line.replace(/ >.*$/, "").split(" ")), [], line);
+      }
+    }
+  });
+});

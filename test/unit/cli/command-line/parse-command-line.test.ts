@@ -1,0 +1,181 @@
+import assert from "node:assert/strict";
+import fc from "fast-check";
+import {
+  completionKey,
+  parseCommandLine,
+  type Program,
+} from "../../../../cli/command-line/parse-command-line";
+import type { Command, Given } from "../../../../cli/command-line/command";
+import { rowsOf } from "../../../support/rows-of";
+import { given } from "./given";
+
+const nothing = () => Promise.resolve({ kind: "mistakes", mistakes: [] } as const);
+
+const way: Command = {
+  name: "path",
+  summary: "show the way",
+  flags: {
+    from: { kind: "text", means: "what runs" },
+    allow: { kind: "list", means: "accept a hazard", choices: ["downgrade", "force-drain"] },
+    json: { kind: "switch", means: "print JSON" },
+  },
+  examples: [["path --from 1", "the way from 1"]],
+  prepare: nothing,
+};
+
+const completion: Command = {
+  name: "completion",
+  summary: "print a script",
+  positional: { name: "shell", means: "bash or zsh", choices: ["bash", "zsh"] },
+  flags: {},
+  examples: [],
+  prepare: nothing,
+};
+
+const program: Program = { commands: [way, completion], version: "1.2.3", columns: 80 };
+
+const parse = (line: string) => parseCommandLine(line.split(" "), program);
+
+const textOf = (line: string): readonly string[] => {
+  const parsed = parse(line);
+  assert.equal(parsed.kind, "text");
+  return parsed.text.split("\n");
+};
+
+const mistakesOf = (line: string): readonly string[] => {
+  const parsed = parse(line);
+  assert.ok(parsed.kind !== "text");
+  return parsed.mistakes.map(({ property, reason }) => `${property} ${reason}`);
+};
+
+describe("parseCommandLine", () => {
+  const lines: readonly [string, Given][] = [
+    [
+      "path --from=1.30 --allow a --allow b",
+      given({ texts: { from: "1.30" }, lists: { allow: ["a", "b"] } }),
+    ],
+    [
+      "--json path --allow a,b,,c",
+      given({ lists: { allow: ["a", "b", "c"] }, switches: ["json"] }),
+    ],
+    // Choices are advice: the command itself judges them.
+    ["path --allow luck", given({ lists: { allow: ["luck"] } })],
+    ["completion zsh", given({ positional: "zsh" })],
+    ["completion", given({})],
+  ];
+  for (const [line, expected] of lines) {
+    it(`reads ${line}`, () => {
+      const parsed = parse(line);
+      assert.equal(parsed.kind, "command");
+      assert.ok(line.includes(parsed.command.name));
+      assert.deepEqual(parsed.given, expected);
+      assert.deepEqual(parsed.mistakes, []);
+    });
+  }
+
+  const wrong = rowsOf(`
+    path --form --alow  | --form is not a flag of path: its flags are --from, --allow, --json, --help, --version | --alow is not a flag of path: did you mean --allow?
+    path --allow --from | --from needs a value | --allow needs a value
+    path --from=1 --from 2 --allow= --json=yes | --from is given more than once | --allow needs a value | --json takes no value
+    path north --from --allow a b -q | "north" is not expected after path | "b" is not expected after path | -q is not a flag of path: its flags are --from, --allow, --json, --help, --version | --from needs a value
+    path --no-json      | --no-json is not a flag of path: its flags are --from, --allow, --json, --help, --version
+    path -- --toString  | "--toString" is not expected after path
+    pth                 | "pth" is not a command: did you mean path?
+    upgrade --from 1    | "upgrade" is not a command: the commands are path, completion
+    --json              | a command is missing: the commands are path, completion
+  `);
+  for (const [line = "", ...mistakes] of wrong) {
+    it(`tells all that is wrong with ${line}`, () => {
+      assert.deepEqual(mistakesOf(line), mistakes);
+    });
+  }
+
+  it("knows no flag that every object inherits", () => {
+    for (const name of Object.getOwnPropertyNames(Object.prototype)) {
+      const [mistake = "", ...others] = mistakesOf(`path --from 1 --${name} --json`);
+      assert.ok(mistake.startsWith(`--${name} is not a flag`), mistake);
+      assert.deepEqual(others, []);
+    }
+  });
+
+  it("never throws, whatever is written", () => {
+    const known = "path completion constructor --from --allow --json --help -- - --__proto__";
+    const words = fc.oneof(fc.string(), fc.constantFrom(...known.split(" ")));
+    fc.assert(
+      fc.property(fc.array(words, { maxLength: 6 }), (line) => {
+        const { kind } = parseCommandLine(line, program);
+        assert.ok(["text", "command", "no-command"].includes(kind));
+      }),
+    );
+  });
+
+  it("tells its version", () => {
+    assert.deepEqual(textOf("--version"), ["1.2.3", ""]);
+    assert.deepEqual(textOf("path --version"), ["1.2.3", ""]);
+  });
+
+  it("lists the commands in its help", () => {
+    assert.deepEqual(textOf("--help"), [
+      "pulumi-talos-upgrade <command> [flags]",
+      "",
+      "Plans and checks upgrades of Talos Linux clusters. Only stop and unlock change",
+      "anything in a cluster.",
+      "",
+      "Commands:",
+      "  path                show the way",
+      "  completion <shell>  print a script",
+      "",
+      "Flags and examples of a command: pulumi-talos-upgrade <command> --help",
+      "",
+    ]);
+  });
+
+  it("shows flags, examples and exit codes in the help of a command", () => {
+    assert.deepEqual(textOf("path --help"), [
+      "pulumi-talos-upgrade path [flags]",
+      "",
+      "Show the way.",
+      "",
+      "Flags:",
+      "  --from <text>   what runs",
+      "  --allow <name>  accept a hazard",
+      "  --json          print JSON",
+      "  --help          show this",
+      "",
+      "Examples:",
+      "  # the way from 1",
+      "  pulumi-talos-upgrade path --from 1",
+      "",
+      "Exit codes: 0 when nothing is pending, 2 when something is, 1 when it is refused",
+      "or fails.",
+      "",
+    ]);
+  });
+});
+
+describe("completion", () => {
+  // What was typed up to the cursor, and what could follow.
+  const offers: readonly [string, string][] = [
+    ["", "path completion verify"],
+    ["path --from 1 --", "--allow --json --help"],
+    ["path --allow ", "downgrade force-drain"],
+    ["path --allow for", "force-drain"],
+    ["completion ", "bash zsh"],
+    ["completion z", "zsh"],
+    // Files are known to the shell.
+    ["path --from ", ""],
+    ["path --json --from sta", ""],
+    ["verify ", ""],
+    ["verify talos-backups/d", ""],
+    ["verify --", "--help"],
+  ];
+  const verify = { ...completion, name: "verify", positional: { name: "file", means: "a file" } };
+  for (const [typed, offered] of offers) {
+    it(`offers ${offered || "nothing"} after "${typed}"`, () => {
+      const line = [completionKey, "pulumi-talos-upgrade", ...typed.split(" ")];
+      const parsed = parseCommandLine(line, { ...program, commands: [way, completion, verify] });
+      assert.equal(parsed.kind, "text");
+      assert.equal(parsed.text.trimEnd().replaceAll("\n", " "), offered);
+    });
+  }
+});

@@ -1,0 +1,202 @@
+import assert from "node:assert/strict";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join, resolve } from "node:path";
+import { execa } from "execa";
+import { answerTo } from "../../../../cli/command-line/run-command-line";
+import type { Answer, Command, Prepared } from "../../../../cli/command-line/command";
+import { openTerminal, plainTerminal } from "../../../../cli/command-line/terminal";
+import { rememberSecrets } from "../../../../provider/errors/redact";
+import { UpgradeError } from "../../../../provider/errors/upgrade-error";
+
+const built = resolve(__dirname, "../../../../cli/command-line/run-command-line.js");
+
+/** Its commands give a long answer and leave a timer behind, hang until a deadline, and crash. */
+const program = `
+const { runCommandLine } = require(${JSON.stringify(built)});
+const answer = { exitCode: 2, stdout: "x".repeat(1_000_000) + "\\n", stderr: "beside\\n" };
+const command = {
+  name: "long", summary: "say much", flags: {}, examples: [],
+  prepare: () => {
+    setTimeout(() => undefined, 600_000);
+    return Promise.resolve({ kind: "ready", answer: () => Promise.resolve(answer) });
+  },
+};
+const hanging = {
+  ...command,
+  name: "hang",
+  prepare: () =>
+    new Promise((resolve) => {
+      const answer = () => Promise.resolve({ exitCode: 1, stdout: "", stderr: "no answer\\n" });
+      setTimeout(() => resolve({ kind: "ready", answer }), 100).unref();
+    }),
+};
+const crashing = {
+  ...command,
+  name: "crash",
+  prepare: () => {
+    const cause = new Error("token: abcdefghijklmnopqrst");
+    void Promise.reject(new Error("no answer from https://me:hunter-two@example.org", { cause }));
+    return new Promise(() => undefined);
+  },
+};
+void runCommandLine([command, hanging, crashing]);
+`;
+
+describe("runCommandLine", () => {
+  const folder = mkdtempSync(join(tmpdir(), "run-command-line-"));
+  const path = join(folder, "program.js");
+
+  before(() => {
+    writeFileSync(path, program);
+  });
+
+  after(() => {
+    rmSync(folder, { recursive: true });
+  });
+
+  const ends: readonly [string, string, number, RegExp][] = [
+    ["says everything and ends at once", "long", 2, /^beside$/],
+    ["waits for the deadline of what hangs", "hang", 1, /^no answer$/],
+    [
+      "tells without secrets and stack what breaks off beside the command",
+      "crash",
+      1,
+      /^The command crashed\.\nWhy: no answer from https:..\[redacted\]@example(?![^]*(?:hunter|abcdef|\n\s+at ))/,
+    ],
+  ];
+  for (const [title, name, code, words] of ends) {
+    it(title, async () => {
+      const { exitCode, stdout, stderr } = await execa("node", [path, name], { reject: false });
+      assert.equal(exitCode, code);
+      assert.equal(stdout.length, name === "long" ? 1_000_000 : 0);
+      assert.match(stderr, words);
+    });
+  }
+
+  it("ends quietly where its reader ends first", async () => {
+    const line = `${JSON.stringify(process.execPath)} ${JSON.stringify(path)} long | head -c 10`;
+    const { stdout, stderr } = await execa("sh", ["-c", line]);
+    assert.equal(stdout, "xxxxxxxxxx");
+    assert.equal(stderr, "beside");
+  });
+});
+
+function commandWith(prepare: () => Promise<Prepared>): Command {
+  return {
+    name: "look",
+    summary: "look at it",
+    flags: {
+      from: { kind: "text", means: "what runs" },
+      json: { kind: "switch", means: "print JSON" },
+    },
+    examples: [],
+    prepare,
+    failureAsJson: (failure) => ({ refusals: [failure] }),
+  };
+}
+
+const answering = (answer: Partial<Answer>) =>
+  commandWith(() =>
+    Promise.resolve({
+      kind: "ready",
+      answer: () => Promise.resolve({ exitCode: 0, stdout: "", stderr: "", ...answer }),
+    }),
+  );
+
+const failing = (error: Error) =>
+  commandWith(() => Promise.resolve({ kind: "ready", answer: () => Promise.reject(error) }));
+
+const two = answering({ exitCode: 2, stdout: "two\n" });
+const wrong = commandWith(() =>
+  Promise.resolve({
+    kind: "mistakes",
+    mistakes: ["--to", "--from"].map((property) => ({ property, reason: "is required" })),
+  }),
+);
+const unusable = new UpgradeError("STACK_FILE_UNUSABLE", {
+  values: { path: "Pulumi.dev.yaml", problem: "there is no such file" },
+});
+
+const ask = (command: Command, line: string) =>
+  answerTo(line.split(" "), { commands: [command], version: "1.2.3" }, plainTerminal("/"));
+
+describe("answerTo", () => {
+  const all = `The command line is wrong.
+Why: 
+  --form is not a flag of look: its flags are --from, --json, --help, --version
+  --from needs a value
+  --to is required
+
+Changed so far: nothing.
+Do next: Correct it. For help, type: pulumi-talos-upgrade look --help
+Code: COMMAND_LINE_WRONG
+`;
+  const unknownCommand = /^The command line is wrong[^]*"loko" is not a com[^]*-upgrade --help\n/;
+  const cases: readonly [string, Command, string, number, string | RegExp, string | RegExp][] = [
+    ["gives the command's own answer", two, "look", 2, "two\n", ""],
+    ["gives its version", two, "--version", 0, "1.2.3\n", ""],
+    ["gives help", two, "look --help", 0, /^pulumi-talos-upgrade look \[flags\]\n/, ""],
+    ["tells mistakes of writing and of meaning", wrong, "look --from --form 1", 1, "", all],
+    ["runs no command that is written wrong", two, "look a", 1, "", /"a" is not expected after/],
+    ["tells of a command that is not known", two, "loko", 1, "", unknownCommand],
+    ["tells errors of the catalogue", failing(unusable), "look", 1, "", `${unusable.message}\n`],
+    [
+      "tells other errors without their stack",
+      failing(new TypeError("x is not a function")),
+      "look",
+      1,
+      "",
+      /^The command crashed\.\nWhy: x is not a function\n(?![^]*\n\s+at )/,
+    ],
+    [
+      "gives programs the shape that they expect, also for errors",
+      two,
+      "look --json --from",
+      1,
+      '{"refusals":[{"code":"COMMAND_LINE_WRONG","message":"The command line is wrong. --from needs a value Correct it. For help, type: pulumi-talos-upgrade look --help"}]}\n',
+      /--from needs a value/,
+    ],
+  ];
+  for (const [title, command, line, exitCode, stdout, stderr] of cases) {
+    it(title, async () => {
+      const answer = await ask(command, line);
+      assert.equal(answer.exitCode, exitCode);
+      for (const [told, expected] of [
+        [answer.stdout, stdout],
+        [answer.stderr, stderr],
+      ] as const) {
+        if (typeof expected === "string") assert.equal(told, expected);
+        else assert.match(told, expected);
+      }
+    });
+  }
+
+  it("leaves scripts as they are", async () => {
+    rememberSecrets("CLUSTER_TOKEN=north-eu-17");
+    const script = answering({ stdout: "cp /backups/north-eu-17/etcd .\n" });
+    assert.equal((await ask(script, "look")).stdout, "cp /backups/[redacted]/etcd .\n");
+    const { stdout } = await ask({ ...script, printsScript: true }, "look");
+    assert.equal(stdout, "cp /backups/north-eu-17/etcd .\n");
+  });
+
+  it("says no secret, and JSON stays JSON", async () => {
+    // A password in an address, and a key that a library cut off.
+    const line = "look --from https://me:hunter-two@example.org/";
+    const said = "hunter-two is wrong, and -----BEGIN KEY-----\nAbCd";
+    const clean = "[redacted] is wrong, and [redacted]";
+    const { stdout, stderr } = await ask(answering({ stdout: said, stderr: said }), line);
+    assert.deepEqual([stdout, stderr], [clean, clean]);
+    assert.doesNotMatch((await ask(two, "hunter-two")).stderr, /hunter/);
+    const json = answering({ stdout: JSON.stringify({ problems: [said], size: 3 }) });
+    const told = await ask(json, `${line} --json`);
+    assert.deepEqual(JSON.parse(told.stdout), { problems: [clean], size: 3 });
+  });
+
+  it("shows errors in red where there are colours", async () => {
+    const stream = { isTTY: true };
+    const terminal = openTerminal({ directory: "/", variables: {}, stdout: {}, stderr: stream });
+    const { stderr } = await answerTo(["x"], { commands: [two], version: "1.2.3" }, terminal);
+    assert.ok(stderr.startsWith("\u001b[31mThe command line is wrong.\u001b[39m\n"));
+  });
+});

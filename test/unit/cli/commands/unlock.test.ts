@@ -1,0 +1,24 @@
+import assert from "node:assert/strict";
+import { tmpdir } from "node:os";
+import { answerTo } from "../../../../cli/command-line/run-command-line";
+import { plainTerminal } from "../../../../cli/command-line/terminal";
+import { unlockCommand } from "../../../../cli/commands/unlock";
+
+const ask = (...words: readonly string[]) =>
+  answerTo(
+    ["unlock", ...words],
+    { commands: [unlockCommand], version: "1.2.3" },
+    plainTerminal(tmpdir()),
+  );
+
+// What it does to a lease is tested in test/unit/cli/lease.test.ts and lease-commands.test.ts.
+describe("unlock", () => {
+  it("tells everything that is wrong at once, and needs no versions", async () => {
+    const { exitCode, stdout, stderr } = await ask("--talosconfg", "x", "now");
+    assert.deepEqual({ exitCode, stdout }, { exitCode: 1, stdout: "" });
+    assert.match(stderr, /"now" is not expected after unlock/);
+    assert.match(stderr, /--talosconfg is not a flag of unlock: did you mean --talosconfig\?/);
+    assert.match(stderr, /--talosconfig is required/);
+    assert.doesNotMatch(stderr, /--talos |--kubernetes /);
+  });
+});

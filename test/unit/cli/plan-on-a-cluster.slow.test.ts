@@ -1,0 +1,193 @@
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { z } from "zod";
+import { startSandbox, type Sandbox } from "../../../simulator/start-sandbox";
+import { refusal, runProgram, version } from "./run-program";
+
+const folder = mkdtempSync(join(tmpdir(), "plan-on-a-cluster-"));
+
+/** What is asked of them stays unknown, wherever the test runs. */
+const registries = createServer((_request, response) => {
+  response.writeHead(503).end();
+});
+
+function run(...words: readonly string[]) {
+  const { port } = registries.address() as AddressInfo;
+  const mirrors = ["factory.talos.dev", "ghcr.io", "registry.k8s.io"].map(
+    (host) => `${host}=http://127.0.0.1:${String(port)}`,
+  );
+  const env = { PULUMI_TALOS_UPGRADE_MIRRORS: mirrors.join(",") };
+  return runProgram({ cwd: folder, env }, ...words);
+}
+
+const planSchema = z.strictObject({
+  verdict: z.enum(["nothing", "pending", "refused"]),
+  clusterUid: z.string().nullable(),
+  plan: z.array(z.string()),
+  hops: z.array(
+    z.strictObject({
+      kind: z.enum(["talos", "kubernetes"]),
+      from: version,
+      to: version,
+      reason: z.string(),
+      hazards: z.array(z.string()),
+      nodes: z.array(z.string()),
+    }),
+  ),
+  hazards: z.array(z.string()),
+  refusals: z.array(refusal),
+  drift: z.array(z.strictObject({ node: z.string(), text: z.string() })),
+  findings: z.array(
+    z.strictObject({
+      code: z.string(),
+      severity: z.enum(["blocker", "warning", "note"]),
+      node: z.string().nullable(),
+      message: z.string(),
+      remedy: z.string(),
+    }),
+  ),
+});
+
+describe("the command plan, on a cluster", () => {
+  let sandbox: Sandbox;
+  const request = (talos: string, kubernetes: string) => [
+    "--talos",
+    talos,
+    "--kubernetes",
+    kubernetes,
+  ];
+
+  before(async () => {
+    await once(registries.listen(0, "127.0.0.1"), "listening");
+    const directory = join(folder, "sandbox");
+    sandbox = await startSandbox({
+      directory,
+      world: { talosVersion: "1.12.0", kubernetesVersion: "1.34.1" },
+    });
+  });
+
+  after(() => {
+    sandbox.stop();
+    registries.close();
+    rmSync(folder, { recursive: true });
+  });
+
+  afterEach("has changed nothing", () => {
+    assert.deepEqual(
+      sandbox.world.log.filter(({ isMutation }) => isMutation),
+      [],
+    );
+  });
+
+  const plan = (...words: readonly string[]) =>
+    run("plan", "--talosconfig", sandbox.talosconfigPath, ...words);
+
+  it("shows what is pending, as a preview does", async () => {
+    const { exitCode, stdout, stderr } = await plan(...request("1.13.0", "1.35.1"));
+    assert.deepEqual([exitCode, stderr], [2, ""]);
+    assert.equal(
+      stdout.split("\n\n")[0],
+      `2 hops, 5 reboots, ~15 min: Kubernetes 1.34.1 → 1.35.1, Talos 1.12.0 → 1.13.0
+back up etcd before the first change
+upgrade control-plane nodes one at a time, the etcd leader last
+hop 1 of 2: Kubernetes 1.34.1 → 1.35.1 (the requested version), ~5 min
+hop 2 of 2: Talos 1.12.0 → 1.13.0 (the requested version), ~10 min
+[demo-control-plane-1 10.5.0.2] Talos 1.12.0 → 1.13.0, reboot, ~2 min
+[demo-control-plane-2 10.5.0.3] Talos 1.12.0 → 1.13.0, reboot, ~2 min
+[demo-control-plane-3 10.5.0.4] Talos 1.12.0 → 1.13.0, reboot, ~2 min
+[demo-worker-1 10.5.0.5] Talos 1.12.0 → 1.13.0, reboot, ~2 min
+[demo-worker-2 10.5.0.6] Talos 1.12.0 → 1.13.0, reboot, ~2 min`,
+    );
+  });
+
+  it("says that nothing is to be done", async () => {
+    const { exitCode, stdout, stderr } = await plan(...request("1.12.0", "1.34.1"));
+    assert.deepEqual(
+      [exitCode, stdout, stderr],
+      [0, "Nothing to do: the cluster runs the requested versions.", ""],
+    );
+  });
+
+  it("tells programs everything, findings among it", async () => {
+    const { exitCode, stdout, stderr } = await plan(...request("1.13.0", "1.35.1"), "--json");
+    assert.deepEqual([exitCode, stderr], [2, ""]);
+    const { verdict, hops, findings } = planSchema.parse(JSON.parse(stdout));
+    assert.equal(verdict, "pending");
+    assert.deepEqual(
+      hops.map(({ kind, nodes }) => [kind, nodes.length]),
+      [
+        ["kubernetes", 0],
+        ["talos", 5],
+      ],
+    );
+    assert.ok(findings.some(({ code }) => code === "image-unknown"));
+  });
+
+  it("refuses with the nearest that can be reached", async () => {
+    const { exitCode, stderr } = await plan(...request("1.12.0", "1.33.0"));
+    assert.equal(exitCode, 1);
+    assert.match(stderr, /\[KUBERNETES_DOWNGRADE\]/);
+    assert.match(stderr, /Write: --talos 1\.12\.0 --kubernetes 1\.34\.1$/);
+  });
+
+  it("reads the settings of a stack's file", async () => {
+    mkdirSync(join(folder, "stacks"), { recursive: true });
+    writeFileSync(join(folder, "Pulumi.yaml"), "name: cluster\nruntime: nodejs\n");
+    writeFileSync(
+      join(folder, "stacks", "Pulumi.dev.yaml"),
+      `config:
+  cluster:talosVersion: 1.13.0
+  cluster:kubernetesVersion: 1.34.1
+  cluster:upgradeType: os
+  cluster:talosconfigPath: sandbox/talosconfig
+  cluster:nodes: [demo-worker-2]
+`,
+    );
+    const { exitCode, stdout } = await run(
+      "plan",
+      "--stack-file",
+      "stacks/Pulumi.dev.yaml",
+      "--json",
+    );
+    assert.equal(exitCode, 2);
+    const { hops } = planSchema.parse(JSON.parse(stdout));
+    assert.deepEqual(
+      hops.map(({ to, nodes }) => [to, nodes]),
+      [["1.13.0", ["demo-worker-2"]]],
+    );
+  });
+
+  it("tells no secret of the access it was given", async () => {
+    const shown = [
+      await plan(...request("1.13.0", "1.35.1"), "--json"),
+      await plan(...request("1.13.0", "1.35.1"), "--context", "elsewhere"),
+      await plan(...request("1.13.0", "1.35.1"), "--kubeconfig", sandbox.talosconfigPath),
+    ].map(({ stdout, stderr }) => `${stdout}${stderr}`);
+    const secrets = [sandbox.talosconfig, sandbox.kubeconfig].flatMap((text) =>
+      [...text.matchAll(/(?:ca|crt|key|data):\s*(\S{40,})/g)].map(([, secret]) => secret ?? ""),
+    );
+    assert.ok(secrets.length >= 4);
+    for (const text of shown) {
+      for (const secret of secrets) assert.ok(!text.includes(secret));
+    }
+  });
+
+  it("ends with 1 where the cluster does not answer", async () => {
+    const gone = await startSandbox({ directory: join(folder, "gone") });
+    gone.stop();
+    const line = ["--talosconfig", gone.talosconfigPath, ...request("1.13.0", "1.35.1"), "--json"];
+    const { exitCode, stdout, stderr } = await run("plan", ...line);
+    assert.equal(exitCode, 1);
+    assert.match(stderr, /\nCode: CLUSTER_UNREACHABLE$/);
+    const { verdict, refusals } = planSchema.parse(JSON.parse(stdout));
+    assert.deepEqual(
+      [verdict, refusals.map(({ code }) => code)],
+      ["refused", ["CLUSTER_UNREACHABLE"]],
+    );
+  });
+});

@@ -1,0 +1,96 @@
+import assert from "node:assert/strict";
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { basename, join } from "node:path";
+import { withoutArguments } from "../../../../cli/lease";
+import { readRequest } from "../../../../cli/plan/plan-request";
+import { UpgradeError } from "../../../../provider/errors/upgrade-error";
+import { systemFiles } from "../../../../provider/adapters/system/files";
+import { given } from "../command-line/given";
+
+const settings = (values: Readonly<Record<string, string>>): string => {
+  const entries = Object.entries(values).map(([name, value]) => [`infra:${name}`, { value }]);
+  return `echo '${JSON.stringify(Object.fromEntries(entries))}'`;
+};
+const versions = { talosVersion: "1.13.0", kubernetesVersion: "1.35.1" };
+
+/** What `pulumi config` does; the messages are those of pulumi 3.259.0. */
+const pulumis = {
+  readable: settings({ ...versions, talosconfigPath: "of-stack" }),
+  "without access": settings(versions),
+  "with clusterStack": settings({ ...versions, clusterStack: "org/infra/prod" }),
+  locked: "echo 'error: passphrase must be set with PULUMI_CONFIG_PASSPHRASE' >&2; exit 1",
+  unselected: "echo 'error: no stack selected; please use pulumi stack select' >&2; exit 1",
+  missing: undefined,
+  "missing, without stack files": undefined,
+};
+
+const commands = { plan: {}, status: { isStackWanted: true }, stop: withoutArguments("lease") };
+
+type Case = readonly [
+  command: keyof typeof commands,
+  pulumi: keyof typeof pulumis,
+  flagsAndVariables: Readonly<Record<string, string>>,
+  talosconfigOrError: string,
+];
+
+const both = { talos: "1.13.0", kubernetes: "1.35.1" };
+const cases: readonly Case[] = [
+  ["plan", "readable", {}, "of-stack"],
+  ["status", "readable", {}, "of-stack"],
+  ["stop", "readable", {}, "of-stack"],
+  ["plan", "readable", { talos: "1.13.1" }, "of-stack"],
+  ["plan", "readable", { TALOSCONFIG: "of-variable" }, "of-stack"],
+  ["status", "readable", { TALOSCONFIG: "of-variable" }, "of-stack"],
+  // Command lines that were complete without a stack keep their cluster.
+  ["plan", "readable", both, "config"],
+  ["plan", "readable", { kubernetes: "1.35.1", "upgrade-type": "k8s" }, "config"],
+  ["status", "readable", both, "config"],
+  ["stop", "readable", { TALOSCONFIG: "of-variable" }, "of-variable"],
+  ["stop", "readable", { context: "prod" }, "config"],
+  ["stop", "locked", { talosconfig: "of-flag" }, "of-flag"],
+  ["stop", "unselected", {}, "config"],
+  ["stop", "without access", {}, "config"],
+  ["stop", "missing, without stack files", {}, "config"],
+  // A stack that cannot be read never leads to the default talosconfig.
+  ["stop", "locked", {}, "STACK_FILE_UNUSABLE"],
+  ["status", "locked", {}, "STACK_FILE_UNUSABLE"],
+  ["stop", "missing", {}, "STACK_FILE_UNUSABLE"],
+  ["stop", "with clusterStack", {}, "invalid"],
+];
+
+describe("the cluster of a command run in a Pulumi project", () => {
+  let directory: string;
+
+  beforeEach(() => {
+    directory = mkdtempSync(join(tmpdir(), "find-stack-"));
+    mkdirSync(join(directory, ".talos"));
+    writeFileSync(join(directory, ".talos", "config"), "contexts: {}");
+    writeFileSync(join(directory, "Pulumi.yaml"), "name: infra");
+  });
+
+  afterEach(() => {
+    rmSync(directory, { recursive: true });
+  });
+
+  for (const [command, pulumi, { TALOSCONFIG, ...texts }, expected] of cases) {
+    const title = `${command} ${JSON.stringify({ TALOSCONFIG, ...texts })}, pulumi ${pulumi}`;
+    it(`${title}: ${expected}`, async () => {
+      const script = pulumis[pulumi];
+      if (script !== undefined)
+        writeFileSync(join(directory, "pulumi"), `#!/bin/sh\n${script}\n`, { mode: 0o700 });
+      if (pulumi !== "missing, without stack files")
+        writeFileSync(join(directory, "Pulumi.prod.yaml"), "");
+      const variables = { PATH: directory, HOME: directory, TALOSCONFIG };
+      const place = { directory, files: systemFiles, variables, ...commands[command] };
+      const result = await readRequest(given({ texts }), place).then(
+        (read) =>
+          read.kind === "request" && read.request.talosconfig.kind === "path"
+            ? basename(read.request.talosconfig.path)
+            : "invalid",
+        (error: unknown) => (error instanceof UpgradeError ? error.code : error),
+      );
+      assert.equal(result, expected);
+    });
+  }
+});

@@ -1,0 +1,257 @@
+import assert from "node:assert/strict";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { withoutArguments } from "../../../../cli/lease";
+import { readRequest } from "../../../../cli/plan/plan-request";
+import { redact } from "../../../../provider/errors/redact";
+import { UpgradeError } from "../../../../provider/errors/upgrade-error";
+import type { Request } from "../../../../provider/model/request";
+import { given } from "../command-line/given";
+import { memoryFiles } from "./memory-files";
+import { bundledPatch, newestPair } from "../../../support/releases";
+
+const project = { "/srv/Pulumi.yaml": "name: cluster" };
+
+function withStack(config: string): Readonly<Record<string, string>> {
+  return { ...project, "/srv/stacks/Pulumi.dev.yaml": config };
+}
+
+const ask = (
+  texts: Readonly<Record<string, string>>,
+  files: Readonly<Record<string, string>> = {},
+  lists: Readonly<Record<string, readonly string[]>> = {},
+) => readRequest(given({ texts, lists }), { directory: "/srv", files: memoryFiles(files) });
+
+async function requestOf(...parts: Parameters<typeof ask>): Promise<Request> {
+  const read = await ask(...parts);
+  if (read.kind === "mistakes") throw new Error(JSON.stringify(read.mistakes));
+  return read.request;
+}
+
+async function mistakesOf(...parts: Parameters<typeof ask>): Promise<readonly string[]> {
+  const read = await ask(...parts);
+  if (read.kind === "request") return [];
+  return read.mistakes.map(({ property, reason }) => `${property} ${reason}`);
+}
+
+const stackFile = { "stack-file": "stacks/Pulumi.dev.yaml" };
+const flags = { talosconfig: "talosconfig", talos: "v1.13.0", kubernetes: "1.35.1" };
+const stack = `
+config:
+  cluster:talosVersion: 1.12.0
+  cluster:kubernetesVersion: 1.34.1
+  cluster:talosconfigPath: access/talosconfig
+  cluster:drain: { timeoutSeconds: 60 }
+`;
+
+describe("readRequest", () => {
+  it("reads flags alone", async () => {
+    const request = await requestOf(flags, {}, { allow: ["downgrade"], nodes: ["cp-1"] });
+    assert.equal(request.talosVersion, "1.13.0");
+    assert.equal(request.kubernetesVersion, "1.35.1");
+    assert.deepEqual(request.talosconfig, { kind: "path", path: "/srv/talosconfig" });
+    assert.deepEqual(request.allow, ["downgrade"]);
+    assert.deepEqual(request.nodes, ["cp-1"]);
+  });
+
+  it("reads the settings of a stack", async () => {
+    const request = await requestOf(stackFile, withStack(stack));
+    assert.equal(request.talosVersion, "1.12.0");
+    assert.deepEqual(request.talosconfig, { kind: "path", path: "/srv/access/talosconfig" });
+    assert.equal(request.drain.timeoutMs, 60_000);
+  });
+
+  it("lets a flag stand above a setting", async () => {
+    const texts = { ...stackFile, talos: "1.13.0", talosconfig: "mine" };
+    const secret = stack.replace("access/talosconfig", "{ secure: v1:abc }");
+    const request = await requestOf(texts, withStack(secret));
+    assert.equal(request.talosVersion, "1.13.0");
+    assert.equal(request.kubernetesVersion, "1.34.1");
+    assert.deepEqual(request.talosconfig, { kind: "path", path: "/srv/mine" });
+  });
+
+  it("keeps the nodes of a cluster without discovery for commands that need no request", () => {
+    assert.ok(withoutArguments("backup").settings.includes("nodes"));
+  });
+
+  it("passes over settings that do not count, though they are wrong or secret", async () => {
+    const config = `
+config:
+  cluster:talosVersion: latest
+  cluster:schematic: { secure: v1:abc }
+  cluster:talosconfigPath: talosconfig
+  cluster:lease: { name: mine }
+`;
+    const read = await readRequest(given({ texts: stackFile }), {
+      directory: "/srv",
+      files: memoryFiles(withStack(config)),
+      ...withoutArguments("lease"),
+    });
+    assert.equal(read.kind, "request");
+    assert.equal(read.request.lease.name, "mine");
+    assert.deepEqual(read.request.talosconfig, { kind: "path", path: "/srv/talosconfig" });
+  });
+
+  it("names what is missing, and where it may be written", async () => {
+    assert.deepEqual(await mistakesOf({}), [
+      "--talos is required unless --upgrade-type is k8s: write --talos <version>, or --stack with a stack that has it",
+      "--kubernetes is required unless --upgrade-type is os: write --kubernetes <version>, or --stack with a stack that has it",
+      "--talosconfig is required: write --talosconfig <file>, or --stack with a stack that has it",
+    ]);
+    assert.deepEqual(await mistakesOf({ "upgrade-type": "os", talosconfig: "x" }), [
+      "--talos is required unless --upgrade-type is k8s: write --talos <version>, or --stack with a stack that has it",
+    ]);
+    const alone = withStack("config: { cluster:talosVersion: 1.13.0 }");
+    assert.deepEqual(await mistakesOf(stackFile, alone), [
+      "--kubernetes is required unless --upgrade-type is os: write --kubernetes <version>, or set it in stacks/Pulumi.dev.yaml",
+      "--talosconfig is required: write --talosconfig <file>, or set it in stacks/Pulumi.dev.yaml",
+    ]);
+  });
+
+  it("names mistakes by flag or by setting, all at once", async () => {
+    const wrong = withStack(`
+config:
+  cluster:talosVersion: 1.13
+  cluster:talosconfig: { secure: v1:abc }
+  cluster:drains: { timeoutSeconds: 60 }
+  cluster:workers: { parallel: 0 }
+`);
+    const texts = { ...stackFile, kubernetes: "latest", "upgrade-type": "all" };
+    assert.deepEqual(await mistakesOf(texts, wrong, { allow: ["downgrad"] }), [
+      "stacks/Pulumi.dev.yaml: talosconfig is a secret, which only Pulumi can read: pass --talosconfig <file>",
+      `stacks/Pulumi.dev.yaml: talosVersion "1.13" names a minor release line, not a version: write a full version such as "${bundledPatch("talos", "1.13")}"`,
+      `--kubernetes "latest" changes its meaning over time: write a full version such as "${newestPair.kubernetes}"`,
+      '--upgrade-type must be "k8s", "os" or "both"',
+      'stacks/Pulumi.dev.yaml: workers.parallel must be a whole number from 1 on, or a share from "1%" to "100%"',
+      '--allow names no hazard: the hazards are control-plane-downtime, skip-talos-minor, downgrade, etcd-minor-crossing, force-drain, unproven-backup, generic-image, prune-manifests, downgrade-manifests, cluster-changed, manual-step, and retry-fallback:<node name>; did you mean "downgrade"?',
+      'stacks/Pulumi.dev.yaml: drains is no argument: did you mean "drain"?',
+    ]);
+  });
+
+  it("sends whoever takes access from another stack to the flag", async () => {
+    const other = withStack(`
+config:
+  cluster:talosVersion: 1.13.0
+  cluster:kubernetesVersion: 1.35.1
+  cluster:clusterStack: organization/provisioning/production
+`);
+    assert.deepEqual(await mistakesOf(stackFile, other), [
+      "stacks/Pulumi.dev.yaml: clusterStack names a stack, whose outputs only Pulumi can read: pass --talosconfig <file>",
+    ]);
+    assert.deepEqual(await mistakesOf({ ...stackFile, talosconfig: "mine" }, other), []);
+  });
+
+  it("says why a stack's file cannot be used", async () => {
+    const problemOf = async (files: Readonly<Record<string, string>>) => {
+      const error = await ask(stackFile, files).catch((thrown: unknown) => thrown);
+      return error instanceof UpgradeError ? [error.code, error.values["problem"]] : error;
+    };
+    assert.deepEqual(await problemOf(project), ["STACK_FILE_UNUSABLE", "there is no such file"]);
+    assert.deepEqual(await problemOf(withStack("config: text")), [
+      "STACK_FILE_UNUSABLE",
+      "it has no section config with settings",
+    ]);
+  });
+
+  it("remembers secrets that a stack has in clear text, also where they do not belong", async () => {
+    const config = `${stack.replace("access/talosconfig", "https://me:stack-one@example.org/")}
+  cluster:hooks: '{"afterNode":[{"webhook":"https://chat.example.org/hooks/stack-two"}]}'
+`;
+    const request = await requestOf(stackFile, withStack(config));
+    assert.match(JSON.stringify(request), /stack-one.*stack-two/);
+    assert.doesNotMatch(redact(JSON.stringify(request)), /stack-one|stack-two/);
+  });
+
+  it("leaves out what the stack's program does not read, and says so", async () => {
+    const folder = mkdtempSync(join(tmpdir(), "program-"));
+    const program = 'import "pulumi-talos-upgrade"; config.get("talosVersion"); get("domain");';
+    writeFileSync(join(folder, "index.ts"), program);
+    const lines: string[] = [];
+    const read = await readRequest(given({ texts: { ...stackFile, kubernetes: "1.35.1" } }), {
+      directory: folder,
+      files: memoryFiles({
+        [join(folder, "Pulumi.yaml")]: "name: cluster",
+        [join(folder, "stacks/Pulumi.dev.yaml")]:
+          `${stack}  cluster:domain: example.org\n  cluster:worker: {}\n`,
+      }),
+      telling: { line: (line) => lines.push(line) },
+    });
+    rmSync(folder, { recursive: true });
+    assert.equal(read.kind, "request");
+    assert.deepEqual(
+      [read.request.talosVersion, read.request.drain.timeoutMs],
+      ["1.12.0", 300_000],
+    );
+    assert.match(
+      lines.join("\n"),
+      /^Left out, .*: kubernetesVersion, drain, worker\. To pass on all/,
+    );
+  });
+
+  it("finds a talosconfig where talosctl does, unless a flag or a stack names one", async () => {
+    const usual = { "/home/me/.talos/config": "", "/var/run/secrets/talos.dev/config": "" };
+    const pathFor = async (
+      variables: Readonly<Record<string, string>>,
+      texts: Readonly<Record<string, string>> = {},
+    ) => {
+      const files = memoryFiles({ ...withStack(stack), ...usual });
+      const asked = given({ texts: { talos: "1.13.0", kubernetes: "1.35.1", ...texts } });
+      const read = await readRequest(asked, { directory: "/srv", files, variables });
+      assert.equal(read.kind, "request");
+      return read.request.talosconfig.kind === "path" && read.request.talosconfig.path;
+    };
+    const [HOME, TALOSCONFIG] = ["/home/me", "/etc/talosconfig"];
+    assert.equal(await pathFor({ HOME, TALOSCONFIG }), TALOSCONFIG);
+    assert.equal(await pathFor({ HOME, TALOSCONFIG: "" }), "/home/me/.talos/config");
+    assert.equal(await pathFor({}), "/var/run/secrets/talos.dev/config");
+    assert.equal(await pathFor({ TALOSCONFIG }, { talosconfig: "mine" }), "/srv/mine");
+    assert.equal(await pathFor({ TALOSCONFIG }, stackFile), "/srv/access/talosconfig");
+  });
+
+  describe("with --stack", () => {
+    const folder = mkdtempSync(join(tmpdir(), "pulumi-"));
+    const talosconfig = "contexts: { dev: { key: c2VjcmV0LWtleS1vZi1kZXY= } }";
+    const told = {
+      "cluster:talosVersion": { value: "1.13.0", secret: false },
+      "cluster:kubernetesVersion": { value: "1.30.10", secret: false },
+      "cluster:talosconfig": { value: talosconfig, secret: true },
+      "cluster:drain": { value: '{"timeoutSeconds":60}', objectValue: { timeoutSeconds: 60 } },
+    };
+    const program = `#!/bin/sh\n[ "$*" = "config --json --show-secrets --non-interactive --stack dev" ] || { echo "error: no stack" >&2; exit 1; }\n`;
+    writeFileSync(
+      join(folder, "pulumi"),
+      `${program}/bin/cat <<'END'\n${JSON.stringify(told)}\nEND\n`,
+      { mode: 0o700 },
+    );
+    const askStack = (name: string | undefined) =>
+      readRequest(given({ texts: name === undefined ? {} : { stack: name } }), {
+        directory: folder,
+        files: memoryFiles({ [join(folder, "Pulumi.yaml")]: "name: cluster" }),
+        variables: { PATH: folder },
+        isStackWanted: true,
+      });
+
+    after(() => {
+      rmSync(folder, { recursive: true });
+    });
+
+    it("has pulumi read the settings, secrets too", async () => {
+      const read = await askStack("dev");
+      assert.equal(read.kind, "request");
+      const { kubernetesVersion, drain } = read.request;
+      assert.deepEqual(read.request.talosconfig, { kind: "content", content: talosconfig });
+      assert.deepEqual([kubernetesVersion, drain.timeoutMs], ["1.30.10", 60_000]);
+      assert.equal(redact("it says c2VjcmV0LWtleS1vZi1kZXY="), "it says [redacted]");
+    });
+
+    it("says why pulumi fails", async () => {
+      await assert.rejects(askStack("prod"), /the stack prod: pulumi .*: error: no stack/);
+    });
+  });
+
+  it("says nothing of a backup folder: it takes no backup", async () => {
+    const temporary = withStack(`${stack}  cluster:backup: { directory: /tmp/backups }\n`);
+    assert.equal((await requestOf(stackFile, temporary)).backupDirectory, "/tmp/backups");
+  });
+});

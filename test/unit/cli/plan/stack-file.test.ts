@@ -1,0 +1,245 @@
+import assert from "node:assert/strict";
+import {
+  findProject,
+  readStackSettings,
+  stackArguments,
+  type StackSetting,
+  useOf,
+} from "../../../../cli/plan/stack-file";
+import { UpgradeError } from "../../../../provider/errors/upgrade-error";
+import { memoryFiles } from "./memory-files";
+
+/** Which of the settings are what to a program that names "domain", "drain" and "worker". */
+function usesIn(program: { takesAll: boolean; own?: string } | undefined): Record<string, string> {
+  const names = (setting: string) => ["domain", "drain", "worker"].includes(setting);
+  const sources = program && {
+    ...program,
+    names,
+    owns: (setting: string) => setting === program.own,
+  };
+  const settings = ["drain", "timeouts", "talosconfigPath", "domain", "region", "worker", "drains"];
+  return Object.fromEntries(settings.map((name) => [name, useOf(name, sources)]));
+}
+
+describe("useOf", () => {
+  const access = { talosconfigPath: "argument" };
+
+  it("takes what nearly is an argument for one where no program tells", () => {
+    const near = { worker: "argument", drains: "argument" };
+    const own = { domain: "own", region: "own" };
+    const expected = { drain: "argument", timeouts: "argument", ...access, ...near, ...own };
+    assert.deepEqual(usesIn(undefined), expected);
+  });
+
+  it("knows what a program reads itself, and what it never reads", () => {
+    const never = { timeouts: "none", drains: "none" };
+    const own = { domain: "own", region: "own", worker: "own" };
+    const expected = { drain: "argument", ...access, ...never, ...own };
+    assert.deepEqual(usesIn({ takesAll: false }), expected);
+  });
+
+  it("knows what a program that takes all settings keeps for itself", () => {
+    const misspelt = { region: "argument", drains: "argument", worker: "argument" };
+    const own = { drain: "own", domain: "own" };
+    const expected = { timeouts: "argument", ...access, ...misspelt, ...own };
+    assert.deepEqual(usesIn({ takesAll: true, own: "drain" }), expected);
+  });
+});
+
+describe("findProject", () => {
+  const find = (texts: Readonly<Record<string, string>>) =>
+    findProject("/srv/cluster/stacks/Pulumi.dev.yaml", memoryFiles(texts));
+
+  async function problemOf(texts: Readonly<Record<string, string>>): Promise<unknown> {
+    const error = await find(texts).then(
+      () => undefined,
+      (thrown: unknown) => thrown,
+    );
+    assert.ok(error instanceof UpgradeError);
+    assert.equal(error.code, "STACK_FILE_UNUSABLE");
+    return error.values;
+  }
+
+  it("takes the nearest project above the stack's file", async () => {
+    const texts = { "/srv/cluster/Pulumi.yaml": "name: near", "/srv/Pulumi.yaml": "name: far" };
+    assert.deepEqual(await find(texts), { name: "near", directory: "/srv/cluster" });
+    assert.deepEqual(await find({ "/srv/Pulumi.yml": "name: far\nruntime: nodejs" }), {
+      name: "far",
+      directory: "/srv",
+    });
+  });
+
+  it("counts paths from where Pulumi runs the program: the folder of main", async () => {
+    const directoryWith = async (main: string) =>
+      (await find({ "/srv/Pulumi.yaml": `name: a\nmain: ${main}` })).directory;
+    assert.equal(await directoryWith("program.js"), "/srv");
+    assert.equal(await directoryWith("dist/index.js"), "/srv/dist");
+    assert.equal(await directoryWith("infrastructure/"), "/srv/infrastructure");
+    assert.equal(await directoryWith("/elsewhere/index.ts"), "/elsewhere");
+    assert.equal(await directoryWith('""'), "/srv");
+  });
+
+  it("says when there is no project, or none that can be read", async () => {
+    assert.deepEqual(await problemOf({}), {
+      path: "/srv/cluster/stacks/Pulumi.dev.yaml",
+      problem: "there is no Pulumi.yaml in its folder or above it",
+    });
+    for (const text of ["", "[", "name: 3", "main: a"]) {
+      assert.deepEqual(await problemOf({ "/srv/Pulumi.yaml": text }), {
+        path: "/srv/Pulumi.yaml",
+        problem: "it is not a Pulumi project: it has no name",
+      });
+    }
+  });
+});
+
+const plain = (value: unknown): StackSetting => ({ kind: "plain", value });
+const secure: StackSetting = { kind: "secure" };
+
+const read = (settings: Readonly<Record<string, StackSetting>>, replaced: readonly string[] = []) =>
+  stackArguments(new Map(Object.entries(settings)), "/srv/program", (name) =>
+    replaced.includes(name),
+  );
+
+const reasonsOf = (...parts: Parameters<typeof read>) =>
+  read(...parts).mistakes.map(({ property, reason }) => `${property} ${reason}`);
+
+describe("stackArguments", () => {
+  it("counts paths from the program's folder", () => {
+    const settings = {
+      talosconfigPath: plain("access/talosconfig"),
+      kubeconfigPath: plain("/etc/kubeconfig"),
+      profile: plain("../profile.yaml"),
+      supportMatrix: plain("matrix.yaml"),
+      context: plain("access/talosconfig"),
+    };
+    assert.deepEqual(read(settings), {
+      given: {
+        talosconfigPath: "/srv/program/access/talosconfig",
+        kubeconfigPath: "/etc/kubeconfig",
+        profile: "/srv/profile.yaml",
+        supportMatrix: "/srv/program/matrix.yaml",
+        context: "access/talosconfig",
+      },
+      mistakes: [],
+    });
+  });
+
+  it("reads lists and objects that were set as JSON, and leaves other text", () => {
+    const settings = {
+      allow: plain('["downgrade"]'),
+      nodes: plain("[cp-1"),
+      drain: plain({ a: 1 }),
+    };
+    assert.deepEqual(read(settings).given, {
+      allow: ["downgrade"],
+      nodes: "[cp-1",
+      drain: { a: 1 },
+    });
+  });
+
+  it("says what to pass instead of secrets and of another stack's outputs", () => {
+    const settings = { talosconfig: secure, talosVersion: secure, backup: secure };
+    assert.deepEqual(reasonsOf(settings), [
+      "talosconfig is a secret, which only Pulumi can read: pass --talosconfig <file>",
+      "talosVersion is a secret, which only Pulumi can read: pass --talos <version>",
+      "backup is a secret, which only Pulumi can read: pass a copy of the file without it",
+    ]);
+    assert.deepEqual(reasonsOf({ clusterStack: plain("org/project/prod") }), [
+      "clusterStack names a stack, whose outputs only Pulumi can read: pass --talosconfig <file>",
+    ]);
+  });
+
+  it("says nothing of settings that a flag stands for, and passes over what the stack's outputs are called", () => {
+    const settings = {
+      talosconfig: secure,
+      clusterStack: plain("org/project/prod"),
+      clusterStackOutputs: plain({ talosconfig: "config" }),
+      context: plain("prod"),
+    };
+    assert.deepEqual(read(settings, ["talosconfig", "clusterStack"]), {
+      given: { context: "prod" },
+      mistakes: [],
+    });
+  });
+});
+
+describe("readStackSettings", () => {
+  function settingsOf(text: string): Record<string, unknown> {
+    const read = readStackSettings(text, "project");
+    if (read.kind === "unusable") throw new Error(read.problem);
+    return Object.fromEntries(
+      [...read.settings].map(([name, setting]) => [
+        name,
+        setting.kind === "secure" ? "SECURE" : setting.value,
+      ]),
+    );
+  }
+
+  const problemOf = (text: string) => {
+    const read = readStackSettings(text, "project");
+    return read.kind === "unusable" ? read.problem : undefined;
+  };
+
+  it("reads the project's settings as the program gets them: single values as written, lists and objects whole", () => {
+    const text = `
+encryptionsalt: v1:abc
+config:
+  project:talosVersion: 1.30
+  project:kubernetesVersion: "1.35.1"
+  project:allow:
+    - downgrade
+  project:workers:
+    parallel: 2
+  project:drain: {"timeoutSeconds": 600}
+  other:talosVersion: 1.0.0
+`;
+    assert.deepEqual(settingsOf(text), {
+      talosVersion: "1.30",
+      kubernetesVersion: "1.35.1",
+      allow: ["downgrade"],
+      workers: { parallel: 2 },
+      drain: { timeoutSeconds: 600 },
+    });
+  });
+
+  it("takes names without namespace for the project's (pulumi v3.259.0 sdk/go/common/workspace/loaders.go)", () => {
+    assert.deepEqual(settingsOf("config: { talosVersion: 1.13.0, aws:region: eu }"), {
+      talosVersion: "1.13.0",
+    });
+  });
+
+  it("takes the namespace that names the versions where the project's names none", () => {
+    const text = "config: { project:domain: a, cluster:talosVersion: 1.13.0, cluster:nodes: [a] }";
+    assert.deepEqual(settingsOf(text), { talosVersion: "1.13.0", nodes: ["a"] });
+  });
+
+  it("knows secrets, also inside of lists and objects", () => {
+    const text = `
+config:
+  project:talosconfig: { secure: v1:xyz }
+  project:backup: { directory: { secure: v1:xyz } }
+  project:nodes: [a, { secure: v1:xyz }]
+  project:context: secure
+`;
+    assert.deepEqual(settingsOf(text), {
+      talosconfig: "SECURE",
+      backup: "SECURE",
+      nodes: "SECURE",
+      context: "secure",
+    });
+  });
+
+  it("says why a text is no configuration", () => {
+    assert.equal(problemOf("config: ["), "it is not readable YAML: line 1, column 10 (bad indent)");
+    for (const text of ["", "a", "other: 1", "config:", "config: text", "config: []"]) {
+      assert.equal(problemOf(text), "it has no section config with settings", text);
+    }
+  });
+
+  it("refuses settings that hold themselves or nest without end", () => {
+    assert.equal(problemOf("config: &a [*a]"), "it is not readable YAML");
+    assert.equal(problemOf("config: *nobody"), "it is not readable YAML");
+    assert.equal(problemOf("[".repeat(10_000)), "it is nested too deeply");
+  });
+});

@@ -1,0 +1,158 @@
+import assert from "node:assert/strict";
+import { plainTerminal } from "../../../../cli/command-line/terminal";
+import type { ClusterCopy } from "../../../../cli/rehearse/cluster-copy";
+import { describeRehearsal } from "../../../../cli/rehearse/describe-rehearsal";
+import { rehearsalPage } from "../../../../cli/rehearse/rehearsal-page";
+import { planRuns } from "../../../../cli/rehearse/scenarios";
+import type { Simulation } from "../../../../cli/rehearse/simulate";
+import { tellStory, type Told } from "../../../../cli/rehearse/tell-story";
+import { assess, type Preflight, type Rehearsal } from "../../../../cli/rehearse/verdict";
+import type { Finding } from "../../../../provider/model/plan";
+import { buildCopy } from "./build-copy";
+
+const copy: ClusterCopy = { ...buildCopy(), workloads: [] };
+const problem = { code: "DRAIN_BLOCKED", why: "A PDB blocks the drain.", next: "Relax it." };
+const clean: Preflight = {
+  refusals: [],
+  findings: [],
+  tried: [],
+  etcdVoters: 3,
+  planEstimateMs: null,
+  windowMs: null,
+};
+
+function found(severity: Finding["severity"], code: string, message = "Found."): Finding {
+  return { severity, code, node: undefined, message, remedy: "Fix it." };
+}
+
+interface Case extends Partial<Simulation> {
+  /** Null for a saved cluster. */
+  readonly preflight?: Partial<Preflight> | null;
+  readonly copy?: Partial<ClusterCopy>;
+}
+
+describe("the verdict of a rehearsal", () => {
+  let faultFree: Told;
+  let allRuns: readonly Told[];
+
+  before(async () => {
+    faultFree = await tellStory(copy, { seed: 0, faults: [] });
+    allRuns = planRuns(copy).map((run) =>
+      run.faults.length === 0 ? faultFree : { ...faultFree, ...run, problem },
+    );
+  });
+
+  function rehearse({ preflight, results = allRuns, interruption, ...rest }: Case): Rehearsal {
+    return assess({
+      preflight: preflight === null ? undefined : { ...clean, ...preflight },
+      simulated: { copy: { ...copy, ...rest.copy }, simulation: { results, interruption } },
+    });
+  }
+
+  const textOf = (rehearsal: Rehearsal): string => describeRehearsal(rehearsal, plainTerminal("/"));
+  const proseOf = (rehearsal: Rehearsal): string => textOf(rehearsal).replace(/\s+/g, " ");
+  const crashed = { kind: "crashed", reason: "out of memory" } as const;
+  const cancelled = { kind: "cancelled" } as const;
+  const warned = "ready-with-warnings";
+  const headlines = {
+    ready: /^Ready(?! with)/,
+    [warned]: /^Ready with warnings/,
+    blocked: /^Blocked/,
+  };
+
+  const cases: readonly (readonly [string, () => Case, Rehearsal["verdict"], string])[] = [
+    ["no finding", () => ({}), "ready", ""],
+    ["a note", () => ({ preflight: { findings: [found("note", "a")] } }), "ready", "a"],
+    ["a warning", () => ({ preflight: { findings: [found("warning", "a")] } }), warned, "a"],
+    [
+      "a blocker",
+      () => ({ preflight: { findings: [found("warning", "a"), found("blocker", "b")] } }),
+      "blocked",
+      "b a",
+    ],
+    [
+      "a webhook that fails",
+      () => ({ preflight: { tried: [{ isGood: false, text: "404", remedy: "" }] } }),
+      warned,
+      "notification-test",
+    ],
+    ["a short window", () => ({ preflight: { windowMs: 60_000 } }), warned, "window-too-short"],
+    ["two etcd members", () => ({ preflight: { etcdVoters: 2 } }), warned, "quorum-at-risk"],
+    [
+      "an avoidable loss of quorum",
+      () => ({ results: allRuns.map((run) => ({ ...run, lostQuorum: true })) }),
+      "blocked",
+      "quorum-at-risk",
+    ],
+    ["a gap in the copy", () => ({ copy: { notSimulated: ["Ceph."] } }), warned, "not-simulated"],
+    ["a saved cluster", () => ({ preflight: null }), "ready", "preflight-not-checked"],
+    [
+      "one failed run among successful ones",
+      () => ({ results: [...allRuns, { ...faultFree, problem }] }),
+      "blocked",
+      "DRAIN_BLOCKED",
+    ],
+    ["a crash", () => ({ results: [], interruption: crashed }), warned, "simulation-crashed"],
+    [
+      "a crash without preflight checks",
+      () => ({ preflight: null, results: [], interruption: crashed }),
+      "blocked",
+      "simulation-crashed preflight-not-checked",
+    ],
+    [
+      "Ctrl-C after the fault-free run",
+      () => ({ results: [faultFree], interruption: cancelled }),
+      warned,
+      "simulation-cancelled scenarios-skipped",
+    ],
+  ];
+  for (const [title, input, verdict, codes] of cases) {
+    it(`is ${verdict} with ${title}, in the text and on the page`, () => {
+      const rehearsal = rehearse(input());
+      assert.equal(rehearsal.verdict, verdict);
+      assert.equal(rehearsal.findings.map(({ code }) => code).join(" "), codes);
+      const [headline = ""] = textOf(rehearsal).split("\n");
+      assert.match(headline, headlines[verdict]);
+      assert.ok(rehearsalPage(rehearsal, { releaseNotes: [], now: 0 }).includes(`>${headline}<`));
+    });
+  }
+
+  it("reports no duration, pause or failure scenario without a successful fault-free run", () => {
+    const scenarios = allRuns.slice(1);
+    for (const input of [
+      { results: [{ ...faultFree, problem }, ...scenarios] },
+      { results: scenarios, interruption: cancelled },
+    ]) {
+      const rehearsal = rehearse({ ...input, preflight: { windowMs: 36_000_000 } });
+      assert.deepEqual([rehearsal.upgrade, rehearsal.failures], [null, []]);
+      assert.doesNotMatch(textOf(rehearsal), /\d min|pauses|window/);
+    }
+  });
+
+  it("does not deny a pause that the preflight checks predict", () => {
+    assert.match(proseOf(rehearse({})), /No workload pauses/);
+    const findings = [found("warning", "last-replica")];
+    assert.doesNotMatch(proseOf(rehearse({ preflight: { findings } })), /No workload pauses/);
+  });
+
+  it("mentions the plan's estimate only where it differs", () => {
+    const planEstimateMs = rehearse({}).upgrade?.durationMs ?? 0;
+    assert.doesNotMatch(proseOf(rehearse({ preflight: { planEstimateMs } })), /plan says/);
+    assert.match(proseOf(rehearse({ preflight: { planEstimateMs: 60_000 } })), /plan says ~1 min/);
+  });
+
+  it("keeps the text short and within 80 columns, and the page complete", () => {
+    const findings = Array.from({ length: 30 }, (_, index) =>
+      found("warning", "a", `Finding-${index} ${"word ".repeat(500)}`),
+    );
+    const rehearsal = rehearse({ preflight: { findings } });
+    const lines = textOf(rehearsal).split("\n");
+    assert.ok(lines.length < 40, String(lines.length));
+    assert.deepEqual(
+      lines.filter((line) => line.length > 80),
+      [],
+    );
+    assert.match(proseOf(rehearsal), /and 27 more/);
+    assert.match(rehearsalPage(rehearsal, { releaseNotes: [], now: 0 }), /Finding-29 /);
+  });
+});

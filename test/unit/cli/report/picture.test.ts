@@ -1,0 +1,38 @@
+import assert from "node:assert/strict";
+import { drawRow, pictureOf, timeSpent } from "../../../../cli/report/picture";
+import { buildReport } from "./build-report";
+
+const minute = 60_000;
+
+describe("pictureOf", () => {
+  it("cuts out the time between two runs, and ends a killed one with its last word", () => {
+    const { length, seams, rows } = pictureOf(buildReport());
+    assert.deepEqual([length, seams], [20 * minute, [10 * minute]]);
+    assert.deepEqual(
+      rows.map(({ name }) => name),
+      ["", "cp-1", "w-1", "w-2", "shop/checkout"],
+    );
+    assert.deepEqual(rows[2]?.bars, [
+      { does: "reboots", from: 10 * minute, until: 10 * minute },
+      { does: "settles", why: "w-1 is not Ready", from: 10 * minute, until: 12 * minute },
+    ]);
+    const [, controlPlane] = rows;
+    assert.ok(controlPlane);
+    assert.deepEqual(
+      [timeSpent(controlPlane), timeSpent(controlPlane, "reboots")],
+      [4 * minute, 2 * minute],
+    );
+  });
+});
+
+describe("drawRow", () => {
+  it("gives even a moment a letter, and never more than there are", () => {
+    const bar = (does: string, from: number, until: number) => ({ does, from, until });
+    const row = {
+      of: "node" as const,
+      name: "w",
+      bars: [bar("drains", 0, 5), bar("reboots", 50, 50), bar("settles", 100, 100)],
+    };
+    assert.equal(drawRow(row, 100, 10), "░    █   ─");
+  });
+});

@@ -1,0 +1,137 @@
+import assert from "node:assert/strict";
+import {
+  describeStatus,
+  readStatus,
+  type Status,
+  statusAsJson,
+  verdictOf,
+} from "../../../../cli/status";
+import { fieldsOf } from "../../../../provider/model/fields";
+import type { Leases } from "../../../../provider/ports/leases";
+import {
+  endedMark,
+  inFlightMark,
+  progressMark,
+  progressText,
+  recordMark,
+} from "../../../../provider/lease/lease";
+import { recordText } from "../../../../provider/lease/lease-record";
+import { backupStores } from "../../../../provider/backup/stores/open-stores";
+import { buildRequest } from "../../../support/request-builder";
+import { type FakeWorld, fakeWorld } from "../../provider/lifecycle/support/fake-joints";
+import { buildRecord, freeLease } from "../../provider/lease/build-record";
+import { heldLease, holder } from "../lease/held-lease";
+
+describe("status", () => {
+  let world: FakeWorld;
+
+  beforeEach(async () => {
+    world = await fakeWorld();
+  });
+
+  afterEach(() => {
+    world.remove();
+  });
+
+  const read = (
+    isAsked = true,
+    request = buildRequest(),
+    leases: Leases = world.leases,
+  ): Promise<Status> => {
+    const { clock, files, openCluster } = world.joints;
+    const joints = {
+      files,
+      backupStores: backupStores({ clock, files }),
+      openCluster: async (opened: typeof request) => ({ ...(await openCluster(opened)), leases }),
+    };
+    const asked = { ...request, backupDirectory: world.folder };
+    return readStatus(asked, isAsked, joints);
+  };
+  const tell = async (...given: Parameters<typeof read>): Promise<string> =>
+    describeStatus(await read(...given), world.now);
+
+  it("tells what runs, that nobody upgrades it, and what is pending", async () => {
+    const lines = (await tell()).split("\n");
+    assert.match(lines[0] ?? "", /^Running: Talos 1\.12\.0, Kubernetes 1\.34\.1 on \d+ nodes\.$/);
+    assert.equal(lines[1], "Nobody is upgrading it.");
+    assert.match(lines[2] ?? "", /^Pending: 2 hops, .*Talos 1\.12\.0 → 1\.13\.0\.$/);
+    assert.equal(lines[3], "No etcd backup of it was found.");
+    assert.equal(world.calls.closed, 1);
+    const reached = buildRequest({ talosVersion: "1.12.0", kubernetesVersion: "1.34.1" });
+    assert.match(await tell(true, reached), /\nNothing is pending\.\n/);
+    assert.match(await tell(false), /\nPending: unknown without the requested versions/);
+  });
+
+  it("tells which store cannot be read, and then not that there is no backup", async () => {
+    const request = buildRequest();
+    const stores = [{ kind: "module", module: "gone", options: {} }] as const;
+    const told = await tell(true, {
+      ...request,
+      backupKeeping: { ...request.backupKeeping, stores },
+    });
+    assert.match(told, /\nCannot tell whether it has an etcd backup\.\ngone cannot be read: /);
+  });
+
+  it("tells who is at work, on what, and at which step", async () => {
+    const run = { who: "alice", host: "laptop", stack: "dev", processId: 4711, runId: "8f2a" };
+    const record = recordText(buildRecord({ run }));
+    const annotations = { [inFlightMark]: "demo-worker-1", [recordMark]: record };
+    const { leases } = await heldLease({ annotations, renewedAt: world.now });
+    const told = await tell(true, buildRequest(), leases);
+    assert.match(told, /held by alice@laptop[^]*In flight: demo-worker-1/);
+    assert.match(told, /At step "Upgrade the workers"/);
+  });
+
+  it("tells of a run that did not end well", async () => {
+    const { clusterUid } = world.snapshot;
+    await world.leases.create(freeLease(buildRecord({ clusterUid })));
+    assert.match(await tell(), /Nobody is upgrading it\.\nThe previous run did not finish: /);
+    assert.doesNotMatch(await tell(), /This run/);
+  });
+
+  const progress = progressText({
+    overview: "1/5 done, ~8 min",
+    doing: "demo-worker-1: Waiting, 50 s: beforeNode hook",
+    rows: new Map([["demo-worker-1", "Waiting, 50 s: beforeNode hook"]]),
+  });
+  const holders = [
+    ["that renews its lease", -30_000, {}, "running"],
+    ["whose lease has expired", -6 * 3_600_000, {}, "stale"],
+    ["whose clock is ahead", 3_600_000, {}, "stale"],
+    ["that was terminated", -1_000, { [endedMark]: holder }, "dead"],
+  ] as const;
+  for (const [title, offsetMs, marks, state] of holders) {
+    it(`reports a holder ${title} as ${state}`, async () => {
+      const annotations = { [progressMark]: progress, ...marks };
+      const { leases } = await heldLease({ annotations, renewedAt: world.now + offsetMs });
+      const status = await read(true, buildRequest(), leases);
+      assert.equal(fieldsOf(statusAsJson(status, world.now))["state"], state);
+      const text = describeStatus(status, world.now);
+      assert.equal(text.match(/demo-worker-1: Waiting, 50 s: beforeNode hook/g)?.length, 1);
+      assert.equal(/In flight|~8 min/.test(text), state === "running", text);
+    });
+  }
+
+  it("reports no refusal for a cluster that a live run is changing", async () => {
+    world.snapshot = { ...world.snapshot, etcd: world.snapshot.etcd.slice(1) };
+    const verdictAt = async (renewedAt: number) => {
+      const { leases } = await heldLease({ renewedAt });
+      return verdictOf(await read(true, buildRequest(), leases), world.now);
+    };
+    assert.deepEqual(
+      [await verdictAt(world.now), await verdictAt(world.now - 3_600_000)],
+      ["pending", "refused"],
+    );
+  });
+
+  it("counts the nodes of each version, and names those that are unreachable", async () => {
+    const status = await read();
+    const [first, second, ...others] = status.snapshot.nodes;
+    assert.ok(first !== undefined && second !== undefined);
+    const nodes = [{ ...first, talosVersion: "1.13.0" }, ...others];
+    const snapshot = { ...status.snapshot, nodes, unreadable: [{ ...second, reason: "down" }] };
+    const text = describeStatus({ ...status, snapshot }, world.now);
+    assert.ok(text.includes(`1.13.0 (1 node) and 1.12.0 (${others.length} nodes)`), text);
+    assert.ok(text.includes(`Unreachable: ${second.name}.`), text);
+  });
+});

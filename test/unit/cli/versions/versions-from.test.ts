@@ -1,0 +1,139 @@
+import assert from "node:assert/strict";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { changeFactory } from "../../../../simulator/cluster/factory/releases";
+import { builtInMatrix } from "../../../../provider/releases/matrix";
+import { fixedMatrix } from "../../../support/releases";
+import { rowsOf } from "../../../support/rows-of";
+import { serveWorld } from "../../simulator/image-factory/serve-world";
+import { advisory, runVersions, versionsJson } from "./run-command";
+
+describe("versions --from", () => {
+  let directory: string;
+
+  before(() => {
+    directory = mkdtempSync(join(tmpdir(), "versions-from-"));
+    const range = ({ from, to }: { from: number; to: number }) => ({
+      from: `1.${from}`,
+      to: `1.${to}`,
+    });
+    const fixed = {
+      updated: "2099-01-01",
+      talos: fixedMatrix.talos.map(({ coveredUpTo: _, ...entry }) => ({
+        ...entry,
+        hosts: range(entry.hosts),
+        kubernetes: range(entry.kubernetes),
+      })),
+      kubernetes: fixedMatrix.kubernetes.map(({ minor, latest, kubeletSkew }) => ({
+        minor,
+        kubeletSkew,
+        latest: minor === "1.38" ? "1.38.0" : latest,
+      })),
+      advisories: [
+        // Switches the bundled advisories off.
+        ...builtInMatrix.advisories.map(({ code }) => advisory(code, { to: "0.0.0" })),
+        advisory("always", { from: "<1.14.0", to: "1.14.x" }),
+        advisory("conditional", {
+          ...{ component: "kubernetes", from: "<1.37.0", to: "1.37.x", severity: "blocker" },
+          when: { path: "cluster.proxy.mode" },
+        }),
+      ],
+    };
+    writeFileSync(join(directory, "matrix.json"), JSON.stringify(fixed));
+  });
+
+  after(() => {
+    rmSync(directory, { recursive: true });
+  });
+
+  const offline = (line: string): string => `--offline --matrix matrix.json --from ${line}`;
+
+  it("prints the rows, and each advisory once", async () => {
+    const { stdout, stderr } = await runVersions(directory, offline("1.13.4/1.35.2 --nodes 3+2"));
+    assert.equal(stderr, "");
+    assert.equal(
+      stdout,
+      `Running      Talos 1.13.4   Kubernetes 1.35.2
+Patch        1.13.10        1.35.9     2 hops, 5 reboots, ~15 min
+Next minor   1.14.4         1.36.4     2 hops, 5 reboots, ~15 min, 1 advisory
+Newest       1.14.4         1.37.2     3 hops, 5 reboots, ~20 min, 2 advisories,
+                                       may be blocked
+Not yet: Kubernetes 1.38 needs Talos 1.15, which has no stable release.
+
+blocker conditional (may apply to Newest)
+  It breaks. Fix it.
+  https://example.org/conditional
+warning always (Next minor, Newest)
+  It breaks. Fix it.
+  https://example.org/always
+
+Release data of 2099-01-01. Run plan for the full preflight checks.
+`,
+    );
+  });
+
+  // Arguments, exit code, and a pattern of the output.
+  const cases = rowsOf(`
+    1.14.4/1.37.2                    | 0 | Up to date
+    1.14.9/1.37.2                    | 0 | 1.14.9 is newer than 1.14.4
+    1.14.4/1.36.4                    | 2 | already running.*same as Next minor
+    1.16.0/1.37.2                    | 1 | covers Talos 1.8 to 1.15, not 1.16
+    1.15.0-beta.1/1.37.2             | 1 | is a pre-release
+    1.13.4/1.30.4                    | 1 | starts with a downgrade.*outside the support matrix
+    1.9.5/1.30.4 --nodes 1+2         | 2 | needs control-plane-downtime.*--allow control-plane-downtime
+    1.13.4/1.35.2 --upgrade-type k8s | 2 | Newest +1.13.4 +1.36.4 +same as
+  `);
+  for (const [line = "", exitCode, pattern = ""] of cases) {
+    it(`exits with ${exitCode} for ${line}, within 80 columns`, async () => {
+      const answer = await runVersions(directory, offline(line));
+      assert.equal(String(answer.exitCode), exitCode);
+      assert.match(answer.stdout, new RegExp(pattern, "s"));
+      assert.doesNotMatch(answer.stdout, /.{81}/);
+    });
+  }
+
+  it("refuses a row in JSON until its hazard is allowed", async () => {
+    const line = offline("1.13.4/1.35.2 --nodes 1");
+    const { patch } = await versionsJson(directory, line);
+    assert.deepEqual([patch?.verdict, patch?.needsAllow], ["refused", ["control-plane-downtime"]]);
+    const allowed = await versionsJson(directory, `${line} --allow control-plane-downtime`);
+    assert.deepEqual(allowed.patch, {
+      ...{ talos: "1.13.10", kubernetes: "1.35.9", verdict: "pending", hops: 2, reboots: 1 },
+      ...{ seconds: 420, needsAllow: [], refusals: [], advisories: [] },
+    });
+  });
+
+  it("reports all invalid flags at once, in the usual JSON shape", async () => {
+    const line = "--from 1.13 --nodes a --allow b --factory https://c/d --write patch --offline";
+    const { exitCode, stderr } = await runVersions(directory, line);
+    assert.equal(exitCode, 1);
+    assert.deepEqual(stderr.match(/(?<=^ {2})--\w+/gm), [
+      "--from",
+      "--nodes",
+      "--allow",
+      "--factory",
+      "--write",
+    ]);
+    const failed = await versionsJson(directory, line);
+    const succeeded = await versionsJson(directory, offline("1.14.4/1.37.2"));
+    assert.deepEqual(Object.keys(failed), Object.keys(succeeded));
+    assert.equal(failed.refusals[0]?.code, "COMMAND_LINE_WRONG");
+  });
+
+  it("offers the factory's newest good patch, unless it is offline or unreachable", async () => {
+    const bundled = await versionsJson(directory, "--from 1.13.4/1.35.2 --offline");
+    const line = await serveWorld(async ({ world, host }) => {
+      changeFactory(world, { published: ["1.13.90", "1.13.91"], broken: ["1.13.91", "1.13.4"] });
+      const line = `--from 1.13.4/1.35.2 --factory ${host}`;
+      const { patch, notes } = await versionsJson(directory, line);
+      assert.equal(patch?.talos, "1.13.90");
+      assert.match(notes.join(), /1\.13\.4 as broken/);
+      assert.deepEqual(await versionsJson(directory, `${line} --offline`), bundled);
+      return line;
+    });
+    const { patch, notes } = await versionsJson(directory, line);
+    assert.deepEqual(patch, bundled.patch);
+    assert.match(notes.join(), /^Newer patches may exist: .*127\.0\.0\.1/);
+  });
+});

@@ -1,0 +1,145 @@
+import assert from "node:assert/strict";
+import {
+  cronProblem,
+  type EtcdBackupScheduleArgs,
+  readScheduleSettings,
+} from "../../../../components/backup-schedule/schedule-settings";
+import {
+  allArguments,
+  leastArguments,
+  recipient,
+} from "../support/schedule-arguments";
+
+describe("readScheduleSettings", () => {
+  it("fills in what is left out", () => {
+    const settings = readScheduleSettings("nightly", leastArguments);
+    assert.equal(settings.namespace, "etcd-backup");
+    assert.equal(settings.workingSpace, "10Gi");
+    assert.deepEqual(settings.backup, {
+      directory: "/var/lib/pulumi-talos-upgrade/backups",
+      proof: "checksum",
+      stores: [{ bucket: "backups", kind: "s3" }],
+    });
+  });
+
+  it("gives stores, recipients and retention to the backup", () => {
+    const { backup } = readScheduleSettings("nightly", allArguments);
+    assert.deepEqual(backup["encryption"], { recipients: [recipient] });
+    assert.deepEqual(backup["retention"], { newest: 10, days: 90, perVersionPair: true });
+    assert.equal(backup["storesRequired"], 1);
+    assert.equal(backup["proof"], "read");
+  });
+
+  for (const [property, wrong] of [
+    ["schedule", { schedule: "hourly" }],
+    ["timeZone", { timeZone: "Mars/Olympus" }],
+    ["timeZone", { timeZone: "Local" }],
+    ["timeZone", { timeZone: "+02:00" }],
+    ["image", { image: "registry.example.org/backup" }],
+    ["image", { image: "registry.example.org/backup:latest" }],
+    ["clusterName", { clusterName: "" }],
+    ["namespace", { namespace: "Upper" }],
+    ["createNamespace", { createNamespace: "yes" }],
+    ["stores", { stores: [] }],
+    ["stores", { stores: undefined }],
+    ["stores[0].bucket", { stores: [{ bucket: "-" }] }],
+    ["stores[0].endpoint", { stores: [{ bucket: "abc", endpoint: "https://user:word@host" }] }],
+    ["stores[0].secretKey", { stores: [{ bucket: "abc", secretKey: "x" }] }],
+    ["storesRequired", { storesRequired: 2 }],
+    ["credentialsSecret", { credentialsSecret: "A B" }],
+    ["serviceAccountAnnotations.a", { serviceAccountAnnotations: { a: 1 } }],
+    ["recipients[0]", { recipients: ["AGE-SECRET-KEY-1"] }],
+    ["recipients", { recipients: [] }],
+    ["retention", { retention: {} }],
+    ["lease.name", { lease: { name: "Upper" } }],
+    ["lease.durationSeconds", { lease: { durationSeconds: 60 } }],
+    ["proof", { proof: "restore" }],
+    ["workingSpace", { workingSpace: "much" }],
+    ["workingStorageClass", { workingStorageClass: "-" }],
+    ["tolerateControlPlane", { tolerateControlPlane: 1 }],
+    ["deadlineSeconds", { deadlineSeconds: 59 }],
+    ["shedule", { shedule: "@daily" }],
+  ] as const) {
+    it(`names ${property} for ${JSON.stringify(wrong)}`, () => {
+      assert.deepEqual(propertiesOf({ ...leastArguments, ...wrong }), [property]);
+    });
+  }
+
+  it("names all mistakes at once, each once, and the name that no object can have", () => {
+    const wrong = { schedule: "x", image: "x", stores: [{ bucket: "-" }], proof: "all" };
+    assert.deepEqual(propertiesOf(wrong, "Nightly"), [
+      "name",
+      "schedule",
+      "image",
+      "proof",
+      "stores[0].bucket",
+    ]);
+  });
+
+  it("refuses what is no group of arguments", () => {
+    for (const nothing of [null, undefined, "0 3 * * *"]) {
+      const args = nothing as unknown as EtcdBackupScheduleArgs;
+      assert.throws(
+        () => readScheduleSettings("nightly", args),
+        /args must be a group of arguments/,
+      );
+    }
+  });
+
+  it("repeats no secret key that was given as a recipient", () => {
+    const recipients = ["AGE-SECRET-KEY-1QQQQ"];
+    assert.throws(
+      () => readScheduleSettings("nightly", { ...leastArguments, recipients }),
+      (error: Error) => !error.message.includes("QQQQ"),
+    );
+  });
+});
+
+function propertiesOf(args: object, name = "nightly"): string[] {
+  try {
+    readScheduleSettings(name, args as EtcdBackupScheduleArgs);
+    return [];
+  } catch (error) {
+    const { message } = error as Error;
+    assert.match(message, /^Code: INPUTS_WRONG$/m);
+    const list = /^Why: (.*)\.$/m.exec(message)?.[1] ?? "";
+    return list.split("; ").map((mistake) => mistake.split(" ")[0] ?? "");
+  }
+}
+
+describe("cronProblem", () => {
+  for (const expression of [
+    "0 3 * * *",
+    "*/15 0-23/2 1,15 jan-MAR mon-fri",
+    "59 23 31 12 6",
+    "0 0 ? * SUN",
+    "@daily",
+    "@hourly",
+  ]) {
+    it(`takes ${expression}`, () => {
+      assert.equal(cronProblem(expression), undefined);
+    });
+  }
+
+  for (const [expression, problem] of [
+    ["", /five fields/],
+    ["0 3 * *", /five fields/],
+    ["0 0 3 * * *", /five fields/],
+    ["@reboot", /five fields/],
+    ["TZ=UTC 0 3 * * *", /five fields/],
+    ["60 3 * * *", /no minute/],
+    ["0 24 * * *", /no hour/],
+    ["0 3 0 * *", /no day of the month/],
+    ["0 3 * 13 *", /no month/],
+    ["0 3 * * 7", /no day of the week/],
+    ["*/0 3 * * *", /no minute/],
+    ["5-1 3 * * *", /no minute/],
+    ["1-2-3 3 * * *", /no minute/],
+    ["1/2/3 3 * * *", /no minute/],
+    ["1,, 3 * * *", /no minute/],
+  ] as const) {
+    it(`refuses "${expression}"`, () => {
+      assert.match(cronProblem(expression) ?? "", problem);
+    });
+  }
+});

@@ -1,0 +1,101 @@
+import assert from "node:assert/strict";
+import * as pulumi from "@pulumi/pulumi";
+import { isSecret, type Output } from "@pulumi/pulumi";
+import {
+  ClusterUpgrade,
+  type ClusterUpgradeArgs,
+  describeOlderDeclarations,
+  readClusterStack,
+} from "../../../components/cluster-upgrade";
+import { recordResources, type Registered, valueOf } from "./support/record-resources";
+
+const clusterStack = "org/provisioning/prod";
+const stack = {
+  outputs: { talosconfig: "from the stack", kubeconfig: "from the stack too" },
+  secretOutputNames: ["talosconfig", "kubeconfig"],
+};
+const live = { talosVersion: "1.12.0", kubernetesVersion: "1.34.1", plan: ["upgrade …"] };
+
+describe("ClusterUpgrade", () => {
+  let registered: Registered[];
+
+  beforeEach(() => {
+    registered = recordResources(stack, live);
+  });
+
+  const make = async (args: ClusterUpgradeArgs) => {
+    const upgrade = new ClusterUpgrade("demo", args);
+    assert.deepEqual(await valueOf(upgrade.plan), live.plan);
+    const inputs = registered.find(({ type }) => type.endsWith("/talos:Talos"))?.inputs;
+    return { upgrade, inputs: inputs ?? {} };
+  };
+  const textOf = (value: unknown) => JSON.stringify(value);
+
+  it("holds the resource and passes its outputs on", async () => {
+    const { upgrade, inputs } = await make({ talosVersion: "1.13.0", talosconfig: "given" });
+    assert.equal(await valueOf(upgrade.talosVersion), "1.12.0");
+    assert.equal(inputs["talosVersion"], "1.13.0");
+    assert.ok(registered.some(({ type }) => type === "talos:index:ClusterUpgrade"));
+    assert.ok(!registered.some(({ type }) => type === "pulumi:pulumi:StackReference"));
+  });
+
+  it("takes access from the stack that provisioned the cluster, as secrets", async () => {
+    const { upgrade, inputs } = await make({ clusterStack });
+    assert.match(textOf(inputs["talosconfig"]), /from the stack/);
+    assert.match(textOf(inputs["kubeconfig"]), /from the stack too/);
+    const { talosconfig } = upgrade.cluster as unknown as { talosconfig: Output<string> };
+    assert.equal(await isSecret(talosconfig), true);
+    assert.equal("clusterStack" in inputs, false);
+  });
+
+  it("prefers access that is given", async () => {
+    const { inputs } = await make({ clusterStack, talosconfigPath: "talosconfig" });
+    assert.equal("talosconfig" in inputs, false);
+    assert.equal(inputs["talosconfigPath"], "talosconfig");
+    assert.match(textOf(inputs["kubeconfig"]), /from the stack too/);
+  });
+});
+
+describe("readClusterStack", () => {
+  const outputs = { talosconfig: "secret", admin: "secret 2", talosVersion: "1.12.0" };
+
+  it("reads access as secrets and versions in clear", async () => {
+    recordResources({ outputs, secretOutputNames: ["talosconfig"] });
+    const stack = new pulumi.StackReference("stack", { name: "org/p/s" });
+    const { talosconfig, kubeconfig, declared } = readClusterStack(stack, { kubeconfig: "admin" });
+    assert.equal(await valueOf(talosconfig()), "secret");
+    assert.equal(await valueOf(kubeconfig()), "secret 2");
+    assert.equal(await pulumi.isSecret(kubeconfig()), true);
+    assert.equal(await pulumi.isSecret(declared), false);
+    assert.deepEqual(await valueOf(declared), {
+      stack: "org/p/s",
+      talosVersion: "1.12.0",
+      kubernetesVersion: undefined,
+    });
+  });
+
+  it("does without a kubeconfig", async () => {
+    recordResources({ outputs, secretOutputNames: [] });
+    const stack = new pulumi.StackReference("stack", { name: "org/p/s" });
+    assert.equal(await valueOf(readClusterStack(stack, {}).kubeconfig()), undefined);
+  });
+});
+
+describe("describeOlderDeclarations", () => {
+  const running = { talosVersion: "1.13.0", kubernetesVersion: "1.35.1" };
+  const ofTalos = /^The stack org\/p\/s still declares Talos 1\.12\.0, older than the 1\.13\.0/;
+  const ofKubernetes = /Kubernetes 1\.34\.1, older than the 1\.35\.1/;
+  const table: [string | undefined, string | undefined, RegExp[]][] = [
+    ["v1.12.0", "1.34.1", [ofTalos, ofKubernetes]],
+    ["1.13.0", "v1.36.0", []],
+    [undefined, "latest", []],
+  ];
+  for (const [talosVersion, kubernetesVersion, wanted] of table) {
+    it(`tells ${String(wanted.length)} older versions of ${String(talosVersion)} and ${String(kubernetesVersion)}`, () => {
+      const declared = { stack: "org/p/s", talosVersion, kubernetesVersion };
+      const lines = describeOlderDeclarations(declared, running);
+      assert.equal(lines.length, wanted.length);
+      for (const [index, line] of lines.entries()) assert.match(line, wanted[index] ?? /$^/);
+    });
+  }
+});

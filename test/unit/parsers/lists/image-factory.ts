@@ -1,0 +1,118 @@
+import {
+  bearerToken,
+  imageFactory,
+  imageRegistry,
+  registryQuestion,
+} from "../../../../provider/adapters/image-factory/image-factory";
+import { ask, statusError } from "../../../../provider/adapters/image-factory/ask";
+import { schematicExtensions } from "../../../../provider/adapters/image-factory/ask-schematic-changes";
+import { type Parser, readsJson, readsText, readsYaml } from "../parser";
+
+const options = { clock: { sleep: () => Promise.resolve() }, mirrors: {} };
+const host = "factory.talos.dev";
+
+interface FakeAnswer {
+  readonly status: number;
+  readonly text: string;
+  readonly headers?: Readonly<Record<string, string>>;
+}
+
+/** The result of `work` while every server gives this answer. */
+async function whileAnswered<T>(
+  answers: readonly FakeAnswer[],
+  work: () => Promise<T>,
+): Promise<T> {
+  const { fetch } = globalThis;
+  let asked = 0;
+  globalThis.fetch = () => {
+    const answer = answers[Math.min(asked, answers.length - 1)];
+    asked += 1;
+    return Promise.resolve(responseOf(answer ?? { status: 404, text: "" }));
+  };
+  try {
+    return await work();
+  } finally {
+    globalThis.fetch = fetch;
+  }
+}
+
+/** Only the used parts of a Response: creating real ones would take most of the time. */
+function responseOf({ status, text, headers = {} }: FakeAnswer): Response {
+  const bytes = Buffer.from(text);
+  const body = (async function* () {
+    await Promise.resolve();
+    yield bytes;
+  })();
+  const get = (name: string): string | null => headers[name] ?? null;
+  return { status, headers: { get }, body } as unknown as Response;
+}
+
+const answered = <T>(text: string, work: () => Promise<T>): Promise<T> =>
+  whileAnswered([{ status: 200, text }], work);
+
+const factory = imageFactory(options);
+
+export const imageFactoryParsers = (): readonly Parser[] => [
+  readsJson("versions", [["v1.13.0", "v1.12.0"]], (text) =>
+    answered(text, () => factory.versions(host)),
+  ),
+  readsJson("extensions", [[{ name: "siderolabs/zfs", ref: "a", digest: "b" }]], (text) =>
+    answered(text, () => factory.extensions(host, "1.13.0")),
+  ),
+  readsJson("createSchematic", [{ id: "ab".repeat(32) }], (text) =>
+    answered(text, () => factory.createSchematic(host, "customization: {}\n")),
+  ),
+  readsYaml(
+    "schematicExtensions",
+    ["customization:\n  systemExtensions:\n    officialExtensions:\n      - siderolabs/zfs\n"],
+    (text) =>
+      answered(text, async () => schematicExtensions((await factory.schematic(host, "a")) ?? "")),
+  ),
+  readsText(
+    "bearerToken",
+    [
+      'Bearer realm="https://auth.docker.io/token",service="registry.docker.io",scope="repository:a:pull"',
+    ],
+    (text) => {
+      const refused = { status: 401, text: "", headers: { "www-authenticate": text } };
+      return whileAnswered([refused, { status: 200, text: '{"token":"a"}' }], async () =>
+        bearerToken(
+          await ask({ method: "GET", url: new URL("https://ghcr.io/v2/") }, options),
+          options,
+        ),
+      );
+    },
+  ),
+  readsJson("tokenIn", [{ token: "a", access_token: "b" }], (text) => {
+    const refused = {
+      status: 401,
+      text: "",
+      headers: { "www-authenticate": 'Bearer realm="/a"' },
+    };
+    return whileAnswered([refused, { status: 200, text }], async () =>
+      bearerToken(
+        await ask({ method: "GET", url: new URL("https://ghcr.io/v2/") }, options),
+        options,
+      ),
+    );
+  }),
+  readsText("ask", ["https://ghcr.io/v2/", "/v2/b", "//cdn/a"], (text) => {
+    const moved = { status: 307, text, headers: { location: text } };
+    const busy = { status: 503, text, headers: { "retry-after": text } };
+    return whileAnswered([moved, busy, { status: 200, text }], () =>
+      imageRegistry(options).exists("ghcr.io/siderolabs/installer:v1.13.0"),
+    );
+  }),
+  readsText(
+    "registryQuestion",
+    ["ghcr.io/siderolabs/installer:v1.13.0", "nginx", "127.0.0.1:5000/a@sha256:" + "ab".repeat(32)],
+    (text) => registryQuestion(text, options)?.url.href,
+  ),
+  readsText(
+    "statusError",
+    ["invalid schematic: field customisation not found", "<html>"],
+    (text) =>
+      statusError({ status: 400, headers: new Headers(), url: new URL("https://a.b"), text })
+        .message,
+  ),
+];

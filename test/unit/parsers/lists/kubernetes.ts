@@ -1,0 +1,147 @@
+import { describeLease } from "../../../../cli/describe-lease";
+import { readFailure, toPortError } from "../../../../provider/adapters/kubernetes/api-failure";
+import { evict, kubernetesApi } from "../../../../provider/adapters/kubernetes/kubernetes-api";
+import { HttpFailure } from "../../../../provider/adapters/kubernetes/http-exchange";
+import { parseKubeconfig, withFilesBeside } from "../../../../provider/adapters/kubernetes/kubeconfig";
+import type { KubernetesClient } from "../../../../provider/adapters/kubernetes/kubernetes-client";
+import { kubernetesInspection } from "../../../../provider/adapters/kubernetes/kubernetes-inspection";
+import { kubernetesJournals } from "../../../../provider/adapters/kubernetes/kubernetes-journals";
+import { kubernetesLeases } from "../../../../provider/adapters/kubernetes/kubernetes-leases";
+import { readWithRetries } from "../../../../provider/adapters/kubernetes/lazy-client";
+import { heldError, withoutHolder } from "../../../../provider/lease/lease";
+import { type Parser, readsJson, readsText, readsYaml } from "../parser";
+import * as objects from "./kubernetes-objects";
+
+const clock = { now: () => Date.parse("2026-11-23T10:00:00Z"), sleep: () => Promise.resolve() };
+const key = { namespace: "kube-system", name: "pulumi-talos-upgrade" };
+const pod = { namespace: "default", name: "web-1", uid: "uid-1" };
+
+const parsed = async (text: string): Promise<unknown> => Promise.resolve(JSON.parse(text));
+
+/** An API server with this answer. Later pages are empty, so that lists end. */
+function answering(text: string, more = '{"items":[]}') {
+  let asked = 0;
+  const client: KubernetesClient = {
+    get: () => parsed((asked += 1) > 3 ? more : text),
+    getText: () => Promise.resolve(text),
+    write: () => Promise.resolve(text),
+    ask: () => parsed(text),
+  };
+  const open = () => Promise.resolve(client);
+  const options = {
+    clock,
+    client: {
+      client: open,
+      read: <T>(call: string, send: (from: KubernetesClient) => Promise<T>) =>
+        readWithRetries(clock, call, () => send(client)),
+    },
+  };
+  return {
+    api: kubernetesApi("", options),
+    inspection: kubernetesInspection("", options),
+    leases: kubernetesLeases("", options),
+    journals: kubernetesJournals("", options),
+  };
+}
+
+/** An API server that refuses everything with this body. */
+function refusing(code: number, body: string): KubernetesClient {
+  const refuse = () => Promise.reject(new HttpFailure(code, body, { "retry-after": body }));
+  return { get: refuse, getText: refuse, write: refuse, ask: refuse };
+}
+
+const list = (...items: object[]) => ({ items, metadata: { continue: "" } });
+
+export const kubernetesParsers = (): readonly Parser[] => [
+  ...readsParsers,
+  ...inspectionParsers,
+  ...markParsers,
+  ...failureParsers,
+];
+
+const readsParsers: readonly Parser[] = [
+  readsJson("clusterUid", [objects.namespace], (text) => answering(text).api.clusterUid()),
+  readsJson("nodeFacts", [list(objects.node)], (text) => answering(text).api.nodes()),
+  readsJson("podFacts", [list(objects.pod)], (text) => answering(text).api.systemPods()),
+  readsJson("budgetFacts", [list({ ...objects.pod, ...objects.budget })], (text) =>
+    answering(text).api.budgets(),
+  ),
+  readsJson(
+    "objectCounts",
+    [{ items: [{}], metadata: { resourceVersion: "12", remainingItemCount: 3 } }],
+    (text) => answering(text, text).api.objectCounts(),
+  ),
+  readsJson("workload", [objects.workload], async (text) => [
+    await answering(text).api.workload("Deployment", "a", "b"),
+    await answering(text).api.workload("DaemonSet", "a", "b"),
+  ]),
+];
+
+const inspectionParsers: readonly Parser[] = [
+  readsJson("placedPodFacts", [list(objects.pod)], (text) => answering(text).inspection.pods()),
+  readsJson("nodeCapacityFacts", [list(objects.node)], (text) =>
+    answering(text).inspection.capacities(),
+  ),
+  readsJson("persistentVolumeFacts", [list(objects.persistentVolume)], (text) =>
+    answering(text).inspection.persistentVolumes(),
+  ),
+  readsJson("nodeLeases", [list(objects.lease)], (text) => answering(text).inspection.nodeLeases()),
+  readsJson("customResources", [list({ metadata: { name: "disks.longhorn.io" } })], (text) =>
+    answering(text).inspection.customResources(),
+  ),
+  readsJson("askPermission", [{ status: { allowed: true } }], (text) =>
+    answering(text).inspection.permits({
+      verb: "get",
+      group: "",
+      resource: "pods",
+      namespace: "",
+    }),
+  ),
+  readsJson(
+    "objectFinder",
+    [{ resources: [{ name: "deployments", kind: "Deployment", namespaced: true }] }],
+    (text) =>
+      answering(text).inspection.object({
+        apiVersion: "apps/v1",
+        kind: "Deployment",
+        namespace: "a",
+        name: "b",
+      }),
+  ),
+  readsText("deprecatedCalls", [objects.metrics], (text) =>
+    answering(text).inspection.deprecatedCalls(),
+  ),
+];
+
+const markParsers: readonly Parser[] = [
+  readsJson("leaseFacts", [objects.lease], async (text) => {
+    const lease = await answering(text).leases.read(key);
+    if (lease === undefined) return undefined;
+    const { now } = clock;
+    const replaced = await answering(text).leases.replace(lease);
+    return [
+      replaced,
+      withoutHolder(lease),
+      describeLease(lease, now()),
+      heldError(lease, { now: now(), remainingMs: 1 }),
+    ];
+  }),
+  readsJson("journalIn", [objects.configMap], async (text) => {
+    const { journals } = answering(text);
+    await journals.remove(key);
+    return journals.read(key);
+  }),
+];
+
+const failureParsers: readonly Parser[] = [
+  readsJson("readFailure", [objects.status], (text) => {
+    const failure = new HttpFailure(500, text, { "retry-after": text });
+    return [readFailure(failure), toPortError(failure, "read node")];
+  }),
+  readsJson("evict", [objects.status], async (text) => [
+    await evict(refusing(429, text), pod),
+    await evict(refusing(409, text), pod).catch(() => undefined),
+  ]),
+  readsYaml("readKubeconfig", [objects.kubeconfig], parseKubeconfig),
+  readsYaml("withFilesBeside", [objects.kubeconfig], (text) => withFilesBeside(text, "/srv")),
+];

@@ -1,0 +1,68 @@
+import {
+  hasOvercome,
+  readAttempt,
+  readFallback,
+  readMarks,
+} from "../../../../provider/lease/fallbacks";
+import { describeLeftRun, parseRecord } from "../../../../provider/lease/lease-record";
+import { inFlightOn, parseHolder, stopRequestedOn } from "../../../../provider/lease/lease";
+import { attemptMark, fallbackMark } from "../../../../provider/model/fallback";
+import { takesPods } from "../../../../provider/model/node";
+import { buildSnapshot } from "../../../support/snapshot-builder";
+import { type Parser, readsJson, readsText } from "../parser";
+
+const image = `factory.talos.dev/metal-installer/${"ab".repeat(32)}:v1.13.0`;
+const attempt = { image, bootId: "b", schematic: "c".repeat(64), extensions: ["iscsi-tools"] };
+const fallback = { kind: "lost-extensions", image, bootId: "b", extensions: ["iscsi-tools"] };
+
+const record = {
+  version: 1,
+  clusterUid: "7a4a8b0e-0000-4000-8000-000000000001",
+  run: { who: "alice", host: "laptop", stack: "dev", processId: 12, runId: "4f2a" },
+  startedAt: "2026-11-23T09:00:00.000Z",
+  step: { name: "upgrade workers", since: "2026-11-23T09:30:00.000Z" },
+  backup: "/srv/backups/a.snapshot",
+  nodes: [
+    {
+      node: "w-1",
+      since: "2026-11-23T09:31:00.000Z",
+      cordon: "false",
+      attempt: JSON.stringify(attempt),
+      fallback: JSON.stringify(fallback),
+    },
+  ],
+};
+
+const [node] = buildSnapshot().nodes;
+
+export const runParsers = (): readonly Parser[] => [
+  readsJson("parseRecord", [record], (text) => {
+    const read = parseRecord(text);
+    return read && [read, describeLeftRun(read)];
+  }),
+  readsText("parseHolder", ["alice@laptop, stack dev, process 12, run 4f2a"], parseHolder),
+  readsJson("stopRequestedOn", [{ by: "bob", at: 1_795_428_000_000 }], (text) => {
+    const annotations = {
+      "talos-upgrade.pulumi.com/stop-requested": text,
+      "talos-upgrade.pulumi.com/in-flight": text,
+    };
+    const asked = stopRequestedOn({ annotations });
+    // As the run prints it.
+    const when = asked?.at === undefined ? "" : new Date(asked.at).toISOString();
+    return [asked, when, inFlightOn({ annotations })];
+  }),
+  readsJson("readAttempt", [attempt], readAttempt),
+  readsJson("readFallback", [fallback], (text) => {
+    const read = readFallback("w-1", text);
+    return node !== undefined && read !== undefined ? [read, hasOvercome(node, read)] : read;
+  }),
+  readsJson("readMarks", [attempt, fallback], (text) => {
+    if (node === undefined) return undefined;
+    const booted = { ...node, bootId: "another" };
+    return [
+      readMarks({ [attemptMark]: text }, booted),
+      readMarks({ [fallbackMark]: text }, booted),
+      takesPods({ unschedulable: true, cordonMark: text }),
+    ];
+  }),
+];

@@ -1,0 +1,188 @@
+import assert from "node:assert/strict";
+import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { parse, stringify } from "yaml";
+import { redact } from "../../../../../provider/errors/redact";
+import { authentication } from "../../../../../provider/adapters/kubernetes/authentication";
+import { exchange } from "../../../../../provider/adapters/kubernetes/http-exchange";
+import { parseKubeconfig } from "../../../../../provider/adapters/kubernetes/kubeconfig";
+import { startApiServer } from "./fake-api-server";
+
+interface Kubeconfig {
+  users: { user: Record<string, unknown> }[];
+}
+
+describe("authentication", () => {
+  it("carries a token of the kubeconfig", async () => {
+    const plain = { tls: {}, token: "t-1" };
+    const authenticate = authentication("", { server: "https://c", plain });
+    assert.deepEqual((await authenticate("kept")).headers, { authorization: "Bearer t-1" });
+  });
+
+  it("keeps one connection for reads, and has another for each change", async () => {
+    const plain = { tls: {}, token: undefined };
+    const authenticate = authentication("", { server: "https://c", plain });
+    const [kept, single] = [await authenticate("kept"), await authenticate("single")];
+    assert.equal((await authenticate("kept")).agent, kept.agent);
+    assert.notEqual(kept.agent, single.agent);
+    assert.deepEqual(kept.headers, {});
+  });
+
+  it("rejects, and quotes nothing, where a key cannot be read", async () => {
+    const plain = { tls: { key: "no key" }, token: undefined };
+    const authenticate = authentication("", { server: "https://c", plain });
+    await assert.rejects(authenticate("kept"), (error) => !String(error).includes("no key"));
+  });
+
+  it("leaves credentials that must be fetched to the full client", async () => {
+    const server = await startApiServer(() => ({ status: 200, body: {} }));
+    try {
+      const config = parse(server.kubeconfig) as Kubeconfig;
+      // Impersonation is a way that few use; the certificates are still those of the server.
+      for (const { user } of config.users) user["as"] = "somebody";
+      const text = stringify(config);
+      const authenticate = authentication(text, parseKubeconfig(text));
+      const given = await authenticate("kept");
+      assert.equal(new Map(Object.entries(given.headers)).get("Impersonate-User"), "somebody");
+      await exchange({
+        method: "GET",
+        url: `${server.url}/version`,
+        headers: {},
+        body: "",
+        authentication: given,
+        timeoutMs: 60_000,
+      });
+      assert.equal(server.requests.at(-1)?.user, "admin");
+    } finally {
+      server.stop();
+    }
+  });
+
+  it("carries the token of a file that the kubeconfig names", async () => {
+    const folder = await mkdtemp(join(tmpdir(), "token-file-"));
+    try {
+      const tokenFile = join(folder, "token");
+      await writeFile(tokenFile, "t-1\n");
+      const authenticate = authenticationOf({ tokenFile });
+      assert.deepEqual(Object.values((await authenticate("kept")).headers), ["Bearer t-1"]);
+    } finally {
+      await rm(folder, { recursive: true });
+    }
+  });
+
+  for (const field of ["tokenFile", "client-key"]) {
+    it(`refuses an endless file as ${field}`, async () => {
+      await assert.rejects(authenticationOf({ [field]: "/dev/zero" })("kept"), /limit of 4 MiB/);
+    });
+  }
+
+  it("runs a credential plugin once for as long as its credential holds", async () => {
+    const folder = await mkdtemp(join(tmpdir(), "credential-plugin-"));
+    try {
+      const log = join(folder, "log");
+      const authenticate = authenticationByPlugin(`
+        require("node:fs").appendFileSync(${JSON.stringify(log)}, "run\\n");
+        const status = { token: "t-1", expirationTimestamp: "2999-01-01T00:00:00Z" };
+        console.log(JSON.stringify({ kind: "ExecCredential", status }));
+      `);
+      const atOnce = await Promise.all([authenticate("kept"), authenticate("single")]);
+      for (const { headers } of [...atOnce, await authenticate("kept")]) {
+        assert.deepEqual(Object.values(headers), ["Bearer t-1"]);
+      }
+      assert.equal(await readFile(log, "utf8"), "run\n");
+    } finally {
+      await rm(folder, { recursive: true });
+    }
+  });
+
+  it("runs a credential plugin again after it has failed", async () => {
+    const folder = await mkdtemp(join(tmpdir(), "credential-plugin-"));
+    try {
+      const authenticate = authenticationByPlugin(`
+        require("node:fs").mkdirSync(${JSON.stringify(join(folder, "asked"))});
+        process.exit(1);
+      `);
+      await assert.rejects(authenticate("kept"), /./);
+      await assert.rejects(authenticate("kept"), /EEXIST/);
+    } finally {
+      await rm(folder, { recursive: true });
+    }
+  });
+
+  for (const [what, user] of [
+    ["a plugin that prints a bare token", pluginOf('console.log("quiet-token")')],
+    [
+      "a plugin that complains at length",
+      pluginOf(`console.error("token: 0123456789-quiet" + "x".repeat(490)); process.exit(1)`),
+    ],
+    ["a shell line in place of a program", { exec: { command: "login -u ann:quiet-pw" } }],
+    ["a line too long for a program", { exec: { command: `login ${"quiet ".repeat(1_000)}` } }],
+    ["a token in place of its file", { tokenFile: "/eyJhbGciOiJSUzI1NiJ9.quiet.quiet" }],
+    ["what only the client cannot read", { as: "ann", "<<": 3, token: "quiet-token" }],
+  ] as const)
+    it(`quotes nothing secret of ${what}`, async () => {
+      await assert.rejects(authenticationOf(user)("kept"), (error: Error) => {
+        assert.equal(error.name, "PortError");
+        assert.doesNotMatch(redact(error.message), /quiet/);
+        return true;
+      });
+    });
+
+  it("has what it sends taken out wherever a server repeats it", async () => {
+    const plain = { tls: {}, token: "quiet-plain" };
+    await authentication("", { server: "https://c", plain })("kept");
+    const status = { token: "quiet-fetched" };
+    await authenticationByPlugin(`console.log(${JSON.stringify(JSON.stringify({ status }))})`)(
+      "kept",
+    );
+    assert.equal(redact("no quiet-plain, no quiet-fetched"), "no [redacted], no [redacted]");
+  });
+
+  it("tells how to renew a token of OpenID", async () => {
+    const ended = { exp: 1 };
+    const token = [{}, ended, {}].map((part) =>
+      Buffer.from(JSON.stringify(part)).toString("base64url"),
+    );
+    const config = {
+      "id-token": token.join("."),
+      "refresh-token": "quiet-renewal",
+      ...{ "client-id": "talos", "idp-issuer-url": "nowhere" },
+    };
+    const authenticate = authenticationOf({ "auth-provider": { name: "oidc", config } });
+    await assert.rejects(authenticate("kept"), /its OpenID token .*: type kubectl get nodes/);
+  });
+
+  it("waits for no credential plugin without end", async () => {
+    const authenticate = authenticationByPlugin("setTimeout(() => undefined, 20_000)", 100);
+    await assert.rejects(
+      authenticate("kept"),
+      /credential plugin .* failed: no answer after 0\.1 s/,
+    );
+  });
+});
+
+function authenticationByPlugin(
+  program: string,
+  hangingAfterMs?: number,
+): ReturnType<typeof authentication> {
+  return authenticationOf(pluginOf(program), hangingAfterMs);
+}
+
+function pluginOf(program: string): object {
+  const apiVersion = "client.authentication.k8s.io/v1";
+  return { exec: { apiVersion, command: process.execPath, args: ["-e", program] } };
+}
+
+function authenticationOf(
+  user: object,
+  hangingAfterMs?: number,
+): ReturnType<typeof authentication> {
+  const text = stringify({
+    clusters: [{ name: "c", cluster: { server: "https://c" } }],
+    users: [{ name: "u", user }],
+    contexts: [{ name: "x", context: { cluster: "c", user: "u" } }],
+    "current-context": "x",
+  });
+  return authentication(text, parseKubeconfig(text), hangingAfterMs);
+}

@@ -1,0 +1,219 @@
+import assert from "node:assert/strict";
+import fc from "fast-check";
+import { HttpFailure } from "../../../../../provider/adapters/kubernetes/http-exchange";
+import {
+  kubernetesClient,
+  type KubernetesClientOptions,
+  listAll,
+} from "../../../../../provider/adapters/kubernetes/kubernetes-client";
+import { answerWithin } from "../../../../../provider/ports/waiting";
+import {
+  startHangingProxy,
+  startLoopbackProxy,
+  startLoopbackSocks,
+} from "../../../../support/loopback-proxy";
+import { type ApiAnswer, type FakeApiServer, startApiServer } from "./fake-api-server";
+
+const path = "/api/v1/namespaces/kube-system";
+
+describe("kubernetesClient", () => {
+  let server: FakeApiServer;
+  let answer: ApiAnswer;
+  before(async () => {
+    server = await startApiServer(() => answer);
+  });
+  after(() => {
+    server.stop();
+  });
+  const options: KubernetesClientOptions = {
+    server: undefined,
+    callTimeoutMs: 60_000,
+    limiter: (request) => request(),
+  };
+
+  it("comes with the kubeconfig's certificate", async () => {
+    answer = { status: 200, body: { metadata: { uid: "u" } } };
+    const { get } = kubernetesClient(server.kubeconfig, options);
+    assert.deepEqual(await get(path), { metadata: { uid: "u" } });
+    assert.equal(server.requests.at(-1)?.user, "admin");
+  });
+
+  it("goes to the given server in place of the kubeconfig's own", async () => {
+    answer = { status: 200, body: {} };
+    const elsewhere = server.kubeconfig.replaceAll(server.url, "https://10.255.255.1:6443");
+    const { get } = kubernetesClient(elsewhere, { ...options, server: `${server.url}/` });
+    await get(path);
+    assert.equal(server.requests.at(-1)?.path, path);
+  });
+
+  it("goes through the proxy of the environment, or that of the kubeconfig before it", async () => {
+    const { port } = new URL(server.url);
+    const proxies = [
+      await startLoopbackProxy(Number(port)),
+      await startLoopbackProxy(Number(port)),
+    ] as const;
+    const [ofEnvironment, own] = proxies;
+    try {
+      answer = { status: 200, body: {} };
+      const behind = "https://api.localhost:6443";
+      const named = server.kubeconfig.replaceAll(server.url, behind);
+      const variables = { HTTPS_PROXY: ofEnvironment.url };
+      await kubernetesClient(named, { ...options, variables }).get(path);
+      const withOwn = named.replaceAll(behind, `${behind}\n      proxy-url: ${own.url}`);
+      await kubernetesClient(withOwn, { ...options, variables }).get(path);
+      assert.deepEqual(
+        proxies.map(({ asked }) => asked),
+        [["api.localhost:6443"], ["api.localhost:6443"]],
+      );
+      assert.equal(server.requests.at(-1)?.user, "admin");
+    } finally {
+      for (const proxy of proxies) proxy.stop();
+    }
+  });
+
+  for (const source of ["HTTPS_PROXY", "proxy-url"] as const) {
+    const clientVia = (proxy: string, behind: string, callTimeoutMs = 60_000) => {
+      const isOwn = source === "proxy-url";
+      const cluster = isOwn ? `${behind}\n      proxy-url: ${proxy}` : behind;
+      const variables: Record<string, string> = isOwn ? {} : { HTTPS_PROXY: proxy };
+      const kubeconfig = server.kubeconfig.replaceAll(server.url, cluster);
+      return kubernetesClient(kubeconfig, { ...options, variables, callTimeoutMs });
+    };
+
+    for (const [title, start, host, target, isTrusted] of [
+      [
+        "lets a SOCKS proxy resolve the name",
+        startLoopbackSocks,
+        "api.localhost",
+        "api.localhost",
+        true,
+      ],
+      [
+        "checks the certificate for the IP address",
+        startLoopbackSocks,
+        "192.0.2.1",
+        "an address",
+        false,
+      ],
+      ["brackets an IPv6 address", startLoopbackProxy, "[2001:db8::1]", "[2001:db8::1]", false],
+    ] as const)
+      it(`${title} with ${source}`, async () => {
+        answer = { status: 200, body: {} };
+        const proxy = await start(Number(new URL(server.url).port));
+        try {
+          const response = clientVia(proxy.url, `https://${host}:6443`).get(path);
+          await (isTrusted ? response : assert.rejects(response, /altnames/));
+          assert.deepEqual(proxy.asked, [`${target}:6443`]);
+        } finally {
+          proxy.stop();
+        }
+      });
+
+    for (const scheme of ["http", "socks5"] as const)
+      it(`keeps its deadline while the ${scheme} proxy of ${source} hangs`, async () => {
+        const proxy = await startHangingProxy(scheme);
+        const response = clientVia(proxy.url, "https://api.localhost:6443", 50).get(path);
+        await assert
+          .rejects(answerWithin(5_000, response), { name: "TimeoutError" })
+          .finally(() => {
+            proxy.stop();
+          });
+      });
+  }
+
+  it("writes once, with the type of the body", async () => {
+    answer = { status: 201, body: {} };
+    const { write } = kubernetesClient(server.kubeconfig, options);
+    const body = { spec: { unschedulable: true } };
+    const contentType = "application/strategic-merge-patch+json";
+    await write({ method: "PATCH", path: "/api/v1/nodes/w-1", contentType, body });
+    const { user: _user, ...sent } = server.requests.at(-1) ?? {};
+    assert.deepEqual(sent, { method: "PATCH", path: "/api/v1/nodes/w-1", contentType, body });
+    const before = server.requests.length;
+    answer = "hangUp";
+    await assert.rejects(write({ method: "POST", path, contentType: "application/json", body }));
+    assert.equal(server.requests.length, before + 1);
+  });
+
+  it("rejects with what a refusal tells", async () => {
+    answer = { status: 429, body: { message: "busy" }, headers: { "Retry-After": "3" } };
+    const { get } = kubernetesClient(server.kubeconfig, options);
+    await assert.rejects(get(path), (error) => {
+      assert.ok(error instanceof HttpFailure);
+      assert.deepEqual([error.code, error.headers["retry-after"]], [429, "3"]);
+      assert.deepEqual(JSON.parse(error.body), { message: "busy" });
+      return true;
+    });
+  });
+
+  it("gives up a request at its deadline", async () => {
+    answer = "silence";
+    const { get } = kubernetesClient(server.kubeconfig, { ...options, callTimeoutMs: 100 });
+    await assert.rejects(get(path), { name: "TimeoutError" });
+  });
+
+  it("lets a request's time begin when it is its turn", async () => {
+    answer = { status: 200, body: {} };
+    const turns: (() => void)[] = [];
+    const { get } = kubernetesClient(server.kubeconfig, {
+      ...options,
+      limiter: async (request) => {
+        await new Promise<void>((resolve) => turns.push(resolve));
+        return request();
+      },
+    });
+    const before = server.requests.length;
+    const waiting = [get(path), get(path)];
+    await new Promise((resolve) => setImmediate(resolve));
+    assert.equal(server.requests.length, before);
+    for (const turn of turns) turn();
+    await Promise.all(waiting);
+    assert.equal(server.requests.length, before + 2);
+  });
+});
+
+describe("listAll", () => {
+  it("joins any pages in order and asks with each one's token", async () => {
+    await fc.assert(
+      fc.asyncProperty(fc.array(fc.array(fc.nat()), { minLength: 1 }), async (pages) => {
+        const asked: (string | null)[] = [];
+        const get = (path: string): Promise<unknown> => {
+          const { pathname, searchParams } = new URL(path, "https://kubernetes");
+          assert.equal(pathname, "/api/v1/nodes");
+          assert.equal(searchParams.get("limit"), "500");
+          const token = searchParams.get("continue");
+          asked.push(token);
+          const index = Number(token ?? 0);
+          const isLast = index === pages.length - 1;
+          // Kubernetes ends with an absent or an empty token.
+          const next = isLast ? (pages.length % 2 === 0 ? "" : undefined) : String(index + 1);
+          return Promise.resolve({ items: pages[index], metadata: { continue: next } });
+        };
+        assert.deepEqual(await listAll({ get }, "/api/v1/nodes"), pages.flat());
+        assert.deepEqual(
+          asked,
+          pages.map((_, index) => (index === 0 ? null : String(index))),
+        );
+      }),
+    );
+  });
+
+  it("asks for what is requested, and takes no items for none", async () => {
+    const asked: (string | undefined)[] = [];
+    const get = (path: string, accept?: string): Promise<unknown> => {
+      asked.push(path, accept);
+      return Promise.resolve({ items: null });
+    };
+    const options = { fieldSelector: "spec.nodeName=w&1", accept: "application/json;as=Table" };
+    assert.deepEqual(await listAll({ get }, "/api/v1/pods", options), []);
+    assert.deepEqual(asked, [
+      "/api/v1/pods?limit=500&fieldSelector=spec.nodeName%3Dw%261",
+      "application/json;as=Table",
+    ]);
+  });
+
+  it("takes more at once than fit into one call of a function", async () => {
+    const get = () => Promise.resolve({ items: Array.from({ length: 200_000 }, () => 1) });
+    assert.equal((await listAll({ get }, "/api/v1/pods")).length, 200_000);
+  });
+});

@@ -1,0 +1,134 @@
+import assert from "node:assert/strict";
+import { lazyClient, readWithRetries } from "../../../../../provider/adapters/kubernetes/lazy-client";
+import type { Clock } from "../../../../../provider/ports";
+import { systemClock } from "../../../../../provider/adapters/system/clock";
+import { type ApiAnswer, startApiServer, statusBody } from "./fake-api-server";
+
+describe("lazyClient", () => {
+  it("opens one client and repeats reads that fail for a moment", async () => {
+    const answers: ApiAnswer[] = [
+      { status: 503, body: statusBody(503, "starting") },
+      { status: 200, body: { items: [], metadata: {} } },
+    ];
+    const server = await startApiServer(() => answers.shift() ?? "hangUp");
+    try {
+      const { client, read } = lazyClient(server.kubeconfig, { clock: systemClock });
+      assert.equal(await client(), await client());
+      const nodes = await read("list nodes", ({ get }) => get("/api/v1/nodes"));
+      assert.deepEqual(nodes, { items: [], metadata: {} });
+      assert.equal(server.requests.length, 2);
+    } finally {
+      server.stop();
+    }
+  });
+
+  it("says what was asked when it fails", async () => {
+    const server = await startApiServer(() => ({ status: 403, body: statusBody(403, "no") }));
+    try {
+      const { read } = lazyClient(server.kubeconfig, { clock: systemClock });
+      await assert.rejects(
+        read("list nodes", ({ get }) => get("/api/v1/nodes")),
+        { kind: "not-permitted", message: "list nodes: no" },
+      );
+    } finally {
+      server.stop();
+    }
+  });
+
+  it("gives up the turn between the attempts of a read", async () => {
+    const order: string[] = [];
+    const answers: ApiAnswer[] = [
+      { status: 503, body: statusBody(503, "starting") },
+      { status: 200, body: {} },
+    ];
+    const server = await startApiServer(() => answers.shift() ?? "hangUp");
+    try {
+      const { read } = lazyClient(server.kubeconfig, {
+        clock: {
+          ...systemClock,
+          sleep: () => {
+            order.push("sleep");
+            return Promise.resolve();
+          },
+        },
+        limiter: async (request) => {
+          order.push("turn");
+          return request().finally(() => order.push("over"));
+        },
+      });
+      await read("list nodes", ({ get }) => get("/api/v1/nodes"));
+      assert.deepEqual(order, ["turn", "over", "sleep", "turn", "over"]);
+    } finally {
+      server.stop();
+    }
+  });
+
+  it("cannot open what is no kubeconfig, and does not quote it", async () => {
+    const { client } = lazyClient("secret: [", { clock: systemClock });
+    await assert.rejects(client(), (error: Error) => !error.message.includes("secret"));
+  });
+});
+
+const answered = (code: number, headers: Record<string, string> = {}) =>
+  Object.assign(new Error("x"), { code, body: `code ${String(code)}`, headers });
+
+function clockThatNotes(): Clock & { readonly slept: number[] } {
+  const slept: number[] = [];
+  return {
+    slept,
+    now: () => 0,
+    sleep: (ms) => {
+      slept.push(ms);
+      return Promise.resolve();
+    },
+  };
+}
+
+function failing(errors: readonly Error[]): () => Promise<string> {
+  const left = [...errors];
+  return () => {
+    const error = left.shift();
+    return error === undefined ? Promise.resolve("value") : Promise.reject(error);
+  };
+}
+
+describe("readWithRetries", () => {
+  it("reads again after transient failures, waiting longer each time", async () => {
+    const clock = clockThatNotes();
+    const read = failing([answered(503), new Error("read ECONNRESET")]);
+    assert.equal(await readWithRetries(clock, "read", read), "value");
+    assert.deepEqual(clock.slept, [250, 1_000]);
+  });
+
+  it("waits as long as the server asks, within reason", async () => {
+    const clock = clockThatNotes();
+    const read = failing([
+      answered(429, { "retry-after": "3" }),
+      answered(429, { "retry-after": "900" }),
+    ]);
+    await readWithRetries(clock, "read", read);
+    assert.deepEqual(clock.slept, [3_000, 5_000]);
+  });
+
+  it("gives up after three more attempts", async () => {
+    const clock = clockThatNotes();
+    let reads = 0;
+    const read = () => {
+      reads += 1;
+      return Promise.reject(answered(503));
+    };
+    await assert.rejects(readWithRetries(clock, "list nodes", read), {
+      kind: "unreachable",
+      message: "list nodes: code 503",
+    });
+    assert.equal(reads, 4);
+  });
+
+  it("does not repeat what will fail again", async () => {
+    const clock = clockThatNotes();
+    await assert.rejects(readWithRetries(clock, "read", failing([answered(403)])), {
+      kind: "not-permitted",
+    });
+    assert.deepEqual(clock.slept, []);
+  });
+});

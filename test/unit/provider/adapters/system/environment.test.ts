@@ -1,0 +1,136 @@
+import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { redact } from "../../../../../provider/errors/redact";
+import {
+  newHolder,
+  ownVersion,
+  quietSdkWarnings,
+  readEnvironment,
+  readMirrors,
+} from "../../../../../provider/adapters/system/environment";
+
+describe("readEnvironment", () => {
+  it("expands ~ in paths", () => {
+    const names = ["TALOSCTL", "ETCD", "ETCDUTL", "TALOS_RELEASES"];
+    const paths = Object.fromEntries(names.map((name) => [`PULUMI_TALOS_UPGRADE_${name}`, "~/x"]));
+    const { talosctl, etcd, etcdutl, talosReleases } = readEnvironment({ HOME: "/h", ...paths });
+    assert.deepEqual(
+      [talosctl, etcd, etcdutl, talosReleases],
+      ["/h/x", "/h/x", "/h/x", "file:///h/x"],
+    );
+  });
+
+  it("finds the cache folder by each system's rules", () => {
+    const folder = (source: NodeJS.ProcessEnv, platform: NodeJS.Platform) =>
+      readEnvironment(source, platform).cacheFolder;
+    assert.equal(folder({ HOME: "/h" }, "linux"), "/h/.cache/pulumi-talos-upgrade");
+    assert.equal(folder({ HOME: "/h" }, "darwin"), "/h/Library/Caches/pulumi-talos-upgrade");
+    const own = { HOME: "/h", XDG_CACHE_HOME: "/x" };
+    assert.equal(folder(own, "darwin"), "/x/pulumi-talos-upgrade");
+    assert.equal(
+      folder({ HOME: "/h", XDG_CACHE_HOME: "" }, "linux"),
+      "/h/.cache/pulumi-talos-upgrade",
+    );
+  });
+
+  it("splits PATH and leaves empty folders out", () => {
+    assert.deepEqual(readEnvironment({ PATH: "/a::/b:" }, "linux").searchPath, ["/a", "/b"]);
+    assert.deepEqual(readEnvironment({}, "linux").searchPath, []);
+  });
+
+  it("has its secrets taken out of what git, hooks and users' stores say", () => {
+    const HTTPS_PROXY = "http://ann:quiet-two@proxy";
+    readEnvironment({ CI_TOKEN: "quiet-one", HTTPS_PROXY, HOME: "/quiet" });
+    assert.equal(redact("quiet-one, quiet-two, /quiet"), "[redacted], [redacted], /quiet");
+  });
+
+  it("takes an empty variable as unset", () => {
+    const read = (source: NodeJS.ProcessEnv) => readEnvironment(source, "linux");
+    assert.equal(read({ PULUMI_TALOS_UPGRADE_TALOSCTL: "" }).talosctl, undefined);
+    assert.equal(read({ PULUMI_TALOS_UPGRADE_TALOSCTL: "/t" }).talosctl, "/t");
+    assert.equal(read({ PULUMI_TALOS_UPGRADE_ETCD: "" }).etcd, undefined);
+    assert.equal(read({ PULUMI_TALOS_UPGRADE_ETCD: "/e" }).etcd, "/e");
+    assert.equal(read({ PULUMI_TALOS_UPGRADE_ETCDUTL: "/u" }).etcdutl, "/u");
+    assert.deepEqual(read({ A: "1", B: undefined }).variables, { A: "1" });
+  });
+});
+
+describe("ownVersion", () => {
+  const folder = mkdtempSync(join(tmpdir(), "own-version-"));
+  const below = join(folder, "dist", "cli");
+
+  before(() => mkdirSync(below, { recursive: true }));
+  after(() => {
+    rmSync(folder, { recursive: true });
+  });
+
+  it("is that of the nearest package.json above", () => {
+    writeFileSync(join(folder, "package.json"), '{ "version": "3.2.1" }');
+    assert.equal(ownVersion(below), "3.2.1");
+    assert.match(ownVersion(), /^\d+\.\d+\.\d+/);
+  });
+
+  it("is unknown where the package does not tell", () => {
+    writeFileSync(join(folder, "package.json"), '{ "version": 3 }');
+    assert.equal(ownVersion(below), "unknown");
+  });
+
+  it("is unknown where there is no package", () => {
+    assert.equal(ownVersion("/"), "unknown");
+  });
+});
+
+describe("newHolder", () => {
+  it("tells this process, and two runs apart", () => {
+    const [first, second] = [newHolder(), newHolder()];
+    assert.equal(first.processId, process.pid);
+    assert.deepEqual({ ...first, runId: "" }, { ...second, runId: "" });
+    assert.notEqual(first.runId, second.runId);
+    assert.ok(first.who !== "" && first.host !== "");
+  });
+});
+
+const variable = "AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED";
+
+describe("quietSdkWarnings", () => {
+  it("leaves a choice of the user's as it is", () => {
+    const variables = { [variable]: "false" };
+    quietSdkWarnings(variables);
+    assert.equal(variables[variable], "false");
+  });
+
+  it("has the real SDK say nothing", () => {
+    const compiled = join(__dirname, "../../../../../provider/adapters/system/environment.js");
+    const program = `
+      require(${JSON.stringify(compiled)}).quietSdkWarnings();
+      const { S3Client } = require("@aws-sdk/client-s3");
+      new S3Client({ region: "us-east-1" });
+      process.on("warning", ({ message }) => console.log(message));
+      setTimeout(() => console.log("done"), 50);
+    `;
+    const said = execFileSync(process.execPath, ["-e", program], { encoding: "utf8" });
+    assert.equal(said, "done\n");
+  });
+});
+
+describe("readMirrors", () => {
+  const table: readonly (readonly [string | undefined, object])[] = [
+    [undefined, {}],
+    ["", {}],
+    ["ghcr.io=mirror.local:8443", { "ghcr.io": "mirror.local:8443" }],
+    [
+      " factory.talos.dev=http://127.0.0.1:8080 , ghcr.io=mirror.local",
+      { "factory.talos.dev": "http://127.0.0.1:8080", "ghcr.io": "mirror.local" },
+    ],
+    ["ghcr.io", {}],
+    ["=mirror.local,ghcr.io=", {}],
+  ];
+  for (const [text, expected] of table) {
+    it(`reads ${JSON.stringify(text)}`, () => {
+      assert.deepEqual(readMirrors(text), expected);
+    });
+  }
+});

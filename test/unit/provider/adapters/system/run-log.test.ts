@@ -1,0 +1,63 @@
+import assert from "node:assert/strict";
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  utimesSync,
+} from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { openRunLog } from "../../../../../provider/adapters/system/run-log";
+
+describe("openRunLog", () => {
+  let folder: string;
+
+  beforeEach(() => {
+    folder = mkdtempSync(join(tmpdir(), "run-log-test-"));
+  });
+
+  afterEach(() => {
+    rmSync(folder, { recursive: true });
+  });
+
+  const runLog = async (path: string, ...lines: readonly string[]): Promise<void> => {
+    const log = openRunLog(path);
+    for (const line of lines) log.write(line);
+    await log.end();
+  };
+
+  it("keeps the lines of a run for their owner alone, and those of the runs before", async () => {
+    const path = join(folder, "talosctl.log");
+    await runLog(path);
+    assert.equal(existsSync(path), false);
+    for (let run = 0; run < 12; run += 1) {
+      await runLog(path, `${run}: begins`, `${run}: ends`);
+      const time = new Date(Date.UTC(2026, 0, 1 + run));
+      utimesSync(path, time, time);
+    }
+    await runLog(path);
+    const lines = readFileSync(path, "utf8").split("\n");
+    assert.match(lines[0] ?? "", /^\d{4}-\d\d-\d\dT[\d:.]+Z 11: begins$/);
+    assert.equal(lines.length, 3);
+    assert.equal(statSync(path).mode & 0o777, 0o600);
+    const names = readdirSync(folder).sort();
+    assert.equal(names.length, 10);
+    assert.equal(names[0], "talosctl-20260103T000000Z.log");
+    assert.match(readFileSync(join(folder, names[0]), "utf8"), / 2: ends\n$/);
+  });
+
+  it("waits for its folder, and keeps nothing where none comes", async () => {
+    const path = join(folder, "backups", "talosctl.log");
+    await runLog(path, "nobody notices");
+    const log = openRunLog(path);
+    log.write("one");
+    mkdirSync(join(folder, "backups"));
+    log.write("two");
+    await log.end();
+    assert.match(readFileSync(path, "utf8"), /^\S+ one\n\S+ two\n$/);
+  });
+});

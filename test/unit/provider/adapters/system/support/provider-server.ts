@@ -1,0 +1,71 @@
+import assert from "node:assert/strict";
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { credentials } from "@grpc/grpc-js";
+import { ResourceProviderClient } from "@pulumi/pulumi/proto/provider_grpc_pb";
+import { Empty } from "google-protobuf/google/protobuf/empty_pb";
+
+const moduleFile = join(__dirname, "../../../../../../provider/adapters/system/engine.js");
+
+/** A server of dynamic providers, as Pulumi starts one, and its engine. */
+export interface ProviderServer {
+  /** What the process prints to stderr, line by line. */
+  readonly lines: AsyncIterator<string>;
+  /** Calls it as the engine does. */
+  ask(method: "cancel" | "getPluginInfo"): Promise<void>;
+  stop(): void;
+}
+
+/** Starts Pulumi's own server from its script; the code runs in that process first, and knows `onEngineCancel`. */
+export async function startProviderServer(script: string, code: string): Promise<ProviderServer> {
+  const folder = mkdtempSync(join(tmpdir(), "cancel-test-"));
+  const before = join(folder, "before.cjs");
+  const door = `const { onEngineCancel } = require(${JSON.stringify(moduleFile)});`;
+  writeFileSync(before, `${door}\n${code}`);
+  const server = spawn(process.execPath, ["--require", before, script, "no-engine"], {
+    cwd: folder,
+    stdio: ["ignore", "pipe", "pipe"],
+  });
+  const { stdout, stderr } = server;
+  const [port] = (await once(stdout.setEncoding("utf8"), "data")) as [string];
+  const client = new ResourceProviderClient(
+    `127.0.0.1:${port.trim()}`,
+    credentials.createInsecure(),
+  );
+  return {
+    lines: stderr.setEncoding("utf8")[Symbol.asyncIterator]() as AsyncIterator<string>,
+    ask: (method) =>
+      new Promise((resolve, reject) => {
+        client[method](new Empty(), (error: Error | null) => {
+          if (error === null) resolve();
+          if (error !== null) reject(error);
+        });
+      }),
+    stop: () => {
+      client.close();
+      server.kill("SIGKILL");
+      rmSync(folder, { recursive: true, force: true });
+    },
+  };
+}
+
+/** Fails where `onEngineCancel` does not see each Cancel that this server gets, or sees another call. */
+export async function assertSeesCancel(script: string): Promise<void> {
+  const server = await startProviderServer(
+    script,
+    "console.error(String(onEngineCancel(() => console.error('cancelled'))))",
+  );
+  try {
+    assert.equal((await server.lines.next()).value, "true\n");
+    await server.ask("getPluginInfo");
+    await server.ask("cancel");
+    assert.equal((await server.lines.next()).value, "cancelled\n");
+    await server.ask("cancel");
+    assert.equal((await server.lines.next()).value, "cancelled\n");
+  } finally {
+    server.stop();
+  }
+}

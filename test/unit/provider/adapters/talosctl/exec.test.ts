@@ -1,0 +1,299 @@
+import assert from "node:assert/strict";
+import { spawn } from "node:child_process";
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { status } from "@grpc/grpc-js";
+import { type CommandFailure, exec, explainFailure } from "../../../../../provider/adapters/talosctl/exec";
+import { createCertificateAuthority } from "../../../../../simulator/pki/certificate-authority";
+import { renderTalosconfig } from "../../../../../simulator/pki/access";
+import {
+  currentValidity,
+  failure,
+  type FakeApid,
+  startApid,
+  talosAuthority,
+} from "../talos/fake-apid";
+import { rowsOf } from "../../../../support/rows-of";
+import { refusingPort } from "../../../../support/refusing-port";
+import { realTalosctl, testedVersions, testEnvironment } from "./real-talosctl";
+
+interface Options extends Partial<Parameters<typeof exec>[1]> {
+  readonly environment?: Record<string, string>;
+  readonly more?: readonly string[];
+}
+
+/** Node.js runs the code. No deadline comes in the way on a busy machine. */
+function run(code: string, { environment = {}, more = [], ...options }: Options = {}) {
+  const program = { path: process.execPath, arguments: ["-e", code, ...more], environment };
+  return exec(program, { deadlineMs: 120_000, ...options });
+}
+
+describe("exec", () => {
+  it("gives both streams and the exit code as values", async () => {
+    const result = await run("console.log('out'); console.error('err'); process.exitCode = 3");
+    assert.deepEqual(
+      [result.stdout, result.stderr, result.exitCode, result.signal, result.timedOut],
+      ["out\n", "err\n", 3, undefined, false],
+    );
+    assert.ok(result.durationMs > 0);
+  });
+
+  it("hands out lines as they come, of both streams", async () => {
+    const lines: string[] = [];
+    await run(
+      "process.stdout.write('one\\ntw'); process.stdout.write('o'); console.error('three')",
+      { onLine: (line) => lines.push(line) },
+    );
+    assert.deepEqual(lines.sort(), ["one", "three", "two"]);
+  });
+
+  it("passes arguments on as they are, without a shell", async () => {
+    const odd = ["$(id)", "; echo no", "a b", "*"];
+    const code = "console.log(JSON.stringify(process.argv.slice(1)))";
+    const result = await run(code, { more: ["--", ...odd] });
+    assert.deepEqual(JSON.parse(result.stdout), odd);
+  });
+
+  it("gives the child only what it needs, and no other cluster's access", async () => {
+    const environment = {
+      HOME: "/home-of-test",
+      PATH: "/bin",
+      TALOSCONFIG: "/other",
+      TALOS_HOME: "/other",
+      KUBECONFIG: "/other",
+      AWS_SECRET_ACCESS_KEY: "secret",
+      PULUMI_CONFIG_PASSPHRASE: "secret",
+      HTTPS_PROXY: "http://proxy:3128",
+      no_proxy: "10.0.0.0/8",
+    };
+    const result = await run("console.log(JSON.stringify(process.env))", { environment });
+    assert.deepEqual(JSON.parse(result.stdout), {
+      HOME: "/home-of-test",
+      PATH: "/bin",
+      HTTPS_PROXY: "http://proxy:3128",
+      no_proxy: "10.0.0.0/8",
+      NO_COLOR: "1",
+    });
+  });
+
+  // A shell starts long before its deadline, also on a busy machine.
+  const shell = (script: string, options: { deadlineMs: number; graceMs?: number }) =>
+    exec(
+      { path: "/bin/sh", arguments: ["-c", script], environment: { PATH: "/bin:/usr/bin" } },
+      options,
+    );
+
+  it("interrupts at the deadline, and takes no exit code from then on", async () => {
+    const script = "trap 'echo interrupted; exit 0' INT; echo up; while :; do sleep 0.05; done";
+    const result = await shell(script, { deadlineMs: 10_000 });
+    assert.equal(result.timedOut, true);
+    assert.equal(result.exitCode, undefined);
+    assert.equal(result.stdout, "up\ninterrupted\n");
+  });
+
+  it("kills what does not end after the interrupt", async () => {
+    const script = "trap 'echo no' INT; while :; do sleep 0.05; done";
+    const result = await shell(script, { deadlineMs: 10_000, graceMs: 5_000 });
+    assert.deepEqual([result.timedOut, result.signal, result.stdout], [true, "SIGKILL", "no\n"]);
+  });
+
+  it("ends the program when its signal is aborted, and calls that a signal's work", async () => {
+    const ending = new AbortController();
+    const result = await run("console.log('up'); setInterval(() => {}, 1000)", {
+      signal: ending.signal,
+      onLine: () => {
+        ending.abort();
+      },
+    });
+    assert.deepEqual(
+      [result.exitCode, result.signal, result.timedOut, result.stdout],
+      [undefined, "SIGINT", false, "up\n"],
+    );
+  });
+
+  it("tells the signal that ended it", async () => {
+    const result = await run("process.kill(process.pid, 'SIGTERM'); setInterval(() => {}, 1000)");
+    assert.deepEqual(
+      [result.exitCode, result.signal, result.timedOut],
+      [undefined, "SIGTERM", false],
+    );
+  });
+
+  it("keeps the last 64 KiB of a stream", async () => {
+    const result = await run("process.stdout.write('some words\\n'.repeat(20000) + 'the end')");
+    assert.equal(result.stdout.length, 64 * 1024);
+    assert.ok(result.stdout.endsWith("words\nthe end"));
+  });
+
+  it("lets no key through, neither in the result nor in lines", async () => {
+    const lines: string[] = [];
+    const pem =
+      "-----BEGIN ED25519 PRIVATE KEY-----\\nMC4CAQAwBQYDK2VwBCIEIAAAAAAAAAAAAAAA\\n-----END ED25519 PRIVATE KEY-----";
+    const code = `console.log("${pem}"); console.error("token: abcdef.0123456789abcdef")`;
+    const result = await run(code, { onLine: (line) => lines.push(line) });
+    assert.equal(result.stdout, "[redacted]\n");
+    assert.equal(result.stderr, "token: [redacted]\n");
+    assert.ok(!lines.join().includes("abcdef.0123"), "a token stands in a line");
+  });
+
+  it("says why a program cannot be started", async () => {
+    const folder = mkdtempSync(join(tmpdir(), "exec-test-"));
+    try {
+      const notExecutable = join(folder, "talosctl");
+      writeFileSync(notExecutable, "text", { mode: 0o600 });
+      const start = (path: string) =>
+        exec({ path, arguments: [], environment: {} }, { deadlineMs: 1000 });
+      await assert.rejects(
+        start(join(folder, "absent")),
+        /there is no such file[\s\S]*TALOSCTL_NOT_STARTED/,
+      );
+      await assert.rejects(start(notExecutable), /is not executable[\s\S]*TALOSCTL_NOT_STARTED/);
+    } finally {
+      rmSync(folder, { recursive: true, force: true });
+    }
+  });
+
+  it("takes the child along when we end by a signal", async () => {
+    const folder = mkdtempSync(join(tmpdir(), "exec-test-"));
+    const pidFile = join(folder, "pid");
+    const moduleFile = join(__dirname, "../../../../../provider/adapters/talosctl/exec.js");
+    const child = `require("node:fs").writeFileSync(${JSON.stringify(pidFile)}, String(process.pid)); setInterval(() => {}, 1000); console.log("up")`;
+    const us = spawn(
+      process.execPath,
+      [
+        "-e",
+        `require(${JSON.stringify(moduleFile)}).exec(
+          { path: process.execPath, arguments: ["-e", ${JSON.stringify(child)}], environment: {} },
+          { deadlineMs: 60000, onLine: console.log })`,
+      ],
+      { stdio: ["ignore", "pipe", "inherit"] },
+    );
+    us.stdout.once("data", () => us.kill("SIGTERM"));
+    const signal = await new Promise((resolve) =>
+      us.on("exit", (_code, by) => {
+        resolve(by);
+      }),
+    );
+    assert.equal(signal, "SIGTERM");
+    const pid = Number(readFileSync(pidFile, "utf8"));
+    await waitUntilGone(pid);
+    rmSync(folder, { recursive: true, force: true });
+  });
+});
+
+async function waitUntilGone(pid: number): Promise<void> {
+  for (;;) {
+    try {
+      process.kill(pid, 0);
+    } catch {
+      return;
+    }
+    await new Promise((resolve) => setTimeout(resolve, 20));
+  }
+}
+
+// Texts: Talos v1.13 and v1.14, internal/app/machined/.../v1alpha1_server.go, cmd/talosctl and pkg/cluster/kubernetes.
+describe("explainFailure", () => {
+  const rows = rowsOf(`
+    upgrade-mutex-held | another node of the cluster holds the etcd upgrade mutex | rpc error: code = Unknown desc = failed to acquire upgrade mutex: mutex: Locked by another session
+    etcd-not-healthy | Talos says that etcd is not ready for an upgrade: etcd member "cp-2" is not healthy | rpc error: code = Unknown desc = error validating etcd for upgrade: etcd member "cp-2" is not healthy
+    image-not-found | the registry has no image ghcr.io/siderolabs/installer:v9.9.9 | error pulling upgrade image: error from node 10.5.0.2: rpc error: code = NotFound desc = failed to pull image "ghcr.io/siderolabs/installer:v9.9.9": not found
+    image-not-found | the registry has no image registry.local:5000/installer:v9.9.9 | rpc error: code = NotFound desc = failed to resolve image "registry.local:5000/installer:v9.9.9": failed to resolve reference "registry.local:5000/installer:v9.9.9": registry.local:5000/installer:v9.9.9: not found
+    image-invalid | busybox:latest is not an installer image that runs on this node | error validating installer image "busybox:latest": exit code 1
+    host-version-not-supported | Talos 1.9.0 is too old to upgrade to 1.13.0 | pre-flight checks failed: host version 1.9.0 is too old to upgrade to Talos 1.13.0
+    installer-failed | the installer ended with exit code 4 | 10.5.0.2: upgrade failed with exit code 4
+    path-not-supported | this talosctl does not know the Kubernetes step 1.33->1.35 | unsupported upgrade path 1.33->1.35 (from "1.33.0" to "1.35.0")
+    path-not-supported | this talosctl does not know Talos 1.15.0 | compatibility with version 1.15.0 is not supported
+    snapshot-incomplete | the etcd snapshot broke off at 4096 bytes | sha256 checksum not found (size 4096)
+    deadline-exceeded | it did not finish in time | context deadline exceeded
+  `);
+  for (const [kind = "", message = "", stderr = ""] of rows) {
+    it(`knows ${kind}: ${message}`, () => {
+      assert.deepEqual(explainFailure({ stdout: "", stderr }), { kind, message });
+    });
+  }
+
+  it("reads stdout too, where upgrade-k8s writes, and leaves what it does not know", () => {
+    const stdout = 'unsupported upgrade path 1.1->1.3 (from "1.1.0" to "1.3.0")';
+    assert.equal(explainFailure({ stdout, stderr: "" })?.kind, "path-not-supported");
+    assert.equal(explainFailure({ stdout: "done", stderr: "all is well" }), undefined);
+  });
+});
+
+describe("explainFailure of what the real talosctl prints", () => {
+  let folder: string;
+  let apid: FakeApid;
+  let refusing: Awaited<ReturnType<typeof refusingPort>>;
+
+  before(async () => {
+    folder = mkdtempSync(join(tmpdir(), "failures-test-"));
+    const authority = await talosAuthority();
+    const refuse =
+      (code: status, details: string) => (_call: unknown, done: (error: Error) => void) => {
+        done(failure(code, details));
+      };
+    apid = await startApid({
+      authority,
+      machine: {
+        etcdMemberList: refuse(status.PERMISSION_DENIED, "not authorized"),
+        etcdAlarmList: refuse(
+          status.UNIMPLEMENTED,
+          "etcd alarms is only available on control plane nodes",
+        ),
+        etcdStatus: refuse(status.UNAVAILABLE, "connection error"),
+      },
+    });
+    const stranger = await createCertificateAuthority("talos", currentValidity);
+    const subject = { commonName: undefined, organizations: ["os:admin"] };
+    const write = async (name: string, by: typeof authority, endpoint: string) => {
+      const client = await by.issueClient(subject, currentValidity);
+      const text = renderTalosconfig({
+        context: "test",
+        endpoints: [endpoint],
+        authority: by.certificate,
+        client,
+      });
+      writeFileSync(join(folder, name), text, { mode: 0o600 });
+    };
+    await write("good", authority, apid.endpoint.text);
+    await write("stranger", stranger, apid.endpoint.text);
+    refusing = await refusingPort();
+    await write("nobody", authority, `127.0.0.1:${refusing.port}`);
+  });
+  after(() => {
+    apid.stop();
+    refusing.stop();
+    rmSync(folder, { recursive: true, force: true });
+  });
+
+  const cases: readonly (readonly [string, readonly string[], CommandFailure["kind"]])[] = [
+    ["nobody", ["etcd", "members"], "connection-refused"],
+    ["stranger", ["etcd", "members"], "certificate"],
+    ["good", ["etcd", "members"], "not-authorized"],
+    ["good", ["etcd", "alarm", "list"], "not-supported-by-node"],
+    ["good", ["etcd", "status"], "unreachable"],
+    ["good", ["etcd", "members", "--no-such-flag"], "unknown-flag"],
+  ];
+  for (const version of testedVersions) {
+    it(`talosctl ${version}`, async function () {
+      const path = await realTalosctl(this, version);
+      for (const [config, command, kind] of cases) {
+        const connection = ["--talosconfig", join(folder, config), "--nodes", "10.5.0.2"];
+        const result = await exec(
+          { path, arguments: [...command, ...connection], environment: testEnvironment },
+          { deadlineMs: 60_000 },
+        );
+        assert.equal(explainFailure(result)?.kind, kind, `${command.join(" ")}: ${result.stderr}`);
+      }
+    }).timeout(120_000);
+  }
+
+  // Patterns that go back over a long line took minutes.
+  it("looks at the end of an output of any length", () => {
+    const long = "a:".repeat(1_000_000);
+    const stderr = `${long}\nerror validating etcd for upgrade: no leader\n`;
+    assert.equal(explainFailure({ stdout: long, stderr })?.kind, "etcd-not-healthy");
+    assert.equal(explainFailure({ stdout: long, stderr: long }), undefined);
+  });
+});

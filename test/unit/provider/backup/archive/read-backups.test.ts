@@ -1,0 +1,172 @@
+import assert from "node:assert/strict";
+import {
+  listStored,
+  manifestIfAny,
+  readBackups,
+  readManifest,
+  warnOfUnread,
+} from "../../../../../provider/backup/archive/read-backups";
+import { StoreError } from "../../../../../provider/backup/ports";
+import { longestManifest, manifestText } from "../../../../../provider/backup/manifest";
+import { buildManifest } from "../../../../support/manifest-builder";
+import { disk, folder, put } from "../stored-backups";
+
+describe("listStored", () => {
+  it("lists the backups of every cluster, newest first, with the places of their snapshots", async () => {
+    const { files, backupStores } = disk(0);
+    await put(files, "demo-1", { takenAt: 1_000 });
+    await put(files, "other-2", { takenAt: 2_000, cluster: { name: "other", uid: "elsewhere" } });
+    const [listing] = await listStored(backupStores, [{ kind: "folder", directory: folder }]);
+    assert.ok(listing?.kind === "listed");
+    assert.equal(listing.place, folder);
+    assert.deepEqual(
+      listing.backups.map(({ base, snapshotPlace }) => [base, snapshotPlace]),
+      [
+        ["other-2", `${folder}/other-2.snapshot`],
+        ["demo-1", `${folder}/demo-1.snapshot`],
+      ],
+    );
+  });
+
+  it("tells of a manifest that cannot be read beside the backups that can", async () => {
+    const { files, backupStores } = disk(0);
+    await put(files, "demo-1");
+    await put(files, "demo-2");
+    const open: typeof backupStores.open = async (setting) => {
+      const store = await backupStores.open(setting);
+      const read: typeof store.read = (name) => {
+        if (name === "demo-2.manifest.json") throw new StoreError("it is in an archive");
+        return store.read(name);
+      };
+      return { ...store, read };
+    };
+    const listings = await listStored({ open }, [{ kind: "folder", directory: folder }]);
+    const [listed, failed] = listings;
+    assert.ok(listed?.kind === "listed");
+    assert.deepEqual(
+      listed.backups.map(({ base }) => base),
+      ["demo-1"],
+    );
+    const place = `${folder}/demo-2.manifest.json`;
+    assert.deepEqual(failed, { kind: "failed", place, reason: "it is in an archive" });
+  });
+
+  it("tells of a store that fails beside the others", async () => {
+    const { backupStores } = disk(0);
+    const open: typeof backupStores.open = (setting) =>
+      setting.kind === "folder" && setting.directory === "/gone"
+        ? Promise.reject(new StoreError("it is not mounted"))
+        : backupStores.open(setting);
+    const listings = await listStored({ open }, [
+      { kind: "folder", directory: "/gone" },
+      { kind: "folder", directory: folder },
+    ]);
+    assert.deepEqual(listings, [
+      { kind: "failed", place: "/gone", reason: "it is not mounted" },
+      { kind: "listed", place: folder, backups: [] },
+    ]);
+  });
+});
+
+const { uid } = buildManifest().cluster;
+
+describe("readBackups", () => {
+  it("finds the cluster's own, newest first, and nothing that has no manifest of ours", async () => {
+    const { files, backupStores } = disk(0);
+    await put(files, "old", { takenAt: 1_000 });
+    await put(files, "new", { takenAt: 2_000 });
+    await put(files, "other", { cluster: { name: "demo", uid: "another" } });
+    await files.writeText(`${folder}/stranger.snapshot`, "etcd", 0o600);
+    await files.writeText(`${folder}/broken.manifest.json`, "{", 0o600);
+    await files.writeText(`${folder}/huge.manifest.json`, " ".repeat(longestManifest + 1), 0o600);
+    const store = await backupStores.open({ kind: "folder", directory: folder });
+    const found = await readBackups(store, { uid });
+    assert.deepEqual(
+      found.map(({ base, manifest }) => [base, manifest.takenAt]),
+      [
+        ["new", 2_000],
+        ["old", 1_000],
+      ],
+    );
+    const names = ["new.snapshot", "new.manifest.json"].map((name) => `${folder}/${name}`);
+    const sizes = await Promise.all(names.map((name) => files.size(name)));
+    assert.equal(found[0]?.size, (sizes[0] ?? 0) + (sizes[1] ?? 0));
+  });
+
+  it("sees of which backups a file is missing or cut off", async () => {
+    const { files, backupStores } = disk(0);
+    await put(files, "whole");
+    await put(files, "cut");
+    await files.writeText(`${folder}/cut.snapshot`, "etcd", 0o600);
+    await put(files, "gone");
+    await files.remove(`${folder}/gone.snapshot`);
+    const store = await backupStores.open({ kind: "folder", directory: folder });
+    const found = await readBackups(store, { uid });
+    const whole = found.filter(({ isWhole }) => isWhole).map(({ base }) => base);
+    assert.deepEqual([found.length, whole], [3, ["whole"]]);
+  });
+
+  it("takes a manifest that speaks of another backup's files for none", async () => {
+    const { files, backupStores } = disk(0);
+    await put(files, "mine");
+    const file = { name: "mine.snapshot", size: 1, sha256: "ab".repeat(32) };
+    await put(files, "liar", { snapshot: { ...file, plain: file } });
+    const store = await backupStores.open({ kind: "folder", directory: folder });
+    const found = await readBackups(store, { uid });
+    assert.deepEqual(
+      found.map(({ base }) => base),
+      ["mine"],
+    );
+  });
+});
+
+/** A store that gives this text in two pieces; undefined: it gives nothing. */
+function storeOf(text: string | undefined) {
+  return {
+    read: async function* () {
+      await Promise.resolve();
+      if (text === undefined) throw new StoreError("there is no such file");
+      yield Buffer.from(text.slice(0, 10));
+      yield Buffer.from(text.slice(10));
+    },
+  };
+}
+
+describe("readManifest", () => {
+  it("reads what was written, and nothing else", async () => {
+    const read = (text: string) => readManifest(storeOf(text), "a.manifest.json");
+    assert.deepEqual(await read(manifestText(buildManifest())), buildManifest());
+    assert.equal(await read("{}"), undefined);
+    assert.equal(await read(" ".repeat(longestManifest + 1)), undefined);
+  });
+
+  it("tells a store that fails from one that has none only where it is asked to", async () => {
+    await assert.rejects(readManifest(storeOf(undefined), "a"), StoreError);
+    assert.equal(await manifestIfAny(storeOf(undefined), "a"), undefined);
+    assert.equal(await manifestIfAny(storeOf("x"), undefined), undefined);
+    const broken = {
+      read: async function* () {
+        await Promise.resolve();
+        yield Buffer.alloc(0);
+        throw new TypeError("ours");
+      },
+    };
+    await assert.rejects(manifestIfAny(broken, "a"), TypeError);
+  });
+});
+
+describe("warnOfUnread", () => {
+  it("names the first manifest that cannot be read, and counts the others", () => {
+    const lines: string[] = [];
+    const warn = (line: string): void => void lines.push(line);
+    const tell = warnOfUnread({ warn }, { placeOf: (name) => `s3://b/${name}` });
+    const gone = { name: "a.manifest.json", reason: "the file is not there." };
+    tell([]);
+    tell([gone]);
+    tell([gone, { name: "b.manifest.json", reason: "no" }]);
+    assert.deepEqual(lines, [
+      "s3://b/a.manifest.json cannot be read, so the backups that it lists stay: the file is not there.",
+      "s3://b/a.manifest.json and 1 more manifests cannot be read, so the backups that it lists stay: the file is not there.",
+    ]);
+  });
+});

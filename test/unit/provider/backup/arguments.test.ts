@@ -1,0 +1,128 @@
+import assert from "node:assert/strict";
+import { backupArguments, backupKeeping } from "../../../../provider/backup/arguments";
+import { schemaMistakes } from "../../../../provider/inputs/schema-mistakes";
+import { defaultBackupKeeping } from "../../../../provider/inputs/defaults";
+import { inputContext } from "../inputs/least-inputs";
+
+const recipient = `age1${"q".repeat(58)}`;
+const s3 = { kind: "s3", bucket: "backups" };
+
+function mistakesIn(given: unknown): string[] {
+  const parsed = backupArguments.safeParse(given);
+  if (parsed.success) return [];
+  return schemaMistakes(parsed.error.issues).map(
+    ({ property, reason }) => `${property}: ${reason}`,
+  );
+}
+
+const table: readonly (readonly [unknown, RegExp])[] = [
+  [{ stores: [] }, /^stores: has no store/],
+  [{ stores: "s3" }, /^stores: must be a list of stores/],
+  [{ stores: [{ kind: "ftp" }] }, /^stores\[0\]\.?(kind)?: must be .*"folder", "s3" or "module"/],
+  [{ stores: [{ ...s3, bucket: "a" }] }, /^stores\[0\]\.bucket: is not a bucket name/],
+  [{ stores: [{ ...s3, bucket: "s3://a" }] }, /^stores\[0\]\.bucket/],
+  [{ stores: [{ ...s3, bukket: "a" }] }, /^stores\[0\]\.bukket: is no argument$/],
+  [{ stores: [{ ...s3, endpoint: "minio:9000" }] }, /endpoint: must be a URL/],
+  [{ stores: [{ ...s3, endpoint: "https://me:secret@s3" }] }, /endpoint: has credentials/],
+  [{ stores: [{ ...s3, endpoint: "https://s3/?sig=secret" }] }, /endpoint: has credentials/],
+  [{ stores: [{ ...s3, prefix: "a b" }] }, /prefix: may have/],
+  [{ stores: [{ ...s3, kmsKeyId: "k" }] }, /kmsKeyId needs serverSideEncryption/],
+  [{ stores: [{ ...s3, pathStyle: "yes" }] }, /pathStyle: must be true or false/],
+  [{ stores: [{ kind: "folder" }] }, /^stores\[0\]\.directory: must be text/],
+  [{ stores: [s3], storesRequired: 2 }, /^storesRequired: is 2, and there is 1 store$/],
+  [{ storesRequired: 0 }, /^storesRequired: must be a whole number from 1/],
+  [{ encryption: {} }, /^encryption: needs either recipients or passphrasePath/],
+  [{ encryption: { recipients: [recipient], passphrasePath: "p" } }, /^encryption: needs either/],
+  [
+    { encryption: { recipients: ["AGE-SECRET-KEY-1QQQ"] } },
+    /recipients\[0\]: is not an age recipient: .*never the secret key$/,
+  ],
+  [{ encryption: { recipient: [] } }, /^encryption\.recipient: is no argument/],
+  [{ maxAgeSeconds: 0 }, /^maxAgeSeconds: must be a number of seconds above 0/],
+  [{ retention: {} }, /^retention: needs newest or days/],
+  [{ retention: { perVersionPair: true } }, /^retention: needs newest or days/],
+  [{ retention: { newest: 0 } }, /^retention\.newest: must be a whole number from 1/],
+  [{ retention: { days: 1.5 } }, /^retention\.days: must be a whole number/],
+];
+
+describe("backupArguments", () => {
+  for (const [given, wanted] of table) {
+    it(`refuses ${JSON.stringify(given)}`, () => {
+      const mistakes = mistakesIn(given);
+      assert.ok(
+        mistakes.some((mistake) => wanted.test(mistake)),
+        mistakes.join("\n"),
+      );
+      assert.ok(!mistakes.join().includes("secret@"));
+    });
+  }
+
+  it("tells all mistakes at once", () => {
+    const given = {
+      stores: [{ ...s3, bucket: "" }],
+      maxAgeSeconds: -1,
+      retention: { newest: "x" },
+    };
+    assert.equal(mistakesIn(given).length, 3);
+  });
+});
+
+const keepingOf = (given: unknown) => backupKeeping(backupArguments.parse(given), inputContext);
+
+describe("backupKeeping", () => {
+  it("keeps in the backup folder alone by default", () => {
+    assert.deepEqual(backupKeeping(undefined, inputContext), defaultBackupKeeping);
+    assert.deepEqual(keepingOf({ proof: "read" }), defaultBackupKeeping);
+  });
+
+  it("fills in what a store leaves out, and counts paths from the program's folder", () => {
+    const stores = [
+      { kind: "folder", directory: "../kept" },
+      { kind: "s3", bucket: "backups", prefix: "/prod/" },
+      { kind: "s3", bucket: "backups", endpoint: "https://s3.example.org", region: "eu" },
+      { kind: "s3", bucket: "backups", serverSideEncryption: "kms", kmsKeyId: "alias/etcd" },
+      { kind: "module", module: "./ftp.js" },
+      { kind: "module", module: "ftp-store", options: { host: "h" } },
+    ];
+    const aws = { kind: "s3", bucket: "backups", region: undefined, endpoint: undefined };
+    const plain = { prefix: "", pathStyle: false, serverSideEncryption: { kind: "none" } };
+    assert.deepEqual(keepingOf({ stores }), {
+      ...defaultBackupKeeping,
+      required: 6,
+      stores: [
+        { kind: "folder", directory: "/srv/kept" },
+        { ...aws, ...plain, prefix: "prod" },
+        { ...aws, ...plain, endpoint: "https://s3.example.org", region: "eu", pathStyle: true },
+        { ...aws, ...plain, serverSideEncryption: { kind: "kms", keyId: "alias/etcd" } },
+        { kind: "module", module: "/srv/program/ftp.js", options: {} },
+        { kind: "module", module: "ftp-store", options: { host: "h" } },
+      ],
+    });
+  });
+
+  it("reads the rest", () => {
+    const keeping = keepingOf({
+      stores: [
+        { kind: "folder", directory: "/a" },
+        { kind: "folder", directory: "/b" },
+      ],
+      storesRequired: "1",
+      encryption: { recipients: [recipient] },
+      maxAgeSeconds: 3600,
+      retention: { newest: 7, days: "30", perVersionPair: true },
+    });
+    assert.equal(keeping.required, 1);
+    assert.deepEqual(keeping.encryption, { recipients: [recipient], passphrasePath: undefined });
+    assert.equal(keeping.maxAgeMs, 3_600_000);
+    const thirtyDays = 30 * 86_400_000;
+    assert.deepEqual(keeping.retention, {
+      newest: 7,
+      youngerThanMs: thirtyDays,
+      perVersionPair: true,
+    });
+    assert.deepEqual(keepingOf({ encryption: { passphrasePath: "secret" } }).encryption, {
+      recipients: [],
+      passphrasePath: "/srv/program/secret",
+    });
+  });
+});

@@ -1,0 +1,259 @@
+import assert from "node:assert/strict";
+import { ensureBackup, findYoung, type GateOptions } from "../../../../provider/backup/ensure-backup";
+import { type BackupStore, StoreError } from "../../../../provider/backup/ports";
+import { sealedTo } from "../../../../provider/backup/encryption/seal";
+import type { BackupEncryption } from "../../../../provider/backup/settings";
+import { backupSubjectOf, type BackupSubject, factsOfCluster } from "../../../../provider/backup/subject";
+import type { Talosctl } from "../../../../provider/ports";
+import { buildEtcdDatabase, withChecksum } from "../../../support/bbolt-builder";
+import { buildCommandResult } from "../../../support/command-result-builder";
+import { buildSnapshot } from "../../../support/snapshot-builder";
+import { controlPlaneIn, disk, folder, put } from "./stored-backups";
+
+const now = Date.UTC(2026, 10, 23, 1, 30);
+const hour = 3_600_000;
+const snapshot = buildSnapshot();
+const subject = backupSubjectOf(snapshot);
+const cluster = { name: "demo", uid: snapshot.clusterUid };
+const ofThis: Parameters<typeof put>[2] = {
+  configured: controlPlaneIn(subject),
+  ...factsOfCluster(subject),
+  cluster,
+  takenAt: now - 1_000,
+};
+
+/** Ports onto a disk whose stores are changed in some way. */
+function diskWith(change: (store: BackupStore) => Partial<BackupStore>, at = now) {
+  const ports = disk(at);
+  const open: typeof ports.backupStores.open = async (setting) => {
+    const store = await ports.backupStores.open(setting);
+    return { ...store, ...change(store) };
+  };
+  return { ...ports, backupStores: { ...ports.backupStores, open } };
+}
+
+interface Given {
+  readonly maxAgeMs?: number;
+  readonly at?: number;
+  readonly needed?: GateOptions["needed"];
+  /** What happened to the young backup since it was listed. */
+  readonly spoilt?: "altered" | "gone";
+}
+
+/** Beside an old and a young backup, and two snapshots that failed their proof. */
+async function ensure({ maxAgeMs, at, needed = () => Promise.resolve([]), spoilt }: Given) {
+  const { signal } = new AbortController();
+  const ports = diskWith(
+    ({ read }) => ({
+      read: (name, options) => {
+        if (name.endsWith(".snapshot")) assert.equal(options?.signal, signal);
+        if (spoilt === "gone" && name.endsWith(".snapshot")) throw new StoreError("it is gone");
+        return read(name, options);
+      },
+    }),
+    at,
+  );
+  const { files } = ports;
+  await put(files, "demo-5-old", { ...ofThis, proof: "checksum", takenAt: now - 12 * hour });
+  await put(files, "demo-6-young", { ...ofThis, proof: "checksum" });
+  if (spoilt === "altered")
+    await files.writeText(`${folder}/demo-6-young.snapshot`, "etcd of demo-6-yuong", 0o600);
+  for (const day of ["20", "21"])
+    files.writeBytes(`${folder}/demo.${cluster.uid}-202611${day}T013000Z.bad`, Buffer.from("bad"));
+  const talosctl: Pick<Talosctl, "etcdSnapshot"> = {
+    etcdSnapshot: (_node, path) => {
+      files.writeBytes(path, withChecksum(buildEtcdDatabase(77)));
+      return Promise.resolve(buildCommandResult());
+    },
+  };
+  const unasked = () => Promise.reject(new Error("nothing is restored"));
+  const backup = await ensureBackup(
+    {
+      ...ports,
+      talosctl: talosctl as Talosctl,
+      talos: { machineConfiguration: () => Promise.resolve("machine: {}\n") },
+    },
+    {
+      subject,
+      directory: folder,
+      clusterName: "demo",
+      deadlineMs: 1_000,
+      proof: "checksum",
+      keeping: {
+        stores: [],
+        required: 1,
+        encryption: undefined,
+        maxAgeMs,
+        retention: { newest: 2, youngerThanMs: undefined, perVersionPair: false },
+      },
+      tool: "1.2.3",
+      needed,
+      restorations: { assertReady: unasked, restore: unasked },
+      countObjects: unasked,
+      signal,
+    },
+  );
+  const left = [...files.contents.keys()]
+    .filter((path) => /\.(snapshot|bad)$/.test(path))
+    .map((path) => path.replace(`.${cluster.uid}`, "").slice(`${folder}/demo-`.length))
+    .sort();
+  return { backup, left: left.join(" "), lines: ports.lines.join("\n") };
+}
+
+describe("ensureBackup", () => {
+  const taken = "77-20261123T013000Z.snapshot";
+  const [bad, lastBad] = ["20261120T013000Z.bad", "20261121T013000Z.bad"];
+  const [old, young] = ["5-old.snapshot", "6-young.snapshot"];
+  const maxAgeMs = 60_000;
+  const needed = () => Promise.reject(new Error("forbidden"));
+  // The backup that counts, what is told, and all snapshots that are left.
+  const cases: readonly [string, Given, string, RegExp, readonly string[]][] = [
+    ["takes a new one, and removes what need not stay", {}, taken, /./, [lastBad, young, taken]],
+    [
+      "keeps the new one where the clocks of other machines run ahead",
+      { at: now - 10_000 },
+      "77-20261123T012950Z.snapshot",
+      /./,
+      [lastBad, young, "77-20261123T012950Z.snapshot"],
+    ],
+    [
+      "removes nothing where it cannot be read what an unfinished run needs",
+      { needed },
+      taken,
+      /forbidden/,
+      [bad, lastBad, old, young, taken],
+    ],
+    [
+      "uses a young one again where that is wanted",
+      { maxAgeMs },
+      young,
+      /is recent enough. This run uses it again: revision 4711/,
+      [lastBad, old, young],
+    ],
+    [
+      "takes a new one where the young one was altered",
+      { maxAgeMs, spoilt: "altered" },
+      taken,
+      /6-young\.snapshot does not match its manifest/,
+      [lastBad, young, taken],
+    ],
+    [
+      "takes a new one where the young one cannot be read",
+      { maxAgeMs, spoilt: "gone" },
+      taken,
+      /6-young\.snapshot .*cannot be read: it is gone/,
+      [lastBad, young, taken],
+    ],
+  ];
+  for (const [title, given, name, told, left] of cases) {
+    it(title, async () => {
+      const { backup, ...found } = await ensure(given);
+      const isReused = name === young;
+      assert.equal(backup.path, `${folder}/demo-${name}`);
+      assert.equal(backup.reused, isReused ? true : undefined);
+      assert.equal(backup.etcdRevision, isReused ? 4_711 : 77);
+      assert.match(found.lines, told);
+      assert.equal(found.left, left.join(" "));
+    });
+  }
+});
+
+interface Wanted {
+  readonly maxAgeMs?: number | undefined;
+  readonly encryption?: BackupEncryption;
+  readonly stores?: readonly string[];
+  readonly unread?: BackupSubject["unread"];
+}
+
+function request({ encryption, stores = [], unread = [], ...given }: Wanted = {}) {
+  return {
+    subject: { ...subject, unread },
+    talosAuthority: "a".repeat(64),
+    directory: folder,
+    proof: "read",
+    keeping: {
+      stores: stores.map((directory) => ({ kind: "folder", directory }) as const),
+      required: Math.max(1, stores.length),
+      encryption,
+      maxAgeMs: "maxAgeMs" in given ? given.maxAgeMs : hour,
+    },
+  } as const;
+}
+
+describe("findYoung", () => {
+  const encryptedTo = (recipient: string) => ({
+    recipients: [recipient],
+    passphrasePath: undefined,
+  });
+  const encryption = encryptedTo("age1new");
+  const encrypted = { encryption: "age", sealedTo: sealedTo(encryption) } as const;
+  const silent = (role: "controlplane" | "worker") => ({
+    unread: [{ name: "silent", role, reason: "connection refused" }],
+  });
+  type Case = readonly [string, typeof ofThis, (Wanted & { readonly isRemote?: boolean })?];
+  const fit: readonly Case[] = [
+    ["of this very moment", { takenAt: now }],
+    ["that is too old in the next moment", { takenAt: now - hour + 1 }],
+    ["encrypted to the same recipients", encrypted, { encryption }],
+    ["where a worker cannot be read now", {}, silent("worker")],
+    ["in clear text elsewhere, without configurations", { configured: [] }, { isRemote: true }],
+  ];
+  const unfit: readonly Case[] = [
+    ["unless it is asked for", {}, { maxAgeMs: undefined }],
+    ["too old", { takenAt: now - hour }],
+    ["of tomorrow", { takenAt: now + 1 }],
+    ["of other versions", { versions: { talos: "1.11.0", kubernetes: "1.34.0" } }],
+    ["of another cluster", { cluster: { name: "demo", uid: "another" } }],
+    [
+      "of a cluster restored from a snapshot of this one",
+      { cluster: { ...cluster, talosAuthority: "b".repeat(64) } },
+    ],
+    ["proven less", { proof: "checksum" }],
+    ["encrypted where that is not wanted", { encryption: "age" }],
+    ["of which the recipients should not be", { sealedTo: "ab".repeat(32) }],
+    ["in clear text where it should be encrypted", {}, { encryption }],
+    [
+      "encrypted to earlier recipients",
+      { ...encrypted, sealedTo: sealedTo(encryptedTo("age1old")) },
+      { encryption },
+    ],
+    ["without machine configurations", { configured: [] }],
+    [
+      "encrypted elsewhere, without machine configurations",
+      { ...encrypted, configured: [] },
+      { encryption, isRemote: true },
+    ],
+    ["without that of a node that cannot be read now", {}, silent("controlplane")],
+  ];
+  for (const [cases, expected] of [
+    [fit, "young"],
+    [unfit, undefined],
+  ] as const) {
+    for (const [title, change, { isRemote = false, ...wanted } = {}] of cases) {
+      it(`finds ${expected === undefined ? "none" : "one"} ${title}`, async () => {
+        const ports = diskWith(() => ({ isRemote }));
+        await put(ports.files, "young", { ...ofThis, ...change });
+        assert.equal((await findYoung(ports, request(wanted)))?.base, expected);
+      });
+    }
+  }
+
+  it("finds the newest, but none of which a file is gone", async () => {
+    const ports = disk(now);
+    await put(ports.files, "older", { ...ofThis, takenAt: now - 2_000 });
+    await put(ports.files, "newer", ofThis);
+    assert.equal((await findYoung(ports, request()))?.base, "newer");
+    const [node = ""] = controlPlaneIn(subject);
+    await ports.files.remove(`${folder}/newer.${node}.machine-configuration.yaml`);
+    assert.equal((await findYoung(ports, request()))?.base, "older");
+  });
+
+  it("wants it in as many stores as are required", async () => {
+    const ports = disk(now);
+    const wanted = request({ stores: ["/one", "/two"] });
+    await put(ports.files, "half", { ...ofThis, at: "/one" });
+    assert.equal(await findYoung(ports, wanted), undefined);
+    await put(ports.files, "half", { ...ofThis, at: "/two" });
+    assert.equal((await findYoung(ports, wanted))?.stores.length, 2);
+  });
+});

@@ -1,0 +1,28 @@
+import assert from "node:assert/strict";
+import { nameOf, proofLevels, storesOf } from "../../../../provider/backup/settings";
+
+describe("proofLevels", () => {
+  it("go from the least to the most", () => {
+    assert.deepEqual(proofLevels, ["checksum", "read", "restore"]);
+  });
+});
+
+describe("storesOf", () => {
+  it("is the backup folder where no store is named", () => {
+    const here = { kind: "folder", directory: "/srv/backups" } as const;
+    assert.deepEqual(storesOf({ directory: "/srv/backups", keeping: { stores: [] } }), [here]);
+    const there = [{ kind: "folder", directory: "/mnt" } as const];
+    assert.deepEqual(storesOf({ directory: "/srv/backups", keeping: { stores: there } }), there);
+  });
+});
+
+describe("nameOf", () => {
+  it("writes each kind of store as people do", () => {
+    const s3 = { kind: "s3", bucket: "b", region: undefined, endpoint: undefined } as const;
+    const rest = { pathStyle: false, serverSideEncryption: { kind: "none" } } as const;
+    assert.equal(nameOf({ ...s3, ...rest, prefix: "" }), "s3://b");
+    assert.equal(nameOf({ ...s3, ...rest, prefix: "prod/a" }), "s3://b/prod/a");
+    assert.equal(nameOf({ kind: "folder", directory: "/srv/backups" }), "/srv/backups");
+    assert.equal(nameOf({ kind: "module", module: "ftp-store", options: {} }), "ftp-store");
+  });
+});

@@ -1,0 +1,70 @@
+import { createHash } from "node:crypto";
+import { manifestEnding } from "../../../../provider/backup/file-names";
+import { type BackupManifest, manifestText } from "../../../../provider/backup/manifest";
+import type { StoredBackup } from "../../../../provider/backup/archive/read-backups";
+import type { BackupSubject } from "../../../../provider/backup/subject";
+import {
+  backupStoresPort,
+  memoryFiles,
+  type MemoryFiles,
+} from "../../../../simulator/in-process/memory-files";
+import { buildManifest } from "../../../support/manifest-builder";
+
+export const folder = "/srv/backups";
+
+/** A disk with the backups of a test in memory, and the ports onto it. */
+export function disk(now: number) {
+  const files = memoryFiles();
+  const lines: string[] = [];
+  const say = (line: string): void => void lines.push(line);
+  return {
+    files,
+    lines,
+    backupStores: backupStoresPort(files),
+    clock: { now: () => now, sleep: () => Promise.resolve() },
+    reporter: { status: () => undefined, info: say, warn: say },
+  };
+}
+
+/** Names of the nodes whose machine configurations a backup has. */
+export function controlPlaneIn({ nodes }: Pick<BackupSubject, "nodes">): readonly string[] {
+  return nodes.filter(({ role }) => role === "controlplane").map(({ name }) => name);
+}
+
+/** Puts a backup with its manifest into a folder, and with the machine configurations of these nodes. */
+export async function put(
+  files: MemoryFiles,
+  base: string,
+  {
+    at = folder,
+    configured = [],
+    ...change
+  }: Partial<BackupManifest> & {
+    readonly at?: string;
+    readonly configured?: readonly string[];
+  } = {},
+): Promise<void> {
+  const content = `etcd of ${base}`;
+  const file = {
+    size: content.length,
+    sha256: createHash("sha256").update(content).digest("hex"),
+  };
+  const name = `${base}.snapshot`;
+  const manifest = buildManifest({
+    snapshot: { name, ...file, plain: file },
+    machineConfigurations: configured.map((node) => ({
+      node,
+      name: `${base}.${node}.machine-configuration.yaml`,
+      ...file,
+    })),
+    ...change,
+  });
+  for (const each of [{ name }, ...manifest.machineConfigurations])
+    await files.writeText(`${at}/${each.name}`, content, 0o600);
+  await files.writeText(`${at}/${base}${manifestEnding}`, manifestText(manifest), 0o600);
+}
+
+/** A backup as it is read from a store. */
+export function stored(base: string, change: Partial<BackupManifest> = {}): StoredBackup {
+  return { base, manifest: buildManifest(change), size: 1, isWhole: true };
+}

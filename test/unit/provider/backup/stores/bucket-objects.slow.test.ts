@@ -1,0 +1,324 @@
+import assert from "node:assert/strict";
+import type { S3Setting } from "../../../../../provider/backup/settings";
+import { openBucket } from "../../../../../provider/backup/stores/open-bucket";
+import { readObject, writeObject } from "../../../../../provider/backup/stores/bucket-objects";
+import { StoreError } from "../../../../../provider/backup/ports";
+import { contentOf, textOf } from "../support";
+import { tallyOf } from "../../../../../provider/backup/content";
+import {
+  type HostileProxy,
+  type Ill,
+  impatient,
+  s3Error,
+  type SeenRequest,
+  startHostileProxy,
+} from "./hostile-proxy";
+import { useRealS3 } from "./real-bucket";
+
+const size = 12_000_000;
+
+describe("readObject", function () {
+  const s3 = useRealS3();
+  let setting: S3Setting;
+  let proxies: HostileProxy[];
+  let pauses: number[];
+
+  before(async () => {
+    setting = await s3.server().newBucket();
+    await (await s3.open(setting)).write("a", contentOf(size), {});
+  });
+
+  beforeEach(() => {
+    proxies = [];
+    pauses = [];
+  });
+
+  afterEach(async () => {
+    for (const proxy of proxies) await proxy.close();
+  });
+
+  const readThrough = async (
+    illOf: (request: SeenRequest) => Ill | undefined,
+    signal?: AbortSignal,
+  ) => {
+    const proxy = await startHostileProxy(s3.server(), illOf);
+    proxies.push(proxy);
+    const { credentials } = s3.server();
+    const bucket = await openBucket(
+      { ...setting, endpoint: proxy.endpoint },
+      { credentials, limits: impatient },
+    );
+    const clock = {
+      now: () => 0,
+      sleep: (ms: number) => {
+        pauses.push(ms);
+        return Promise.resolve();
+      },
+    };
+    const pieces = readObject(bucket, "a", { clock, signal });
+    return { proxy, pieces };
+  };
+
+  const ranges = (proxy: HostileProxy) => proxy.seen.map(({ headers }) => headers.range);
+
+  for (const kind of ["cut", "stuck"] as const) {
+    it(`reads on where a connection was ${kind}`, async () => {
+      let requests = 0;
+      const { proxy, pieces } = await readThrough(() =>
+        requests++ < 2 ? { kind, after: 3_000_000 } : undefined,
+      );
+      assert.deepEqual(await tallyOf(pieces), await tallyOf(contentOf(size)));
+      const [first, second, third] = ranges(proxy);
+      assert.equal(first, undefined);
+      assert.match(second ?? "", /^bytes=[1-9]\d*-$/);
+      assert.match(third ?? "", /^bytes=[1-9]\d*-$/);
+      assert.equal(requests, 3);
+      assert.deepEqual(pauses, [500, 500]);
+    });
+  }
+
+  it("gives up on a store that gives nothing more, in words", async () => {
+    const { pieces } = await readThrough(() => ({ kind: "cut", after: 10 }));
+    await assert.rejects(tallyOf(pieces), {
+      name: "StoreError",
+      message: `s3://${setting.bucket}/clusters/demo/a: the store cannot be reached (ECONNRESET). Check the network between this machine and the store.`,
+    });
+    assert.deepEqual(pauses, [500, 1_000, 2_000, 4_000]);
+  });
+
+  it("does not put two objects together", async () => {
+    const own = await s3.server().newBucket();
+    const store = await s3.open(own);
+    await store.write("a", contentOf(size), {});
+    const shared = setting;
+    setting = own;
+    try {
+      let requests = 0;
+      const { pieces } = await readThrough(() =>
+        requests++ === 0 ? { kind: "cut", after: 3_000_000 } : undefined,
+      );
+      const first = await pieces.next();
+      assert.equal(first.done, false);
+      await store.remove("a");
+      await store.write("a", contentOf(size, "b"), {});
+      await assert.rejects(tallyOf(pieces), /PreconditionFailed \(HTTP 412\)/);
+    } finally {
+      setting = shared;
+    }
+  });
+
+  it("takes no answer from the beginning for the rest", async () => {
+    let requests = 0;
+    const { pieces } = await readThrough(() =>
+      requests++ === 0
+        ? { kind: "cut", after: 3_000_000 }
+        : { kind: "answer", status: 200, body: "from the beginning" },
+    );
+    await assert.rejects(tallyOf(pieces), /the store does not return parts of a file\.$/);
+  });
+
+  it("stops at once when it is aborted while nothing comes", async () => {
+    const controller = new AbortController();
+    const { pieces } = await readThrough(
+      () => ({ kind: "stuck", after: 100_000 }),
+      controller.signal,
+    );
+    const reading = tallyOf(pieces);
+    controller.abort(new Error("stopped"));
+    await assert.rejects(reading, /^Error: stopped$/);
+    assert.deepEqual(pauses, []);
+  });
+});
+
+const mebibyte = 1_048_576;
+
+describe("writeObject", function () {
+  const s3 = useRealS3();
+
+  it("refuses a name that is there, whichever size comes", async () => {
+    const store = await s3.open(await s3.server().newBucket());
+    await store.write("a", contentOf(10), {});
+    await store.write("ab", contentOf(10), {});
+    const refusal = new StoreError(
+      `${store.place}/a: a file with this name already exists there. It stays.`,
+    );
+    await assert.rejects(store.write("a", contentOf(20), {}), refusal);
+    assert.deepEqual(await tallyOf(store.read("a")), await tallyOf(contentOf(10)));
+  });
+
+  it("refuses a name that another writer took while it wrote, and leaves no parts", async () => {
+    const setting = await s3.server().newBucket();
+    const store = await s3.open(setting);
+    for (const size of [10, 20 * mebibyte]) {
+      const name = `a-${size.toString()}`;
+      const overtaken = async function* () {
+        await store.write(name, contentOf(5), {});
+        yield* contentOf(size);
+      };
+      await assert.rejects(store.write(name, overtaken(), {}), /already exists there\. It stays/);
+      assert.deepEqual(await tallyOf(store.read(name)), await tallyOf(contentOf(5)));
+    }
+    assert.deepEqual(await s3.uploadsIn(setting), []);
+  });
+
+  it("leaves neither object nor parts of a write that is aborted, fails or ends too early", async () => {
+    const setting = await s3.server().newBucket();
+    const store = await s3.open(setting);
+    for (const size of [10, 30 * mebibyte]) {
+      const controller = new AbortController();
+      const aborting = async function* () {
+        yield* contentOf(size);
+        controller.abort(new Error("stopped"));
+        await new Promise(() => undefined);
+      };
+      const broken = async function* () {
+        yield* contentOf(size);
+        throw new Error("the member went away");
+      };
+      const { signal } = controller;
+      await assert.rejects(store.write("a", aborting(), { signal }), /^Error: stopped$/);
+      await assert.rejects(store.write("a", broken(), {}), /^Error: the member went away$/);
+      await assert.rejects(store.write("a", contentOf(size), { size: size + 1 }), /in place of/);
+    }
+    assert.deepEqual(await s3.keysIn(setting), []);
+    assert.deepEqual(await s3.uploadsIn(setting), []);
+  });
+
+  it("takes nothing up once it is aborted", async () => {
+    const setting = await s3.server().newBucket();
+    const store = await s3.open(setting);
+    await store.write("a", contentOf(10), {});
+    const signal = AbortSignal.abort(new Error("stopped"));
+    await assert.rejects(store.write("b", contentOf(10), { signal }), /^Error: stopped$/);
+    await assert.rejects(textOf(store.read("a", { signal })), /^Error: stopped$/);
+    assert.deepEqual(await s3.keysIn(setting), ["clusters/demo/a"]);
+  });
+
+  const isCompletion = ({ method, url }: SeenRequest) =>
+    method === "POST" && url.includes("uploadId=");
+  for (const [size, isLast] of [
+    [10, ({ method }: SeenRequest) => method === "PUT"],
+    [20 * mebibyte, isCompletion],
+  ] as const) {
+    it(`knows its own object of ${size.toString()} bytes again when the answer was lost`, async () => {
+      const setting = await s3.server().newBucket();
+      let losses = 0;
+      const proxy = await startHostileProxy(s3.server(), (request) =>
+        isLast(request) && losses++ === 0 ? { kind: "lost" } : undefined,
+      );
+      const store = await s3.open({ ...setting, endpoint: proxy.endpoint });
+      await store.write("a", contentOf(size), {});
+      assert.ok(losses >= 1);
+      assert.deepEqual(await tallyOf(store.read("a")), await tallyOf(contentOf(size)));
+      await proxy.close();
+    });
+  }
+
+  it("knows its own object again when the upload is gone that a lost answer had ended", async () => {
+    const setting = await s3.server().newBucket();
+    let completions = 0;
+    const proxy = await startHostileProxy(s3.server(), (request) => {
+      if (!isCompletion(request)) return undefined;
+      return completions++ === 0 ? { kind: "lost" } : s3Error(404, "NoSuchUpload");
+    });
+    const store = await s3.open({ ...setting, endpoint: proxy.endpoint });
+    const size = 20 * mebibyte;
+    await store.write("a", contentOf(size), {});
+    assert.equal(completions, 2);
+    assert.deepEqual(await tallyOf(store.read("a")), await tallyOf(contentOf(size)));
+    await proxy.close();
+  });
+
+  it("leaves nothing in a store that gets full, or refuses", async () => {
+    const setting = await s3.server().newBucket();
+    const answers = [
+      [s3Error(507, "InsufficientStorage"), /the store is full\. Free space there/],
+      [s3Error(403, "QuotaExceeded"), /the store is full\. Free space there/],
+      [s3Error(403, "AccessDenied"), /access is denied\. Allow/],
+      [s3Error(400, "ExpiredToken"), /the credentials have expired\. Renew them/],
+    ] as const;
+    for (const [answer, words] of answers) {
+      for (const isRefused of [
+        ({ url }: SeenRequest) => url.includes("partNumber=2&"),
+        isCompletion,
+      ]) {
+        const proxy = await startHostileProxy(s3.server(), (request) =>
+          isRefused(request) ? answer : undefined,
+        );
+        const store = await s3.open({ ...setting, endpoint: proxy.endpoint });
+        await assert.rejects(store.write("a", contentOf(20 * mebibyte), {}), words);
+        await proxy.close();
+      }
+    }
+    assert.deepEqual(await s3.keysIn(setting), []);
+    assert.deepEqual(await s3.uploadsIn(setting), []);
+  });
+
+  it("asks for no more content than it sends at once when the store falls silent, and fails in time", async () => {
+    const setting = await s3.server().newBucket();
+    const proxy = await startHostileProxy(s3.server(), ({ url }) =>
+      url.includes("partNumber=") ? { kind: "silence" } : undefined,
+    );
+    const { credentials } = s3.server();
+    const limits = { ...impatient, idleMs: 1_000 };
+    const bucket = await openBucket(
+      { ...setting, endpoint: proxy.endpoint },
+      { credentials, limits },
+    );
+    const passing = counted(contentOf(100 * mebibyte));
+    await assert.rejects(
+      writeObject(bucket, "a", passing.content, {}),
+      /the store did not answer in time\. Check the network/,
+    );
+    assert.ok(passing.bytes() <= 25 * mebibyte, passing.bytes().toString());
+    assert.deepEqual(await s3.uploadsIn(setting), []);
+    await proxy.close();
+  });
+
+  it("ends with the first part that fails", async () => {
+    const setting = await s3.server().newBucket();
+    const proxy = await startHostileProxy(s3.server(), ({ url }) =>
+      url.includes("partNumber=3&") ? s3Error(403, "AccessDenied") : undefined,
+    );
+    const store = await s3.open({ ...setting, endpoint: proxy.endpoint });
+    const passing = counted(contentOf(200 * mebibyte));
+    await assert.rejects(store.write("a", passing.content, {}), /access is denied/);
+    assert.ok(passing.bytes() < 100 * mebibyte, passing.bytes().toString());
+    assert.deepEqual(await s3.uploadsIn(setting), []);
+    await proxy.close();
+  });
+
+  it("ends at once when it is aborted while the store is silent", async () => {
+    const setting = await s3.server().newBucket();
+    const controller = new AbortController();
+    const proxy = await startHostileProxy(s3.server(), ({ url }) => {
+      if (!url.includes("partNumber=2&")) return undefined;
+      setTimeout(() => {
+        controller.abort(new Error("stopped"));
+      }, 100);
+      return { kind: "silence" };
+    });
+    const store = await s3.open({ ...setting, endpoint: proxy.endpoint });
+    const { signal } = controller;
+    const begun = Date.now();
+    await assert.rejects(
+      store.write("a", contentOf(60 * mebibyte), { signal }),
+      /^Error: stopped$/,
+    );
+    assert.ok(Date.now() - begun < 30_000);
+    assert.deepEqual(await s3.uploadsIn(setting), []);
+    await proxy.close();
+  });
+});
+
+/** The same content, and how much of it was asked for. */
+function counted(content: AsyncIterable<Uint8Array>) {
+  let bytes = 0;
+  const passing = async function* () {
+    for await (const piece of content) {
+      bytes += piece.length;
+      yield piece;
+    }
+  };
+  return { content: passing(), bytes: () => bytes };
+}

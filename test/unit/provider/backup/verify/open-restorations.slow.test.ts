@@ -1,0 +1,48 @@
+import { join } from "node:path";
+import { mkdirSync, readdirSync, writeFileSync } from "node:fs";
+import assert from "node:assert/strict";
+import { findEtcd, findEtcdutl } from "../../../../../scripts/find-tools";
+import { readEnvironment } from "../../../../../provider/adapters/system/environment";
+import { openRestorations } from "../../../../../provider/backup/verify/open-restorations";
+import { systemClock } from "../../../../../provider/adapters/system/clock";
+import { snapshotEtcd } from "../../../../../simulator/cluster/operations/etcd";
+import { smallWorld } from "../../../simulator/cluster/fixtures/small-world";
+import { withFolder } from "../support";
+
+async function restorationsWith(variables: Readonly<Record<string, string>>) {
+  const found = {
+    PULUMI_TALOS_UPGRADE_ETCD: await findEtcd(),
+    PULUMI_TALOS_UPGRADE_ETCDUTL: await findEtcdutl(),
+  };
+  const environment = () => readEnvironment({ ...found, ...variables });
+  return openRestorations({ clock: systemClock, environment });
+}
+
+describe("openRestorations", function () {
+  it("restores with the programs of the environment, and leaves nothing beside the snapshot", async () => {
+    await withFolder(async (folder) => {
+      const { world, controlPlane } = smallWorld();
+      const backups = join(folder, "backups");
+      mkdirSync(backups);
+      const path = join(backups, "demo.snapshot");
+      writeFileSync(path, snapshotEtcd(world, controlPlane(1)));
+      const restorations = await restorationsWith({});
+      await restorations.assertReady();
+      const { revision } = world.etcd;
+      const task = { path, etcdVersion: "3.6.0", revision, prefixes: [], deadlineMs: 300_000 };
+      const result = await restorations.restore(task);
+      assert.equal(result.kind, "restored");
+      assert.deepEqual(readdirSync(backups), ["demo.snapshot"]);
+      await assert.rejects(restorations.restore({ ...task, etcdVersion: "3.99.0" }), {
+        code: "ETCD_PROGRAMS_MISSING",
+      });
+    });
+  });
+
+  it("says before anything is taken that a program is missing", async () => {
+    const restorations = await restorationsWith({
+      PULUMI_TALOS_UPGRADE_ETCDUTL: "/absent/etcdutl",
+    });
+    await assert.rejects(restorations.assertReady(), { code: "ETCD_PROGRAMS_MISSING" });
+  });
+});

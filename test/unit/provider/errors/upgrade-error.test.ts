@@ -1,0 +1,85 @@
+import assert from "node:assert/strict";
+import { reasonOf, renderError, UpgradeError } from "../../../../provider/errors/upgrade-error";
+
+const values = { directory: "/srv/backups", reason: "permission denied" };
+
+describe("UpgradeError", () => {
+  it("stands alone: title, why, what was changed, what to do next, code", () => {
+    const error = new UpgradeError("BACKUP_FOLDER_UNWRITABLE", { values });
+    assert.deepEqual(error.message.split("\n"), [
+      "Cannot write to the backup folder.",
+      "Why: /srv/backups: permission denied.",
+      "Changed so far: nothing.",
+      "Do next: Make /srv/backups writable for the user that runs Pulumi, or set backup.directory to another folder (pulumi config set --path backup.directory <directory>), then run pulumi up again.",
+      "Code: BACKUP_FOLDER_UNWRITABLE",
+    ]);
+    assert.equal(error.name, "UpgradeError");
+    assert.equal(error.code, "BACKUP_FOLDER_UNWRITABLE");
+  });
+
+  it("tells what was changed before it and keeps the rest", () => {
+    const cause = new Error("below");
+    const error = new UpgradeError("BACKUP_FOLDER_UNWRITABLE", { values, cause });
+    const later = error.withChanged(["Kubernetes runs 1.35.1", "worker-1 runs Talos 1.13.0"]);
+    assert.match(
+      later.message,
+      /^Changed so far: Kubernetes runs 1\.35\.1; worker-1 runs Talos 1\.13\.0\.$/m,
+    );
+    assert.equal(later.code, error.code);
+    assert.deepEqual(later.values, values);
+    assert.equal(later.cause, cause);
+  });
+
+  it("names addresses to talosctl, which may not find a node by its name", () => {
+    const error = new UpgradeError("NODE_FELL_BACK", { values: { node: "w-1.lan" } });
+    const nodes = [
+      { name: "w-1", address: "10.5.0.9" },
+      { name: "w-1.lan", address: "10.5.0.5" },
+    ];
+    const { message } = error.withChanged([], nodes);
+    assert.match(message, /talosctl -n 10\.5\.0\.5 dmesg, talosctl -n 10\.5\.0\.5 get/);
+    assert.match(message, /retry-fallback:w-1\.lan/);
+  });
+
+  it("tells no secret, and keeps its values: a run goes on with the path of a snapshot", () => {
+    const given = { directory: "/srv/a?token=b", reason: "-----BEGIN KEY-----\nAbCd" };
+    const error = new UpgradeError("BACKUP_FOLDER_UNWRITABLE", { values: given });
+    assert.match(error.message, /^Why: \/srv\/a\?token=\[redacted\]: \[redacted\]\.$/m);
+    assert.match(error.message, /^Code: /m);
+    assert.deepEqual(error.values, given);
+  });
+
+  it("ends a reason that is a sentence already with one full stop", () => {
+    const message = (reason: string) =>
+      renderError("BACKUP_FOLDER_UNWRITABLE", { directory: "../adapters/talos", reason }, []);
+    assert.match(message("It is full."), /Why: \.\.\/talos: It is full\.$/m);
+    assert.match(message("waiting..."), /waiting\.\.\.\.$/m);
+  });
+
+  it("renders the same text outside of an error", () => {
+    const error = new UpgradeError("DISK_FULL", { values: { directory: "/srv" } });
+    assert.equal(renderError("DISK_FULL", { directory: "/srv" }, []), error.message);
+  });
+
+  it("leaves out the middle of what a large cluster gives reasons for, and keeps what to do next", () => {
+    const list = Array.from({ length: 500 }, (_, index) => `worker-${String(index)} is away`);
+    const { message } = new UpgradeError("PLAN_REFUSED", { values: { list: list.join("\n") } });
+    assert.ok(message.length < 8_100, String(message.length));
+    assert.match(message, /worker-0 is away/);
+    assert.match(message, /\(\d+ characters are left out here\)/);
+    assert.match(message, /worker-499 is away[^]*Do next: [^]*Code: PLAN_REFUSED$/);
+  });
+});
+
+describe("reasonOf", () => {
+  it("is a clause for any failure", () => {
+    const values = { store: "s3://backups", reason: "no region is set" };
+    assert.equal(
+      reasonOf(new UpgradeError("BACKUP_STORE_UNUSABLE", { values })),
+      "no region is set",
+    );
+    assert.equal(reasonOf(new UpgradeError("BACKUP_MISSING")), "BACKUP_MISSING");
+    assert.equal(reasonOf(new Error("access is denied")), "access is denied");
+    assert.equal(reasonOf("gone"), "gone");
+  });
+});

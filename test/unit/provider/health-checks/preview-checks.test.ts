@@ -1,0 +1,27 @@
+import assert from "node:assert/strict";
+import { previewPrograms } from "../../../../provider/health-checks/preview-checks";
+import { healthChecks, hooksArguments, withoutGaps } from "../../../../provider/inputs/health-checks";
+import { buildRequest } from "../../../support/request-builder";
+
+it("previewPrograms names each program that is missing once", async () => {
+  const request = buildRequest({
+    hooks: withoutGaps(
+      hooksArguments.parse({
+        beforeRun: [{ command: ["kubctl", "a"] }, { webhook: "https://chat.example" }],
+        afterRun: [{ command: ["kubctl", "b"] }, { command: ["true"] }],
+      }),
+    ),
+    healthChecks: healthChecks.parse([{ command: ["./well"] }]),
+  });
+  const findings = await previewPrograms(request, {
+    problemWithProgram: ([name = ""], directory) =>
+      Promise.resolve(name === "true" ? undefined : `no ${name} for ${directory}`),
+  });
+  assert.deepEqual(
+    findings.map(({ message }) => message),
+    [
+      "Your hooks or health checks would fail: no kubctl for /srv/program.",
+      "Your hooks or health checks would fail: no ./well for /srv/program.",
+    ],
+  );
+});

@@ -1,0 +1,138 @@
+import assert from "node:assert/strict";
+import { askHealthChecks } from "../../../../provider/health-checks/ask-health-checks";
+import { healthChecks } from "../../../../provider/inputs/health-checks";
+import { PortError } from "../../../../provider/ports";
+import type { OutsideRequest, OutsideResponse } from "../../../../provider/ports/outside";
+import { requireOwnChecks } from "../../../../provider/run/checks";
+import { simulate } from "../../../simulation/simulate";
+import { world } from "../run/programs";
+
+const minute = 60_000;
+const firing = 'ALERTS{alertstate="firing", severity="critical"}';
+const empty = { resultType: "vector", result: [] };
+const json = (body: object, status = 200) => ({ status, text: JSON.stringify(body) });
+const checksOf = (query: string, timeout = "10m") =>
+  healthChecks.parse([
+    { prometheus: { url: "http://prom.invalid", query, expect: "empty" }, timeout },
+  ]);
+
+describe("the response to a Prometheus check", () => {
+  const info = "PromQL info: metric might not be a counter";
+  for (const [title, response, reason] of [
+    ["passes with infos", json({ data: empty, infos: [info] }), undefined],
+    ["passes with infos listed as warnings", json({ data: empty, warnings: [info] }), undefined],
+    [
+      "passes if it is not partial",
+      json({ data: empty, isPartial: false, warnings: [] }),
+      undefined,
+    ],
+    ["fails with a warning", json({ data: empty, warnings: [info, "store down"] }), /store down$/],
+    ["fails if it is partial", json({ data: empty, isPartial: true }), /incomplete/],
+    [
+      "fails with the server's error",
+      json({ error: "1:4: parse error" }, 400),
+      /400.*parse error$/,
+    ],
+  ] as const)
+    it(title, async () => {
+      const [failure] = await askHealthChecks(checksOf("up"), {
+        kubernetes: { objects: () => Promise.resolve([]) },
+        outside: { run: () => assert.fail(), send: () => Promise.resolve(response) },
+      });
+      if (reason === undefined) assert.equal(failure, undefined);
+      else assert.match(failure?.reason ?? "", reason);
+    });
+});
+
+interface Scenario {
+  readonly query?: string;
+  readonly timeout?: string;
+  /** How long Prometheus is down after the first node's upgrade. */
+  readonly downMs?: number;
+  /** Uptime until which the condition of an alert with `for: 15m` holds; by default it never does. */
+  readonly brokenUntilMs?: number;
+  readonly hasRuntimeInfo?: boolean;
+}
+
+/** Upgrades a cluster whose Prometheus has no volume and restarts with the first node. */
+async function upgradeWithRestart(scenario: Scenario) {
+  const {
+    query = firing,
+    timeout,
+    downMs = 0,
+    brokenUntilMs = 0,
+    hasRuntimeInfo = true,
+  } = scenario;
+  const { world: live, start } = simulate({
+    world,
+    request: { healthChecks: checksOf(query, timeout) },
+  });
+  const upgraded = () =>
+    [...live.nodes.values()].filter(({ running }) => running.talosVersion === "1.13.0").length;
+  let restartedAt: number | undefined;
+  let heldMs = 0;
+  const send = ({ url }: OutsideRequest): OutsideResponse => {
+    const now = live.clock.now();
+    if (upgraded() > 0) restartedAt ??= now;
+    const startedAt = restartedAt === undefined ? -600 * minute : restartedAt + downMs;
+    if (upgraded() === 1) heldMs = now - (restartedAt ?? now);
+    if (now < startedAt) throw new PortError({ kind: "unreachable", message: "no endpoints" });
+    const asked = new URL(url).searchParams.get("query");
+    if (asked === null)
+      return hasRuntimeInfo ? json({ data: { startTime: new Date(startedAt) } }) : json({}, 404);
+    if (asked === "time()")
+      return json({ data: { resultType: "scalar", result: [0, `${now / 1000}`] } });
+    const uptime = now - startedAt;
+    const isActive = restartedAt !== undefined && uptime >= minute && uptime < brokenUntilMs;
+    const state = uptime < 16 * minute ? "pending" : "firing";
+    const isSelected = !asked.includes("alertstate") || asked.includes(state);
+    return json({
+      data: { ...empty, result: isActive && isSelected ? [{ value: [0, "1"] }] : [] },
+    });
+  };
+  const result = await start({ outside: { send } }).run();
+  const outcome = result.kind === "failed" ? result.error.code : result.kind;
+  return { outcome, upgraded: upgraded(), heldMinutes: Math.floor(heldMs / minute) };
+}
+
+describe("a run that restarts the Prometheus of a check", () => {
+  for (const [title, scenario, heldMinutes] of [
+    ["waits for the first results only, if no alert is pending", {}, 3],
+    [
+      "waits for a pending alert to resolve, beyond the timeout",
+      { brokenUntilMs: 14 * minute },
+      14,
+    ],
+    [
+      "waits for Prometheus to return, beyond the timeout",
+      { downMs: 4 * minute, timeout: "30s" },
+      7,
+    ],
+    ["does not wait for a server that hides its start time", { hasRuntimeInfo: false }, 0],
+  ] as const)
+    it(title, async () => {
+      const expected = { outcome: "done", upgraded: 5, heldMinutes };
+      assert.deepEqual(await upgradeWithRestart(scenario), expected);
+    });
+
+  for (const [title, scenario] of [
+    ["a pending alert goes on to fire", { brokenUntilMs: Infinity }],
+    ["the first scrapes show a problem", { query: "up == 0", brokenUntilMs: Infinity }],
+    ["Prometheus does not return", { downMs: 600 * minute }],
+  ] as const)
+    it(`stops before the next node if ${title}`, async () => {
+      const { outcome, upgraded } = await upgradeWithRestart(scenario);
+      assert.deepEqual([outcome, upgraded], ["HEALTH_CHECK_CLOSED", 1]);
+    });
+
+  it("waits for a Prometheus that is down for as long as another node is being upgraded", async () => {
+    const { clock, settle, start } = simulate({ world, request: { healthChecks: checksOf("up") } });
+    const send = (): OutsideResponse => {
+      if (clock.now() > 40 * minute) run.record.inFlight.clear();
+      return clock.now() > 42 * minute ? json({ data: empty }) : json({}, 503);
+    };
+    const run = await start({ outside: { send } }).begin();
+    run.record.inFlight.add("demo-worker-1");
+    await assert.doesNotReject(settle(requireOwnChecks(run, "before demo-worker-2 went down")));
+  });
+});

@@ -1,0 +1,366 @@
+import assert from "node:assert/strict";
+import fc from "fast-check";
+import { parse } from "yaml";
+import { argumentNames } from "../../../../provider/inputs/arguments-schema";
+import { parseRequest } from "../../../../provider/inputs/parse-request";
+import { unknownValue } from "../../../../provider/inputs/unknown-values";
+import type { Request } from "../../../../provider/model/request";
+import { buildRequest } from "../../../support/request-builder";
+import { rowsOf } from "../../../support/rows-of";
+import { vanillaSchematicId } from "../../../support/snapshot-builder";
+import { inputContext, leastInputs } from "./least-inputs";
+import { bundledPatch } from "../../../support/releases";
+
+describe("parse request", () => {
+  function requestOf(raw: Record<string, unknown>): Request {
+    const parsed = parseRequest(raw, inputContext);
+    assert.equal(parsed.kind, "request", JSON.stringify(parsed));
+    return parsed.request;
+  }
+
+  function propertiesOf(raw: Record<string, unknown>): string[] {
+    const parsed = parseRequest(raw, inputContext);
+    assert.equal(parsed.kind, "mistakes", JSON.stringify(parsed));
+    return parsed.mistakes.map(({ property }) => property);
+  }
+
+  describe("parseRequest", () => {
+    it("fills in every default", () => {
+      assert.deepEqual(requestOf(leastInputs), buildRequest());
+    });
+
+    it("reads every argument", () => {
+      const request = requestOf({
+        talosVersion: "v1.13.0",
+        kubernetesVersion: "v1.35.1",
+        upgradeType: "both",
+        talosconfig: "context: demo",
+        context: "demo",
+        kubeconfigPath: "kubeconfig",
+        schematicId: "ab".repeat(32),
+        factory: "factory.local",
+        nodes: ["cp-1", "cp-1", "10.5.0.3"],
+        profile: "cluster.yaml",
+        supportMatrix: "matrix.yaml",
+        backup: { directory: "/mnt/backups", proof: "checksum" },
+        workers: { parallel: "25%" },
+        drain: { timeoutSeconds: "60", barePods: "refuse", localData: "refuse" },
+        timeouts: {
+          healthSeconds: 1,
+          backupSeconds: 2,
+          kubernetesSeconds: 3,
+          nodeSeconds: 4,
+          verifySeconds: 5,
+          runSeconds: 6,
+        },
+        lease: { name: "ours", namespace: "upgrades", durationSeconds: "30", waitSeconds: 7 },
+        allow: ["prune-manifests", "prune-manifests"],
+        onUnreachable: "fail",
+        __urn: "urn:pulumi:dev::demo::talos:TalosClusterVersion::demo",
+      });
+      assert.deepEqual(
+        request,
+        buildRequest({
+          talosconfig: { kind: "content", content: "context: demo" },
+          context: "demo",
+          kubeconfig: { kind: "path", path: "kubeconfig" },
+          schematicId: "ab".repeat(32),
+          factory: "factory.local",
+          nodes: ["cp-1", "10.5.0.3"],
+          profile: "cluster.yaml",
+          supportMatrix: "matrix.yaml",
+          backupDirectory: "/mnt/backups",
+          backupProof: "checksum",
+          workersParallel: { kind: "percent", percent: 25 },
+          drain: { timeoutMs: 60_000, waitMs: 3_600_000, barePods: "refuse", localData: "refuse" },
+          timeouts: {
+            healthMs: 1000,
+            backupMs: 2000,
+            kubernetesMs: 3000,
+            nodeMs: 4000,
+            verifyMs: 5000,
+            recoveryMs: 5000,
+            runMs: 6000,
+          },
+          lease: { name: "ours", namespace: "upgrades", durationMs: 30_000, waitMs: 7_000 },
+          allow: ["prune-manifests"],
+          onUnreachable: "fail",
+          urn: "urn:pulumi:dev::demo::talos:TalosClusterVersion::demo",
+        }),
+      );
+    });
+
+    it("passes over what belongs to the engine or is computed", () => {
+      const request = requestOf({
+        ...leastInputs,
+        __provider: "pointer",
+        __defaults: [],
+        plan: ["upgrade Talos"],
+        profile: null,
+      });
+      assert.deepEqual(request, buildRequest());
+    });
+
+    it("tells all mistakes at once, in the order of the arguments", () => {
+      assert.deepEqual(
+        propertiesOf({
+          talosVersion: "latest",
+          kubernetesVersion: "1.35",
+          talosVerison: "1.13.0",
+          upgradeType: "both",
+          talosconfig: "content",
+          talosconfigPath: "path",
+          workers: { parallel: 0 },
+          timeouts: { nodeSeconds: -1, nodeSecond: 5 },
+          backup: { directory: "/tmp/backups" },
+          lease: { name: "Ours", namespace: "a.b", durationSeconds: 14, waitSeconds: -1, wait: 5 },
+          allow: ["everything"],
+        }),
+        [
+          "talosVersion",
+          "kubernetesVersion",
+          "talosconfig",
+          "backup.directory",
+          "workers.parallel",
+          "timeouts.nodeSeconds",
+          "timeouts.nodeSecond",
+          "lease.name",
+          "lease.namespace",
+          "lease.durationSeconds",
+          "lease.waitSeconds",
+          "lease.wait",
+          "allow[0]",
+          "talosVerison",
+        ],
+      );
+    });
+
+    it("takes the id of a schematic that is given as a customization", () => {
+      const request = requestOf({ ...leastInputs, schematic: "customization: {}\n" });
+      assert.equal(request.schematicId, vanillaSchematicId);
+      assert.deepEqual(request.schematic?.extensions, []);
+    });
+
+    it("says of each mistake what to write instead", () => {
+      const parsed = parseRequest(
+        {
+          talosVersion: "1.13.0+abc",
+          kubernetesVersion: "1.36.0-rc.1",
+          talosconfigPath: "talosconfig",
+          workers: { parallel: "101%" },
+          schematic: {},
+          schematicId: "ab".repeat(32),
+          supportMatrix: "",
+        },
+        inputContext,
+      );
+      assert.deepEqual(parsed.kind === "mistakes" ? parsed.mistakes : [], [
+        {
+          property: "talosVersion",
+          reason: '"1.13.0+abc" has a build suffix, which no published release has: write "1.13.0"',
+        },
+        {
+          property: "kubernetesVersion",
+          reason: `"1.36.0-rc.1" is a pre-release, and later releases do not promise an upgrade from it: write a released version such as "${bundledPatch("kubernetes", "1.36")}"`,
+        },
+        {
+          property: "schematic",
+          reason:
+            "cannot be used with schematicId: the customization determines the id; keep one of them",
+        },
+        {
+          property: "supportMatrix",
+          reason: "is empty: give it a value or leave it out",
+        },
+        {
+          property: "workers.parallel",
+          reason: 'must be a whole number from 1 on, or a share from "1%" to "100%"',
+        },
+      ]);
+    });
+
+    it("ignores a version that the upgrade type does not need", () => {
+      const request = requestOf({ ...leastInputs, upgradeType: "k8s", talosVersion: "old" });
+      assert.equal(request.talosVersion, undefined);
+      assert.equal(request.kubernetesVersion, "1.35.1");
+    });
+
+    // Arguments beside the least that are needed (~ leaves one out), and those that are wrong.
+    const wrong = rowsOf(`
+      needs both versions             | talosVersion: ~, kubernetesVersion: ~ | talosVersion kubernetesVersion
+      needs Talos for os              | talosVersion: ~, kubernetesVersion: ~, upgradeType: os | talosVersion
+      needs Kubernetes for k8s        | talosVersion: ~, kubernetesVersion: ~, upgradeType: k8s | kubernetesVersion
+      does not guess which versions a wrong type needs | talosVersion: "1", kubernetesVersion: ~, upgradeType: k8 | talosVersion upgradeType
+      needs a talosconfig             | talosconfigPath: ~ | talosconfig
+      takes one talosconfig           | talosconfig: "context: demo" | talosconfig
+      takes one kubeconfig            | kubeconfig: "kind: Config", kubeconfigPath: kubeconfig | kubeconfig
+      takes one schematic             | schematic: { customization: {} }, schematicId: ${vanillaSchematicId} | schematic
+      takes an image alone            | installerImage: registry.local/installer, schematic: { customization: {} } | installerImage
+      tells each argument that an image excludes | installerImage: registry.local/installer, schematicId: ${vanillaSchematicId}, factory: factory.local | installerImage installerImage
+      tells a backup folder of the wrong kind once | backup: { directory: [7] } | backup.directory
+      tells an empty backup folder once | backup: { directory: " " } | backup.directory
+      tells a backup that is no object | backup: here | backup
+    `);
+    for (const [title = "", given = "", properties] of wrong) {
+      it(title, () => {
+        const raw = { ...leastInputs, ...(parse(`{ ${given} }`) as object) };
+        assert.equal(propertiesOf(raw).join(" "), properties);
+      });
+    }
+  });
+
+  /** Arguments whose parts need each other. */
+  const demanding: Readonly<Record<string, unknown>> = {
+    nodes: ["cp-1", "cp-2"],
+    allow: ["downgrade"],
+    workers: { parallel: 2, groups: ["zone=a"] },
+    drain: { leave: { matchExpressions: [{ key: "app", operator: "In", values: ["cache"] }] } },
+    maintenanceWindows: [{ days: ["sat"], start: "22:00", end: "05:00" }],
+    backup: {
+      stores: [
+        { kind: "s3", bucket: "backups", serverSideEncryption: "kms", kmsKeyId: "key" },
+        { kind: "module", module: "./store.js", options: { token: "t" } },
+      ],
+      storesRequired: 2,
+      retention: { newest: 3 },
+    },
+    healthChecks: [
+      { apiVersion: "v1", kind: "Pod", expr: "true" },
+      { prometheus: { url: "http://metrics", query: "up", expect: { below: 5 } } },
+      { command: ["./check", "it"] },
+    ],
+    hooks: { beforeRun: [{ command: ["./tell"] }], afterRun: [{ webhook: "https://chat/hook" }] },
+    silences: { alertmanager: "http://alerts", matchers: ["alertname=Down"] },
+  };
+
+  function placesIn(value: unknown, place: readonly string[] = []): (readonly string[])[] {
+    if (typeof value !== "object" || value === null) return [place];
+    const parts = Object.entries(value).flatMap(([name, part]) => placesIn(part, [...place, name]));
+    return place.length === 0 ? parts : [place, ...parts];
+  }
+
+  function withUnknown(
+    value: unknown,
+    [name, ...rest]: readonly string[],
+  ): Record<string, unknown> {
+    if (name === undefined) return unknownValue as never;
+    const copy = structuredClone(value) as Record<string, unknown>;
+    return Object.assign(copy, { [name]: withUnknown(copy[name], rest) });
+  }
+
+  describe("unknown inputs", () => {
+    it("make the request unknown, each of them and at any depth", () => {
+      for (const name of argumentNames[""] ?? []) {
+        const parsed = parseRequest({ ...leastInputs, [name]: unknownValue }, inputContext);
+        const isConflict = ["talosconfig", "endpoints"].includes(name);
+        assert.equal(parsed.kind, isConflict ? "mistakes" : "unknown", name);
+      }
+      const whole = { ...leastInputs, ...demanding };
+      assert.equal(parseRequest(whole, inputContext).kind, "request");
+      for (const place of placesIn(demanding)) {
+        const path = place.join(".");
+        assert.equal(parseRequest(withUnknown(whole, place), inputContext).kind, "unknown", path);
+      }
+    });
+
+    it("may be a profile that names the versions", () => {
+      const { talosconfigPath } = leastInputs;
+      const raw = { talosconfigPath, profile: unknownValue, profileSchematic: true };
+      assert.equal(parseRequest(raw, inputContext).kind, "unknown");
+    });
+
+    it("do not hide the mistakes beside them", () => {
+      assert.deepEqual(
+        propertiesOf({
+          talosVersion: unknownValue,
+          kubernetesVersion: "1.35",
+          talosconfig: unknownValue,
+          nodes: [unknownValue, 7.5],
+        }),
+        ["kubernetesVersion", "nodes[1]"],
+      );
+    });
+
+    it("are no unknown where they stand in what is ours", () => {
+      assert.equal(
+        parseRequest({ ...leastInputs, plan: unknownValue }, inputContext).kind,
+        "request",
+      );
+    });
+  });
+
+  describe("parseRequest on anything", () => {
+    const names = [
+      ...(argumentNames[""] ?? []),
+      "plan",
+      "__urn",
+      "directory",
+      "parallel",
+      "__proto__",
+    ];
+    const key = fc.oneof(fc.constantFrom(...names), fc.string());
+    const value = fc.letrec((tie) => ({
+      value: fc.oneof(
+        { depthSize: "small" },
+        fc.constantFrom<unknown>(unknownValue, null, undefined, Number.NaN, "1.13.0", "25%"),
+        fc.jsonValue(),
+        fc.array(tie("value"), { maxLength: 3 }),
+        fc.dictionary(key, tie("value"), { maxKeys: 4 }),
+      ),
+    })).value;
+
+    it("never throws, and every mistake has a property and a reason", () => {
+      fc.assert(
+        fc.property(fc.dictionary(key, value), (raw) => {
+          const parsed = parseRequest(raw, inputContext);
+          if (parsed.kind !== "mistakes") return;
+          assert.ok(parsed.mistakes.length > 0);
+          for (const { property, reason } of parsed.mistakes) {
+            assert.equal(typeof property, "string");
+            assert.match(reason, /\S/);
+          }
+        }),
+      );
+    });
+
+    it("refuses what is nested without end, by its argument", () => {
+      let deep: unknown = [];
+      for (let depth = 0; depth < 20_000; depth += 1) deep = [deep];
+      assert.deepEqual(propertiesOf({ ...leastInputs, schematic: deep, nodes: deep }), [
+        "schematic",
+        "nodes",
+      ]);
+    });
+  });
+
+  /** Wrong wherever it stands, and like nothing that `redact` would find. */
+  const secret = "hunter2 !*";
+
+  describe("the mistakes of parseRequest", () => {
+    const misplaced = rowsOf(`
+      a version               | talosVersion: SECRET
+      a share                 | workers: { parallel: SECRET }
+      a number                | backup: { retention: { newest: SECRET } }
+      a time of day           | maintenanceWindows: [{ start: SECRET, end: SECRET }]
+      a hazard                | allow: [SECRET]
+      a duration              | healthChecks: [{ command: ["true"], timeout: SECRET }]
+      a matcher               | silences: { alertmanager: "http://am", matchers: [SECRET] }
+      a profile's path        | profile: "password:\\n  hunter2 !*"
+      a matrix' path          | supportMatrix: "password:\\n  hunter2 !*"
+      a backup folder         | backup: { directory: "/tmp/\\nhunter2 !*" }
+      a store's folder        | backup: { stores: [{ kind: folder, directory: "/tmp/\\nhunter2 !*" }] }
+      a folder, which is a bucket | backup: { directory: "s3://key:hunter2@backups" }
+      a passphrase's path     | backup: { encryption: { passphrasePath: "\\nhunter2 !*\\n." } }
+      a name in a schematic   | schematic: "customization: { meta: [{ key: 10, value:hunter2!* }] }"
+    `);
+    for (const [place = "", given = ""] of misplaced) {
+      it(`quote no secret that stands in the place of ${place}`, () => {
+        const yaml = given.replaceAll("SECRET", `"${secret}"`);
+        const raw = { ...leastInputs, ...(parse(`{ ${yaml} }`) as object) };
+        const parsed = parseRequest(raw, inputContext);
+        assert.ok(parsed.kind === "mistakes", parsed.kind);
+        assert.doesNotMatch(JSON.stringify(parsed.mistakes), /hunter2/);
+      });
+    }
+  });
+});

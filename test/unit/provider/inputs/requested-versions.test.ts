@@ -1,0 +1,97 @@
+import assert from "node:assert/strict";
+import {
+  findVersionMistake,
+  isNeeded,
+  oldestTargets,
+  versionMistakes,
+} from "../../../../provider/inputs/requested-versions";
+import { builtInMatrix } from "../../../../provider/releases/matrix";
+import { bundledPatch, newestPair } from "../../../support/releases";
+
+describe("findVersionMistake", () => {
+  const cases: readonly [unknown, string][] = [
+    [
+      "1.3.1",
+      `"1.3.1" is older than Talos 1.9.0, the oldest supported: write a newer version such as "${newestPair.talos}"`,
+    ],
+    [
+      "latest",
+      `"latest" changes its meaning over time: write a full version such as "${newestPair.talos}"`,
+    ],
+    [
+      "1.13",
+      `"1.13" names a minor release line, not a version: write a full version such as "${bundledPatch("talos", "1.13")}"`,
+    ],
+    [
+      "v1.12",
+      `"v1.12" names a minor release line, not a version: write a full version such as "${bundledPatch("talos", "1.12")}"`,
+    ],
+    [
+      "1.99",
+      `"1.99" names a minor release line, not a version: write a full version such as "${newestPair.talos}"`,
+    ],
+    [1.13, `must be text with a full version: write it in quotes, such as "${newestPair.talos}"`],
+    ["", `is not a version: write a full version such as "${newestPair.talos}"`],
+    ["one", `is not a version: write a full version such as "${newestPair.talos}"`],
+    ["2.0.0", `"2.0.0" is not a known version of Talos: write one such as "${newestPair.talos}"`],
+    [
+      "1.13.0+abc",
+      '"1.13.0+abc" has a build suffix, which no published release has: write "1.13.0"',
+    ],
+    [
+      "1.14.0-rc.1",
+      `"1.14.0-rc.1" is a pre-release, and later releases do not promise an upgrade from it: write a released version such as "${bundledPatch("talos", "1.14")}"`,
+    ],
+  ];
+  for (const [value, reason] of cases) {
+    it(`refuses ${JSON.stringify(value)} for talosVersion`, () => {
+      const mistake = findVersionMistake("talosVersion", value);
+      assert.deepEqual(mistake, { property: "talosVersion", reason });
+    });
+  }
+
+  it("takes a full version with or without v", () => {
+    for (const value of ["1.13.0", "v1.13.0", "1.14.2", oldestTargets.talosVersion])
+      assert.equal(findVersionMistake("talosVersion", value), undefined);
+  });
+
+  it("names Kubernetes where it is about Kubernetes", () => {
+    const mistake = findVersionMistake("kubernetesVersion", "1.3.1");
+    assert.match(mistake?.reason ?? "", /older than Kubernetes 1\.27\.0/);
+  });
+});
+
+describe("needed versions", () => {
+  it("are those of the sides that the type moves", () => {
+    assert.deepEqual(
+      (["k8s", "os", "both"] as const).map((type) => [
+        isNeeded("talosVersion", type),
+        isNeeded("kubernetesVersion", type),
+      ]),
+      [
+        [false, true],
+        [true, false],
+        [true, true],
+      ],
+    );
+  });
+
+  it("are asked for with the two ways out", () => {
+    const reasonsFor = (upgradeType: string) =>
+      versionMistakes({ upgradeType }, () => false).map(({ reason }) => reason);
+    assert.match(
+      reasonsFor("both")[0] ?? "",
+      /write talosVersion: "1\.\d+\.\d+" .*config set talosVersion.*, or set upgradeType: "k8s"/,
+    );
+    assert.match(reasonsFor("k8s")[0] ?? "", /set upgradeType: "os"/);
+  });
+});
+
+describe("the oldest targets", () => {
+  it("are those of Talos 1.9 in the support matrix", () => {
+    const entry = builtInMatrix.talos.find(({ minor }) =>
+      oldestTargets.talosVersion.startsWith(`${minor}.`),
+    );
+    assert.equal(oldestTargets.kubernetesVersion, `1.${String(entry?.kubernetes.from)}.0`);
+  });
+});

@@ -1,0 +1,94 @@
+import assert from "node:assert/strict";
+import { argumentsSchema } from "../../../../provider/inputs/arguments-schema";
+import { schemaMistakes } from "../../../../provider/inputs/schema-mistakes";
+import {
+  leaseName,
+  leaseNamespace,
+  leaseSeconds,
+  readAllowance,
+  waitSeconds,
+} from "../../../../provider/inputs/run-arguments";
+import { weekdays } from "../../../../provider/model/request";
+
+const parse = (...windows: readonly unknown[]) =>
+  argumentsSchema.safeParse({ maintenanceWindows: windows });
+
+function mistakesIn(...windows: readonly unknown[]): string[] {
+  const { error } = parse(...windows);
+  assert.ok(error !== undefined);
+  return schemaMistakes(error.issues).map(({ property, reason }) => `${property} ${reason}`);
+}
+
+describe("maintenanceWindows", () => {
+  it("reads days, times and a time zone", () => {
+    const written = { days: ["sat"], start: "22:00", end: "5:30", timeZone: "Europe/Berlin" };
+    assert.deepEqual(parse(written).data?.maintenanceWindows, [
+      { days: ["sat"], start: 1_320, end: 330, timeZone: "Europe/Berlin" },
+    ]);
+  });
+
+  it("takes every day, and UTC, by default", () => {
+    assert.deepEqual(parse({ start: "00:00", end: "24:00" }).data?.maintenanceWindows, [
+      { days: weekdays, start: 0, end: 1_440, timeZone: "UTC" },
+    ]);
+  });
+
+  it("tells every mistake by its place", () => {
+    const wrong = { days: ["Saturday"], start: 1_320, end: "24:01", timeZone: "Berlin" };
+    assert.deepEqual(mistakesIn({ start: "22:00", end: "05:00" }, wrong), [
+      "maintenanceWindows[1].days[0] must be one of mon, tue, wed, thu, fri, sat, sun",
+      'maintenanceWindows[1].start is wrong: write a time of day, such as "22:00"',
+      'maintenanceWindows[1].end is wrong: write a time of day, such as "22:00"',
+      'maintenanceWindows[1].timeZone must be the name of a time zone, such as "Europe/Berlin"',
+    ]);
+  });
+
+  it("misses what must be there", () => {
+    assert.deepEqual(mistakesIn({ days: [], begin: "22:00" }), [
+      "maintenanceWindows[0].days has no day: leave it out to allow every day",
+      'maintenanceWindows[0].start is required: write a time of day, such as "22:00"',
+      'maintenanceWindows[0].end is required: write a time of day, such as "22:00"',
+      "maintenanceWindows[0].begin is no argument: the arguments here are days, start, end, timeZone",
+    ]);
+  });
+});
+
+describe("the arguments of the lease", () => {
+  it("take what Kubernetes takes as names", () => {
+    for (const name of ["a", "pulumi-talos-upgrade", "a.b-c.1", "x".repeat(253)])
+      assert.ok(leaseName.safeParse(name).success, name);
+    for (const name of ["", "A", "-a", "a-", "a..b", "a/b", "ä", "x".repeat(254), 5])
+      assert.ok(!leaseName.safeParse(name).success, String(name));
+    assert.ok(leaseNamespace.safeParse("kube-system").success);
+    for (const name of ["a.b", "", "../x", "x".repeat(64)])
+      assert.ok(!leaseNamespace.safeParse(name).success, name);
+  });
+
+  it("take seconds within reason, as milliseconds", () => {
+    assert.equal(leaseSeconds.parse("120"), 120_000);
+    assert.equal(waitSeconds.parse(0), 0);
+    for (const value of [14, 3_601, 20.5, "soon"])
+      assert.ok(!leaseSeconds.safeParse(value).success);
+    for (const value of [-1, 604_801, 0.5]) assert.ok(!waitSeconds.safeParse(value).success);
+  });
+});
+
+describe("readAllowance", () => {
+  it("knows hazards", () => {
+    assert.deepEqual(readAllowance("force-drain"), { kind: "hazard", hazard: "force-drain" });
+  });
+
+  it("knows a node that may be tried again", () => {
+    const expected = { kind: "retry-fallback", node: "cp-1" };
+    assert.deepEqual(readAllowance("retry-fallback:cp-1"), expected);
+    assert.deepEqual(readAllowance("retry-fallback: cp-1 "), expected);
+  });
+
+  it("tells what is wrong, and what was meant", () => {
+    assert.equal(readAllowance("retry-fallback:"), "has no node: write retry-fallback:<node name>");
+    const told = readAllowance("force-drian");
+    assert.ok(typeof told === "string");
+    assert.match(told, /^names no hazard: the hazards are control-plane-downtime, /);
+    assert.match(told, /retry-fallback:<node name>; did you mean "force-drain"\?$/);
+  });
+});

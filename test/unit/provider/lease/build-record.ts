@@ -1,0 +1,51 @@
+import { defaultLease } from "../../../../provider/inputs/defaults";
+import type { LeaseContent, LeaseKey } from "../../../../provider/ports/leases";
+import { recordMark } from "../../../../provider/lease/lease";
+import {
+  type LeaseRecord,
+  type MarkedNode,
+  recordText,
+} from "../../../../provider/lease/lease-record";
+
+/** The record of a run with what matters to a test, and the rest of it. */
+export function buildRecord(facts: Partial<LeaseRecord> = {}): LeaseRecord {
+  return {
+    clusterUid: "cluster-uid",
+    run: { who: "alice", host: "laptop", stack: "dev", processId: 7, runId: "earlier" },
+    startedAt: Date.parse("2026-11-23T10:00:00Z"),
+    hasEndedWell: false,
+    areHooksOpen: false,
+    step: { name: "upgrade-workers", since: Date.parse("2026-11-23T10:20:00Z") },
+    backup: "/srv/backups/demo.snapshot",
+    neededBackups: [],
+    unread: [],
+    nodes: [],
+    ...facts,
+  };
+}
+
+export function buildMarkedNode(facts: Partial<MarkedNode> = {}): MarkedNode {
+  return {
+    node: "demo-worker-1",
+    since: Date.parse("2026-11-23T10:21:00Z"),
+    cordon: undefined,
+    attempt: undefined,
+    fallback: undefined,
+    ...facts,
+  };
+}
+
+/** A lease that nobody holds, with the record of its last run. */
+export function freeLease(record: LeaseRecord | string): LeaseKey & LeaseContent {
+  const text = typeof record === "string" ? record : recordText(record);
+  return {
+    namespace: defaultLease.namespace,
+    name: defaultLease.name,
+    holder: "",
+    durationMs: undefined,
+    acquiredAt: undefined,
+    renewedAt: undefined,
+    transitions: 1,
+    annotations: { [recordMark]: text },
+  };
+}

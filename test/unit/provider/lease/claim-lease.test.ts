@@ -1,0 +1,267 @@
+import assert from "node:assert/strict";
+import { UpgradeError } from "../../../../provider/errors/upgrade-error";
+import { observe } from "../../../../provider/observe/observe";
+import { PortError } from "../../../../provider/ports";
+import type { LeaseFacts, Leases } from "../../../../provider/ports/leases";
+import { outwaitHolder } from "../../../../provider/lease/claim-lease";
+import { holderIdentity, inFlightMark, withStopRequest } from "../../../../provider/lease/lease";
+import { reboot } from "../../../../simulator/cluster/operations/power";
+import type { InProcess } from "../../../../simulator/in-process";
+import { cutLeases, key, leaseStage, type LeaseStage, request } from "./lease-stage";
+
+const minute = 60_000;
+
+let stage: LeaseStage;
+beforeEach(() => {
+  stage = leaseStage();
+});
+
+const toldBy = ({ reporter }: Pick<InProcess, "reporter">) =>
+  reporter.lines.map(({ text }) => text).join("\n");
+
+function workerNode() {
+  const node = stage.world.nodes.get("demo-worker-1");
+  assert.ok(node !== undefined);
+  return node;
+}
+
+/** A run that has claimed the lease and has died since. */
+async function leaveDead(): Promise<void> {
+  await stage.settle(stage.upgrader("dead").claim());
+  await stage.pass(5 * minute);
+}
+
+/** Leases whose creation is written but not answered. */
+function withLostAnswer(leases: Leases): Leases {
+  const create: Leases["create"] = async (lease) => {
+    await leases.create(lease);
+    throw new PortError({ kind: "unreachable", message: "the answer was lost" });
+  };
+  return { ...leases, create };
+}
+
+describe("claimLease", () => {
+  it("takes a free lease at once", async () => {
+    const first = stage.upgrader("1");
+    const lease = await stage.settle(first.claim());
+    assert.equal(lease.holder, holderIdentity(first.holder));
+    assert.equal(lease.durationMs, 2 * minute);
+    assert.deepEqual(await stage.read(), lease);
+    assert.ok(stage.clock.now() < 1_000);
+  });
+
+  it("takes one that its holder gave up, and keeps what others noted on it", async () => {
+    const annotations = { "a.test/kept": "yes" };
+    const times = { durationMs: undefined, acquiredAt: undefined, renewedAt: undefined };
+    const free = { ...key, ...times, holder: "", transitions: 4, annotations };
+    await stage.settle(stage.ports.leases.create(free));
+    const first = stage.upgrader("1");
+    const lease = await stage.settle(first.claim());
+    assert.equal(toldBy(first.ports), "");
+    assert.equal(lease.transitions, 5);
+    assert.deepEqual(lease.annotations, annotations);
+    assert.ok(stage.clock.now() < 1_000);
+  });
+
+  it("finds its own lease where the answer to its creation was lost", async () => {
+    const first = stage.upgrader("1", { leases: withLostAnswer(stage.ports.leases) });
+    const lease = await stage.settle(first.claim());
+    assert.equal(lease.holder, holderIdentity(first.holder));
+    assert.ok(stage.clock.now() < 10_000);
+  });
+
+  for (const isLeftBehind of [false, true]) {
+    it(`gives ${isLeftBehind ? "a dead holder's" : "a free"} lease to one of two who want it at the same time`, async () => {
+      if (isLeftBehind) await leaveDead();
+      const claims = ["1", "2"].map((id) => stage.upgrader(id).claim());
+      const ends = await stage.settle(Promise.allSettled(claims));
+      const refusals = ends.flatMap((end) =>
+        end.status === "rejected" ? [(end.reason as UpgradeError).code] : [],
+      );
+      assert.deepEqual(refusals, ["LEASE_HELD"]);
+    });
+  }
+
+  it("refuses with holder, age, remaining time and the commands to type", async () => {
+    const { holding } = await stage.holder("1");
+    holding.inFlight.add("demo-worker-1");
+    await stage.pass(10 * minute);
+    const before = stage.clock.now();
+    await assert.rejects(stage.settle(stage.upgrader("2").claim()), {
+      code: "LEASE_HELD",
+      message:
+        /kube-system\/pulumi-talos-upgrade has been held by alice@laptop, stack dev, process 1 for 10 min and was renewed \d+ s ago; in flight: demo-worker-1\.[^]*pulumi-talos-upgrade stop --talosconfig <file>\..* in 2 min:.*pulumi-talos-upgrade unlock/,
+    });
+    assert.ok(stage.clock.now() - before < 1_000);
+  });
+
+  it("waits for as long as it is told, and goes on when the other one is done", async () => {
+    const { holding } = await stage.holder("1");
+    const second = stage.upgrader("2");
+    const waiting = second.claim({ waitMs: 30 * minute });
+    await stage.pass(20 * minute);
+    await stage.settle(holding.release());
+    assert.equal((await stage.settle(waiting)).holder, holderIdentity(second.holder));
+    assert.ok(stage.clock.now() < 21 * minute);
+    const third = stage.upgrader("3").claim({ waitMs: minute });
+    await assert.rejects(stage.settle(third), { code: "LEASE_HELD" });
+  });
+
+  /** The next run has the lease, a minute after the worker came back. */
+  function assertTakenOver(lease: LeaseFacts): void {
+    assert.match(lease.holder, /run 2$/);
+    assert.deepEqual(lease.annotations, {});
+    const restedMs = stage.clock.now() - workerNode().lastUpAt;
+    assert.ok(restedMs >= minute && restedMs < 3 * minute, `${restedMs} ms`);
+  }
+
+  it("takes a dead holder's lease over when the cluster is at rest, and says what was in flight", async () => {
+    await leaveDead();
+    await stage.write({ annotations: { [inFlightMark]: "demo-worker-1" } });
+    const second = stage.upgrader("2");
+    const waiting = second.claim();
+    await stage.pass(minute);
+    reboot(stage.world, workerNode(), "default");
+    const lease = await stage.settle(waiting);
+    assertTakenOver(lease);
+    assert.equal(lease.transitions, 1);
+    assert.match(
+      toldBy(second.ports),
+      /process 1 was abandoned\. This run takes it over; in flight was: demo-worker-1\./,
+    );
+  });
+
+  it("does not watch a lease whose holder has said that it ends, but waits for the cluster to come to rest", async () => {
+    const { holding } = await stage.holder("1");
+    holding.unsettled.add("the boot of 10.5.0.5");
+    reboot(stage.world, workerNode(), "default");
+    await stage.settle(holding.leave("this process was ended by SIGTERM"));
+    const second = stage.upgrader("2");
+    assertTakenOver(await stage.settle(second.claim()));
+    assert.ok(stage.clock.now() - workerNode().lastUpAt < 2 * minute);
+    assert.match(
+      toldBy(second.ports),
+      /process 1 was left by its holder\. This run takes it over; .*: the boot of 10\.5\.0\.5/,
+    );
+  });
+
+  it("takes it over also where the dead holder was asked to stop meanwhile", async () => {
+    await leaveDead();
+    const waiting = stage.upgrader("next").claim();
+    for (const pauseMs of [30_000, 2 * minute]) {
+      await stage.pass(pauseMs);
+      const found = await stage.read();
+      assert.ok(found !== undefined);
+      await stage.write(withStopRequest(found, { by: `bob after ${pauseMs}`, at: 0 }));
+    }
+    const lease = await stage.settle(waiting);
+    assert.match(lease.holder, /run next$/);
+    assert.deepEqual(lease.annotations, {});
+  });
+
+  it("tries again where the connection breaks after minutes of watching", async () => {
+    await leaveDead();
+    const { leases } = stage.ports;
+    let resets = 0;
+    const replace: typeof leases.replace = (lease) => {
+      resets += 1;
+      if (resets > 2) return leases.replace(lease);
+      return Promise.reject(new PortError({ kind: "unreachable", message: "connection reset" }));
+    };
+    const next = stage.upgrader("next", { leases: { ...leases, replace } });
+    assert.match((await stage.settle(next.claim())).holder, /run next$/);
+    assert.equal(resets, 3);
+  });
+
+  it("does not take over while a node stays away", async () => {
+    await leaveDead();
+    workerNode().isUp = false;
+    await assert.rejects(stage.settle(stage.upgrader("2").claim()), {
+      code: "LEASE_TAKEOVER_UNSAFE",
+      message: /demo-worker-1/,
+    });
+    assert.match((await stage.read())?.holder ?? "", /run dead$/);
+  });
+
+  for (const skewMs of [-90 * minute, -minute, minute, 90 * minute]) {
+    it(`does not go by the clock of the other machine, ${skewMs / minute} min off`, async () => {
+      const alive = await stage.holder("alive");
+      await stage.pass(minute);
+      const other = stage.upgrader("other", { skewMs }).claim();
+      await assert.rejects(stage.settle(other), { code: "LEASE_HELD" });
+      alive.ports.kill();
+      await stage.pass(3 * minute);
+      const next = stage.upgrader("next", { skewMs }).claim({ waitMs: 10 * minute });
+      const lease = await stage.settle(next);
+      assert.match(lease.holder, /run next$/);
+      assert.deepEqual(await stage.read(), lease);
+    });
+  }
+
+  it("never begins where the lease cannot be read, and waits for an API server that is away for a moment", async () => {
+    const leases = cutLeases(stage.ports.leases);
+    leases.isCut = true;
+    const first = stage.upgrader("1", { leases });
+    await assert.rejects(stage.settle(first.claim()), { kind: "unreachable" });
+    const waiting = first.claim();
+    await stage.pass(30_000);
+    leases.isCut = false;
+    assert.match((await stage.settle(waiting)).holder, /run 1$/);
+  });
+
+  it("says which rights are missing", async () => {
+    const denied = () =>
+      Promise.reject(new PortError({ kind: "not-permitted", message: "leases is forbidden" }));
+    const leases = { ...stage.ports.leases, read: denied };
+    await assert.rejects(stage.settle(stage.upgrader("1", { leases }).claim()), {
+      code: "LEASE_FORBIDDEN",
+      message: /leases is forbidden\.[^]*get, create and update on/,
+    });
+  });
+
+  it("ends when it is interrupted, and gives up what was written and not answered", async () => {
+    const stop = new UpgradeError("RUN_STOPPED");
+    let looks = 0;
+    const interruption = (): UpgradeError | undefined => ((looks += 1) > 1 ? stop : undefined);
+    const first = stage.upgrader("1", { leases: withLostAnswer(stage.ports.leases) });
+    await assert.rejects(stage.settle(first.claim({}, interruption)), stop);
+    assert.equal((await stage.read())?.holder, "");
+    await stage.holder("1");
+    const waiting = stage.upgrader("2").claim({ waitMs: 60 * minute }, () => stop);
+    await assert.rejects(stage.settle(waiting), stop);
+  });
+});
+
+describe("outwaitHolder", () => {
+  const outwait = (waitMs = 0): Promise<boolean> => {
+    const { ports } = stage;
+    return outwaitHolder(ports, {
+      request: { ...request.lease, waitMs },
+      observe: () => observe(ports, request),
+      restMs: 10 * minute,
+      interruption: () => undefined,
+    });
+  };
+
+  it("does not wait without a holder, and writes nothing", async () => {
+    assert.equal(await stage.settle(outwait()), false);
+    assert.equal(await stage.read(), undefined);
+    assert.ok(stage.clock.now() < 1_000);
+  });
+
+  it("refuses while another run is at work, or waits where that is requested", async () => {
+    const { holding } = await stage.holder("1");
+    await assert.rejects(stage.settle(outwait()), { code: "LEASE_HELD" });
+    const waiting = outwait(60 * minute);
+    await stage.pass(20 * minute);
+    await stage.settle(holding.release());
+    assert.equal(await stage.settle(waiting), true);
+  });
+
+  it("releases a dead holder's lease when the cluster is at rest", async () => {
+    await leaveDead();
+    assert.equal(await stage.settle(outwait()), true);
+    assert.equal((await stage.read())?.holder, "");
+    assert.match(toldBy(stage.ports), /process 1 was abandoned. This run releases it\./);
+  });
+});

@@ -1,0 +1,184 @@
+import assert from "node:assert/strict";
+import { UpgradeError } from "../../../../provider/errors/upgrade-error";
+import { attemptMark, fallbackMark } from "../../../../provider/model/fallback";
+import { cordonMark } from "../../../../provider/model/node";
+import { type KubernetesApi, PortError } from "../../../../provider/ports";
+import { guardPorts } from "../../../../provider/lease/guard-ports";
+import type { Holding } from "../../../../provider/lease/hold-lease";
+import type { Marks } from "../../../../provider/lease/lease-record";
+import { annotate } from "../../../../provider/run/node/fallback";
+import { withCordon } from "../../../../provider/run/drain/cordon";
+import { startWorld } from "../../simulator/in-process/start-world";
+
+const node = "demo-worker-1";
+const address = "10.5.0.5";
+const options = { deadlineMs: 1_800_000 };
+const image = "ghcr.io/siderolabs/installer:v1.13.0";
+
+/** A run whose lease answers as it is told. */
+function guarded(prove: () => Promise<void> = () => Promise.resolve()) {
+  const started = startWorld({ workloads: [] });
+  const asked: number[] = [];
+  const holding: Holding = {
+    inFlight: new Set(),
+    unsettled: new Set(),
+    prove: (freshMs) => {
+      asked.push(freshMs);
+      return prove();
+    },
+    keep: () => undefined,
+    tell: () => ({ isNews: () => undefined }),
+    release: () => Promise.resolve(),
+    leave: () => Promise.resolve(undefined),
+  };
+  const noted: [string, Marks][] = [];
+  const note = (name: string, marks: Marks): void => void noted.push([name, marks]);
+  const guard = guardPorts(started.ports, holding, note);
+  return { ...started, holding, asked, noted, guard };
+}
+
+const lost = (): Promise<never> =>
+  Promise.reject(new UpgradeError("LEASE_LOST", { values: { reason: "it was taken by bob" } }));
+
+describe("guardPorts", () => {
+  it("asks before every change", async () => {
+    const { guard, asked, settle, ports } = guarded();
+    const [pod] = await settle(ports.kubernetes.systemPods());
+    assert.ok(pod !== undefined);
+    const { kubernetes, talosctl } = guard;
+    const changes: (() => Promise<unknown>)[] = [
+      () => kubernetes.patchNode(node, { unschedulable: true, annotations: {} }),
+      () => kubernetes.annotateNode(node, { a: "b" }),
+      () => kubernetes.evict(pod),
+      () => kubernetes.deletePod(pod),
+      () => talosctl.pullImage(node, image, options),
+      () =>
+        talosctl.upgrade(
+          { node: address, image, legacy: true, rebootMode: "default", endpoints: [] },
+          options,
+        ),
+      () => talosctl.upgradeKubernetes({ node: "10.5.0.2", to: "1.35.1", prune: false }, options),
+      () => talosctl.forfeitLeadership("10.5.0.2", options),
+    ];
+    for (const [index, change] of changes.entries()) {
+      await settle(change());
+      assert.equal(asked.length, index + 1);
+    }
+  });
+
+  it("lets reads pass", async () => {
+    const { guard, asked, settle } = guarded(lost);
+    await settle(guard.kubernetes.nodes());
+    await settle(guard.kubernetes.budgets());
+    await settle(guard.talosctl.version());
+    await settle(guard.talos.bootId(address));
+    assert.deepEqual(asked, []);
+  });
+
+  it("changes nothing any more when the lease is lost, and waits for nothing", async () => {
+    const { guard, world, clock, settle } = guarded(lost);
+    const patch = { unschedulable: true, annotations: {} };
+    await assert.rejects(settle(guard.kubernetes.patchNode(node, patch)), { code: "LEASE_LOST" });
+    const task = {
+      node: address,
+      image,
+      legacy: false,
+      rebootMode: "default",
+      endpoints: [],
+    } as const;
+    await assert.rejects(settle(guard.talosctl.upgrade(task, options)), { code: "LEASE_LOST" });
+    assert.equal(await settle(annotate(guard, node, { a: "b" })), "it was taken by bob");
+    assert.deepEqual(world.log, []);
+    assert.ok(clock.now() < 1_000);
+  });
+
+  it("leaves a cordon to the next holder when the lease is lost meanwhile", async () => {
+    let isLost = false;
+    const { guard, clock, settle, ports } = guarded(() => (isLost ? lost() : Promise.resolve()));
+    const body = (): Promise<void> => {
+      isLost = true;
+      return lost();
+    };
+    await assert.rejects(settle(withCordon(guard, node, body)), { code: "LEASE_LOST" });
+    const left = (await settle(ports.kubernetes.nodes())).find(({ name }) => name === node);
+    assert.equal(left?.unschedulable, true);
+    assert.equal(left.annotations[cordonMark], "false");
+    assert.ok(clock.now() < 1_000);
+  });
+
+  it("notes what is in flight from the cordon to its end, and each command", async () => {
+    const { guard, holding, settle } = guarded();
+    const seen: string[][] = [];
+    const look = (): void => void seen.push([...holding.inFlight]);
+    const task = { node: "10.5.0.2", to: "1.35.1", prune: false };
+    await settle(
+      withCordon(guard, node, async () => {
+        look();
+        await guard.talosctl.upgradeKubernetes(task, { ...options, onLine: look });
+      }),
+    );
+    look();
+    assert.deepEqual(seen[0], [node]);
+    assert.deepEqual(seen[1], [node, "Kubernetes to 1.35.1"]);
+    assert.deepEqual(seen.at(-1), []);
+  });
+
+  it("knows what goes on without us: what is sent until it is answered, a boot until its node is through", async () => {
+    const { guard, holding, settle, ports } = guarded();
+    const seen: string[][] = [];
+    const look = (): void => void seen.push([...holding.unsettled]);
+    const pod = { namespace: "shop", name: "web", uid: "1" };
+    const target = { node: address, image, legacy: true, rebootMode: "default", endpoints: [] };
+    const kubernetes: KubernetesApi = {
+      ...ports.kubernetes,
+      evict: (given) => (look(), ports.kubernetes.evict(given)),
+    };
+    const looking = guardPorts({ ...ports, kubernetes }, holding, () => undefined);
+    await settle(
+      withCordon(guard, node, async () => {
+        look();
+        await looking.kubernetes.evict(pod);
+        await guard.talosctl.upgrade({ ...target, rebootMode: "default" }, options);
+        look();
+      }),
+    );
+    look();
+    assert.deepEqual(seen, [[], ["the eviction of shop/web"], [`the boot of ${address}`], []]);
+  });
+
+  it("tells of each mark of ours before it is set, and when it is off", async () => {
+    const { guard, noted, settle, world } = guarded();
+    const annotate = (annotations: Record<string, string | null>) =>
+      settle(guard.kubernetes.annotateNode(node, annotations));
+    const told = () => noted.splice(0).filter(([, marks]) => Object.keys(marks).length > 0);
+    await settle(withCordon(guard, node, () => Promise.resolve()));
+    assert.deepEqual(told(), [
+      [node, { cordon: "false" }],
+      [node, { cordon: undefined }],
+    ]);
+    await annotate({ "theirs.test/mark": "x", [attemptMark]: "attempt" });
+    await annotate({ [fallbackMark]: "fallback", [attemptMark]: null });
+    assert.deepEqual(told(), [
+      [node, { attempt: "attempt" }],
+      [node, { fallback: "fallback" }],
+      [node, { attempt: undefined }],
+    ]);
+    for (const member of world.etcd.members) member.isStarted = false;
+    await assert.rejects(annotate({ [attemptMark]: "attempt" }), { kind: "unreachable" });
+    await assert.rejects(annotate({ [fallbackMark]: null }), { kind: "unreachable" });
+    assert.deepEqual(told(), [[node, { attempt: "attempt" }]]);
+  });
+
+  it("waits with a command until the lease is proven, and gives up where it never is", async () => {
+    let failures = 3;
+    const away = new PortError({ kind: "unreachable", message: "the API server is away" });
+    const prove = () => (failures-- > 0 ? Promise.reject(away) : Promise.resolve());
+    const { guard, settle } = guarded(prove);
+    await settle(guard.talosctl.forfeitLeadership("10.5.0.2", options));
+    failures = Infinity;
+    await assert.rejects(settle(guard.talosctl.forfeitLeadership("10.5.0.2", options)), {
+      code: "LEASE_UNPROVEN",
+      message: /the API server is away/,
+    });
+  });
+});

@@ -1,0 +1,155 @@
+import assert from "node:assert/strict";
+import fc from "fast-check";
+import type { LeaseFacts } from "../../../../provider/ports/leases";
+import {
+  endedMark,
+  hasHolderEnded,
+  heldError,
+  holderIdentity,
+  holderOf,
+  inFlightMark,
+  inFlightOn,
+  leaseName,
+  parseHolder,
+  progressMark,
+  progressOn,
+  progressText,
+  renewedWhen,
+  stopRequestedOn,
+  stopRequestMark,
+  recordMark,
+  withHolderEnded,
+  withMarks,
+  withoutHolder,
+  withStopRequest,
+} from "../../../../provider/lease/lease";
+import { key } from "./lease-stage";
+
+const holder = { who: "alice", host: "laptop", stack: "dev", processId: 4711, runId: "8f2a" };
+const lease: LeaseFacts = {
+  ...key,
+  uid: "u",
+  resourceVersion: "1",
+  holder: holderIdentity(holder),
+  durationMs: 120_000,
+  acquiredAt: 0,
+  renewedAt: 0,
+  transitions: 0,
+  annotations: { "a.test/kept": "yes" },
+};
+
+describe("a lease", () => {
+  it("names its holder for people and for us", () => {
+    const text = "alice@laptop, stack dev, process 4711, run 8f2a";
+    assert.equal(holderIdentity(holder), text);
+    assert.deepEqual(parseHolder(text), holder);
+  });
+
+  it("keeps every holder readable, and two runs apart", () => {
+    const word = fc.stringMatching(/^[A-Za-z0-9._-]{1,63}$/);
+    fc.assert(
+      fc.property(fc.string(), fc.string(), fc.string(), fc.nat(), word, (...parts) => {
+        const [who, host, stack, processId, runId] = parts;
+        const parsed = parseHolder(holderIdentity({ who, host, stack, processId, runId }));
+        assert.equal(parsed?.runId, runId);
+        assert.equal(parsed.processId, processId);
+      }),
+    );
+  });
+
+  it("takes whatever others write for text on one line", () => {
+    const wild = fc.oneof(
+      fc.string({ unit: "binary", maxLength: 400 }),
+      fc.json(),
+      fc.constant('{"by":{"__proto__":1},"at":"x"}'),
+      fc.constant("\u001b[2J\n\u202e"),
+    );
+    fc.assert(
+      fc.property(wild, wild, wild, (identity, note, stop) => {
+        const found = {
+          holder: identity,
+          annotations: { [inFlightMark]: note, [stopRequestMark]: stop },
+        };
+        const request = stopRequestedOn(found);
+        assert.ok(request !== undefined && request.by !== "");
+        for (const text of [holderOf(found), inFlightOn(found), request.by]) {
+          assert.ok(text.length <= 203, text);
+          assert.doesNotMatch(text, /\p{C}/u);
+        }
+      }),
+    );
+  });
+
+  it("carries its holder's last word, which says nothing of the next holder", () => {
+    const ended = withHolderEnded(lease);
+    assert.deepEqual([hasHolderEnded(lease), hasHolderEnded(ended)], [false, true]);
+    assert.equal(hasHolderEnded({ ...ended, holder: "bob" }), false);
+    assert.equal(hasHolderEnded({ ...ended, holder: "", annotations: { [endedMark]: "" } }), false);
+  });
+
+  it("carries a stop request from one who asks to the holder", () => {
+    assert.equal(stopRequestedOn(lease), undefined);
+    const asked = withStopRequest(lease, { by: "bob@desk", at: 5 });
+    assert.deepEqual(stopRequestedOn(asked), { by: "bob@desk", at: 5 });
+    assert.equal(asked.annotations["a.test/kept"], "yes");
+  });
+
+  it("loses with its holder what is about him, and keeps the record of his run and what others noted", () => {
+    const marks = { [inFlightMark]: "worker-1", [recordMark]: "{}" };
+    const noted = withHolderEnded(withMarks(withStopRequest(lease, { by: "bob", at: 5 }), marks));
+    assert.deepEqual([inFlightOn(noted), stopRequestedOn(noted)?.by], ["worker-1", "bob"]);
+    const free = withoutHolder(noted);
+    assert.deepEqual([free.holder, free.durationMs, free.renewedAt], ["", undefined, undefined]);
+    assert.deepEqual(free.annotations, { "a.test/kept": "yes", [recordMark]: "{}" });
+    assert.deepEqual(withMarks(free, { [recordMark]: "" }).annotations, { "a.test/kept": "yes" });
+  });
+
+  it("tells those who watch how far its holder is, on one line each, until it is free", () => {
+    const rows = new Map([["w-1", "drains, 5 s:\u001b[2J 2 still there"]]);
+    const text = progressText({ overview: "1/5 done", doing: "token: abcdefghijklmnop12", rows });
+    const held = withMarks(lease, { [progressMark]: text });
+    assert.deepEqual(progressOn(held), {
+      overview: "1/5 done",
+      doing: "token: [redacted]",
+      rows: new Map([["w-1", "drains, 5 s: [2J 2 still there"]]),
+    });
+    for (const free of [withoutHolder(held), withMarks(lease, { [progressMark]: "7" })])
+      assert.deepEqual(progressOn(free), { overview: "", doing: "", rows: new Map() });
+  });
+
+  it("tells no moment of a stop request that no date can tell", () => {
+    for (const at of [Number.MAX_SAFE_INTEGER, -8_640_000_000_000_001, 1.5]) {
+      assert.equal(stopRequestedOn(withStopRequest(lease, { by: "bob", at }))?.at, undefined);
+    }
+    const last = 8_640_000_000_000_000;
+    assert.equal(stopRequestedOn(withStopRequest(lease, { by: "bob", at: last }))?.at, last);
+  });
+});
+
+describe("heldError", () => {
+  const lease: LeaseFacts = {
+    ...key,
+    uid: "u",
+    resourceVersion: "1",
+    holder: "kubectl of bob",
+    durationMs: 120_000,
+    acquiredAt: 1_000_000,
+    renewedAt: 1_100_000,
+    transitions: 0,
+    annotations: {},
+  };
+
+  it("tells what a lease says", () => {
+    const { message } = heldError(lease, { now: 1_130_000, remainingMs: 90_000 });
+    assert.match(message, /held by "kubectl of bob" for 2 min 10 s and was renewed 30 s ago\.\n/);
+    assert.match(message, /in 1 min 30 s:/);
+    assert.equal(leaseName(lease), "kube-system/pulumi-talos-upgrade");
+  });
+
+  it("tells what a lease leaves out, and no time below nothing", () => {
+    const bare = { ...lease, acquiredAt: undefined, renewedAt: undefined };
+    const { message } = heldError(bare, { now: 0, remainingMs: 0 });
+    assert.match(message, /for an unknown time and was renewed at an unknown time/);
+    assert.equal(renewedWhen(lease, 0), "0 s ago");
+  });
+});

@@ -1,0 +1,126 @@
+import assert from "node:assert/strict";
+import { mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import {
+  readDurations,
+  writeDurations,
+} from "../../../../../provider/lifecycle/connect/durations-file";
+import { systemFiles } from "../../../../../provider/adapters/system/files";
+import { oldClusterUid, oldFile, oldReportName } from "../../../../integration/compatibility/old-files";
+
+describe("the durations file", () => {
+  let folder: string;
+
+  beforeEach(() => {
+    folder = mkdtempSync(join(tmpdir(), "durations-test-"));
+  });
+
+  afterEach(() => {
+    rmSync(folder, { recursive: true });
+  });
+
+  it("is empty before the first run, also where the folder is not there yet", async () => {
+    assert.deepEqual(await readDurations({ directory: folder, clusterUid: "a" }, systemFiles), {});
+    assert.deepEqual(
+      await readDurations({ directory: join(folder, "absent"), clusterUid: "a" }, systemFiles),
+      {},
+    );
+  });
+
+  it("keeps what a run measured, for its owner only", async () => {
+    await writeDurations(
+      { directory: folder, clusterUid: "a" },
+      { workerMs: 90_000, kubernetesMs: 240_000 },
+      systemFiles,
+    );
+    assert.deepEqual(await readDurations({ directory: folder, clusterUid: "a" }, systemFiles), {
+      workerMs: 90_000,
+      kubernetesMs: 240_000,
+    });
+    assert.equal(statSync(join(folder, "durations-a.json")).mode & 0o777, 0o600);
+  });
+
+  it("keeps older values of what the run did not do", async () => {
+    await writeDurations({ directory: folder, clusterUid: "a" }, { workerMs: 90_000 }, systemFiles);
+    await writeDurations(
+      { directory: folder, clusterUid: "a" },
+      { kubernetesMs: 1_000 },
+      systemFiles,
+    );
+    assert.deepEqual(await readDurations({ directory: folder, clusterUid: "a" }, systemFiles), {
+      workerMs: 90_000,
+      kubernetesMs: 1_000,
+    });
+  });
+
+  it("keeps the values of two clusters that write at the same time", async () => {
+    const clusters = ["a", "b"].map((clusterUid) => ({ directory: folder, clusterUid }));
+    await Promise.all(
+      clusters.map((each, index) => writeDurations(each, { workerMs: index + 1 }, systemFiles)),
+    );
+    assert.deepEqual(await Promise.all(clusters.map((each) => readDurations(each, systemFiles))), [
+      { workerMs: 1 },
+      { workerMs: 2 },
+    ]);
+  });
+
+  const report = { [oldReportName]: oldFile("report-resumed") };
+  const manifest = { "demo-1.manifest.json": oldFile("manifest") };
+  const ofAnother = (text: string): string => text.replaceAll(oldClusterUid, "another");
+  for (const [title, others, counts] of [
+    ["its report", report, true],
+    ["its manifest", manifest, true],
+    ["nothing else", {}, false],
+    [
+      "only another cluster's report",
+      { [oldReportName]: ofAnother(oldFile("report-resumed")) },
+      false,
+    ],
+    [
+      "another cluster's report too",
+      { ...manifest, [oldReportName]: ofAnother(oldFile("report-resumed")) },
+      false,
+    ],
+    [
+      "another cluster's manifest too",
+      { ...report, "x.manifest.json": ofAnother(oldFile("manifest")) },
+      false,
+    ],
+    ["a damaged report too", { ...manifest, [oldReportName]: "{" }, false],
+  ] as const)
+    it(`${counts ? "uses" : "ignores"} the durations.json of 0.2.0 next to ${title}`, async () => {
+      for (const [name, text] of Object.entries({
+        ...others,
+        "durations.json": oldFile("durations"),
+      }))
+        writeFileSync(join(folder, name), text);
+      const location = { directory: folder, clusterUid: oldClusterUid };
+      const expected = counts ? (JSON.parse(oldFile("durations")) as object) : {};
+      assert.deepEqual(await readDurations(location, systemFiles), expected);
+      await writeDurations(location, { kubernetesMs: 5 }, systemFiles);
+      assert.deepEqual(await readDurations(location, systemFiles), {
+        ...expected,
+        kubernetesMs: 5,
+      });
+    });
+
+  for (const damaged of ["", "{", "[]", "null", '{"workerMs":"soon"}', '{"workerMs":-1}']) {
+    it(`takes ${JSON.stringify(damaged)} for nothing, and writes over it`, async () => {
+      writeFileSync(join(folder, "durations-a.json"), damaged);
+      assert.deepEqual(
+        await readDurations({ directory: folder, clusterUid: "a" }, systemFiles),
+        {},
+      );
+      await writeDurations({ directory: folder, clusterUid: "a" }, { workerMs: 5 }, systemFiles);
+      const text = readFileSync(join(folder, "durations-a.json"), "utf8");
+      assert.deepEqual(JSON.parse(text), { workerMs: 5 });
+    });
+  }
+
+  it("writes nothing where nothing was measured", async () => {
+    await writeDurations({ directory: folder, clusterUid: "a" }, {}, systemFiles);
+    assert.deepEqual(await readDurations({ directory: folder, clusterUid: "a" }, systemFiles), {});
+    assert.throws(() => statSync(join(folder, "durations-a.json")));
+  });
+});

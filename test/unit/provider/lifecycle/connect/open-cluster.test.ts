@@ -1,0 +1,203 @@
+import assert from "node:assert/strict";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { mock } from "node:test";
+import * as kubernetes from "../../../../../provider/adapters/kubernetes/http-exchange";
+import { openCluster } from "../../../../../provider/lifecycle/connect/open-cluster";
+import { systemFiles } from "../../../../../provider/adapters/system/files";
+import { type Sandbox, startSandbox } from "../../../../../simulator/start-sandbox";
+import { UpgradeError } from "../../../../../provider/errors/upgrade-error";
+import { isUnreachable } from "../../../../../provider/lifecycle/engine/failures";
+import * as talosConnections from "../../../../../provider/adapters/talos/connections";
+import * as talos from "../../../../../provider/adapters/talos/talos-api";
+import { createCertificateAuthority } from "../../../../../simulator/pki/certificate-authority";
+import { refusingPort } from "../../../../support/refusing-port";
+import { buildRequest } from "../../../../support/request-builder";
+import { patientClock } from "../support/patient-clock";
+import { talosconfigText } from "../support/talosconfig-text";
+
+const ports = { clock: patientClock, files: systemFiles };
+const small = { controlPlanes: 1, workers: 0, workloads: [] };
+
+describe("openCluster", () => {
+  let folder: string;
+  let own: Sandbox;
+  let other: Sandbox;
+
+  before(async () => {
+    folder = mkdtempSync(join(tmpdir(), "open-cluster-test-"));
+    own = await startSandbox({ world: small, directory: join(folder, "own") });
+    other = await startSandbox({ world: { ...small, seed: 2 }, directory: join(folder, "other") });
+  });
+
+  afterEach(() => {
+    mock.restoreAll();
+  });
+
+  after(() => {
+    own.stop();
+    other.stop();
+    rmSync(folder, { recursive: true });
+  });
+
+  const open = (settings: object = {}) =>
+    openCluster(
+      buildRequest({ talosconfig: { kind: "path", path: own.talosconfigPath }, ...settings }),
+      ports,
+    );
+  const observe = async (settings: object = {}) => {
+    const cluster = await open(settings);
+    try {
+      return await cluster.observe();
+    } finally {
+      cluster.close();
+    }
+  };
+
+  it("reads the cluster through the kubeconfig that Talos hands out", async () => {
+    const { nodes } = await observe();
+    assert.deepEqual(
+      nodes.map(({ name }) => name),
+      ["demo-control-plane-1"],
+    );
+  });
+
+  it("reads it through a given kubeconfig of the same cluster", async () => {
+    const kubeconfig = { kind: "path", path: own.kubeconfigPath };
+    assert.equal((await observe({ kubeconfig })).nodes.length, 1);
+  });
+
+  it("refuses Talos without Kubernetes with a code of its own", async () => {
+    const [node] = own.world.nodes.values();
+    assert.ok(node);
+    const { machineConfig } = node;
+    node.machineConfig = "version: v1alpha1\nmachine: { type: controlplane }\n";
+    try {
+      await assert.rejects(open(), { code: "CLUSTER_WITHOUT_KUBERNETES" });
+    } finally {
+      node.machineConfig = machineConfig;
+    }
+  });
+
+  it("refuses a given kubeconfig of another cluster", async () => {
+    const kubeconfig = { kind: "content", content: other.kubeconfig };
+    await assert.rejects(observe({ kubeconfig }), /CLUSTER_MISMATCH/);
+  });
+
+  it("says when nobody answers, and what is wrong with a credential", async () => {
+    const { port, stop } = await refusingPort();
+    const nobody = { kind: "content", content: await talosconfigText(`127.0.0.1:${port}`) };
+    await assert.rejects(open({ talosconfig: nobody }), /CLUSTER_UNREACHABLE/).finally(stop);
+    const empty = { kind: "content", content: "contexts: {}" };
+    await assert.rejects(open({ talosconfig: empty }), /TALOSCONFIG_UNUSABLE/);
+    const absent = { kind: "path", path: join(folder, "absent") };
+    await assert.rejects(open({ kubeconfig: absent }), /KUBECONFIG_UNREADABLE/);
+  });
+
+  /** What was opened before the end is refused from then on, on both sides. */
+  function credentials(): { readonly end: () => void; readonly openings: () => number } {
+    let hasEnded = false;
+    let openings = 0;
+    const { openConnections } = talosConnections;
+    mock.method(
+      talosConnections,
+      "openConnections",
+      (...given: Parameters<typeof openConnections>) => {
+        const connections = openConnections(...given);
+        const isLate = hasEnded;
+        openings += 1;
+        const refusal = Object.assign(new Error("certificate has expired"), { code: 16 });
+        const onAny: typeof connections.onAny = (call) =>
+          hasEnded && !isLate ? Promise.reject(refusal) : connections.onAny(call);
+        return { ...connections, onAny };
+      },
+    );
+    const { exchange } = kubernetes;
+    const old = new Set<unknown>();
+    mock.method(kubernetes, "exchange", (request: Parameters<typeof exchange>[0]) => {
+      const { agent } = request.authentication;
+      if (!hasEnded) old.add(agent);
+      if (!hasEnded || !old.has(agent)) return exchange(request);
+      return Promise.reject(new kubernetes.HttpFailure(401, "Unauthorized", {}));
+    });
+    return { end: () => (hasEnded = true), openings: () => openings };
+  }
+
+  it("reads talosconfig and kubeconfig again, and goes on", async () => {
+    const { end, openings } = credentials();
+    const talosconfig = { kind: "path", path: own.talosconfigPath } as const;
+    const cluster = await openCluster(buildRequest({ talosconfig }), ports);
+    assert.equal((await cluster.observe()).nodes.length, 1);
+    end();
+    assert.equal((await cluster.observe()).nodes.length, 1);
+    const key = { namespace: "kube-system", name: "somebody" };
+    assert.equal(await cluster.leases.read(key), undefined);
+    cluster.close();
+    assert.equal(openings(), 2);
+  });
+
+  it("refuses a kubeconfig file that leads to another cluster by then", async () => {
+    const path = join(folder, "kubeconfig");
+    writeFileSync(path, own.kubeconfig, { mode: 0o600 });
+    const { end } = credentials();
+    const request = buildRequest({
+      talosconfig: { kind: "path", path: own.talosconfigPath },
+      kubeconfig: { kind: "path", path },
+    });
+    const cluster = await openCluster(request, ports);
+    assert.equal((await cluster.observe()).nodes.length, 1);
+    end();
+    writeFileSync(path, other.kubeconfig, { mode: 0o600 });
+    await assert.rejects(cluster.observe(), /read again[^]*Code: CLUSTER_MISMATCH$/);
+    cluster.close();
+  });
+});
+
+const validity = {
+  notBefore: new Date("2026-01-01T00:00:00Z"),
+  notAfter: new Date("2126-01-01T00:00:00Z"),
+};
+
+// Such as a load balancer that ends TLS itself, at the endpoint that the machine configuration names.
+describe("openCluster: where another certificate stands at the endpoint that Talos names", () => {
+  let folder: string;
+  let sandbox: Sandbox;
+
+  before(async () => {
+    folder = mkdtempSync(join(tmpdir(), "open-cluster-test-"));
+    sandbox = await startSandbox({ world: small, directory: folder });
+  });
+
+  after(() => {
+    mock.restoreAll();
+    sandbox.stop();
+    rmSync(folder, { recursive: true });
+  });
+
+  it("tells it as a cluster that turns us away, not as one that is merely absent", async () => {
+    const stranger = await createCertificateAuthority("kubernetes", validity);
+    const data = Buffer.from(stranger.certificate).toString("base64");
+    const distrustful = sandbox.kubeconfig.replace(
+      /(certificate-authority-data: )\S+/,
+      (_all, name: string) => name + data,
+    );
+    const { talosApi } = talos;
+    mock.method(talos, "talosApi", (...given: Parameters<typeof talosApi>) => ({
+      ...talosApi(...given),
+      kubeconfig: () => Promise.resolve(distrustful),
+    }));
+    const request = buildRequest({
+      talosconfig: { kind: "path", path: sandbox.talosconfigPath },
+      kubeconfig: { kind: "path", path: sandbox.kubeconfigPath },
+    });
+    const cluster = await openCluster(request, { clock: patientClock, files: systemFiles });
+    await assert.rejects(cluster.observe(), (error: unknown) => {
+      assert.ok(error instanceof UpgradeError, String(error));
+      assert.match(error.message, /certificate.*Code: ACCESS_REJECTED/s);
+      assert.equal(isUnreachable(error), false);
+      return true;
+    });
+    cluster.close();
+  });
+});

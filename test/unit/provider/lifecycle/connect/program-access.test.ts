@@ -1,0 +1,52 @@
+import assert from "node:assert/strict";
+import { existsSync, readFileSync, statSync } from "node:fs";
+import { dirname } from "node:path";
+import { parse } from "yaml";
+import { withAccess } from "../../../../../provider/lifecycle/connect/program-access";
+import type { Outside, OutsideProgram } from "../../../../../provider/ports/outside";
+
+const access = {
+  kubeconfig: "of the run",
+  talosconfig: "context: other\ncontexts: { other: {}, demo: { endpoints: [10.0.0.2] } }\n",
+  context: "demo",
+};
+
+describe("withAccess", () => {
+  const seen: { folder: string; files: string[]; modes: number[] } = {
+    ...{ folder: "", files: [], modes: [] },
+  };
+  const outside: Outside = {
+    run: ({ environment, secretsFolder = "" }) => {
+      const paths = ["KUBECONFIG", "TALOSCONFIG"].map((name) => environment[name] ?? "");
+      seen.folder = secretsFolder;
+      seen.files = paths.map((path) => readFileSync(path, "utf8"));
+      seen.modes = [secretsFolder, ...paths].map((path) => statSync(path).mode & 0o777);
+      assert.ok(paths.every((path) => dirname(path) === secretsFolder));
+      return Promise.resolve({ exitCode: 0, outcome: "done" });
+    },
+    problemWithProgram: () => Promise.resolve(undefined),
+    send: () => Promise.reject(new Error("nobody asked")),
+  };
+  const run = (environment: OutsideProgram["environment"]) =>
+    withAccess(outside, () => Promise.resolve(access)).run({
+      ...{ command: ["kubectl"], environment, deadlineMs: 1 },
+    });
+
+  it("leads programs to the cluster of the run, by private files that are gone afterwards", async () => {
+    assert.equal((await run({})).exitCode, 0);
+    const [kubeconfig, talosconfig = ""] = seen.files;
+    assert.equal(kubeconfig, "of the run");
+    assert.deepEqual(parse(talosconfig), {
+      context: "demo",
+      contexts: { other: {}, demo: { endpoints: ["10.0.0.2"] } },
+    });
+    assert.deepEqual(seen.modes, [0o700, 0o600, 0o600]);
+    assert.equal(existsSync(seen.folder), false);
+  });
+
+  it("has talosctl take the node of a hook where the talosconfig names none", async () => {
+    await run({ UPGRADE_ADDRESS: "10.0.0.7" });
+    const { contexts } = parse(seen.files[1] ?? "") as { contexts: Record<string, unknown> };
+    assert.deepEqual(contexts["demo"], { endpoints: ["10.0.0.2"], nodes: ["10.0.0.7"] });
+  });
+});

@@ -1,0 +1,265 @@
+import assert from "node:assert/strict";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { parse, stringify } from "yaml";
+import { kubernetesInspection } from "../../../../../provider/adapters/kubernetes/kubernetes-inspection";
+import {
+  readInCluster,
+  readKubeconfig,
+  readOwnPod,
+  readTalosconfig,
+} from "../../../../../provider/lifecycle/connect/read-access";
+import { ownNode } from "../../../../../provider/preflight/rules/access";
+import { systemClock } from "../../../../../provider/adapters/system/clock";
+import { systemFiles } from "../../../../../provider/adapters/system/files";
+import { memoryFiles } from "../../../../../simulator/in-process/memory-files";
+import { startSandbox } from "../../../../../simulator/start-sandbox";
+import { createWorld } from "../../../../../simulator/cluster/create-world";
+import { podToken } from "../../../../../simulator/cluster/kubernetes/pods";
+import { virtualClock } from "../../../../../simulator/cluster/clocks";
+import { parseKubeconfig } from "../../../../../provider/adapters/kubernetes/kubeconfig";
+import { buildFacts } from "../../../../support/facts-builder";
+import { talosconfigText } from "../support/talosconfig-text";
+
+const ports = { files: systemFiles, clock: { now: () => Date.parse("2030-01-01T00:00:00Z") } };
+
+describe("access", () => {
+  let folder: string;
+  const content = (text: string) => ({ kind: "content", content: text }) as const;
+  const path = (name: string) => ({ kind: "path", path: join(folder, name) }) as const;
+
+  beforeEach(() => {
+    folder = mkdtempSync(join(tmpdir(), "access-test-"));
+  });
+
+  afterEach(() => {
+    rmSync(folder, { recursive: true });
+  });
+
+  it("is read from a text and from a file", async () => {
+    const text = await talosconfigText();
+    writeFileSync(join(folder, "talosconfig"), text);
+    for (const talosconfig of [content(text), path("talosconfig")]) {
+      const read = await readTalosconfig({ talosconfig, context: undefined }, ports);
+      assert.equal(read.text, text);
+      assert.equal(read.access.context, "demo");
+    }
+  });
+
+  it("names what is wrong and never the secret", async () => {
+    const text = await talosconfigText();
+    const key = /key: (\S+)/.exec(text)?.[1] ?? "";
+    const wrong = { talosconfig: content(text), context: "other" };
+    await assert.rejects(readTalosconfig(wrong, ports), (error: Error) => {
+      assert.match(error.message, /it has no context "other", only demo/);
+      return !error.message.includes(key);
+    });
+    const late = { ...ports, clock: { now: () => Date.parse("2040-01-01T00:00:00Z") } };
+    const right = { talosconfig: content(text), context: undefined };
+    await assert.rejects(readTalosconfig(right, late), /expired on 2036-01-01/);
+    const absent = { talosconfig: path("absent"), context: undefined };
+    await assert.rejects(readTalosconfig(absent, ports), /there is no file/);
+  });
+
+  it("finds the files that a kubeconfig names beside it", async () => {
+    const kubeconfig = "clusters: [{ name: c, cluster: { certificate-authority: ca.crt } }]\n";
+    writeFileSync(join(folder, "kubeconfig"), kubeconfig);
+    const read = await readKubeconfig({ kubeconfig: path("kubeconfig") }, systemFiles);
+    assert.ok(read?.includes(JSON.stringify(join(folder, "ca.crt"))), read);
+    assert.equal(
+      await readKubeconfig({ kubeconfig: content(kubeconfig) }, systemFiles),
+      kubeconfig,
+    );
+  });
+
+  const kubeconfigText = ({
+    current = "a",
+    server = "https://10.0.0.1:6443",
+    names = ["a"],
+  } = {}) =>
+    stringify({
+      "current-context": current,
+      clusters: [{ name: "c", cluster: { server } }],
+      users: [{ name: "u", user: { token: "t" } }],
+      contexts: names.map((name) => ({ name, context: { cluster: "c", user: "u" } })),
+    });
+
+  const forms: Readonly<Record<string, (text: string) => string>> = {
+    base64: (text) => btoa(text),
+    "wrapped base64": (text) => btoa(text).replace(/.{1,76}/g, "$&\r\n"),
+    "base64 of UTF-16": (text) => Buffer.from(`\ufeff${text}`, "utf16le").toString("base64"),
+    "no-break spaces": (text) => text.replaceAll(" ", "\u00a0"),
+    "one context, none selected": (text) => text.replace(/^(?:current-)?context:.*\n/m, ""),
+    "a server without a scheme": (text) => text.replace("https://", ""),
+  };
+  for (const [name, convert] of Object.entries(forms)) {
+    it(`accepts ${name}, and passes on what talosctl and kubectl can read`, async () => {
+      const [talos, kube] = [await talosconfigText(), kubeconfigText()];
+      writeFileSync(join(folder, "talosconfig"), convert(talos));
+      for (const talosconfig of [content(convert(talos)), path("talosconfig")]) {
+        const { text, usablePath } = await readTalosconfig(
+          { talosconfig, context: undefined },
+          ports,
+        );
+        assert.deepEqual(parse(text), parse(talos));
+        if (convert(talos) !== talos) assert.equal(usablePath, undefined);
+      }
+      const read = await readKubeconfig({ kubeconfig: content(convert(kube)) }, systemFiles);
+      assert.deepEqual(parse(read ?? ""), parse(kube));
+    });
+  }
+
+  it("gives advice for the cause of an unusable talosconfig", async () => {
+    const text = await talosconfigText();
+    const [in2020, in2040] = [Date.parse("2020-01-01"), Date.parse("2040-01-01")];
+    const cases: readonly (readonly [string, RegExp, number?])[] = [
+      [kubeconfigText(), /is a kubeconfig, not a talosconfig/],
+      ["version: v1alpha1\nmachine: {}\n---\nkind: X\n", /is a machine configuration/],
+      [await talosconfigText(""), /Do next: [^\n]*--talosconfig \S+\/t config endpoint/],
+      [text.replace(/^context:.*/m, "context: gone"), /pulumi config set context demo/],
+      ["a: [", /Do next: Correct the YAML/],
+      [text, /Do next: Correct the clock/, in2020],
+      [text, /gen config.*config endpoint cp-1\.invalid\n.*set talosconfigPath/s, in2040],
+    ];
+    for (const [given, advice, now = ports.clock.now()] of cases) {
+      writeFileSync(join(folder, "t"), given);
+      const request = { talosconfig: path("t"), context: undefined };
+      await assert.rejects(
+        readTalosconfig(request, { ...ports, clock: { now: () => now } }),
+        advice,
+      );
+    }
+  });
+
+  it("gives advice for the cause of an unusable kubeconfig", async () => {
+    for (const [given, advice] of [
+      [await talosconfigText(), /is a talosconfig, not a kubeconfig/],
+      [kubeconfigText({ current: "", names: ["a", "b"] }), /has a, b.*config use-context a/s],
+      [kubeconfigText({ current: "gone" }), /kubectl config use-context a/],
+      [kubeconfigText({ server: "" }), /its server is not an address/],
+    ] as const)
+      await assert.rejects(readKubeconfig({ kubeconfig: content(given) }, systemFiles), advice);
+  });
+
+  it("may do without a kubeconfig", async () => {
+    assert.equal(await readKubeconfig({ kubeconfig: undefined }, systemFiles), undefined);
+    assert.equal(await readKubeconfig({ kubeconfig: content("text") }, systemFiles), "text");
+    await assert.rejects(
+      readKubeconfig({ kubeconfig: path("absent") }, systemFiles),
+      /KUBECONFIG_UNREADABLE/,
+    );
+  });
+});
+
+const folder = "/var/run/secrets/kubernetes.io/serviceaccount";
+const inPod = { KUBERNETES_SERVICE_HOST: "10.96.0.1", HOSTNAME: "workspace-0" };
+
+function filesWith(texts: Readonly<Record<string, string>>) {
+  const files = memoryFiles();
+  for (const [name, text] of Object.entries(texts))
+    files.writeBytes(`${folder}/${name}`, Buffer.from(text));
+  return files;
+}
+
+describe("readOwnPod", () => {
+  it("knows the pod by the token of its service account", async () => {
+    const [pod] = createWorld({}, virtualClock()).kubernetes.list("Pod");
+    assert.ok(pod);
+    const files = filesWith({ token: podToken(pod) });
+    const { namespace, name, uid } = pod.metadata;
+    assert.deepEqual(await readOwnPod({ files, variables: {} }), { namespace, name, uid });
+  });
+
+  it("finds it among those that the Kubernetes API of its cluster lists", async () => {
+    const directory = mkdtempSync(join(tmpdir(), "own-pod-"));
+    const sandbox = await startSandbox({ world: { controlPlanes: 1, workers: 1 }, directory });
+    try {
+      const pod = sandbox.world.kubernetes
+        .list("Pod")
+        .find(({ spec }) => (spec as { nodeName?: string }).nodeName === "demo-worker-1");
+      assert.ok(pod);
+      writeFileSync(join(directory, "token"), podToken(pod), { mode: 0o600 });
+      const ownPod = await readOwnPod({ files: systemFiles, variables: {}, folder: directory });
+      const pods = await kubernetesInspection(sandbox.kubeconfig, { clock: systemClock }).pods();
+      const [finding] = ownNode(buildFacts({ ownPod, pods }));
+      assert.deepEqual([finding?.severity, finding?.node], ["blocker", "demo-worker-1"]);
+    } finally {
+      sandbox.stop();
+      rmSync(directory, { recursive: true });
+    }
+  });
+
+  it("goes by the host's name where no token tells, which proves nothing", async () => {
+    for (const token of ["", "opaque", "a.b.c", `a.${Buffer.from("{}").toString("base64url")}.c`]) {
+      const files = filesWith({ token, namespace: "pulumi\n" });
+      assert.deepEqual(await readOwnPod({ files, variables: inPod }), {
+        namespace: "pulumi",
+        name: "workspace-0",
+        uid: undefined,
+      });
+    }
+    const told = { ...inPod, POD_NAME: "told", POD_NAMESPACE: "by-downward-api" };
+    const denied = { readText: () => Promise.reject(new Error("not permitted")) };
+    assert.deepEqual(await readOwnPod({ files: denied, variables: told }), {
+      namespace: "by-downward-api",
+      name: "told",
+      uid: undefined,
+    });
+  });
+
+  it("finds none outside of a cluster", async () => {
+    assert.equal(
+      await readOwnPod({ files: filesWith({}), variables: { HOSTNAME: "a" } }),
+      undefined,
+    );
+    assert.equal(
+      await readOwnPod({
+        files: filesWith({}),
+        variables: { KUBERNETES_SERVICE_HOST: "10.96.0.1" },
+      }),
+      undefined,
+    );
+  });
+});
+
+const variables = { KUBERNETES_SERVICE_HOST: "10.96.0.1", KUBERNETES_SERVICE_PORT: "443" };
+
+function podFiles(names: readonly string[] = ["token", "ca.crt"]) {
+  const files = memoryFiles();
+  for (const name of names)
+    files.writeBytes(`${folder}/${name}`, Buffer.from(`${name} of a pod\n`));
+  return files;
+}
+
+describe("readInCluster", () => {
+  it("makes a kubeconfig of what Kubernetes gives to a pod", async () => {
+    const access = parseKubeconfig(await readInCluster({ files: podFiles(), variables }));
+    assert.equal(access.server, "https://10.96.0.1:443");
+    assert.equal(access.plain?.token, "token of a pod");
+    assert.equal(access.plain.tls.ca, "ca.crt of a pod\n");
+  });
+
+  it("says what is missing outside of a cluster", async () => {
+    const outside: readonly [Parameters<typeof readInCluster>[0], RegExp][] = [
+      [{ files: podFiles(), variables: {} }, /KUBERNETES_SERVICE_HOST is not set/],
+      [
+        { files: podFiles(), variables: { ...variables, KUBERNETES_SERVICE_PORT: "" } },
+        /KUBERNETES_SERVICE_PORT is not set/,
+      ],
+      [{ files: podFiles(["ca.crt"]), variables }, /there is no file .*serviceaccount\/token/],
+      [{ files: podFiles(["token"]), variables, folder }, /there is no file .*ca\.crt/],
+      [
+        { files: { readText: () => Promise.reject(new Error("not permitted")) }, variables },
+        /a service account, and not permitted/,
+      ],
+    ];
+    for (const [surroundings, reason] of outside) {
+      await assert.rejects(readInCluster(surroundings), (error: Error) => {
+        assert.match(error.message, reason);
+        assert.match(error.message, /Code: KUBECONFIG_UNREADABLE$/);
+        return true;
+      });
+    }
+  });
+});

@@ -1,0 +1,182 @@
+import assert from "node:assert/strict";
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from "node:fs";
+import { tmpdir } from "node:os";
+import { dirname, join } from "node:path";
+import { freshTalosctl, withTalosctl } from "../../../../../provider/lifecycle/connect/with-talosctl";
+import { systemClock } from "../../../../../provider/adapters/system/clock";
+import { systemFiles } from "../../../../../provider/adapters/system/files";
+import type { UpgradeError } from "../../../../../provider/errors/upgrade-error";
+import { namesOfTalosctl } from "../../../../../provider/adapters/talosctl/find-talosctl";
+import {
+  answerFile,
+  checksumLine,
+  startReleaseServer,
+} from "../../../scripts/fixtures/release-server";
+import { bundledPatch } from "../../../../support/releases";
+import { buildRequest } from "../../../../support/request-builder";
+import { buildSnapshot } from "../../../../support/snapshot-builder";
+import { simulate } from "../../../../simulation/simulate";
+import { talosconfigText } from "../support/talosconfig-text";
+
+/** Tells its version, and for any other command where its talosconfig lies, of which it keeps a copy as it was. */
+const program = `#!/bin/sh
+if [ "$1" = version ]; then printf 'Client:\\n\\tTag:         v1.13.0\\n'; exit; fi
+while [ "$1" != --talosconfig ]; do shift; done
+cp -p "$2" "$(dirname "$0")/seen"
+echo "$2"
+`;
+
+describe("withTalosctl", () => {
+  let folder: string;
+  let talosconfig: string;
+
+  before(async () => {
+    folder = mkdtempSync(join(tmpdir(), "with-talosctl-test-"));
+    writeFileSync(join(folder, "talosctl"), program, { mode: 0o755 });
+    talosconfig = await talosconfigText();
+  });
+
+  after(() => {
+    rmSync(folder, { recursive: true });
+  });
+
+  const lend = <T>(work: Parameters<typeof withTalosctl<T>>[1], found = true) =>
+    withTalosctl(
+      {
+        request: buildRequest({ talosconfig: { kind: "content", content: talosconfig } }),
+        snapshot: buildSnapshot(),
+      },
+      work,
+      {
+        clock: systemClock,
+        files: systemFiles,
+        environment: () => ({
+          talosctl: found ? join(folder, "talosctl") : undefined,
+          talosReleases: undefined,
+          etcd: undefined,
+          etcdutl: undefined,
+          searchPath: [],
+          cacheFolder: join(folder, "cache"),
+          variables: { PATH: process.env.PATH ?? "" },
+        }),
+      },
+    );
+
+  it("has the talosconfig lie in a private file while a command runs, and leaves nothing on any way out", async () => {
+    let path = "";
+    const work = lend(async (talosctl) => {
+      const { stdout } = await talosctl.health("10.5.0.2", { deadlineMs: 120_000 });
+      path = stdout.trim();
+      const seen = join(folder, "seen");
+      assert.equal(readFileSync(seen, "utf8"), talosconfig);
+      assert.equal(statSync(seen).mode & 0o777, 0o600);
+      assert.equal(existsSync(path), false);
+      assert.equal(statSync(dirname(path)).mode & 0o777, 0o700);
+      throw new Error("the work failed");
+    });
+    await assert.rejects(work, /the work failed/);
+    assert.notEqual(path, "");
+    assert.equal(existsSync(dirname(path)), false);
+  });
+
+  describe("with talosctl 1.14.0, whose upgrade-k8s can time out", () => {
+    const scriptOf = (version: string) => `#!/bin/sh\necho "Talos v${version}"\n`;
+    const newest = bundledPatch("talos", "1.14");
+
+    /** The version that is lent for an upgrade to Talos 1.14.0, or the error code. */
+    async function lent(kubernetesVersion: string, others: { onPath?: string; released?: string }) {
+      const root = mkdtempSync(join(folder, "clients-"));
+      const searchPath = ["1.14.0", others.onPath ?? []].flat().map((version) => {
+        mkdirSync(join(root, version));
+        writeFileSync(join(root, version, "talosctl"), scriptOf(version), { mode: 0o755 });
+        return join(root, version);
+      });
+      const { released = "0.0.0" } = others;
+      const name = namesOfTalosctl(process).released;
+      const server = await startReleaseServer({
+        [`/v${released}/sha256sum.txt`]: answerFile(checksumLine(scriptOf(released), name)),
+        [`/v${released}/${name}`]: answerFile(scriptOf(released)),
+      });
+      const request = buildRequest({
+        ...{ talosVersion: "1.14.0", kubernetesVersion },
+        talosconfig: { kind: "content", content: talosconfig },
+      });
+      const snapshot = buildSnapshot({ talosVersion: "1.13.0", kubernetesVersion: "1.35.1" });
+      const environment = () => ({
+        ...{ talosctl: undefined, etcd: undefined, etcdutl: undefined, searchPath },
+        ...{ talosReleases: server.address, cacheFolder: join(root, "cache"), variables: {} },
+      });
+      const ports = { clock: systemClock, files: systemFiles, environment };
+      return withTalosctl({ request, snapshot }, (talosctl) => talosctl.version(), ports)
+        .catch((error: unknown) => (error as UpgradeError).code)
+        .finally(() => server.close());
+    }
+
+    for (const [title, kubernetesVersion, others, expected] of [
+      ["prefers a later patch", "1.36.0", { onPath: "1.14.9" }, "1.14.9"],
+      ["downloads the newest patch", "1.36.0", { released: newest }, newest],
+      ["refuses if there is no other", "1.36.0", {}, "TALOSCTL_TOO_OLD"],
+      ["uses it if Kubernetes stays", "1.35.1", {}, "1.14.0"],
+    ] as const) {
+      it(title, async () => {
+        assert.equal(await lent(kubernetesVersion, others), expected);
+      });
+    }
+  });
+
+  it("does not begin the work without a talosctl", async () => {
+    let hasBegun = false;
+    const work = lend(() => {
+      hasBegun = true;
+      return Promise.resolve();
+    }, false);
+    await assert.rejects(work, /TALOSCTL_MISSING/);
+    assert.equal(hasBegun, false);
+  });
+});
+
+async function healthWith(texts: readonly (string | Error)[]): Promise<readonly string[]> {
+  const { settle, start } = simulate();
+  const { talosctl } = start().ports;
+  const used: string[] = [];
+  const left = [...texts];
+  const fresh = freshTalosctl({
+    text: "first",
+    read: () => {
+      const next = left.shift() ?? "first";
+      return next instanceof Error ? Promise.reject(next) : Promise.resolve(next);
+    },
+    open: (text) => ({
+      talosctl,
+      whileLent: (command) => {
+        used.push(text);
+        return command();
+      },
+    }),
+  });
+  while (left.length > 0) await settle(fresh.health("10.5.0.2", { deadlineMs: 60_000 }));
+  return used;
+}
+
+describe("freshTalosctl", () => {
+  it("gives each command the talosconfig as it is then", async () => {
+    assert.deepEqual(await healthWith(["first", "second", "second"]), [
+      "first",
+      "second",
+      "second",
+    ]);
+  });
+
+  it("keeps the last one that could be read", async () => {
+    const gone = new Error("there is no file");
+    assert.deepEqual(await healthWith(["second", gone]), ["second", "second"]);
+  });
+});

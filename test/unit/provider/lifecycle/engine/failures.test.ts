@@ -1,0 +1,92 @@
+import assert from "node:assert/strict";
+import { UpgradeError } from "../../../../../provider/errors/upgrade-error";
+import {
+  describeFinding,
+  failureOfError,
+  failuresOfMistakes,
+  failuresOfRefusals,
+  isUnreachable,
+  tellFindings,
+} from "../../../../../provider/lifecycle/engine/failures";
+import { PortError } from "../../../../../provider/ports";
+import type { Finding, Severity } from "../../../../../provider/model/plan";
+import { unreachable } from "../support/fake-joints";
+
+describe("failures", () => {
+  // The engine prints the value beside each property that a failure names.
+  it("name the argument in their text alone", () => {
+    const mistake = { property: "workers.parallel", reason: "must be a number" };
+    assert.deepEqual(failuresOfMistakes([mistake]), [
+      { property: "", reason: "workers.parallel must be a number" },
+    ]);
+    const refusal = { code: "X", message: "No.", hazard: undefined };
+    assert.deepEqual(failuresOfRefusals([refusal]), [{ property: "", reason: "No. (X)" }]);
+  });
+
+  it("say what to do next, in one line", () => {
+    const { reason } = failureOfError(unreachable());
+    assert.match(
+      reason,
+      /The cluster cannot be reached\..*nothing answers.*\(CLUSTER_UNREACHABLE\)$/,
+    );
+  });
+});
+
+describe("isUnreachable", () => {
+  const refusedWith = (kind: PortError["kind"]) =>
+    new UpgradeError("CLUSTER_UNREACHABLE", { cause: new PortError({ kind, message: "no" }) });
+
+  it("tells a cluster that is away from one that turns us away", () => {
+    assert.equal(isUnreachable(refusedWith("unreachable")), true);
+    assert.equal(isUnreachable(refusedWith("not-permitted")), false);
+    assert.equal(isUnreachable(new UpgradeError("CLUSTER_UNREACHABLE")), true);
+    assert.equal(isUnreachable(new UpgradeError("CLUSTER_EMPTY")), true);
+    assert.equal(isUnreachable(new UpgradeError("CLUSTER_MISMATCH")), false);
+  });
+});
+
+const finding = (severity: Severity, node?: string): Finding => ({
+  code: "drain-blocked-by-budget",
+  severity,
+  node,
+  message: "The budget default/web lets no pod go.",
+  remedy: "Add a replica.",
+});
+
+describe("describeFinding", () => {
+  it("names the node in front, and the code at the end", () => {
+    assert.equal(
+      describeFinding(finding("warning", "cp-1")),
+      "[cp-1] The budget default/web lets no pod go. Add a replica. (drain-blocked-by-budget)",
+    );
+  });
+
+  it("names nobody for the whole cluster", () => {
+    assert.match(describeFinding(finding("note")), /^The budget/);
+  });
+});
+
+describe("tellFindings", () => {
+  it("warns of warnings, tells notes, and leaves blockers to the failures", () => {
+    const told: string[] = [];
+    tellFindings(
+      {
+        info: (line) => void told.push(`note ${line}`),
+        warn: (line) => void told.push(`warning ${line}`),
+      },
+      [finding("blocker", "a"), finding("warning", "b"), finding("note", "c")],
+    );
+    assert.deepEqual(
+      told.map((line) => line.slice(0, 11)),
+      ["warning [b]", "note [c] Th"],
+    );
+  });
+});
+
+describe("describeFinding", () => {
+  it("names the node once where the message starts with it", () => {
+    const finding = { code: "c", severity: "note", node: "w-1", remedy: "Wait." } as const;
+    for (const message of ["w-1: new image.", "New image."])
+      assert.equal(describeFinding({ ...finding, message }).match(/w-1/g)?.length, 1);
+  });
+});

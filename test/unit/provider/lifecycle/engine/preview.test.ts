@@ -1,0 +1,331 @@
+import assert from "node:assert/strict";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { setImmediate } from "node:timers/promises";
+import { mock } from "node:test";
+import { writeDurations } from "../../../../../provider/lifecycle/connect/durations-file";
+import {
+  planContext,
+  planFor,
+  type Preview,
+  previewCache,
+  previewUpgrade,
+  volumesAhead,
+} from "../../../../../provider/lifecycle/engine/preview";
+import type { Joints } from "../../../../../provider/lifecycle/joints";
+import type { Candidate } from "../../../../../provider/observe/find-candidates";
+import { builtInMatrix } from "../../../../../provider/releases/matrix";
+import { makePlan } from "../../../../../provider/plan/make-plan";
+import { type KubernetesNodeFacts, PortError } from "../../../../../provider/ports";
+import type { TalosInspection, VolumeFacts } from "../../../../../provider/ports/inspection";
+import { systemFiles } from "../../../../../provider/adapters/system/files";
+import { buildRequest } from "../../../../support/request-builder";
+import { buildSnapshot } from "../../../../support/snapshot-builder";
+import { fakeWorld, type FakeWorld } from "../support/fake-joints";
+
+/** A Node of a cluster that runs Talos 1.12.0 and Kubernetes 1.34.1. */
+const seen: KubernetesNodeFacts = {
+  name: "cp-1",
+  addresses: ["10.5.0.2"],
+  role: "controlplane",
+  ready: true,
+  kubeletVersion: "1.34.1",
+  osImage: "Talos (v1.12.0)",
+  bootId: "b",
+  systemUuid: "u",
+  unschedulable: false,
+  labels: {},
+  annotations: {},
+};
+
+const running = { talosVersion: "1.12.0", kubernetesVersion: "1.34.1" };
+
+const candidate: Candidate = {
+  name: "cp-1",
+  address: "10.5.0.2",
+  role: "controlplane",
+  kubernetes: seen,
+  problem: undefined,
+  isOnlyDiscovered: false,
+};
+
+describe("previewUpgrade", () => {
+  let world: FakeWorld;
+
+  beforeEach(async () => {
+    world = await fakeWorld();
+  });
+
+  afterEach(() => {
+    world.remove();
+  });
+
+  it("gives the cluster and what is pending on it, and closes the cluster", async () => {
+    const { snapshot, planned } = await previewUpgrade(buildRequest(), world.joints);
+    assert.equal(snapshot, world.snapshot);
+    assert.equal(planned.plan.changes.length, 6);
+    assert.equal(world.calls.closed, 1);
+  });
+
+  it("rehearses a plan that moves something, on the open cluster, and no other", async () => {
+    const texts = { message: "It is cordoned.", remedy: "It stays so." };
+    const finding = { code: "human-cordon", severity: "note", node: "cp-1", ...texts } as const;
+    world.findings = [finding];
+    assert.deepEqual((await previewUpgrade(buildRequest(), world.joints)).findings, [finding]);
+    assert.deepEqual((await previewUpgrade(buildRequest(running), world.joints)).findings, []);
+  });
+
+  // What is requested beside what runs, and what is asked of whom, in order.
+  const asked = ["BOOT of 10.5.0.2", "10.5.0.4", "BOOT of 10.5.0.4"];
+  for (const [request, expected] of [
+    [{}, ["observed"]],
+    [
+      { talosVersion: "1.13.0" },
+      ["for 1.13.0", "10.5.0.2", "10.5.0.5", "observed", "with /bin/talosctl 1.13.0", ...asked],
+    ],
+    [
+      { kubernetesVersion: "1.35.1" },
+      ["for 1.12.0", "observed", "with /bin/talosctl 1.12.0", "10.5.0.2", ...asked],
+    ],
+  ] as const) {
+    it(`asks ahead for what the rehearsal of ${JSON.stringify(request)} needs, and nothing twice`, async () => {
+      const told: string[] = [];
+      const volumes = (address: string): Promise<VolumeFacts[]> => {
+        told.push(address);
+        return Promise.resolve([{ label: `BOOT of ${address}`, sizeBytes: told.length }]);
+      };
+      const joints: Joints = {
+        ...world.joints,
+        openCluster: async (request) => {
+          const { inspection, ...cluster } = await world.joints.openCluster(request);
+          return {
+            ...cluster,
+            inspection: { ...inspection, talos: { ...inspection.talos, volumes } },
+            observe: (onCandidates) => {
+              onCandidates?.([
+                candidate,
+                { ...candidate, address: "10.5.0.3", problem: "Talos discovery does not know it" },
+                { ...candidate, address: "10.5.0.4", kubernetes: undefined },
+                { ...candidate, address: "10.5.0.5" },
+              ]);
+              told.push("observed");
+              return Promise.resolve(world.snapshot);
+            },
+          };
+        },
+        prepareTalosctl: ({ talosVersion = "" }) => {
+          told.push(`for ${talosVersion}`);
+          return Promise.resolve(new Map([["/bin/talosctl", talosVersion]]));
+        },
+        rehearse: async ({ ahead, cluster }) => {
+          const [[path, version] = []] = [...((await ahead) ?? [])];
+          told.push(`with ${String(path)} ${String(version)}`);
+          for (const address of ["10.5.0.2", "10.5.0.4"]) {
+            const [volume] = await cluster.inspection.talos.volumes(address);
+            told.push(volume?.label ?? "");
+          }
+          return [];
+        },
+      };
+      await previewUpgrade(buildRequest({ ...running, ...request }), joints);
+      assert.deepEqual(told, expected);
+    });
+  }
+
+  it("closes the cluster on a failure too", async () => {
+    const profile = join(world.folder, "absent.yaml");
+    await assert.rejects(
+      previewUpgrade(buildRequest({ profile }), world.joints),
+      /there is no such file/,
+    );
+    assert.equal(world.calls.closed, 1);
+  });
+
+  it("plans the profile only where one is named and says something else", async () => {
+    const profile = join(world.folder, "profile.yaml");
+    const kinds = async () => {
+      const planned = await planFor(world.snapshot, buildRequest({ profile }), world.joints);
+      return planned.plan.changes.map(({ kind }) => kind);
+    };
+    writeFileSync(profile, "talos: { version: 1.12.0, kubernetes_version: 1.34.1 }");
+    assert.ok((await kinds()).includes("update-profile"));
+    writeFileSync(profile, "talos: { version: 1.13.0, kubernetes_version: 1.35.1 }");
+    assert.ok(!(await kinds()).includes("update-profile"));
+  });
+});
+
+describe("previewCache", () => {
+  let now: number;
+  let taken: number;
+  let cache: ReturnType<typeof previewCache>;
+  const request = buildRequest();
+  const take = (): Promise<Preview> => {
+    taken += 1;
+    const snapshot = buildSnapshot();
+    const planned = makePlan(snapshot, request);
+    return Promise.resolve({ snapshot, planned, recorded: [], findings: [] });
+  };
+
+  beforeEach(() => {
+    now = 1_000_000;
+    taken = 0;
+    cache = previewCache({ now: () => now });
+  });
+
+  it("keeps a preview for half a minute", async () => {
+    const first = await cache.get(request, take);
+    now += 30_000;
+    assert.equal(await cache.get(buildRequest(), take), first);
+    now += 1;
+    await cache.get(request, take);
+    assert.equal(taken, 2);
+  });
+
+  it("keeps previews of different requests and credentials apart, until it forgets them", async () => {
+    const other = buildRequest({ talosVersion: "1.13.1" });
+    const credentials = buildRequest({ talosconfig: { kind: "content", content: "a" } });
+    for (const each of [request, other, credentials, request]) await cache.get(each, take);
+    assert.equal(taken, 3);
+    cache.forget();
+    await cache.get(request, take);
+    assert.equal(taken, 4);
+  });
+
+  it("gives a failure again without another attempt", async () => {
+    const fail = () => {
+      taken += 1;
+      return Promise.reject(new Error("away"));
+    };
+    await assert.rejects(cache.get(request, fail), /away/);
+    await assert.rejects(cache.get(request, fail), /away/);
+    assert.equal(taken, 1);
+  });
+});
+
+const boot: VolumeFacts = { label: "BOOT", sizeBytes: 1_000 };
+
+/** Notes who is asked for partitions. */
+function inspectionNotedIn(
+  asked: string[],
+  answer: () => Promise<readonly VolumeFacts[]>,
+): TalosInspection {
+  return {
+    volumes: (address) => {
+      asked.push(address);
+      return answer();
+    },
+    isConfigurationStaged: () => Promise.resolve(false),
+    manifests: () => Promise.resolve([]),
+    access: () => ({ roles: ["os:admin"], expiresAt: 1 }),
+  };
+}
+
+describe("volumes ahead", () => {
+  it("are asked when they are begun, and only others when they are wanted", async () => {
+    const asked: string[] = [];
+    const ahead = volumesAhead(inspectionNotedIn(asked, () => Promise.resolve([boot])));
+    ahead.begin(["10.5.0.2", "10.5.0.3"]);
+    assert.deepEqual(asked, ["10.5.0.2", "10.5.0.3"]);
+    assert.deepEqual(await ahead.talos.volumes("10.5.0.3"), [boot]);
+    assert.deepEqual(await ahead.talos.volumes("10.5.0.4"), [boot]);
+    assert.deepEqual(asked, ["10.5.0.2", "10.5.0.3", "10.5.0.4"]);
+  });
+
+  it("leave the other reads as they are", async () => {
+    const inspection = inspectionNotedIn([], () => Promise.resolve([boot]));
+    const { talos } = volumesAhead(inspection);
+    assert.deepEqual(await talos.manifests(), []);
+    assert.deepEqual(talos.access(), inspection.access());
+  });
+
+  it("fail where they are wanted, and nowhere else", async () => {
+    const gone = new PortError({ kind: "unreachable", message: "gone" });
+    const ahead = volumesAhead(inspectionNotedIn([], () => Promise.reject(gone)));
+    ahead.begin(["10.5.0.2", "10.5.0.3"]);
+    // An unhandled rejection would fail this test.
+    await setImmediate();
+    await assert.rejects(ahead.talos.volumes("10.5.0.2"), gone);
+  });
+});
+
+describe("planContext", () => {
+  let folder: string;
+
+  beforeEach(() => {
+    folder = mkdtempSync(join(tmpdir(), "context-test-"));
+  });
+
+  afterEach(() => {
+    rmSync(folder, { recursive: true });
+  });
+
+  const contextOf = (settings: object) =>
+    planContext(
+      buildRequest({ backupDirectory: folder, ...settings }),
+      { clusterUid: "a" },
+      systemFiles,
+    );
+
+  it("has only the bundled data where the request names no file and nothing was measured", async () => {
+    assert.deepEqual(await contextOf({}), { durations: {}, matrix: builtInMatrix });
+  });
+
+  it("holds what the last run measured", async () => {
+    await writeDurations({ directory: folder, clusterUid: "a" }, { workerMs: 90_000 }, systemFiles);
+    assert.deepEqual((await contextOf({})).durations, { workerMs: 90_000 });
+  });
+
+  it("holds the user's entries of the support matrix", async () => {
+    const supportMatrix = join(folder, "matrix.yaml");
+    const entry = "{ minor: 1.38, latest: 1.38.2, kubeletSkew: 3 }";
+    writeFileSync(supportMatrix, `kubernetes:\n  - ${entry}\n`);
+    const { matrix } = await contextOf({ supportMatrix });
+    const found = matrix?.kubernetes.find(({ minor }) => minor === "1.38");
+    assert.deepEqual([found?.latest, found?.source], ["1.38.2", supportMatrix]);
+  });
+
+  it("names the file and every mistake in it", async () => {
+    const supportMatrix = join(folder, "matrix.yaml");
+    writeFileSync(supportMatrix, "kubernetes:\n  - { minor: 1.38, lates: 1.38.2 }\n");
+    await assert.rejects(contextOf({ supportMatrix }), (error: Error) => {
+      assert.match(error.message, /SUPPORT_MATRIX_UNUSABLE|Cannot use the supportMatrix file/);
+      assert.match(error.message, /latest is missing/);
+      assert.match(error.message, /did you mean "latest"/);
+      return error.message.includes(supportMatrix);
+    });
+    const absent = join(folder, "absent.yaml");
+    await assert.rejects(contextOf({ supportMatrix: absent }), /there is no such file/);
+  });
+});
+
+const secret = "the key of the cluster";
+const credential = { kind: "content", content: secret } as const;
+
+describe("previewCache: what it keeps", () => {
+  afterEach(() => {
+    mock.restoreAll();
+  });
+
+  it("holds nothing of the credentials, neither in a key nor in a preview", async () => {
+    const world = await fakeWorld();
+    const request = buildRequest({ talosconfig: credential, kubeconfig: credential });
+    const cache = previewCache(world.joints.clock);
+    const kept = mock.method(Map.prototype, "set");
+    const looked = cache.get(request, () => previewUpgrade(request, world.joints));
+    const [key, entry] = kept.mock.calls[0]?.arguments ?? [];
+    mock.restoreAll();
+    assert.ok(
+      isEntry(entry) && entry.preview === looked,
+      "the cache keeps its previews in another way",
+    );
+    assert.match(String(key), /^[0-9a-f]{64}$/);
+    const text = JSON.stringify([key, { ...entry, preview: await looked }]);
+    assert.ok(!text.includes(secret));
+    world.remove();
+  });
+});
+
+function isEntry(value: unknown): value is { readonly preview: unknown } {
+  return typeof value === "object" && value !== null && "preview" in value;
+}

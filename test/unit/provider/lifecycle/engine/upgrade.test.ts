@@ -1,0 +1,369 @@
+import assert from "node:assert/strict";
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { UpgradeError } from "../../../../../provider/errors/upgrade-error";
+import { unknownValue } from "../../../../../provider/inputs/unknown-values";
+import { PartialFailure, readStoredState } from "../../../../../provider/lifecycle/engine/outputs";
+import { clearDeadLease, upgrade } from "../../../../../provider/lifecycle/engine/upgrade";
+import type { UpgradeReport } from "../../../../../provider/model/state";
+import { newRecord } from "../../../../../provider/run/run-state";
+import { createStopping } from "../../../../../provider/run/stopping";
+import { buildRequest } from "../../../../support/request-builder";
+import { buildSnapshot, clusterUid, withNode } from "../../../../support/snapshot-builder";
+import { buildRecord, freeLease } from "../../lease/build-record";
+import {
+  fakeWorld,
+  type FakeWorld,
+  passingClock,
+  resultOf,
+  seizeLease,
+  unreachable,
+} from "../support/fake-joints";
+
+const backup = { path: "/backups/demo.snapshot", size: 10, sha256: "ab", etcdRevision: 7 };
+const request = { talosVersion: "1.13.0", kubernetesVersion: "1.35.1" };
+
+let world: FakeWorld;
+beforeEach(async () => {
+  world = await fakeWorld();
+});
+afterEach(() => {
+  world.remove();
+});
+
+describe("upgrade", () => {
+  afterEach(() => {
+    assert.equal(world.calls.opened - (world.openingError ? 1 : 0), world.calls.closed);
+  });
+
+  const start = (settings: object = {}, olds?: object) =>
+    upgrade(
+      {
+        inputs: { ...world.inputs, ...settings },
+        stored: olds && readStoredState(olds as Record<string, unknown>),
+        id: undefined,
+      },
+      world.joints,
+    );
+
+  it("adopts a cluster that runs the request already: no run, no talosctl", async () => {
+    const { id, outputs } = await start();
+    assert.equal(id, clusterUid);
+    assert.equal(outputs.talosVersion, "1.12.0");
+    assert.deepEqual(outputs.plan, []);
+    assert.equal(outputs.lastUpgrade, null);
+    assert.deepEqual([world.calls.ran, world.calls.lent], [0, 0]);
+  });
+
+  it("runs, and tells the live truth with the record of the run", async () => {
+    const { outputs } = await start(request);
+    assert.equal(world.calls.ran, 1);
+    assert.deepEqual(world.published, ["none"]);
+    assert.equal(outputs.talosVersion, "1.13.0");
+    assert.equal(outputs.schemaVersion, 1);
+    assert.deepEqual(outputs.requested, request);
+    assert.deepEqual(outputs.lastUpgrade, {
+      from: { talosVersion: "1.12.0", kubernetesVersion: "1.34.1" },
+      to: request,
+      started: "2026-11-23T10:00:00.000Z",
+      finished: "2026-11-23T10:01:00.000Z",
+      backup,
+      backups: [{ ...backup, beforeUpgrade: true }],
+      durations: {},
+    });
+  });
+
+  it("leaves a report beside the backups and in the outputs, and goes on with that of a killed run", async () => {
+    mkdirSync(join(world.folder, "backups"));
+    const { run } = world;
+    const report = (outputs: Record<string, unknown>) => outputs["report"] as UpgradeReport;
+    world.run = async (upgradeRun) => {
+      const { reporter } = upgradeRun.ports;
+      upgradeRun.onStep?.("upgrade-workers", { ...newRecord(), backup });
+      reporter.begins?.({ of: "node", name: "demo-worker-1", does: "reboots" });
+      reporter.warn("shop/web pauses");
+      world.now += 60_000;
+      // Whoever is killed writes no more.
+      await new Promise((resolve) => setTimeout(resolve, 200));
+      throw new Error("killed");
+    };
+    await assert.rejects(start(request), /killed/);
+    const half = join(
+      world.folder,
+      "backups",
+      `.upgrade-20261123T100000Z-${clusterUid}.json.0123456789ab.part`,
+    );
+    writeFileSync(half, "");
+    world.run = run;
+    const { outputs } = await start(request);
+    const { runs, nodes, tracks, warnings, to } = report(outputs);
+    assert.deepEqual(runs, [
+      { began: "2026-11-23T10:00:00Z", by: "alice@laptop, stack dev" },
+      {
+        began: "2026-11-23T10:01:00Z",
+        ended: "2026-11-23T10:01:00Z",
+        by: "alice@laptop, stack dev",
+      },
+    ]);
+    assert.deepEqual(to, request);
+    assert.deepEqual(tracks[0]?.stretches, [{ does: "reboots", from: "2026-11-23T10:00:00Z" }]);
+    assert.deepEqual(warnings.slice(0, 1), ["shop/web pauses"]);
+    const worker = nodes.find(({ name }) => name === "demo-worker-1");
+    assert.deepEqual(
+      [worker?.before.talosVersion, worker?.after?.talosVersion],
+      ["1.12.0", "1.13.0"],
+    );
+    assert.equal(existsSync(half), false);
+    const file = join(world.folder, "backups", `upgrade-20261123T100000Z-${clusterUid}.json`);
+    assert.deepEqual(JSON.parse(readFileSync(file, "utf8")), report(outputs));
+    // With nothing to do it stays what it was.
+    assert.deepEqual(report((await start(request, outputs)).outputs), report(outputs));
+  });
+
+  const oneNode = (facts: object, base = buildSnapshot()) => withNode(base, "demo-worker-1", facts);
+  const newKubernetes = buildSnapshot({ kubernetesVersion: "1.35.1" });
+  for (const [wanted, reached, count] of [
+    [{ kubernetesVersion: "1.35.1" }, oneNode({ kubeletVersion: "1.35.1" }), "0/1"],
+    [{ talosVersion: "1.13.0" }, oneNode({ talosVersion: "1.13.0" }), "1/5"],
+    [request, oneNode({ talosVersion: "1.13.0" }, newKubernetes), "2/6"],
+  ] as const)
+    it(`counts as done only what the run before has changed: ${count}`, async () => {
+      mkdirSync(join(world.folder, "backups"));
+      const { run } = world;
+      world.run = async (upgradeRun) => {
+        upgradeRun.onStep?.("upgrade-kubernetes", { ...newRecord(), backup });
+        const error = new UpgradeError("DISK_FULL", { values: { directory: "/backups" } });
+        return { ...(await resultOf(world, upgradeRun, reached)), kind: "failed", error };
+      };
+      await assert.rejects(start(wanted), PartialFailure);
+      const told: string[] = [];
+      const { openProgress } = world.joints;
+      Object.assign(world.joints, {
+        openProgress: () => ({ ...openProgress(undefined), overview: told.push.bind(told) }),
+      });
+      world.run = async (upgradeRun) => {
+        await upgradeRun.plan(world.snapshot);
+        return run(upgradeRun);
+      };
+      await start(wanted);
+      assert.match(told.join(), new RegExp(`^${count} done`));
+    });
+
+  it("begins nothing whose backup would be lost, and still adopts a cluster there", async () => {
+    const inMemory = "1 0 0:1 / / rw - tmpfs tmpfs rw\n";
+    Object.assign(world.joints, { readMounts: () => Promise.resolve(inMemory) });
+    await assert.rejects(start(request), /backup\.directory is no place that keeps a backup/);
+    assert.deepEqual([world.calls.ran, world.published], [0, []]);
+    assert.deepEqual((await start()).outputs.plan, []);
+  });
+
+  describe("while no maintenance window is open", () => {
+    // The clock of these tests stands still on a Monday.
+    const maintenanceWindows = [{ days: ["sat"], start: "22:00", end: "05:00" }];
+
+    it("begins nothing, and says when it may", async () => {
+      await assert.rejects(start({ ...request, maintenanceWindows }), (error: unknown) => {
+        assert.ok(error instanceof UpgradeError);
+        assert.equal(error.code, "RUN_STOPPED");
+        assert.match(
+          error.message,
+          /until sat 22:00 \(UTC\)\. The run stopped before it changed anything\./,
+        );
+        return true;
+      });
+      assert.deepEqual([world.calls.ran, world.published], [0, []]);
+    });
+
+    it("still runs the hooks that a killed run has left, and gives a factory nothing", async () => {
+      await world.leases.create(freeLease(buildRecord({ clusterUid, areHooksOpen: true })));
+      const hooks = { afterRun: [{ command: ["clear"] }] };
+      await start({ ...request, maintenanceWindows, hooks });
+      assert.deepEqual([world.calls.ran, world.published], [1, []]);
+    });
+
+    it("still adopts a cluster on which nothing is pending", async () => {
+      const { outputs } = await start({ maintenanceWindows });
+      assert.deepEqual(outputs.plan, []);
+    });
+  });
+
+  it("does not say which backups an unfinished run needs while an earlier record cannot be read", async () => {
+    const { journals, run: plain } = world;
+    let asked = 0;
+    // What is told before the lease is ours does not count.
+    journals.read = () =>
+      asked++ === 0 ? Promise.resolve(undefined) : Promise.reject(new Error("503"));
+    world.run = async (run) => {
+      await assert.rejects(run.neededBackups(), /the ConfigMap .* could not be read: 503$/);
+      return plain(run);
+    };
+    await start(request);
+    assert.equal(asked, 2);
+  });
+
+  it("gives no factory a schematic where there is no talosctl to go on with", async () => {
+    const missing = new UpgradeError("TALOSCTL_MISSING");
+    const joints = { ...world.joints, withTalosctl: () => Promise.reject(missing) };
+    const requested = { inputs: { ...world.inputs, ...request }, stored: undefined, id: undefined };
+    await assert.rejects(upgrade(requested, joints), missing);
+    assert.deepEqual([world.published, world.calls.ran], [[], 0]);
+  });
+
+  it("gives what was reached to the engine when the run fails in the middle", async () => {
+    const reached = withNode(buildSnapshot(), "demo-control-plane-1", { talosVersion: "1.13.0" });
+    world.run = async (run) => ({
+      ...(await resultOf(world, run, reached)),
+      kind: "failed",
+      error: new UpgradeError("DISK_FULL", { values: { directory: "/backups" } }),
+    });
+    await assert.rejects(start(request), (error: unknown) => {
+      assert.ok(error instanceof PartialFailure);
+      assert.equal(error.id, clusterUid);
+      assert.equal(error.properties["__provider"], "the shell");
+      assert.equal(error.properties["talosVersion"], "1.12.0");
+      assert.ok((error.properties["plan"] as string[]).length > 0);
+      assert.match(error.reasons[0] ?? "", /Code: DISK_FULL/);
+      assert.doesNotThrow(() => JSON.stringify(error.properties));
+      return true;
+    });
+  });
+
+  it("keeps the record of the last run where nothing is to be done", async () => {
+    const { outputs: first } = await start(request);
+    const { outputs: second } = await start(request, first);
+    assert.deepEqual(second.lastUpgrade, first.lastUpgrade);
+    assert.deepEqual(second.talosctl, first.talosctl);
+  });
+
+  it("takes over no record of another cluster in whose place this one was built", async () => {
+    const { outputs: first } = await start(request);
+    const former = { ...first, clusterUid: "another" };
+    const { outputs } = await start({ ...request, allow: ["cluster-changed"] }, former);
+    assert.equal(outputs.clusterUid, clusterUid);
+    assert.deepEqual([outputs.lastUpgrade, outputs.talosctl], [null, null]);
+  });
+
+  it("writes versions into the profile when the run asks for it", async () => {
+    const profile = join(world.folder, "profile.yaml");
+    writeFileSync(profile, "talos:\n  version: 1.12.0 # ours\n  kubernetes_version: 1.34.1\n");
+    const plain = world.run;
+    world.run = async (run) => {
+      await run.updateProfile(profile, { talosVersion: "1.13.0", kubernetesVersion: "1.35.1" });
+      return plain(run);
+    };
+    const { outputs } = await start({ ...request, profile });
+    const updated = "talos:\n  version: 1.13.0 # ours\n  kubernetes_version: 1.35.1\n";
+    assert.equal(readFileSync(profile, "utf8"), updated);
+    assert.deepEqual(outputs.plan, []);
+  });
+
+  for (const [title, prepare, settings, code] of [
+    ["absent cluster", () => (world.openingError = unreachable()), request, /CLUSTER_UNREACHABLE/],
+    ["refused plan", () => undefined, { talosVersion: "1.11.0" }, /PLAN_REFUSED/],
+    ["wrong input", () => undefined, { talosVersion: "1.13" }, /INPUTS_WRONG/],
+    ["unknown input", () => undefined, { talosVersion: unknownValue }, /INPUTS_UNKNOWN/],
+  ] as const) {
+    it(`fails on an ${title} before anything is touched, and leaves state alone`, async () => {
+      prepare();
+      await assert.rejects(start(settings), (error: unknown) => {
+        assert.ok(error instanceof UpgradeError);
+        assert.match(error.message, code);
+        assert.match(error.message, /Changed so far: nothing\./);
+        return true;
+      });
+      assert.equal(world.calls.ran, 0);
+    });
+  }
+
+  it("refuses another cluster than the one in state", async () => {
+    await assert.rejects(start(request, { clusterUid: "another" }), /CLUSTER_CHANGED/);
+    assert.equal(world.calls.ran, 0);
+  });
+});
+
+const minute = 60_000;
+
+describe("the lease of a dead run on a cluster on which nothing is pending", () => {
+  /** Gives for how long it was watched, and whether no other run is at work. */
+  async function clear({
+    meanwhile = () => Promise.resolve(),
+    stopping = createStopping({ clock: { now: () => world.now } }),
+  }: {
+    /** Done at each pause, with the time that has passed. */
+    readonly meanwhile?: (passedMs: number) => Promise<unknown>;
+    readonly stopping?: ReturnType<typeof createStopping>;
+  } = {}) {
+    const begun = world.now;
+    const clock = passingClock(world, meanwhile);
+    const request = buildRequest();
+    const cluster = await world.joints.openCluster(request);
+    const progress = world.joints.openProgress(undefined);
+    const isAlone = await clearDeadLease({ request, cluster, progress, stopping }, { clock });
+    return { passed: world.now - begun, isAlone };
+  }
+
+  const live = () => {
+    const [lease] = world.leases.all.values();
+    assert.ok(lease !== undefined);
+    return lease;
+  };
+
+  it("is seen at once where there is none", async () => {
+    assert.deepEqual(await clear(), { passed: 0, isAlone: true });
+    assert.deepEqual(world.leases.writes, []);
+  });
+
+  it("is released when it was not renewed for its duration and the cluster is at rest", async () => {
+    await seizeLease(world, { durationMs: minute });
+    const { passed, isAlone } = await clear();
+    assert.deepEqual([isAlone, live().holder], [true, ""]);
+    assert.ok(passed >= 2 * minute, String(passed));
+    const told = /warning: The lease .* was abandoned\. This run releases it/;
+    assert.match(world.told.join("\n"), told);
+  });
+
+  // What others write on the lease meanwhile, whether no other run is at work then, and who has the lease.
+  for (const [title, write, isAlone, holder] of [
+    [
+      "is released also where others note something on it",
+      (passed: number) =>
+        [20_000, 70_000].includes(passed)
+          ? { annotations: { "a.test/note": String(passed) } }
+          : undefined,
+      true,
+      /^$/,
+    ],
+    [
+      "stays with a holder who renews it",
+      (passed: number) => (passed % 20_000 === 0 ? { renewedAt: world.now } : undefined),
+      false,
+      /^bob/,
+    ],
+    [
+      "stays with a run that takes it over in the last moment",
+      (passed: number) =>
+        passed > minute && live().holder !== "carol" ? { holder: "carol" } : undefined,
+      false,
+      /^carol$/,
+    ],
+  ] as const) {
+    it(title, async () => {
+      await seizeLease(world, { durationMs: minute });
+      const meanwhile = async (passed: number) => {
+        const facts = write(passed);
+        if (facts !== undefined) await world.leases.replace({ ...live(), ...facts });
+      };
+      assert.equal((await clear({ meanwhile })).isAlone, isAlone);
+      assert.match(live().holder, holder);
+    });
+  }
+
+  it("stays when the run is asked to stop, which fails nothing", async () => {
+    await seizeLease(world, { durationMs: minute });
+    const stopping = createStopping({ clock: { now: () => world.now } });
+    stopping.ask({ cause: "cancelled", reason: "test asks" });
+    assert.deepEqual(await clear({ stopping }), { passed: 0, isAlone: false });
+    assert.match(live().holder, /^bob/);
+    assert.match(world.told.join("\n"), /info: Cannot clean up after an earlier run/);
+  });
+});

@@ -1,0 +1,91 @@
+import assert from "node:assert/strict";
+import { readdirSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import {
+  createLifecycle,
+  type Lifecycle,
+} from "../../../../provider/lifecycle/engine/create-lifecycle";
+import { readStoredState } from "../../../../provider/lifecycle/engine/outputs";
+import { projectRoot } from "../../../../scripts/project-root";
+import { fakeWorld, type FakeWorld } from "./support/fake-joints";
+
+const folder = join(projectRoot(), "test/unit/provider/lifecycle/golden");
+const shapes = readdirSync(folder).sort();
+
+/** Outputs as each version of ours has written them, oldest first: none may ever be lost by a newer one. */
+for (const shape of shapes) {
+  describe(`state as ${shape} has it`, () => {
+    let world: FakeWorld;
+    let lifecycle: Lifecycle;
+    let olds: Record<string, unknown>;
+    let written: Record<string, unknown>;
+
+    beforeEach(async () => {
+      world = await fakeWorld();
+      lifecycle = createLifecycle(world.joints);
+      const text = readFileSync(join(folder, shape), "utf8");
+      written = JSON.parse(text) as Record<string, unknown>;
+      const requested = { talosVersion: "1.12.0", kubernetesVersion: "1.34.1" };
+      olds = { ...world.inputs, ...written, requested };
+    });
+
+    afterEach(() => {
+      assert.equal(world.calls.ran, 0);
+      world.remove();
+    });
+
+    it("is read whole", () => {
+      const { clusterUid, nodes, plan, lastUpgrade, talosctl, fallbacks } =
+        readStoredState(written);
+      assert.deepEqual(
+        { clusterUid, nodes, plan, lastUpgrade, talosctl, fallbacks },
+        {
+          clusterUid: written["clusterUid"],
+          nodes: written["nodes"],
+          plan: [],
+          lastUpgrade: written["lastUpgrade"],
+          talosctl: written["talosctl"],
+          fallbacks: written["fallbacks"] ?? [],
+        },
+      );
+    });
+
+    it("differs from nothing where nothing is pending", async () => {
+      assert.deepEqual(await lifecycle.diff("id", olds, world.inputs), { changes: false });
+      assert.deepEqual(
+        await lifecycle.diff("id", olds, { ...world.inputs, talosVersion: "1.13.0" }),
+        {
+          changes: true,
+        },
+      );
+    });
+
+    it("keeps its last run and its talosctl through check, refresh and update", async () => {
+      const { failures } = await lifecycle.check(olds, world.inputs);
+      assert.deepEqual(failures, []);
+      const { props } = await lifecycle.read("id", olds);
+      const { outs } = await lifecycle.update("id", olds, world.inputs);
+      for (const after of [props, outs]) {
+        assert.deepEqual(after["lastUpgrade"], written["lastUpgrade"]);
+        assert.deepEqual(after["talosctl"], written["talosctl"]);
+        assert.equal(after["schemaVersion"], 1);
+      }
+    });
+
+    it("can be forgotten", async () => {
+      await lifecycle.delete("id", olds);
+    });
+  });
+}
+
+describe("golden states", () => {
+  it("are all there", () => {
+    assert.deepEqual(shapes, [
+      "1-first.json",
+      "2-durations.json",
+      "3-fallbacks.json",
+      "4-proof.json",
+      "5-places.json",
+    ]);
+  });
+});

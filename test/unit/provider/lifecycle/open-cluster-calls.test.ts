@@ -1,0 +1,111 @@
+import assert from "node:assert/strict";
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { openCluster } from "../../../../provider/lifecycle/connect/open-cluster";
+import type { OpenCluster } from "../../../../provider/lifecycle/joints";
+import type { Clock } from "../../../../provider/ports";
+import { systemFiles } from "../../../../provider/adapters/system/files";
+import { leaveCluster } from "../../../../simulator/cluster/node/join-and-leave";
+import { startSandbox, type Sandbox } from "../../../../simulator/start-sandbox";
+import { buildRequest } from "../../../support/request-builder";
+import { patientClock } from "./support/patient-clock";
+
+const ports = { clock: patientClock, files: systemFiles };
+
+/** Calls at each Talos node, by its name. */
+function callsByName({ world, calls }: Sandbox): Record<string, number> {
+  const { nodes } = calls();
+  const named = [...world.nodes.values()].map(({ name, address }) => [name, nodes[address] ?? 0]);
+  return Object.fromEntries(named) as Record<string, number>;
+}
+
+describe("the calls of openCluster", () => {
+  let folder: string;
+  let sandbox: Sandbox;
+
+  beforeEach(async () => {
+    folder = mkdtempSync(join(tmpdir(), "open-cluster-calls-"));
+    const world = { controlPlanes: 3, workers: 20, workloads: [] };
+    sandbox = await startSandbox({ world, directory: folder, latencyMs: 20 });
+  });
+  afterEach(() => {
+    sandbox.stop();
+    rmSync(folder, { recursive: true });
+  });
+
+  const withCluster = async (
+    work: (cluster: OpenCluster) => Promise<unknown>,
+    clock: Clock = patientClock,
+  ): Promise<void> => {
+    const talosconfig = { kind: "path" as const, path: sandbox.talosconfigPath };
+    const cluster = await openCluster(buildRequest({ talosconfig }), { ...ports, clock });
+    try {
+      await work(cluster);
+    } finally {
+      cluster.close();
+    }
+  };
+
+  it("are five at a worker, seven at a control-plane node, and six for all, one of them for alarms", async () => {
+    // What was asked at the opening stays fresh, however busy the machine is.
+    const now = patientClock.now();
+    await withCluster((cluster) => cluster.observe(), { ...patientClock, now: () => now });
+    const { total, methods } = sandbox.calls();
+    const byName = callsByName(sandbox);
+    const workers = Object.keys(byName).filter((name) => name.includes("worker"));
+    assert.deepEqual(
+      workers.map((name) => byName[name]),
+      workers.map(() => 5),
+    );
+    const controlPlane = [1, 2, 3].map((number) => byName[`demo-control-plane-${String(number)}`]);
+    assert.deepEqual(controlPlane, [7, 7, 7]);
+    assert.equal(methods["/machine.MachineService/EtcdAlarmList"], 1);
+    assert.equal(total, 20 * 5 + 3 * 7 + 6, JSON.stringify(methods));
+  });
+
+  it("are those of the whole cluster again in every observation but the first", async () => {
+    await withCluster(async (cluster) => {
+      const before = await cluster.observe();
+      const leaving = sandbox.world.nodes.get("demo-worker-20");
+      assert.ok(leaving);
+      leaveCluster(sandbox.world, leaving);
+      const after = await cluster.observe();
+      assert.deepEqual([before.nodes.length, after.nodes.length], [23, 22]);
+    });
+  });
+
+  it("are those of the whole cluster again in a first observation that comes late", async () => {
+    let later = 0;
+    const clock = { ...patientClock, now: () => patientClock.now() + later };
+    await withCluster(async (cluster) => {
+      later = 2_001;
+      await cluster.observe();
+    }, clock);
+    assert.equal(sandbox.calls().total, 20 * 5 + 3 * 7 + 6 + 4);
+  });
+
+  it("are three more at a node whose kubelet has not told of its last boot", async () => {
+    const [node] = [...sandbox.world.nodes.values()].filter(({ role }) => role === "worker");
+    assert.ok(node);
+    // As Talos tells before its Node is Ready again.
+    node.ready = false;
+    await withCluster((cluster) => cluster.observe());
+    assert.equal(callsByName(sandbox)[node.name], 8);
+  });
+
+  it("are never more than 32 at once, those of a rehearsal among them", async () => {
+    await withCluster(async (cluster) => {
+      const { inspection } = cluster;
+      const { nodes } = await cluster.observe();
+      await Promise.all([
+        cluster.observe(),
+        inspection.kubernetes.pods(),
+        ...nodes.map(({ address }) => inspection.talos.volumes(address)),
+      ]);
+    });
+    const { mostAtOnce, total } = sandbox.calls();
+    assert.ok(total > 2 * 32);
+    assert.ok(mostAtOnce <= 32, String(mostAtOnce));
+  });
+});

@@ -1,0 +1,213 @@
+import { mkdtempSync, realpathSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { setImmediate } from "node:timers/promises";
+import { join } from "node:path";
+import { UpgradeError } from "../../../../../provider/errors/upgrade-error";
+import { assertCanHoldBackups } from "../../../../../provider/backup/directory/backup-folder";
+import type { Joints } from "../../../../../provider/lifecycle/joints";
+import { placeOf } from "../../../../../provider/lifecycle/connect/profile-file";
+import { openStopping } from "../../../../../provider/lifecycle/connect/provider-process";
+import type { Finding } from "../../../../../provider/model/plan";
+import type { ClusterSnapshot } from "../../../../../provider/model/snapshot";
+import { type Clock, PortError } from "../../../../../provider/ports";
+import type { LeaseContent, LeaseFacts } from "../../../../../provider/ports/leases";
+import type { RunResult } from "../../../../../provider/run/run-result";
+import type { UpgradeRun } from "../../../../../provider/run/run-state";
+import { systemFiles } from "../../../../../provider/adapters/system/files";
+import { buildSnapshot } from "../../../../support/snapshot-builder";
+import { memoryJournals, type MemoryJournals } from "./memory-journals";
+import { memoryLeases, type MemoryLeases } from "./memory-leases";
+import { talosconfigText } from "./talosconfig-text";
+
+/** A world for the lifecycle: what stands here decides what it sees, and records what it does. */
+export interface FakeWorld {
+  readonly joints: Joints;
+  readonly folder: string;
+  /** Inputs that are right, with the snapshot's own versions as the request. */
+  readonly inputs: Record<string, unknown>;
+  snapshot: ClusterSnapshot;
+  /** Thrown by every attempt to open the cluster. */
+  openingError: Error | undefined;
+  /** Schematics that were published, in order; "none" where the request describes none. */
+  readonly published: string[];
+  /** Those of an API server of our own. */
+  readonly leases: MemoryLeases;
+  readonly journals: MemoryJournals;
+  /** What every rehearsal finds. */
+  findings: readonly Finding[];
+  /** How the next runs end; by default they reach the request. */
+  run: (run: UpgradeRun) => Promise<RunResult>;
+  now: number;
+  readonly told: string[];
+  readonly calls: { opened: number; closed: number; ran: number; lent: number };
+  remove(): void;
+}
+
+/** Methods that no test here may reach. */
+const untouched = (): never =>
+  new Proxy(
+    {},
+    {
+      get: (_target, name) => {
+        throw new Error(`${String(name)} was asked`);
+      },
+    },
+  ) as never;
+
+export async function fakeWorld(): Promise<FakeWorld> {
+  const folder = realpathSync(mkdtempSync(join(tmpdir(), "lifecycle-test-")));
+  const told: string[] = [];
+  const calls = { opened: 0, closed: 0, ran: 0, lent: 0 };
+  const tell = (kind: string) => (line: string) => void told.push(`${kind}: ${line}`);
+  const clock = { now: () => world.now, sleep: () => setImmediate() };
+  const joints: Joints = {
+    clock,
+    files: systemFiles,
+    inputContext: () => ({
+      environment: {},
+      programDirectory: join(folder, "program"),
+      temporaryDirectories: [],
+    }),
+    openProgress: () => ({
+      status: tell("status"),
+      info: tell("info"),
+      warn: tell("warning"),
+      overview: () => undefined,
+      end: () => Promise.resolve(),
+    }),
+    openStopping: (request, reporter) => openStopping(request, { clock, reporter }),
+    openCluster: () => {
+      calls.opened += 1;
+      if (world.openingError !== undefined) return Promise.reject(world.openingError);
+      return Promise.resolve({
+        name: "demo",
+        talos: Object.create(untouched(), {
+          nodeId: { value: () => Promise.resolve("") },
+        }) as never,
+        kubernetes: untouched(),
+        leases: world.leases,
+        journals: world.journals,
+        inspection: { talos: untouched(), kubernetes: untouched() },
+        observe: () => Promise.resolve(world.snapshot),
+        close: () => {
+          calls.closed += 1;
+        },
+      });
+    },
+    withTalosctl: (_wish, work) => {
+      calls.lent += 1;
+      return work(untouched());
+    },
+    newHolder: () => ({ who: "alice", host: "laptop", processId: 1, runId: "1" }),
+    assertCanHoldBackups,
+    restorations: untouched(),
+    backupStores: untouched(),
+    outside: untouched(),
+    toolVersion: "0.0.0",
+    placeOf,
+    missingMount: () => Promise.resolve(undefined),
+    publishSchematic: ({ request }) => {
+      world.published.push(request.schematic?.id ?? "none");
+      return Promise.resolve();
+    },
+    rehearse: () => Promise.resolve(world.findings),
+    run: (run) => {
+      calls.ran += 1;
+      return world.run(run);
+    },
+  };
+  const world: FakeWorld = {
+    joints,
+    folder,
+    inputs: {
+      __provider: "the shell",
+      __urn: "urn:pulumi:dev::project::type::cluster",
+      talosVersion: "1.12.0",
+      kubernetesVersion: "1.34.1",
+      talosconfig: await talosconfigText(),
+      backup: { directory: join(folder, "backups") },
+    },
+    snapshot: buildSnapshot(),
+    openingError: undefined,
+    findings: [],
+    published: [],
+    leases: memoryLeases(),
+    journals: memoryJournals(),
+    run: async (run) => resultOf(world, run, buildSnapshot(wishIn(run))),
+    now: Date.parse("2026-11-23T10:00:00Z"),
+    told,
+    calls,
+    remove: () => {
+      rmSync(folder, { recursive: true, force: true });
+    },
+  };
+  return world;
+}
+
+/** Another run has the lease from now on. */
+export function seizeLease(
+  { leases, now }: FakeWorld,
+  facts: Partial<LeaseContent> = {},
+): Promise<LeaseFacts> {
+  return leases.create({
+    ...{ namespace: "kube-system", name: "pulumi-talos-upgrade", transitions: 0, annotations: {} },
+    ...{ holder: "bob@desk, stack dev, process 7, run 9", durationMs: 120_000 },
+    ...{ acquiredAt: now, renewedAt: now },
+    ...facts,
+  });
+}
+
+/** A clock on which time passes with each pause; then something happens, given the time that has passed. */
+export function passingClock(
+  world: FakeWorld,
+  meanwhile: (passedMs: number) => Promise<unknown> = () => Promise.resolve(),
+): Clock {
+  const begun = world.now;
+  return {
+    now: () => world.now,
+    sleep: async (ms) => {
+      world.now += ms;
+      await meanwhile(world.now - begun);
+    },
+  };
+}
+
+export function unreachable(): UpgradeError {
+  const cause = new PortError({ kind: "unreachable", message: "nothing answers" });
+  const values = { api: "Talos API", reason: "nothing answers" };
+  return new UpgradeError("CLUSTER_UNREACHABLE", { values, cause });
+}
+
+/** A run that ended well with the given cluster. */
+export async function resultOf(
+  world: FakeWorld,
+  run: UpgradeRun,
+  after: ClusterSnapshot,
+): Promise<RunResult & { kind: "done" }> {
+  const before = world.snapshot;
+  world.snapshot = after;
+  return {
+    kind: "done",
+    before,
+    snapshot: after,
+    pending: (await run.plan(after)).plan.lines,
+    changed: ["demo-control-plane-1 runs Talos 1.13.0"],
+    backup: { path: "/backups/demo.snapshot", size: 10, sha256: "ab", etcdRevision: 7 },
+    talosctl: { path: "/bin/talosctl", version: "1.13.0", advice: "" },
+    started: world.now,
+    finished: world.now + 60_000,
+    fallbacks: [],
+    lifted: [],
+    durations: {},
+    checks: [],
+  };
+}
+
+function wishIn({ request }: UpgradeRun) {
+  return {
+    ...(request.talosVersion === undefined ? {} : { talosVersion: request.talosVersion }),
+    ...(request.kubernetesVersion === undefined
+      ? {}
+      : { kubernetesVersion: request.kubernetesVersion }),
+  };
+}

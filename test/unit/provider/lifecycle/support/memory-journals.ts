@@ -1,0 +1,20 @@
+import type { Journals, LeaseKey } from "../../../../../provider/ports/leases";
+
+/** What earlier releases left in an API server that always answers at once. */
+export interface MemoryJournals extends Journals {
+  /** By namespace and name. */
+  readonly all: Map<string, string>;
+}
+
+export function memoryJournals(): MemoryJournals {
+  const all = new Map<string, string>();
+  const keyOf = ({ namespace, name }: LeaseKey): string => `${namespace}/${name}`;
+  return {
+    all,
+    read: (key) => Promise.resolve(all.get(keyOf(key))),
+    remove: (key) => {
+      all.delete(keyOf(key));
+      return Promise.resolve();
+    },
+  };
+}

@@ -1,0 +1,260 @@
+import assert from "node:assert/strict";
+import fc from "fast-check";
+import { judgeEtcd, judgeLoss, summed } from "../../../../provider/model/etcd-health";
+import type { ClusterSnapshot, EtcdMember, EtcdView } from "../../../../provider/model/snapshot";
+import { etcdRefusals } from "../../../../provider/plan/etcd-refusals";
+import { etcdHealth } from "../../../../provider/preflight/rules/etcd";
+import { etcdAlarms, etcdMembers } from "../../../../provider/verify/checks";
+import { buildFacts } from "../../../support/facts-builder";
+import { rowsOf } from "../../../support/rows-of";
+import { buildSnapshot, memberId, withEtcdView } from "../../../support/snapshot-builder";
+import { subjectFor } from "../verify/fixtures";
+
+const healthy = buildSnapshot();
+const second = "demo-control-plane-2";
+const noLeader = "0000000000000000";
+const listed = healthy.etcd[0]?.members ?? [];
+
+function withView(changes: Partial<EtcdView>): ClusterSnapshot {
+  return withEtcdView(healthy, second, changes);
+}
+
+/** The same list on every member. */
+function withMembers(members: readonly EtcdMember[], from = healthy): ClusterSnapshot {
+  return { ...from, etcd: from.etcd.map((view) => ({ ...view, members })) };
+}
+
+function withoutView({ etcd, ...rest }: ClusterSnapshot): ClusterSnapshot {
+  return { ...rest, etcd: etcd.filter(({ node }) => node !== second) };
+}
+
+function withSecond(changes: Partial<EtcdMember>): readonly EtcdMember[] {
+  return listed.map((member, index) => (index === 1 ? { ...member, ...changes } : member));
+}
+
+const more = (member: Partial<EtcdMember>): readonly EtcdMember[] => [
+  ...listed,
+  { id: "ff", name: "", isLearner: false, peerUrls: ["https://10.9.9.9:2380"], ...member },
+];
+
+const alone = listed.filter((_, at) => at !== 1);
+const learning = { isLearner: true };
+const snapshots: Readonly<Record<string, ClusterSnapshot>> = {
+  healthy,
+  "an alarm": withView({ alarms: [`NOSPACE ${memberId(1)}`] }),
+  "an alarm of no known member": withView({ alarms: ["CORRUPT 0000000000000000"] }),
+  "a silent member": withoutView(healthy),
+  "no member that answers": { ...healthy, etcd: [] },
+  "a node without a member": withoutView(withMembers(alone)),
+  "a member that was removed and answers": withMembers(alone),
+  "a member that runs on no node": withMembers(more({ name: "old" })),
+  "a member of no node that has not started": withMembers(more({})),
+  "a member that has not started": withMembers(more({ peerUrls: ["https://10.5.1.2:2380"] })),
+  "a learner that has not started": withMembers(more(learning)),
+  "a learner by every list": withMembers(withSecond(learning)),
+  "a learner by its own word": withView(learning),
+  "a learner that tells no list": withView({ ...learning, members: [] }),
+  "a silent learner": withoutView(withMembers(withSecond(learning))),
+  "learners alone": withMembers([], {
+    ...healthy,
+    etcd: healthy.etcd.map((view) => ({ ...view, ...learning })),
+  }),
+  "a member without a leader": withView({ leaderId: noLeader }),
+  "a learner without a leader": withView({ ...learning, leaderId: noLeader }),
+  "two leaders": withView({ leaderId: memberId(1) }),
+  "two terms": withView({ raftTerm: 5 }),
+  "a member that is behind": withView({ raftAppliedIndex: 12_344 }),
+  "a member that reports an error": withView({ errors: ["etcdserver: corrupt"] }),
+  "a list that lacks a member": withView({ members: listed.slice(1) }),
+  "a list that lacks its own member": withView({ members: listed.slice(0, 1) }),
+  "an empty list": withView({ members: [] }),
+  "a list that lacks a name": withView({ members: withSecond({ name: "" }) }),
+  "a list with another peer URL": withView({ members: withSecond({ peerUrls: [] }) }),
+  "a list with a learner": withView({ members: withSecond(learning) }),
+};
+
+function snapshotOf(state: string): ClusterSnapshot {
+  const snapshot = snapshots[state];
+  assert.ok(snapshot, state);
+  return snapshot;
+}
+
+// The state of etcd, who refuses it before a control-plane node goes down, and in which words.
+const rows = rowsOf(`
+  healthy                                  |                             |
+  an alarm                                 | plan preview alarms guard   | etcd is out of space (alarm on cp-2)
+  an alarm of no known member              | plan preview alarms guard   | etcd holds different data on its members (alarm CORRUPT 0000000000000000)
+  a silent member                          | plan preview members guard  | etcd on cp-2 does not answer
+  no member that answers                   | plan preview members guard  | etcd on cp-1 does not answer; etcd on cp-2 does not answer; etcd on cp-3 does not answer
+  a node without a member                  | preview members guard       | etcd has no member on cp-2
+  a member that was removed and answers    | preview members guard       | etcd on cp-2 is in no list of members
+  a member that runs on no node            | plan preview members guard  | etcd member old runs on no node of this cluster
+  a member of no node that has not started | plan preview members guard  | etcd member ff has not started and belongs on no node of this cluster
+  a member that has not started            | plan preview members guard  | etcd on demo-worker-1 was added and has not started
+  a learner that has not started           | preview members guard       | etcd member ff is a learner without a vote
+  a learner by every list                  | preview members guard       | etcd on cp-2 is a learner without a vote
+  a learner by its own word                | preview members guard       | etcd on cp-2 is a learner without a vote
+  a learner that tells no list             | preview members guard       | etcd on cp-2 is a learner without a vote
+  a silent learner                         | preview members guard       | etcd on cp-2 is a learner without a vote
+  learners alone                           | plan preview members guard  | etcd has no voting member
+  a member without a leader                | plan members guard          | etcd on cp-2 knows no leader
+  a learner without a leader               | plan preview members guard  | etcd on cp-2 is a learner without a vote; etcd on cp-2 knows no leader
+  two leaders                              | members guard               | etcd members follow different leaders
+  two terms                                | members guard               | etcd members are in different terms
+  a member that is behind                  | members guard               | etcd on cp-2 still has to apply 1 committed entries
+  a member that reports an error           | plan members guard          | etcd on cp-2 reports: etcdserver: corrupt
+  a list that lacks a member               | preview members guard       | etcd on cp-2 and on cp-1 lists different members: 8e9e05c521646940 (cp-1) only on cp-1
+  a list that lacks its own member         | preview members guard       | etcd on cp-2 and on cp-1 lists different members: 8e9e05c521646941 (cp-2) only on cp-1, 8e9e05c521646942 (cp-3) only on cp-1
+  an empty list                            | preview members guard       | etcd on cp-2 and on cp-1 lists different members: 8e9e05c521646940 (cp-1) only on cp-1, 8e9e05c521646941 (cp-2) only on cp-1, 8e9e05c521646942 (cp-3) only on cp-1
+  a list that lacks a name                 | preview members guard       | etcd on cp-2 and on cp-1 lists the same ids, but cp-2 does not know the name of 8e9e05c521646941 (cp-2)
+  a list with another peer URL             | preview members guard       | etcd on cp-2 and on cp-1 lists the same ids, but 8e9e05c521646941 (cp-2) is cp-2 at no address on cp-2 and cp-2 at https://10.5.0.3:2380 on cp-1
+  a list with a learner                    | preview members guard       | etcd on cp-2 and on cp-1 lists the same ids, but 8e9e05c521646941 (cp-2) is cp-2, a learner, at https://10.5.0.3:2380 on cp-2 and cp-2 at https://10.5.0.3:2380 on cp-1
+`);
+
+/** Who refuses this state. `members` and `alarms` are checks, the guard is asked before each node. */
+async function refusing(snapshot: ClusterSnapshot): Promise<string> {
+  const facts = buildFacts({ snapshot });
+  const subject = subjectFor(snapshot);
+  const refusals = etcdRefusals(snapshot, facts.plan.changes);
+  const refused = {
+    plan: refusals.some(({ code }) => code === "ETCD_NOT_WHOLE"),
+    preview: etcdHealth(facts).some(({ severity }) => severity === "blocker"),
+    members: (await etcdMembers.run(subject)).kind === "failed",
+    alarms: (await etcdAlarms.run(subject)).kind === "failed",
+    guard: judgeEtcd(snapshot).length > 0,
+  };
+  return Object.entries(refused)
+    .flatMap(([who, does]) => (does ? who : []))
+    .join(" ");
+}
+
+describe("what is wrong with etcd", () => {
+  for (const [state = "", refusedBy = "", words = ""] of rows)
+    it(`${state}: refused by ${refusedBy || "nobody"}`, async () => {
+      const snapshot = snapshotOf(state);
+      assert.equal(await refusing(snapshot), refusedBy);
+      assert.equal(summed(judgeEtcd(snapshot)).what.replaceAll("demo-control-plane", "cp"), words);
+    });
+
+  const remedies = [
+    ["an alarm of no known member", /^Find the member that differs/],
+    [
+      "a member that runs on no node",
+      /Remove ff only if it is dead: its machine .* remove-member ff/,
+    ],
+    ["a list that lacks a member", /All of them answer, so remove none\.$/],
+    [
+      "a list that lacks a name",
+      /^All members are there: remove none\. Wait .* reboot -n 10\.5\.0\.3$/,
+    ],
+  ] as const;
+  for (const [state, remedy] of remedies)
+    it(`${state}: tells what to do`, () => {
+      assert.match(summed(judgeEtcd(snapshotOf(state))).remedy, remedy);
+    });
+
+  it("names the view that most do not share", () => {
+    const snapshot = withEtcdView(healthy, "demo-control-plane-1", { members: listed.slice(0, 2) });
+    assert.deepEqual(
+      judgeEtcd(snapshot).map(({ fact, node }) => [fact, node]),
+      [["lists-differ", "demo-control-plane-1"]],
+    );
+  });
+});
+
+/** Healthy clusters of 1 to 7 members, each with none or a few defects. */
+const cluster = fc
+  .record({
+    count: fc.integer({ min: 1, max: 7 }),
+    defects: fc.array(
+      fc.record({ at: fc.nat({ max: 6 }), kind: fc.nat({ max: 9 }), size: fc.nat({ max: 9000 }) }),
+      { maxLength: 2 },
+    ),
+  })
+  .map(({ count, defects }) => {
+    let views = [...buildSnapshot({ controlPlaneNodes: count }).etcd];
+    for (const { at, kind, size } of defects) {
+      const index = at % count;
+      views = views.map((view, place) => (place === index ? defectIn(view, kind, size) : view));
+    }
+    return views;
+  });
+
+function defectIn(view: EtcdView, kind: number, size: number): EtcdView {
+  const [first, ...rest] = view.members;
+  if (first === undefined) return view;
+  switch (kind) {
+    case 0:
+      return { ...view, leaderId: "0000000000000000" };
+    case 1:
+      return { ...view, raftTerm: view.raftTerm + 1 };
+    case 2:
+      return { ...view, raftAppliedIndex: view.raftIndex - size };
+    case 3:
+      return { ...view, alarms: ["NOSPACE 8e9e05c521646940"] };
+    case 4:
+      return { ...view, errors: ["etcdserver: no leader"] };
+    case 5:
+      return { ...view, members: [{ ...first, name: "" }, ...rest] };
+    case 6:
+      return { ...view, members: [{ ...first, isLearner: true }, ...rest] };
+    case 7:
+      return { ...view, members: rest };
+    case 8:
+      return { ...view, members: [{ ...first, peerUrls: ["https://192.0.2.1:2380"] }, ...rest] };
+    default:
+      // The order in which a member lists the others says nothing.
+      return { ...view, members: [...rest, first] };
+  }
+}
+
+/** The rules once more, written without a look at the code that is tested. */
+function isPlainlySafe(views: readonly EtcdView[], allowsDowntime: boolean): boolean {
+  const lists = views.map(({ members }) =>
+    JSON.stringify(members.toSorted((a, b) => (a.id < b.id ? -1 : 1))),
+  );
+  const members = views.flatMap((view) => view.members);
+  const newest = Math.max(...views.map(({ raftIndex }) => raftIndex));
+  const voters = views.length;
+  const survivors = voters - 1;
+  return (
+    new Set(lists).size === 1 &&
+    new Set(views.map(({ leaderId }) => leaderId)).size === 1 &&
+    new Set(views.map(({ raftTerm }) => raftTerm)).size === 1 &&
+    views.every(({ leaderId }) => leaderId !== "0000000000000000") &&
+    members.every(({ isLearner, name }) => !isLearner && name !== "") &&
+    views.every((view) => view.members.some(({ id }) => id === view.memberId)) &&
+    views.every(({ alarms, errors }) => alarms.length + errors.length === 0) &&
+    views.every(({ raftAppliedIndex }) => raftAppliedIndex >= newest) &&
+    (survivors * 2 > voters || allowsDowntime)
+  );
+}
+
+function judge(views: readonly EtcdView[]): boolean {
+  const { nodes } = buildSnapshot({ controlPlaneNodes: views.length });
+  return judgeEtcd({ etcd: views, nodes, unreadable: [] }).length === 0;
+}
+
+describe("the loss of a member", () => {
+  it("is none of quorum with three or more voters, and a learner is no voter", () => {
+    const learning = withMembers(withSecond({ isLearner: true })).etcd;
+    const lost = /^etcd has no quorum without it: 2 of 2 voting members must stay/;
+    assert.deepEqual(judgeLoss(healthy.etcd), []);
+    assert.match(judgeLoss(learning)[0]?.what ?? "", lost);
+  });
+
+  it("is judged for random views as a plain reading of the rules does", () => {
+    let refused = 0;
+    let allowed = 0;
+    fc.assert(
+      fc.property(cluster, fc.boolean(), (views, allowsDowntime) => {
+        const isSafe = judge(views) && (allowsDowntime || judgeLoss(views).length === 0);
+        assert.equal(isSafe, isPlainlySafe(views, allowsDowntime));
+        if (isSafe) allowed += 1;
+        else refused += 1;
+      }),
+      { numRuns: 500 },
+    );
+    assert.ok(refused > 50 && allowed > 50, `${refused} refused, ${allowed} allowed`);
+  });
+});

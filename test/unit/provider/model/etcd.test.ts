@@ -1,0 +1,64 @@
+import assert from "node:assert/strict";
+import {
+  membersOf,
+  nodeOfMember,
+  quorumOf,
+  steadinessOf,
+  survivesLoss,
+} from "../../../../provider/model/etcd";
+import type { EtcdMember } from "../../../../provider/model/snapshot";
+import { buildSnapshot, memberId } from "../../../support/snapshot-builder";
+
+const healthy = buildSnapshot();
+const views = healthy.etcd;
+const member = { id: "ff", name: "host", isLearner: false, peerUrls: ["https://10.5.0.3:2380"] };
+
+describe("the members of etcd", () => {
+  it("are told once, by id, with the name that one list alone knows", () => {
+    const unnamed = views.map((view, index) => ({
+      ...view,
+      members: view.members.map((each) => (index === 0 ? each : { ...each, name: "" })),
+    }));
+    assert.deepEqual(membersOf(unnamed.toReversed()), views[0]?.members);
+  });
+
+  const places: readonly (readonly [by: string, EtcdMember, node: string | undefined])[] = [
+    ["its answer", { ...member, id: memberId(0) }, "demo-control-plane-1"],
+    ["its address", member, "demo-control-plane-2"],
+    ["its name", { ...member, name: "demo-worker-1", peerUrls: [] }, "demo-worker-1"],
+    ["its IPv6 address", { ...member, peerUrls: ["https://[fd00::9]:2380"] }, "unread"],
+    ["nothing", { ...member, peerUrls: ["no url"] }, undefined],
+  ];
+  for (const [by, given, node] of places)
+    it(`are found on their node by ${by}`, () => {
+      const unread = { name: "unread", address: "fd00::9", role: undefined, reason: "silent" };
+      assert.equal(nodeOfMember(given, { ...healthy, unreadable: [unread] }), node);
+    });
+});
+
+describe("quorum", () => {
+  for (const [voters, quorum, survives] of [
+    [1, 1, false],
+    [2, 2, false],
+    [3, 2, true],
+    [4, 3, true],
+    [5, 3, true],
+  ] as const)
+    it(`of ${voters} is ${quorum}`, () => {
+      assert.deepEqual([quorumOf(voters), survivesLoss(voters)], [quorum, survives]);
+    });
+});
+
+describe("steadinessOf", () => {
+  it("stays while leader and term stay, in any order of members and after writes", () => {
+    const later = views.map((view) => ({ ...view, raftIndex: 99_999 })).toReversed();
+    assert.equal(steadinessOf(later), steadinessOf(views));
+  });
+
+  it("changes with the leader and with the term, also where one member alone tells it", () => {
+    const moved = views.map((view) => ({ ...view, leaderId: memberId(1) }));
+    const elected = views.map((view, index) => (index === 2 ? { ...view, raftTerm: 5 } : view));
+    assert.notEqual(steadinessOf(moved), steadinessOf(views));
+    assert.notEqual(steadinessOf(elected), steadinessOf(views));
+  });
+});

@@ -1,0 +1,49 @@
+import assert from "node:assert/strict";
+import {
+  cordonMark,
+  isSameMachine,
+  lockMark,
+  takesPods,
+  talosCordonMark,
+} from "../../../../provider/model/node";
+
+describe("isSameMachine", () => {
+  it("goes by the platform's id, and believes the name where there is none", () => {
+    assert.equal(isSameMachine({ systemUuid: "a" }, { systemUuid: "a" }), true);
+    assert.equal(isSameMachine({ systemUuid: "a" }, { systemUuid: "b" }), false);
+    assert.equal(isSameMachine({ systemUuid: "" }, { systemUuid: "b" }), true);
+  });
+
+  it("accepts another UUID only with the same node ID", () => {
+    const board = { systemUuid: "a", nodeId: "1" };
+    assert.equal(isSameMachine(board, { systemUuid: "b", nodeId: "1" }), true);
+    assert.equal(isSameMachine(board, { systemUuid: "b", nodeId: "2" }), false);
+    assert.equal(isSameMachine(board, { systemUuid: "b" }), false);
+  });
+});
+
+describe("lockMark", () => {
+  // Users write it by hand: it stands in docs/operations.md, and never changes.
+  it("is the annotation that the documentation names", () => {
+    assert.equal(lockMark, "talos-upgrade.pulumi.com/locked");
+  });
+});
+
+describe("cordon marks", () => {
+  // Kubernetes: an optional DNS subdomain, a slash, and a name of at most 63 characters.
+  it("are annotation keys that Kubernetes takes, and not each other's", () => {
+    const key = /^[a-z0-9.-]{1,253}\/[A-Za-z0-9]([A-Za-z0-9._-]{0,61}[A-Za-z0-9])?$/;
+    assert.match(cordonMark, key);
+    assert.match(talosCordonMark, key);
+    assert.notEqual(cordonMark, talosCordonMark);
+  });
+});
+
+describe("takesPods", () => {
+  it("is true for an open node and for one that only we cordoned", () => {
+    assert.ok(takesPods({ unschedulable: false, cordonMark: undefined }));
+    assert.ok(takesPods({ unschedulable: true, cordonMark: "false" }));
+    assert.ok(!takesPods({ unschedulable: true, cordonMark: "true" }));
+    assert.ok(!takesPods({ unschedulable: true, cordonMark: undefined }));
+  });
+});

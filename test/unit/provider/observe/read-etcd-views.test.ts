@@ -1,0 +1,115 @@
+import assert from "node:assert/strict";
+import { readEtcdViews } from "../../../../provider/observe/read-etcd-views";
+import { PortError } from "../../../../provider/ports";
+import { clusterPorts, unreachable } from "../../../support/cluster-ports";
+import { buildSnapshot } from "../../../support/snapshot-builder";
+
+const addresses = ["10.5.0.2", "10.5.0.3", "10.5.0.4"];
+const alarm = ["NOSPACE 8e9e05c52164694d"];
+
+describe("readEtcdViews", () => {
+  const cluster = buildSnapshot();
+  const { talos, clock } = clusterPorts(cluster);
+
+  it("joins status and members of each member with the alarms of the cluster", async () => {
+    const views = await readEtcdViews({ talos, clock }, addresses);
+    assert.deepEqual(
+      views.map(({ address: _address, ...view }) => view),
+      cluster.etcd.map(({ node: _node, ...view }) => view),
+    );
+    assert.deepEqual(
+      views.map(({ address }) => address),
+      addresses,
+    );
+  });
+
+  it("asks any endpoint for the alarms, and then the members by their nodes until one answers", async () => {
+    const asked: (string | undefined)[] = [];
+    const answering = (silent: readonly (string | undefined)[]) => ({
+      ...talos,
+      etcdAlarms: (address?: string) => {
+        asked.push(address);
+        return silent.includes(address) ? Promise.reject(unreachable()) : Promise.resolve(alarm);
+      },
+    });
+    const views = await readEtcdViews({ talos: answering([]), clock }, addresses);
+    assert.deepEqual(
+      views.map(({ alarms }) => alarms),
+      [alarm, alarm, alarm],
+    );
+    assert.deepEqual(asked.splice(0), [undefined]);
+    const others = await readEtcdViews(
+      { talos: answering([undefined, "10.5.0.2"]), clock },
+      addresses,
+    );
+    assert.equal(others.length, 3);
+    assert.deepEqual(asked, [undefined, "10.5.0.2", "10.5.0.3"]);
+  });
+
+  it("asks for no alarms of a cluster without a member", async () => {
+    assert.deepEqual(await readEtcdViews({ talos, clock }, []), []);
+  });
+
+  it("has no view of a member that does not answer in full", async () => {
+    const deaf = {
+      ...talos,
+      etcdMembers: (address: string) =>
+        address === "10.5.0.3" ? Promise.reject(unreachable()) : talos.etcdMembers(address),
+    };
+    const views = await readEtcdViews({ talos: deaf, clock }, addresses);
+    assert.deepEqual(
+      views.map(({ address }) => address),
+      ["10.5.0.2", "10.5.0.4"],
+    );
+  });
+
+  it("has a view without members of a learner, which refuses to list them", async () => {
+    const refusal = (): Promise<never> =>
+      Promise.reject(
+        new PortError({ kind: "other", message: "etcdserver: rpc not supported for learner" }),
+      );
+    const isLearner = (address: string): boolean => address === "10.5.0.2";
+    const reads = {
+      etcdStatus: async (address: string) => ({
+        ...(await talos.etcdStatus(address)),
+        isLearner: isLearner(address),
+      }),
+      etcdMembers: (address: string) =>
+        isLearner(address) ? refusal() : talos.etcdMembers(address),
+      etcdAlarms: (address = "10.5.0.2") =>
+        isLearner(address) ? refusal() : Promise.resolve(alarm),
+    };
+    const views = await readEtcdViews({ talos: reads, clock }, addresses);
+    assert.deepEqual(
+      views.map(({ members, alarms }) => [members.length, alarms]),
+      [0, 3, 3].map((count) => [count, alarm]),
+    );
+  });
+
+  it("asks a member again that applies what came while it was asked, and no other", async () => {
+    const asked: string[] = [];
+    const busy = {
+      ...talos,
+      etcdStatus: async (address: string) => {
+        asked.push(address);
+        const status = await talos.etcdStatus(address);
+        const isFirst = asked.filter((other) => other === address).length === 1;
+        if (address !== "10.5.0.3" || !isFirst) return status;
+        return { ...status, raftAppliedIndex: status.raftIndex - 300 };
+      },
+    };
+    const views = await readEtcdViews({ talos: busy, clock }, addresses);
+    assert.deepEqual(new Set(views.map(({ raftAppliedIndex }) => raftAppliedIndex)).size, 1);
+    assert.deepEqual(asked, [...addresses, "10.5.0.3"]);
+  });
+
+  it("has no view at all where no member tells the alarms", async () => {
+    const deaf = { ...talos, etcdAlarms: () => Promise.reject(unreachable()) };
+    assert.deepEqual(await readEtcdViews({ talos: deaf, clock }, addresses), []);
+  });
+
+  it("lets an error of our own through", async () => {
+    const broken = { ...talos, etcdMembers: () => Promise.reject(new RangeError("ours")) };
+    await assert.rejects(readEtcdViews({ talos: broken, clock }, addresses), RangeError);
+  });
+});

@@ -1,0 +1,85 @@
+import assert from "node:assert/strict";
+import type { Refusal } from "../../../../provider/model/plan";
+import {
+  containerRefusals,
+  lockRefusals,
+  strayRefusals,
+  unreadableRefusals,
+} from "../../../../provider/plan/cluster-refusals";
+import { buildRequest } from "../../../support/request-builder";
+import { buildSnapshot, withNode } from "../../../support/snapshot-builder";
+
+const kubernetes = [{ kind: "kubernetes" }] as const;
+const talos = [{ kind: "talos" }] as const;
+const whole = buildSnapshot();
+const locked = withNode(
+  withNode(whole, "demo-worker-2", { lock: "disk is being replaced" }),
+  "demo-control-plane-1",
+  { lock: "" },
+);
+const away = { address: "10.5.1.9", role: undefined, reason: "deadline exceeded" };
+const unreadable = { ...whole, unreadable: ["b", "a"].map((name) => ({ ...away, name })) };
+const stray = { name: "old", address: "10.5.1.9", osImage: "Ubuntu 22.04", takesPods: true };
+const foreign = { ...whole, strays: [{ ...stray, successor: undefined }] };
+const renamed = { ...whole, strays: [{ ...stray, successor: "new" }] };
+const spared = {
+  ...whole,
+  strays: [
+    {
+      ...stray,
+      successor: undefined,
+      spared: { reason: "no answer", talosVersion: "1.12.0", kubeletVersion: "1.34.1" },
+    },
+  ],
+};
+const docker = buildSnapshot({ eachNode: { platform: "container" } });
+
+const cases: readonly [string, readonly Refusal[], readonly RegExp[]][] = [
+  [
+    "names each locked node, its reason, and what unlocks it",
+    lockRefusals(locked, [...talos, ...kubernetes]),
+    [
+      /demo-control-plane-1 is locked \(no reason given\)/,
+      /disk is being replaced[^]*kubectl annotate node demo-worker-2 talos-upgrade\.pulumi\.com\/locked-/,
+    ],
+  ],
+  ["lets Talos move beside a lock", lockRefusals(locked, talos), []],
+  ["lets Kubernetes move without a lock", lockRefusals(whole, kubernetes), []],
+  [
+    "names each unreadable node with its reason, sorted",
+    unreadableRefusals(unreadable),
+    [/ a \(10\.5\.1\.9\): deadline exceeded/, / b \(10\.5\.1\.9\): deadline exceeded/],
+  ],
+  ["has nothing against a cluster that was read", unreadableRefusals(whole), []],
+  [
+    "refuses Kubernetes beside another system",
+    strayRefusals(foreign, kubernetes),
+    [/old runs Ubuntu/],
+  ],
+  ["lets Talos move beside another system", strayRefusals(foreign, talos), []],
+  [
+    "refuses any hop beside a Node without a machine",
+    strayRefusals(renamed, talos),
+    [/new has its/],
+  ],
+  ["has nothing against such a Node where nothing moves", strayRefusals(renamed, []), []],
+  ["refuses Kubernetes without a spared worker", strayRefusals(spared, kubernetes), [/no answer/]],
+  ["lets Talos move without a spared worker", strayRefusals(spared, talos), []],
+  [
+    "refuses another Talos for all nodes in containers at once",
+    containerRefusals(docker, buildRequest(), talos),
+    [/demo-control-plane-1, .*demo-worker-2 run in containers/],
+  ],
+  ["lets Kubernetes move there", containerRefusals(docker, buildRequest(), kubernetes), []],
+];
+
+describe("refusals of a cluster", () => {
+  for (const [title, refusals, messages] of cases) {
+    it(title, () => {
+      assert.equal(refusals.length, messages.length);
+      messages.forEach((message, index) => {
+        assert.match(refusals[index]?.message ?? "", message);
+      });
+    });
+  }
+});

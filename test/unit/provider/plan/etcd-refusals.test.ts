@@ -1,0 +1,120 @@
+import assert from "node:assert/strict";
+import type { Refusal } from "../../../../provider/model/plan";
+import type { Request } from "../../../../provider/model/request";
+import type { ClusterSnapshot } from "../../../../provider/model/snapshot";
+import {
+  etcdRefusals,
+  hasControlPlaneDowntime,
+  voterCount,
+} from "../../../../provider/plan/etcd-refusals";
+import { planNodes } from "../../../../provider/plan/plan-hops";
+import { requestedNodes } from "../../../../provider/plan/requested";
+import { buildRequest } from "../../../support/request-builder";
+import { buildSnapshot, withEtcdView, withNode } from "../../../support/snapshot-builder";
+
+function changesFor(snapshot: ClusterSnapshot, asked: Partial<Request>) {
+  const request = buildRequest(asked);
+  const to = request.talosVersion;
+  if (to === undefined) return [];
+  const move = { to, isDowngrade: false };
+  return planNodes(requestedNodes(snapshot, request), request, move).changes;
+}
+
+function refusalsOf(snapshot: ClusterSnapshot, asked: Partial<Request> = {}): readonly Refusal[] {
+  return etcdRefusals(snapshot, changesFor(snapshot, asked));
+}
+
+function codesOf(snapshot: ClusterSnapshot, asked: Partial<Request> = {}): string[] {
+  return refusalsOf(snapshot, asked).map(({ code }) => code);
+}
+
+const second = "demo-control-plane-2";
+const from13 = { talosVersion: "1.13.0" };
+const to13 = { talosVersion: "1.13.9" };
+
+describe("a control plane that cannot lose a node", () => {
+  it("has its downtime told by how many may be lost", () => {
+    for (const [voters, isDown] of [
+      [1, true],
+      [2, true],
+      [3, false],
+    ] as const) {
+      const snapshot = buildSnapshot({ controlPlaneNodes: voters });
+      assert.equal(voterCount(snapshot), voters);
+      assert.equal(hasControlPlaneDowntime(changesFor(snapshot, {}), snapshot), isDown);
+    }
+  });
+
+  it("is refused for two members on the legacy path, where Talos itself refuses, once a node", () => {
+    assert.deepEqual(codesOf(buildSnapshot({ controlPlaneNodes: 2 })), ["ETCD_TWO_MEMBERS"]);
+    const install = { image: undefined, extraKernelArgs: ["a=b"], grubUseUkiCmdline: false };
+    const grub = withNode(buildSnapshot({ controlPlaneNodes: 2, ...from13 }), second, {
+      bootedWithUki: false,
+      install,
+    });
+    const changes = changesFor(grub, to13);
+    const [refusal] = etcdRefusals(grub, [...changes, ...changes]);
+    assert.equal(refusal?.code, "ETCD_TWO_MEMBERS");
+    assert.equal(
+      refusal.message,
+      "Talos refuses to upgrade a control-plane node while etcd has two members. demo-control-plane-2 would use Talos' legacy upgrade path, whose check cannot be turned off. Add a third control-plane node, or remove one, then run pulumi preview.",
+    );
+    assert.deepEqual(codesOf(buildSnapshot({ controlPlaneNodes: 2, ...from13 }), to13), []);
+  });
+
+  it("is refused for two members of three with what lets the third one join", () => {
+    const whole = buildSnapshot();
+    const etcd = whole.etcd.slice(0, 2).map((view) => ({
+      ...view,
+      members: view.members.slice(0, 2),
+    }));
+    const [refusal] = refusalsOf({ ...whole, etcd });
+    assert.equal(refusal?.code, "ETCD_TWO_MEMBERS");
+    assert.match(
+      refusal.message,
+      /demo-control-plane-3 is a third .* See why with: talosctl service etcd -n 10\.5\.0\.4\. Repair it/,
+    );
+  });
+
+  it("is none with three members, with workers alone, or with Kubernetes alone", () => {
+    assert.deepEqual(codesOf(buildSnapshot()), []);
+    const single = buildSnapshot({ controlPlaneNodes: 1 });
+    assert.deepEqual(codesOf(single, { nodes: ["demo-worker-1"] }), []);
+    assert.deepEqual(codesOf(single, { talosVersion: undefined }), []);
+  });
+
+  it("counts voters, not machines", () => {
+    const snapshot = buildSnapshot();
+    const etcd = snapshot.etcd.slice(0, 1).map((view) => ({
+      ...view,
+      members: view.members.slice(0, 1),
+    }));
+    const changes = changesFor(snapshot, {});
+    assert.ok(hasControlPlaneDowntime(changes, { ...snapshot, etcd }));
+    assert.ok(!hasControlPlaneDowntime(changes, snapshot));
+  });
+});
+
+describe("an etcd that is not whole", () => {
+  const alarm = { alarms: ["NOSPACE 8e9e05c521646941"] };
+  const snapshot = withEtcdView(buildSnapshot(), second, alarm);
+
+  it("refuses to spare a control-plane node and says what to do", () => {
+    const [refusal, ...others] = refusalsOf(snapshot);
+    assert.deepEqual(others, []);
+    assert.deepEqual([refusal?.code, refusal?.hazard], ["ETCD_NOT_WHOLE", undefined]);
+    assert.equal(
+      refusal?.message,
+      "etcd cannot spare a control-plane node. etcd is out of space (alarm on demo-control-plane-2). It has 3 voting members and needs 2. All must be healthy before one goes down. Free space with talosctl etcd defrag -n <node>, one node at a time, then run talosctl etcd alarm disarm -n <control-plane node>. Then run pulumi preview.",
+    );
+  });
+
+  it("counts the control-plane nodes where no member answers", () => {
+    const [refusal] = refusalsOf({ ...buildSnapshot(), etcd: [] });
+    assert.match(refusal?.message ?? "", /It has 3 voting members and needs 2/);
+  });
+
+  it("does not keep a worker from being upgraded", () => {
+    assert.deepEqual(codesOf(snapshot, { nodes: ["demo-worker-1"] }), []);
+  });
+});

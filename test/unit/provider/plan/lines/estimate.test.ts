@@ -1,0 +1,141 @@
+import assert from "node:assert/strict";
+import type { Hop, UpgradeNode } from "../../../../../provider/model/plan";
+import {
+  approximately,
+  defaultDurations,
+  followPlans,
+  hopDuration,
+  nodesDuration,
+  type Pace,
+  paceOf,
+  planDuration,
+} from "../../../../../provider/plan/lines/estimate";
+import { makePlan } from "../../../../../provider/plan/make-plan";
+import { buildRequest } from "../../../../support/request-builder";
+import { buildSnapshot } from "../../../../support/snapshot-builder";
+
+const pace: Pace = {
+  durations: { kubernetesMs: 1000, controlPlaneNodeMs: 100, workerMs: 10 },
+  workersAtOnce: 2,
+};
+
+function nodes(controlPlane: number, workers: number): UpgradeNode[] {
+  const node = { node: "n", address: "a", from: "1", to: "2", image: "i", legacy: false };
+  return [
+    ...Array.from({ length: controlPlane }, () => ({
+      ...node,
+      kind: "upgrade-control-plane-node" as const,
+    })),
+    ...Array.from({ length: workers }, () => ({ ...node, kind: "upgrade-worker" as const })),
+  ];
+}
+
+describe("nodesDuration", () => {
+  it("takes control-plane nodes one at a time and workers as many at once as go", () => {
+    assert.equal(nodesDuration(nodes(3, 0), pace), 300);
+    assert.equal(nodesDuration(nodes(0, 5), pace), 30);
+    assert.equal(nodesDuration(nodes(1, 1), pace), 110);
+    assert.equal(nodesDuration([], pace), 0);
+  });
+});
+
+describe("hopDuration", () => {
+  it("is that of its changes", () => {
+    const hop: Hop = { kind: "talos", from: "1", to: "2", reason: "", hazards: [], changes: [] };
+    const kubernetes = { kind: "upgrade-kubernetes", from: "1", to: "2", prune: false } as const;
+    assert.equal(hopDuration({ ...hop, changes: [kubernetes] }, pace), 1000);
+    assert.equal(hopDuration({ ...hop, changes: nodes(1, 2) }, pace), 110);
+  });
+});
+
+describe("approximately", () => {
+  it("tells minutes and hours, never nothing", () => {
+    const minute = 60_000;
+    assert.deepEqual(
+      [0, 20_000, 2 * minute, 89_000, 59.4 * minute, 60 * minute, 80 * minute].map(approximately),
+      ["~1 min", "~1 min", "~2 min", "~1 min", "~59 min", "~1 h", "~1 h 20 min"],
+    );
+  });
+});
+
+describe("the default durations", () => {
+  it("are those that are stated: 5 min for Kubernetes, 2 min a node", () => {
+    assert.deepEqual(Object.values(defaultDurations).map(approximately), [
+      "~5 min",
+      "~2 min",
+      "~2 min",
+    ]);
+  });
+});
+
+const plansOf = (...sizes: readonly number[]) => ({
+  hops: sizes.map((size) => ({ changes: Array.from({ length: size }) }) as unknown as Hop),
+});
+
+describe("followPlans", () => {
+  it("tells what is done of all hops, and the time that is left", () => {
+    const tell = followPlans(({ hops }) => hops.length * 120_000);
+    assert.equal(tell(plansOf(1, 5)), "0/6 done, ~4 min");
+    assert.equal(tell(plansOf(5)), "1/6 done, ~2 min");
+    assert.equal(tell(plansOf(3)), "3/6 done, ~2 min");
+    assert.equal(tell(plansOf()), "6/6 done");
+  });
+
+  it("goes on counting where an earlier run stopped", () => {
+    const tell = followPlans(() => 60_000, 2);
+    assert.equal(tell(plansOf(3)), "2/5 done, ~1 min");
+    assert.equal(tell(plansOf(2)), "3/5 done, ~1 min");
+  });
+
+  it("counts nodes that join on the way", () => {
+    const tell = followPlans(() => 60_000);
+    tell(plansOf(2));
+    assert.equal(tell(plansOf(1)), "1/2 done, ~1 min");
+    assert.equal(tell(plansOf(3)), "1/4 done, ~1 min");
+  });
+});
+
+const snapshot = buildSnapshot({ workers: 4 });
+
+describe("paceOf", () => {
+  it("lets as many workers go at once as asked for, and leaves one up", () => {
+    const atOnce = (workersParallel: Parameters<typeof buildRequest>[0]) =>
+      paceOf({ snapshot, request: buildRequest(workersParallel) }).workersAtOnce;
+    assert.equal(atOnce({}), 1);
+    assert.equal(atOnce({ workersParallel: { kind: "count", count: 2 } }), 2);
+    assert.equal(atOnce({ workersParallel: { kind: "count", count: 9 } }), 3);
+    assert.equal(atOnce({ workersParallel: { kind: "percent", percent: 50 } }), 2);
+    assert.equal(atOnce({ workersParallel: { kind: "percent", percent: 1 } }), 1);
+  });
+});
+
+describe("planDuration", () => {
+  it("adds what each hop is expected to take, by what was measured where that is known", () => {
+    const request = buildRequest();
+    const { plan } = makePlan(snapshot, request);
+    const minute = 60_000;
+    assert.equal(planDuration(plan, { snapshot, request }), (5 + 3 * 2 + 4 * 2) * minute);
+    const durations = { kubernetesMs: minute, workerMs: 3 * minute };
+    assert.equal(
+      planDuration(plan, { snapshot, request, durations }),
+      (1 + 3 * 2 + 4 * 3) * minute,
+    );
+  });
+
+  it("adds the time in which the first nodes are watched", () => {
+    const soakMs = 10 * 60_000;
+    const added = (workers: number, workerGroups: readonly string[] = []) => {
+      const cluster = buildSnapshot({ workers });
+      const request = buildRequest({ workerGroups });
+      const { plan } = makePlan(cluster, request);
+      const durationOf = (soaking: typeof request) =>
+        planDuration(plan, { snapshot: cluster, request: soaking });
+      return (durationOf({ ...request, soakMs }) - durationOf(request)) / soakMs;
+    };
+    assert.deepEqual([added(0), added(1), added(4), added(4, ["zone=a"])], [1, 0, 1, 3]);
+  });
+
+  it("is nothing where nothing is to be done", () => {
+    assert.equal(planDuration({ hops: [] }, { snapshot, request: buildRequest() }), 0);
+  });
+});

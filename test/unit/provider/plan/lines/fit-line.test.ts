@@ -1,0 +1,91 @@
+import assert from "node:assert/strict";
+import fc from "fast-check";
+import {
+  fitClauses,
+  fitLine,
+  fitReason,
+  namesOrCount,
+  nodeLabel,
+} from "../../../../../provider/plan/lines/fit-line";
+
+const longest = 150;
+
+describe("fitLine", () => {
+  it("keeps what fits, and cuts the rest to the bytes that the engine shows", () => {
+    fc.assert(
+      fc.property(fc.string({ unit: "binary", maxLength: 300 }), (text) => {
+        const line = fitLine(text);
+        assert.ok(Buffer.byteLength(line) <= longest);
+        if (Buffer.byteLength(text) <= longest) assert.equal(line, text);
+        if (line !== text) assert.ok(line.endsWith("…") && text.startsWith(line.slice(0, -1)));
+      }),
+    );
+  });
+});
+
+describe("fitClauses", () => {
+  const long = "x".repeat(130);
+  const full = "b".repeat(140);
+  const cases: readonly (readonly [
+    string,
+    string,
+    readonly string[],
+    RegExp,
+    readonly string[],
+  ])[] = [
+    ["puts all between that fit", "Talos", ["why", "note"], /^Talos \(why; note\), ~2 min$/, []],
+    [
+      "gives back the others",
+      "Talos 1.13.0",
+      ["why", long],
+      /^Talos 1.13.0 \(why\), ~2 min$/,
+      [long],
+    ],
+    ["needs no clause", "Talos", [], /^Talos, ~2 min$/, []],
+    [
+      "shortens the first, not what stands about it",
+      "Talos",
+      ["why ".repeat(60), "note"],
+      /^Talos \(why why .*…\), ~2 min$/,
+      ["note"],
+    ],
+    [
+      "leaves it out where little of it would stay",
+      full,
+      ["a long reason"],
+      /^b+, ~2 min$/,
+      ["a long reason"],
+    ],
+  ];
+  for (const [title, before, clauses, expected, rest] of cases) {
+    it(title, () => {
+      const fitted = fitClauses(before, clauses, ", ~2 min");
+      assert.match(fitted.line, expected);
+      assert.ok(Buffer.byteLength(fitted.line) <= longest);
+      assert.deepEqual(fitted.rest, rest);
+    });
+  }
+});
+
+describe("fitReason", () => {
+  it("makes one line of another's text, and keeps its own end", () => {
+    assert.equal(
+      fitReason("locked: ", "first\n\u001b[31m second ", ", stays"),
+      "locked: first [31m second, stays",
+    );
+    assert.equal(fitReason("locked: ", " ", ", stays"), "locked: no reason given, stays");
+    assert.match(fitReason("locked: ", "long ".repeat(60), ", stays"), /^locked: long .*…, stays$/);
+  });
+});
+
+describe("names of nodes in lines", () => {
+  it("stand with their address, and shortened where they would fill the line", () => {
+    assert.equal(nodeLabel("cp-2", "10.0.0.3"), "[cp-2 10.0.0.3]");
+    assert.equal(nodeLabel("n".repeat(253), "10.0.0.3"), `[${"n".repeat(59)}… 10.0.0.3]`);
+  });
+
+  it("are counted above three", () => {
+    assert.equal(namesOrCount(["a", "b", "c"]), "a, b, c");
+    assert.equal(namesOrCount(["a", "b", "c", "d"]), "4 nodes");
+  });
+});

@@ -1,0 +1,44 @@
+import assert from "node:assert/strict";
+import type { PathNode } from "../../../../../provider/plan/path/ground";
+import { requestRefusals } from "../../../../../provider/plan/path/request-refusals";
+import { rowsOf } from "../../../../support/rows-of";
+import { buildNodes, readRequest, settingOf } from "./path-builder";
+
+const excluded = (talos: string, kubernetes: string) =>
+  buildNodes(talos, kubernetes, { controlPlane: 0, isRequested: false });
+const clusters: Readonly<Record<string, readonly PathNode[]>> = {
+  "newer excluded": [...buildNodes("1.12.0", "1.34.1"), ...excluded("1.13.4", "1.34.1")],
+  "older excluded": [...buildNodes("1.12.5", "1.34.3"), ...excluded("1.11.0", "1.34.3")],
+};
+
+// Talos/Kubernetes that run and that are requested; codes with the hazard that lifts them; the end of the first message.
+const rows = rowsOf(`
+  a request upward that fits | 1.12.0/1.34.1 | 1.13.0/1.36.1 | | |
+  a lower Talos      | 1.13.4/1.35.4 | 1.12.0/1.35.4 | skip-talos-minor | TALOS_DOWNGRADE:downgrade | talosVersion 1.12.0 is older than 1.13.4, which runs on 5 nodes. Write talosVersion: "1.13.4" or a newer version (pulumi config set talosVersion 1.13.4). To downgrade anyway, write: allow: ["skip-talos-minor", "downgrade"] in the program, or run: pulumi config set allow '["skip-talos-minor","downgrade"]'
+  which is allowed   | 1.13.4/1.35.4 | 1.12.0/1.35.4 | downgrade | |
+  no hazard helps behind an etcd minor | 1.11.4/1.33.4 | 1.10.9/1.33.4 | | TALOS_DOWNGRADE: | allow cannot permit this downgrade: Talos goes down one minor at a time, never across an etcd minor, and only if it accepts the running Kubernetes.
+  Talos may go down where Kubernetes never may | 1.13.4/1.35.4 | 1.12.0/1.34.1 | | TALOS_DOWNGRADE:downgrade KUBERNETES_DOWNGRADE: |
+  a newer Talos on excluded nodes | newer excluded | 1.12.3/1.34.1 | | |
+  a lower patch of Kubernetes | 1.13.4/1.35.4 | 1.13.4/1.35.1 | | KUBERNETES_DOWNGRADE:downgrade | kubernetesVersion 1.35.1 is older than 1.35.4, which runs on the cluster. Write kubernetesVersion: "1.35.4" or a newer version (pulumi config set kubernetesVersion 1.35.4). To downgrade within the minor anyway, write: allow: ["downgrade"] in the program, or run: pulumi config set allow '["downgrade"]'
+  which is allowed   | 1.13.4/1.35.4 | 1.13.4/1.35.1 | downgrade | |
+  a lower minor of Kubernetes, whatever is allowed | 1.13.4/1.35.4 | 1.13.4/1.34.1 | downgrade | KUBERNETES_DOWNGRADE: | Kubernetes never goes down a minor, whatever allow says.
+  a pair that does not fit | 1.12.4/1.35.4 | 1.13.4/1.37.1 | | TALOS_REFUSES_KUBERNETES: | Talos 1.13.4 accepts Kubernetes 1.31 to 1.36; the cluster would run 1.37.1. Write talosVersion: "1.13.4" and kubernetesVersion: "1.36.4", the nearest that works (pulumi config set kubernetesVersion 1.36.4).
+  a Talos that refuses the Kubernetes which stays | 1.9.4/1.29.4 | 1.13.0/- | | TALOS_REFUSES_KUBERNETES: | the cluster would run 1.29.4. Write talosVersion: "1.11.6", the nearest that works (pulumi config set talosVersion 1.11.6), or write upgradeType: "both" and kubernetesVersion: "1.31.14" (pulumi config set upgradeType both && pulumi config set kubernetesVersion 1.31.14).
+  a Kubernetes that the Talos which stays refuses | 1.12.4/1.34.4 | -/1.36.1 | | KUBERNETES_UNSUPPORTED: | upgradeType "k8s" does not change Talos, and Talos 1.12.4 accepts Kubernetes 1.30 to 1.35, not 1.36.1. Write kubernetesVersion: "1.35.9", the nearest that works (pulumi config set kubernetesVersion 1.35.9), or write upgradeType: "both" and talosVersion: "1.13.10" (pulumi config set upgradeType both && pulumi config set talosVersion 1.13.10).
+  a Kubernetes that excluded nodes refuse | older excluded | 1.13.6/1.36.3 | | KUBERNETES_UNSUPPORTED: | The argument nodes or a lock excludes nodes, whose Talos does not change, and Talos 1.11.0 accepts Kubernetes 1.29 to 1.34, not 1.36.3. Write talosVersion: "1.13.6" and kubernetesVersion: "1.34.11", the nearest that works (pulumi config set kubernetesVersion 1.34.11).
+  no pair can be reached: talosVersion      | 1.12.5/1.29.3 | 1.13.0/- | | TALOS_REFUSES_KUBERNETES: | 1.29.3. Write a talosVersion that accepts it.
+  no pair can be reached: kubernetesVersion | 1.12.5/1.29.3 | -/1.36.1 | | KUBERNETES_UNSUPPORTED: | 1.36.1. Write a kubernetesVersion in that range.
+  all mistakes at once | 1.13.4/1.35.4 | 1.12.0/1.29.1 | | TALOS_DOWNGRADE:downgrade KUBERNETES_DOWNGRADE: TALOS_REFUSES_KUBERNETES: |
+`);
+
+describe("requestRefusals", () => {
+  for (const [title = "", runs = "", to = "", allow = "", codes, ending = ""] of rows) {
+    it(`${title}: ${runs} → ${to}`, () => {
+      const request = readRequest(clusters[runs] ?? runs, to, allow);
+      const refusals = requestRefusals(settingOf(request));
+      assert.equal(refusals.map(({ code, hazard = "" }) => `${code}:${hazard}`).join(" "), codes);
+      const [{ message } = { message: "" }] = refusals;
+      assert.ok(message.endsWith(ending), message);
+    });
+  }
+});

@@ -1,0 +1,203 @@
+import assert from "node:assert/strict";
+import type { Node } from "../../../../provider/model/node";
+import type { Hop } from "../../../../provider/model/plan";
+import type { Hazard, Request } from "../../../../provider/model/request";
+import type { ClusterSnapshot } from "../../../../provider/model/snapshot";
+import type { PathHop } from "../../../../provider/plan/path/ground";
+import { planHops } from "../../../../provider/plan/plan-hops";
+import { buildRequest } from "../../../support/request-builder";
+import { rowsOf } from "../../../support/rows-of";
+import { buildSnapshot, vanillaSchematicId, withNode } from "../../../support/snapshot-builder";
+
+const kubernetes: PathHop = {
+  kind: "kubernetes",
+  from: "1.34.1",
+  to: "1.35.1",
+  reason: "it may",
+  hazards: [],
+};
+const toLatest: PathHop = { ...kubernetes, kind: "talos", from: "1.11.0", to: "1.12.11" };
+const toRequested: PathHop = { ...kubernetes, kind: "talos", from: "1.12.11", to: "1.13.0" };
+
+function plan(path: readonly PathHop[], snapshot: ClusterSnapshot, request: Partial<Request> = {}) {
+  return planHops(path, { snapshot, request: buildRequest(request) });
+}
+
+function moves({ changes }: Hop): string[] {
+  return changes.map((change) =>
+    change.kind === "upgrade-kubernetes"
+      ? `kubernetes ${change.from} → ${change.to}`
+      : `${change.node} ${change.from} → ${change.to}`,
+  );
+}
+
+const cluster = buildSnapshot({ controlPlaneNodes: 1, workers: 2, talosVersion: "1.11.0" });
+const mixed = withNode(cluster, "demo-worker-1", { talosVersion: "1.12.11" });
+const otherSchematic = "ef".repeat(32);
+const extensions = [{ name: "iscsi-tools", version: "v0.2.0" }];
+const install = { image: undefined, extraKernelArgs: ["a=b"], grubUseUkiCmdline: false };
+
+describe("planHops", () => {
+  it("gives each hop what it changes, from what runs after the hops before", () => {
+    const { hops, refusals } = plan([toLatest, kubernetes, toRequested], mixed);
+    assert.deepEqual(refusals, []);
+    assert.deepEqual(hops.map(moves), [
+      ["demo-control-plane-1 1.11.0 → 1.12.11", "demo-worker-2 1.11.0 → 1.12.11"],
+      ["kubernetes 1.34.1 → 1.35.1"],
+      [
+        "demo-control-plane-1 1.12.11 → 1.13.0",
+        "demo-worker-1 1.12.11 → 1.13.0",
+        "demo-worker-2 1.12.11 → 1.13.0",
+      ],
+    ]);
+  });
+
+  it("plans a node with all that talosctl needs", () => {
+    const grub = withNode(
+      buildSnapshot({ workers: 0, controlPlaneNodes: 1 }),
+      "demo-control-plane-1",
+      {
+        bootedWithUki: false,
+        install,
+      },
+    );
+    const [hop] = plan([toRequested], grub).hops;
+    assert.deepEqual(hop?.changes, [
+      {
+        kind: "upgrade-control-plane-node",
+        node: "demo-control-plane-1",
+        address: "10.5.0.2",
+        from: "1.12.0",
+        to: "1.13.0",
+        image: `factory.talos.dev/metal-installer/${vanillaSchematicId}:v1.13.0`,
+        legacy: true,
+      },
+    ]);
+  });
+
+  it("gives a node its requested schematic with its first move, once", () => {
+    const schematicId = otherSchematic;
+    const { hops } = plan([toLatest, toRequested, toRequested], mixed, { schematicId });
+    for (const { changes } of hops)
+      for (const change of changes)
+        assert.ok("image" in change && change.image.includes(`/${schematicId}:`));
+    assert.deepEqual(
+      hops.map((hop) => hop.changes.length),
+      [2, 3],
+    );
+  });
+
+  it("refuses a node once, not once a hop, and plans the others", () => {
+    const lost = withNode(cluster, "demo-worker-1", { schematic: undefined, extensions });
+    const { hops, refusals } = plan([toLatest, toRequested], lost);
+    assert.deepEqual(
+      refusals.map(({ code, node }) => [code, node]),
+      [["EXTENSIONS_WOULD_BE_LOST", "demo-worker-1"]],
+    );
+    assert.deepEqual(
+      hops.map((hop) => hop.changes.length),
+      [2, 2],
+    );
+  });
+
+  it("refuses a wrong argument once, not once a node", () => {
+    const installerImage = "ghcr.io/siderolabs/installer:v1.9.0";
+    const { hops, refusals } = plan([toRequested], cluster, { installerImage });
+    assert.deepEqual([refusals.map(({ code }) => code), hops], [["INSTALLER_IMAGE_WRONG"], []]);
+  });
+
+  it("prunes in a change of Kubernetes where that is allowed", () => {
+    const [hop] = plan([kubernetes], cluster, { allow: ["prune-manifests"] }).hops;
+    assert.deepEqual(hop?.changes, [
+      { kind: "upgrade-kubernetes", from: "1.34.1", to: "1.35.1", prune: true },
+    ]);
+    assert.deepEqual(hop.hazards, ["prune-manifests"]);
+    assert.deepEqual(plan([kubernetes], cluster).hops[0]?.hazards, []);
+  });
+
+  // What two workers run, where the hop goes, the request, and who takes part.
+  const parts = rowsOf(`
+    a node below         | 1.12.0 1.13.0  | 1.13.0      | 1.13.0         | 1
+    no node above        | 1.13.4 1.13.0  | 1.13.0      | 1.13.0         |
+    down: a node above   | 1.13.4 1.12.0  | 1.13.0 down | 1.13.0         | 1
+    on the way a later patch of the lowest minor | 1.12.0 1.12.11 | 1.12.11 | 1.13.0 | 1
+    but not beside a lower minor | 1.12.0 1.11.0 | 1.12.11 | 1.13.0      | 2
+    another schematic with the requested version | 1.13.0 1.13.4 | 1.13.0 | 1.13.0 other | 1
+    not before           | 1.13.0 1.12.0  | 1.13.0      | 1.14.0 other   | 2
+    not on the way down  | 1.13.0 1.13.4  | 1.13.0 down | 1.13.0 other   | 2
+  `);
+  for (const [title = "", run = "", hop = "", asked = "", expected = ""] of parts) {
+    it(`takes ${title}`, () => {
+      const [first = "", second = ""] = run.split(" ");
+      const [to = "", down] = hop.split(" ");
+      const [talosVersion = "", other] = asked.split(" ");
+      const snapshot = withNode(
+        withNode(buildSnapshot({ controlPlaneNodes: 0 }), "demo-worker-1", { talosVersion: first }),
+        "demo-worker-2",
+        { talosVersion: second },
+      );
+      const hazards: readonly Hazard[] = down === undefined ? [] : ["downgrade"];
+      const schematicId = other === undefined ? undefined : otherSchematic;
+      const { hops } = plan([{ ...toRequested, to, hazards }], snapshot, {
+        talosVersion,
+        schematicId,
+      });
+      const names = hops.flatMap(({ changes }) =>
+        changes.flatMap((change) => ("node" in change ? change.node : [])),
+      );
+      assert.equal(names.map((name) => name.replace("demo-worker-", "")).join(" "), expected);
+    });
+  }
+});
+
+describe("the hazards of a hop", () => {
+  const allow = ["generic-image"] as const;
+  const own = { extensions, schematic: { id: "ab".repeat(32), factory: undefined } };
+  const untold = {
+    extensions,
+    schematic: undefined,
+    install: { ...install, image: "registry.local/own-installer:v1.12.0" },
+  };
+  const vanilla = { schematicId: vanillaSchematicId, allow };
+  const cases: readonly (readonly [string, Partial<Node>, Partial<Request>, readonly Hazard[]])[] =
+    [
+      ["are none with three control-plane nodes", {}, {}, []],
+      ["tell an image without extensions", own, vanilla, allow],
+      [
+        "tell the public image",
+        own,
+        { installerImage: "ghcr.io/siderolabs/installer", allow },
+        allow,
+      ],
+      ["tell an image of unknown content", untold, { allow }, allow],
+      ["trust an image that the user names", untold, { installerImage: "registry.local/own" }, []],
+      ["are none for a node that keeps its extensions", own, { allow }, []],
+      ["are none for a node without extensions", {}, vanilla, []],
+    ];
+  for (const [title, eachNode, request, hazards] of cases) {
+    it(title, () => {
+      const { hops } = plan([toRequested], buildSnapshot({ eachNode }), request);
+      assert.deepEqual(
+        hops.map((hop) => hop.hazards),
+        [hazards],
+      );
+    });
+  }
+
+  it("join those of the way and of one control-plane node, in the order of all", () => {
+    const hop = { ...toRequested, hazards: ["skip-talos-minor", "etcd-minor-crossing"] as const };
+    assert.deepEqual(plan([hop], cluster).hops[0]?.hazards, [
+      "control-plane-downtime",
+      "skip-talos-minor",
+      "etcd-minor-crossing",
+    ]);
+  });
+
+  it("tell lost extensions with the hop that loses them alone", () => {
+    const snapshot = buildSnapshot({ talosVersion: "1.11.0", eachNode: own });
+    assert.deepEqual(
+      plan([toLatest, toRequested], snapshot, vanilla).hops.map((hop) => hop.hazards),
+      [allow, []],
+    );
+  });
+});

@@ -1,0 +1,84 @@
+import assert from "node:assert/strict";
+import { type Hazard, hazards } from "../../../../provider/model/request";
+import {
+  allowLine,
+  hazardMeanings,
+  hazardRefusals,
+  inOrder,
+  refusalError,
+  refuse,
+} from "../../../../provider/plan/refusal";
+
+const unreadable = refuse({
+  code: "NODE_UNREADABLE",
+  values: { node: "cp-1", address: "10.0.0.2", reason: "no answer" },
+});
+
+describe("refuse", () => {
+  it("makes a message that stands alone", () => {
+    assert.deepEqual(unreadable, {
+      code: "NODE_UNREADABLE",
+      hazard: undefined,
+      node: "cp-1",
+      message:
+        "A node cannot be read. cp-1 (10.0.0.2): no answer. Try: talosctl version -n 10.0.0.2. If it is booting, wait a few minutes. If it stays away, repair it. Then run pulumi preview.",
+    });
+  });
+
+  it("becomes one error that tells every reason with its code", () => {
+    const error = refusalError([unreadable, refuse({ code: "ETCD_TWO_MEMBERS", values: {} })]);
+    assert.equal(error.code, "PLAN_REFUSED");
+    assert.match(error.message, /^\[NODE_UNREADABLE\] A node cannot be read\./m);
+    assert.match(error.message, /^\[ETCD_TWO_MEMBERS\] Talos refuses/m);
+  });
+});
+
+describe("hazards", () => {
+  it("each say what they mean and need, as clauses that fit a line", () => {
+    for (const hazard of hazards) {
+      const { means, needs } = hazardMeanings[hazard];
+      assert.ok(Buffer.byteLength(`hazard ${hazard}: ${means}`) <= 150, hazard);
+      for (const clause of [means, needs]) assert.match(clause, /^[a-z].*[^.]$/i);
+    }
+  });
+
+  it("are listed once, always in the same order", () => {
+    const named = ["prune-manifests", "downgrade", "prune-manifests"] as const;
+    assert.deepEqual(inOrder(named), ["downgrade", "prune-manifests"]);
+  });
+
+  it("stand in one line to write, with what is allowed already and the nodes to retry", () => {
+    assert.equal(
+      allowLine(["prune-manifests"], ["downgrade"], ["cp-2", "cp-1", "cp-2"]),
+      `allow: ["downgrade", "prune-manifests", "retry-fallback:cp-2", "retry-fallback:cp-1"] in the program, or run: pulumi config set allow '["downgrade","prune-manifests","retry-fallback:cp-2","retry-fallback:cp-1"]'`,
+    );
+  });
+});
+
+describe("hazardRefusals", () => {
+  const hop = (from: string, to: string, ...carried: Hazard[]) =>
+    ({ kind: "talos", from, to, hazards: carried }) as const;
+
+  it("says what each hazard means, where it comes, what it needs, and one line for all", () => {
+    const hops = [
+      hop("1.10.9", "1.11.6", "etcd-minor-crossing", "skip-talos-minor"),
+      hop("1.11.6", "1.13.0", "skip-talos-minor"),
+    ];
+    const refusals = hazardRefusals(hops, ["force-drain"]);
+    assert.deepEqual(
+      refusals.map(({ code, hazard }) => [code, hazard]),
+      [
+        ["HAZARD_NOT_ALLOWED", "skip-talos-minor"],
+        ["HAZARD_NOT_ALLOWED", "etcd-minor-crossing"],
+      ],
+    );
+    assert.equal(
+      refusals[0]?.message,
+      `The plan has a hazard that you have not allowed. skip-talos-minor: Talos goes up two minors in one reboot, which its makers do not test (Talos 1.10.9 → 1.11.6, Talos 1.11.6 → 1.13.0). You need a reason to save the reboots, and a similar cluster that did it successfully. If you have that, write: allow: ["skip-talos-minor", "etcd-minor-crossing", "force-drain"] in the program, or run: pulumi config set allow '["skip-talos-minor","etcd-minor-crossing","force-drain"]'`,
+    );
+  });
+
+  it("has nothing against hazards that are allowed", () => {
+    assert.deepEqual(hazardRefusals([hop("1.12.0", "1.11.6", "downgrade")], ["downgrade"]), []);
+  });
+});

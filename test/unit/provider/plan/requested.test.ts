@@ -1,0 +1,231 @@
+import assert from "node:assert/strict";
+import fc from "fast-check";
+import type { ConfigurationFacts, Node } from "../../../../provider/model/node";
+import {
+  groupReader,
+  isRequestedNode,
+  lockedNodes,
+  needsLegacyPath,
+  pathRequest,
+  requestedNodes,
+  traitsOf,
+  waitsForImage,
+} from "../../../../provider/plan/requested";
+import { buildRequest } from "../../../support/request-builder";
+import {
+  buildNode,
+  buildSnapshot,
+  vanillaSchematicId,
+  withNode,
+} from "../../../support/snapshot-builder";
+
+describe("pathRequest", () => {
+  it("tells of each node what runs on it, proxies included, and whether it is requested", () => {
+    const base = buildSnapshot({ controlPlaneNodes: 1, workers: 1 });
+    const kubeProxy = base.kubeProxy.map((pod) => ({ ...pod, version: "1.33.0" }));
+    const request = buildRequest({
+      nodes: ["demo-worker-1"],
+      schematicId: "ef".repeat(32),
+      allow: ["downgrade"],
+    });
+    assert.deepEqual(pathRequest({ ...base, kubeProxy }, request), {
+      nodes: [
+        {
+          role: "controlplane",
+          talos: "1.12.0",
+          kubernetes: ["1.34.1", "1.34.1", "1.34.1", "1.34.1", "1.33.0"],
+          isRequested: false,
+          waitsForImage: false,
+          traits: [],
+        },
+        {
+          role: "worker",
+          talos: "1.12.0",
+          kubernetes: ["1.34.1", "1.33.0"],
+          isRequested: true,
+          waitsForImage: true,
+          traits: [],
+        },
+      ],
+      talos: "1.13.0",
+      kubernetes: "1.35.1",
+      allow: ["downgrade"],
+    });
+  });
+
+  it("asks for no side that the upgrade type leaves out", () => {
+    const request = pathRequest(buildSnapshot(), buildRequest({ talosVersion: undefined }));
+    assert.equal(request.talos, undefined);
+  });
+});
+
+const [plain] = buildSnapshot().nodes;
+const configuration: ConfigurationFacts = {
+  images: {},
+  documentKinds: [],
+  settings: [],
+  installsExtensions: false,
+  shape: "a",
+};
+
+function traits(changes: Partial<Node>, request = buildRequest()) {
+  assert.ok(plain);
+  return traitsOf({ ...plain, configuration, ...changes }, request);
+}
+
+describe("traitsOf", () => {
+  it("finds none about a node from a factory that does without them", () => {
+    assert.deepEqual(traits({}), []);
+    assert.deepEqual(traits({ configuration: undefined }), []);
+  });
+
+  it("knows a ghcr installer by the configuration of a node without schematic, unless the request gives an image", () => {
+    assert.ok(plain);
+    const image = "ghcr.io/siderolabs/installer:v1.12.0";
+    const install = { ...plain.install, image };
+    const bare = { schematic: undefined, install };
+    assert.deepEqual(traits(bare), ["ghcr-installer"]);
+    assert.deepEqual(traits({ install }), plain.schematic === undefined ? ["ghcr-installer"] : []);
+    const elsewhere = { ...install, image: "registry.example.org/siderolabs/installer:v1.12.0" };
+    assert.deepEqual(traits({ ...bare, install: elsewhere }), []);
+    assert.deepEqual(traits(bare, buildRequest({ installerImage: image })), []);
+    assert.deepEqual(traits(bare, buildRequest({ schematicId: "ef".repeat(32) })), []);
+  });
+
+  it("knows extensions of the configuration, Omni's link and lost kernel arguments, in order", () => {
+    assert.ok(plain);
+    const all = {
+      configuration: {
+        ...configuration,
+        installsExtensions: true,
+        documentKinds: ["SideroLinkConfig"],
+      },
+      bootedWithUki: false,
+      install: { ...plain.install, extraKernelArgs: ["a=b"], grubUseUkiCmdline: false },
+    };
+    assert.deepEqual(traits(all), ["install-extensions", "legacy-path", "writes-meta"]);
+  });
+});
+
+const worker = { role: "worker", number: 1 } as const;
+
+describe("requestedNodes", () => {
+  it("are those that are named, by name or address, in the order of an upgrade", () => {
+    const { nodes } = buildSnapshot();
+    const snapshot = { ...buildSnapshot(), nodes: [...nodes].reverse() };
+    const request = buildRequest({ nodes: ["demo-worker-2", "10.5.0.3", "demo-worker-1"] });
+    assert.deepEqual(
+      requestedNodes(snapshot, request).map(({ name }) => name),
+      ["demo-control-plane-2", "demo-worker-1", "demo-worker-2"],
+    );
+    assert.ok(!isRequestedNode(buildNode({ role: "worker", number: 3 }), request));
+  });
+
+  it("are all where none is named", () => {
+    assert.equal(requestedNodes(buildSnapshot(), buildRequest()).length, 5);
+  });
+
+  it("are none that is locked, of either role", () => {
+    const snapshot = withNode(
+      withNode(buildSnapshot(), "demo-worker-1", { lock: "" }),
+      "demo-control-plane-2",
+      { lock: "in repair" },
+    );
+    const names = requestedNodes(snapshot, buildRequest()).map(({ name }) => name);
+    assert.deepEqual(names, ["demo-control-plane-1", "demo-control-plane-3", "demo-worker-2"]);
+    assert.deepEqual(
+      lockedNodes(snapshot, buildRequest()).map(({ name }) => name),
+      ["demo-control-plane-2", "demo-worker-1"],
+    );
+    assert.deepEqual(lockedNodes(snapshot, buildRequest({ nodes: ["demo-worker-2"] })), []);
+  });
+
+  it("go group by group, by name within, however the nodes are listed", () => {
+    const pools = fc.array(fc.constantFrom("a", "b", "c"), { minLength: 1, maxLength: 9 });
+    fc.assert(
+      fc.property(pools, (drawn) => {
+        const nodes = drawn.map((pool, index) =>
+          buildNode({ role: "worker", number: index + 1 }, { labels: { pool } }),
+        );
+        const snapshot = { ...buildSnapshot(), nodes };
+        const request = buildRequest({ workerGroups: ["pool=b", "pool in (a, b)"] });
+        const ordered = requestedNodes(snapshot, request).map(({ name, labels }) => {
+          const place = ["b", "a", "c"].indexOf(labels["pool"] ?? "");
+          return `${String(place)} ${name}`;
+        });
+        assert.deepEqual(ordered, ordered.toSorted());
+        const reversed = { ...snapshot, nodes: nodes.toReversed() };
+        assert.deepEqual(requestedNodes(reversed, request), requestedNodes(snapshot, request));
+      }),
+    );
+  });
+});
+
+describe("waitsForImage", () => {
+  it("compares with the schematic that is asked for, by id or inside the image", () => {
+    const node = buildNode(worker);
+    assert.ok(!waitsForImage(node, buildRequest()));
+    assert.ok(!waitsForImage(node, buildRequest({ schematicId: vanillaSchematicId })));
+    assert.ok(waitsForImage(node, buildRequest({ schematicId: "ef".repeat(32) })));
+    const installerImage = `factory.local/metal-installer/${"ef".repeat(32)}`;
+    assert.ok(waitsForImage(node, buildRequest({ installerImage })));
+    const without = buildNode(worker, { schematic: undefined });
+    assert.ok(waitsForImage(without, buildRequest({ schematicId: vanillaSchematicId })));
+  });
+});
+
+describe("waitsForImage, after a fallback", () => {
+  const given = "cd".repeat(32);
+  const image = `factory.talos.dev/metal-installer/${given}:v1.12.0`;
+  const fallback = { node: "demo-worker-1", kind: "other-schematic", image, bootId: "b" } as const;
+  const node = buildNode(worker, { talosVersion: "1.12.0", fallback });
+
+  it("is true for a node that came back with another schematic than it was given", () => {
+    assert.ok(waitsForImage(node, buildRequest()));
+    assert.ok(
+      !waitsForImage({ ...node, schematic: { id: given, factory: undefined } }, buildRequest()),
+    );
+  });
+
+  it("obeys the request before what was given", () => {
+    assert.ok(!waitsForImage(node, buildRequest({ schematicId: vanillaSchematicId })));
+    assert.ok(!waitsForImage(node, buildRequest({ installerImage: "registry.local/installer" })));
+  });
+
+  it("is true for a node that has lost extensions", () => {
+    const lossy = { ...fallback, kind: "lost-extensions", extensions: ["gvisor"] } as const;
+    const there = { ...node, schematic: { id: given, factory: undefined }, fallback: lossy };
+    assert.ok(waitsForImage(there, buildRequest()));
+    const whole = { ...there, extensions: [{ name: "gvisor", version: "1" }] };
+    assert.ok(!waitsForImage(whole, buildRequest()));
+  });
+});
+
+describe("needsLegacyPath", () => {
+  it("is true for GRUB with kernel arguments that the image does not hold", () => {
+    const install = { image: undefined, extraKernelArgs: ["a=b"], grubUseUkiCmdline: false };
+    const grub = buildNode(worker, { bootedWithUki: false, install });
+    assert.ok(needsLegacyPath(grub));
+    assert.ok(!needsLegacyPath({ ...grub, bootedWithUki: true }));
+    assert.ok(!needsLegacyPath({ ...grub, install: { ...install, grubUseUkiCmdline: true } }));
+    assert.ok(!needsLegacyPath({ ...grub, install: { ...install, extraKernelArgs: [] } }));
+  });
+});
+
+describe("groupReader", () => {
+  it("gives the place of the first selector that selects the node", () => {
+    const groupOf = groupReader(["tier=canary", "pool in (a, b)", "pool"]);
+    assert.equal(groupOf({ labels: { tier: "canary", pool: "a" } }), 0);
+    assert.equal(groupOf({ labels: { pool: "a" } }), 1);
+    assert.equal(groupOf({ labels: { pool: "c" } }), 2);
+  });
+
+  it("puts last what none selects", () => {
+    fc.assert(
+      fc.property(fc.array(fc.constantFrom("a", "b=1", "!c"), { maxLength: 4 }), (groups) => {
+        const labels = { c: "1" };
+        assert.equal(groupReader(groups)({ labels }), groups.length);
+      }),
+    );
+  });
+});

@@ -1,0 +1,112 @@
+import assert from "node:assert/strict";
+import { UpgradeError } from "../../../../provider/errors/upgrade-error";
+import { PortError } from "../../../../provider/ports";
+import {
+  attemptsNotedIn,
+  drainedNodes,
+  kubernetesMoves,
+  nodeMoves,
+  reachesKubernetesMinor,
+  rebootedNodes,
+  type Unread,
+} from "../../../../provider/preflight/facts";
+import { hasFinished } from "../../../../provider/ports/inspection";
+import { buildFacts } from "../../../support/facts-builder";
+import { buildPlacedPod, buildPlan } from "../../../support/rehearsal-cluster";
+import { buildSnapshot } from "../../../support/snapshot-builder";
+
+describe("an attempt to read", () => {
+  it("gives what was read", async () => {
+    const unread: Unread[] = [];
+    assert.equal(await attemptsNotedIn(unread)({ what: "the pods", read: () => 3 }), 3);
+    assert.deepEqual(unread, []);
+  });
+
+  it("notes a failure of a port", async () => {
+    const unread: Unread[] = [];
+    const failure = new PortError({ kind: "unsupported", message: "not known here." });
+    const read = () => Promise.reject(failure);
+    await attemptsNotedIn(unread)({ what: "the partitions", node: "a", read });
+    assert.deepEqual(unread, [
+      { what: "the partitions", node: "a", kind: "unsupported", reason: "not known here" },
+    ]);
+  });
+
+  it("notes a talosctl that cannot be run by the code of its error alone", async () => {
+    const unread: Unread[] = [];
+    const values = { looked: "PATH", seen: "nothing", wanted: "1.13", download: "a talosctl" };
+    const read = () => Promise.reject(new UpgradeError("TALOSCTL_MISSING", { values }));
+    await attemptsNotedIn(unread)({ what: "the machine configuration", read });
+    assert.equal(unread[0]?.reason, "error TALOSCTL_MISSING");
+  });
+
+  it("does not hide a bug", async () => {
+    const read = () => Promise.reject(new TypeError("bug"));
+    await assert.rejects(attemptsNotedIn([])({ what: "the pods", read }), TypeError);
+  });
+});
+
+const snapshot = buildSnapshot();
+const plan = buildPlan(snapshot);
+
+describe("the moves of a plan", () => {
+  it("are told apart", () => {
+    assert.deepEqual(
+      kubernetesMoves(plan).map(({ to }) => to),
+      ["1.35.1"],
+    );
+    assert.equal(nodeMoves(plan).length, snapshot.nodes.length);
+  });
+
+  it("reboot each node, however many hops it has", () => {
+    const changes = [...plan.changes, ...plan.changes].toReversed();
+    assert.deepEqual(
+      rebootedNodes({ snapshot, plan: { ...plan, changes } }).map(({ name }) => name),
+      snapshot.nodes.map(({ name }) => name),
+    );
+  });
+
+  it("go over the minors between start and end", () => {
+    assert.equal(reachesKubernetesMinor(plan, 34), false);
+    assert.equal(reachesKubernetesMinor(plan, 35), true);
+    assert.equal(reachesKubernetesMinor(plan, 36), false);
+  });
+});
+
+describe("the pods that leave", () => {
+  it("are those that the drain evicts, by node and by name", () => {
+    const pods = [
+      buildPlacedPod("c", { node: "demo-worker-2" }),
+      buildPlacedPod("b"),
+      buildPlacedPod("a"),
+      buildPlacedPod("static", { isMirror: true }),
+      buildPlacedPod("agent", { controller: { kind: "DaemonSet", name: "agent" } }),
+      buildPlacedPod("done", { phase: "Succeeded" }),
+      buildPlacedPod("waiting", { node: "" }),
+    ];
+    assert.deepEqual(
+      drainedNodes(buildFacts({ pods })).map((drained) => [
+        drained.node,
+        drained.pods.map(({ name }) => name),
+      ]),
+      [
+        ["demo-worker-1", ["a", "b"]],
+        ["demo-worker-2", ["c"]],
+      ],
+    );
+  });
+
+  it("are none of nodes that stay, and none where pods were not read", () => {
+    const snapshot = buildSnapshot();
+    const changes = buildPlan(snapshot).changes.filter(({ kind }) => kind !== "upgrade-worker");
+    assert.deepEqual(drainedNodes(buildFacts({ plan: buildPlan(snapshot, { changes }) })), []);
+    assert.deepEqual(drainedNodes(buildFacts({ pods: undefined })), []);
+  });
+
+  it("have not finished", () => {
+    assert.deepEqual(
+      ["Pending", "Running", "Succeeded", "Failed"].map((phase) => hasFinished({ phase })),
+      [false, false, true, true],
+    );
+  });
+});

@@ -1,0 +1,72 @@
+import assert from "node:assert/strict";
+import { placeFinder } from "../../../../provider/preflight/placement";
+import { buildFacts } from "../../../support/facts-builder";
+import { buildCapacity, buildPlacedPod } from "../../../support/rehearsal-cluster";
+import { buildSnapshot, withNode } from "../../../support/snapshot-builder";
+
+describe("placeFinder", () => {
+  const pod = buildPlacedPod("web-1");
+  const cordoned = ["demo-worker-1", "demo-worker-2"].map((node) =>
+    buildCapacity(node, {
+      unschedulable: node === "demo-worker-2",
+      taints: node === "demo-worker-2" ? ["node.kubernetes.io/unschedulable"] : [],
+    }),
+  );
+
+  it("finds no place on the pod's own node, nor on tainted ones", () => {
+    assert.equal(placeFinder(buildFacts())(pod), true);
+    assert.equal(placeFinder(buildFacts({ snapshot: buildSnapshot({ workers: 1 }) }))(pod), false);
+  });
+
+  it("finds none on a node that a human cordoned, but on one that a killed run of ours left so", () => {
+    assert.equal(placeFinder(buildFacts({ capacities: cordoned }))(pod), false);
+    const snapshot = withNode(buildSnapshot(), "demo-worker-2", { cordonMark: "false" });
+    assert.equal(placeFinder(buildFacts({ capacities: cordoned, snapshot }))(pod), true);
+  });
+
+  it("finds one on a node that may be Ready again by then", () => {
+    const snapshot = withNode(buildSnapshot(), "demo-worker-2", { kubernetesReady: false });
+    assert.equal(placeFinder(buildFacts({ snapshot }))(pod), true);
+  });
+
+  it("takes every pod to have one where capacities could not be read", () => {
+    const snapshot = buildSnapshot({ workers: 1 });
+    assert.equal(placeFinder(buildFacts({ snapshot, capacities: undefined }))(pod), true);
+  });
+
+  const oneWorker = { snapshot: buildSnapshot({ workers: 1 }) };
+  const ssd = { nodeSelector: { disk: "ssd" } };
+  const large = { requests: { cpuMillis: 1_000_000, memoryBytes: 0 } };
+  const claim = { namespace: "default", name: "data" };
+  const local = { persistentVolumes: [{ name: "pv", claim, nodes: ["demo-worker-1"] }] };
+  const karpenter = { customResources: ["nodepools.karpenter.sh"] };
+  const withSsd = { capacities: [buildCapacity("demo-worker-2", { labels: { disk: "ssd" } })] };
+  for (const [title, facts, own, expected] of [
+    [
+      "tolerates the taint",
+      oneWorker,
+      { tolerations: ["node-role.kubernetes.io/control-plane"] },
+      true,
+    ],
+    ["tolerates every taint", oneWorker, { tolerations: ["*"] }, true],
+    ["selects a label that no other node has", {}, ssd, false],
+    ["selects a label that another node has", withSsd, ssd, true],
+    ["requests more than is free", {}, large, false],
+    ["requests more than is free, with an autoscaler", karpenter, large, true],
+    [
+      "has a local volume, even with an autoscaler",
+      { ...local, ...karpenter },
+      { claims: ["data"] },
+      false,
+    ],
+    [
+      "has a local volume's name in another namespace",
+      local,
+      { claims: ["data"], namespace: "other" },
+      true,
+    ],
+  ] as const)
+    it(`finds ${expected ? "a" : "no"} node for a pod that ${title}`, () => {
+      assert.equal(placeFinder(buildFacts(facts))(buildPlacedPod("web-1", own)), expected);
+    });
+});

@@ -1,0 +1,138 @@
+import assert from "node:assert/strict";
+import { PortError } from "../../../../provider/ports";
+import type { RehearsalPorts } from "../../../../provider/preflight/facts";
+import type { ApiCall } from "../../../../provider/ports/inspection";
+import { neededCalls, readFacts } from "../../../../provider/preflight/read-facts";
+import { healthyCluster, inputOf, now, portsOf } from "../../../support/rehearsal-cluster";
+import { buildRequest } from "../../../support/request-builder";
+import { buildSnapshot } from "../../../support/snapshot-builder";
+
+/** The ports of a healthy cluster, with every call counted by its name. */
+function countingPorts(workers: number) {
+  const cluster = healthyCluster({ snapshot: buildSnapshot({ workers }) });
+  const calls = new Map<string, number>();
+  const counted = <T extends object>(port: T): T =>
+    new Proxy(port, {
+      get: (target, name: string & keyof T) => {
+        calls.set(name, (calls.get(name) ?? 0) + 1);
+        return target[name];
+      },
+    });
+  const { talos, kubernetes, clock } = portsOf(cluster);
+  const ports: RehearsalPorts = { talos: counted(talos), kubernetes: counted(kubernetes), clock };
+  return { input: inputOf(cluster, { ports }), calls };
+}
+
+describe("reading the facts", () => {
+  it("costs a constant number of calls of Kubernetes and two of Talos for each node", async () => {
+    for (const workers of [2, 100]) {
+      const { input, calls } = countingPorts(workers);
+      await readFacts(input);
+      const { volumes, isConfigurationStaged, machineConfiguration, ...rest } =
+        Object.fromEntries(calls);
+      assert.deepEqual([volumes, isConfigurationStaged], [3 + workers, 3 + workers]);
+      // One for each role: all nodes of a role are alike.
+      assert.equal(machineConfiguration, 2);
+      assert.deepEqual(rest, {
+        budgets: 1,
+        pods: 1,
+        capacities: 1,
+        persistentVolumes: 1,
+        nodeLeases: 1,
+        deprecatedCalls: 1,
+        customResources: 1,
+        permits: 5,
+        access: 1,
+        manifests: 1,
+        // The inventory and the one object.
+        object: 2,
+        objects: 2,
+      });
+    }
+  });
+
+  it("asks for nothing of Kubernetes' upgrade where only Talos moves", async () => {
+    const { input, calls } = countingPorts(2);
+    const changes = input.plan.changes.filter(({ kind }) => kind !== "upgrade-kubernetes");
+    const facts = await readFacts({ ...input, plan: { ...input.plan, changes } });
+    assert.equal(facts.manifests, undefined);
+    for (const call of ["manifests", "object", "deprecatedCalls"])
+      assert.equal(calls.get(call), undefined);
+  });
+
+  it("brackets the leases with our clock", async () => {
+    const cluster = healthyCluster();
+    let time = now;
+    const clock = { now: () => (time += 10) };
+    const { leases } = await readFacts(inputOf(cluster, { ports: { ...portsOf(cluster), clock } }));
+    assert.equal((leases?.answeredAt ?? 0) - (leases?.askedAt ?? 0) >= 10, true);
+  });
+
+  it("goes on without the partitions of one node", async () => {
+    const cluster = healthyCluster();
+    const ports = portsOf(cluster);
+    const volumes = (address: string) =>
+      address === "10.5.1.2"
+        ? Promise.reject(new PortError({ kind: "unreachable", message: "no answer in time" }))
+        : Promise.resolve(cluster.volumes);
+    const facts = await readFacts(
+      inputOf(cluster, { ports: { ...ports, talos: { ...ports.talos, volumes } } }),
+    );
+    assert.deepEqual(facts.volumes.get("demo-worker-1"), []);
+    assert.deepEqual(facts.volumes.get("demo-worker-2"), cluster.volumes);
+    assert.deepEqual(
+      facts.unread.map(({ node }) => node),
+      ["demo-worker-1"],
+    );
+  });
+});
+
+const lease = buildRequest().lease;
+
+function told(changes: Parameters<typeof healthyCluster>[0] = {}): string[] {
+  return neededCalls(healthyCluster(changes)).map(
+    ({ verb, resource, namespace }) =>
+      `${verb} ${resource}${namespace === "" ? "" : ` in ${namespace}`}`,
+  );
+}
+
+const ofLease = ["get", "create", "update"].map((verb) => `${verb} leases in upgrades`);
+const request = buildRequest({ lease: { ...lease, namespace: "upgrades" } });
+
+describe("a Role that is restricted to the one Lease", () => {
+  for (const [exists, denied] of [
+    [true, []],
+    [false, ["create"]],
+  ] as const)
+    it(`${exists ? "is enough if the Lease exists" : "needs create as well if the Lease is missing"}`, async () => {
+      const objects = exists ? { [`Lease ${lease.namespace}/${lease.name}`]: {} } : {};
+      const cluster = healthyCluster({ objects });
+      const ports = portsOf(cluster);
+      const permits = ({ resource, name }: ApiCall) =>
+        Promise.resolve(resource !== "leases" || name === lease.name);
+      const facts = await readFacts({
+        ...inputOf(cluster),
+        ports: { ...ports, kubernetes: { ...ports.kubernetes, permits } },
+      });
+      assert.deepEqual(
+        facts.denied.map(({ verb }) => verb),
+        denied,
+      );
+    });
+});
+
+describe("neededCalls", () => {
+  it("are those of the lease, in its namespace, and of a drain", () => {
+    assert.deepEqual(told({ request }), [...ofLease, "patch nodes", "create pods/eviction"]);
+  });
+
+  it("delete pods only where that is allowed", () => {
+    const allow = ["force-drain"] as const;
+    assert.ok(told({ request: buildRequest({ allow }) }).includes("delete pods"));
+  });
+
+  it("drain nothing where no node goes down", () => {
+    const plan = { ...healthyCluster().plan, changes: [] };
+    assert.deepEqual(told({ request, plan }), ofLease);
+  });
+});

@@ -1,0 +1,154 @@
+import assert from "node:assert/strict";
+import fc from "fast-check";
+import type { Node } from "../../../../provider/model/node";
+import {
+  attemptsNotedIn,
+  type RehearsalInput,
+  type Unread,
+} from "../../../../provider/preflight/facts";
+import { healthyCluster, inputOf, portsOf } from "../../../support/rehearsal-cluster";
+import { buildSnapshot } from "../../../support/snapshot-builder";
+import { readRejected, withoutValues } from "../../../../provider/preflight/read-rejected";
+import { UpgradeError } from "../../../../provider/errors/upgrade-error";
+
+function inputWith(eachNode: Partial<Node>, workers: number): RehearsalInput {
+  return inputOf(healthyCluster({ snapshot: buildSnapshot({ workers, eachNode }) }));
+}
+
+function shaped(shape: string): Partial<Node> {
+  const configuration = {
+    images: {},
+    documentKinds: [],
+    settings: [],
+    installsExtensions: false,
+    shape,
+  };
+  return { configuration };
+}
+
+describe("reading rejected configurations", () => {
+  it("validates one of each shape for 500 nodes and names them all", async () => {
+    const asked: string[] = [];
+    const validate = (text: string, mode: string) => {
+      asked.push(`${mode} ${text.trim()}`);
+      return Promise.resolve("not registered");
+    };
+    const rejected = await readRejected(
+      { ...inputWith(shaped("a"), 500), validate },
+      attemptsNotedIn([]),
+    );
+    assert.deepEqual(asked, ["metal machine: {}", "metal machine: {}"]);
+    assert.deepEqual(
+      rejected.map(({ nodes, complaint }) => [nodes.length, complaint]),
+      [
+        [3, "not registered"],
+        [500, "not registered"],
+      ],
+    );
+  });
+
+  it("validates nodes with other keys on their own", async () => {
+    const input = inputWith(shaped("a"), 2);
+    const nodes = input.snapshot.nodes.map((node, index) => ({ ...node, ...shaped(`${index}`) }));
+    let asked = 0;
+    const validate = () => Promise.resolve(void (asked += 1));
+    const snapshot = { ...input.snapshot, nodes };
+    await readRejected({ ...input, snapshot, validate }, attemptsNotedIn([]));
+    assert.equal(asked, nodes.length);
+  });
+
+  it("validates machines in a cloud as such", async () => {
+    const modes = new Set<string>();
+    const validate = (_text: string, mode: string) => {
+      modes.add(mode);
+      return Promise.resolve(undefined);
+    };
+    for (const platform of ["aws", "container", "metal"])
+      await readRejected({ ...inputWith({ platform }, 1), validate }, attemptsNotedIn([]));
+    assert.deepEqual([...modes], ["cloud", "container", "metal"]);
+  });
+
+  it("asks for no configuration where nobody could validate it", async () => {
+    const cluster = healthyCluster();
+    const ports = portsOf(cluster);
+    const machineConfiguration = () => Promise.reject(new Error("asked"));
+    const { validate: _validate, ...input } = inputOf(cluster, {
+      ports: { ...ports, talos: { ...ports.talos, machineConfiguration } },
+    });
+    assert.deepEqual(await readRejected(input, attemptsNotedIn([])), []);
+  });
+
+  it("notes a talosctl that is missing", async () => {
+    const unread: Unread[] = [];
+    const values = { looked: "PATH", seen: "nothing", wanted: "1.13", download: "a talosctl" };
+    const validate = () => Promise.reject(new UpgradeError("TALOSCTL_MISSING", { values }));
+    await readRejected({ ...inputWith({}, 1), validate }, attemptsNotedIn(unread));
+    assert.deepEqual(
+      unread.map(({ reason }) => reason),
+      ["error TALOSCTL_MISSING", "error TALOSCTL_MISSING"],
+    );
+  });
+});
+
+const secret = "sup3rs3cret";
+
+// The complaints are those of talosctl 1.13.0 validate, run with such configurations.
+describe("a complaint without values", () => {
+  it("keeps the names of unknown keys", () => {
+    assert.equal(
+      withoutValues(
+        `error decoding document /v1alpha1/ (line 1): unknown keys found during decoding:\nmachine:\n    bogusKey: ${secret}\n    list:\n        - ${secret}\n        - token: ${secret}\n    text: |\n        ${secret}\n\n        * ${secret}\n`,
+      ),
+      "error decoding document /v1alpha1/ (line 1): unknown keys found during decoding: machine bogusKey list token text",
+    );
+  });
+
+  it("goes on after them", () => {
+    const complaint =
+      "error decoding document /v1alpha1/ (line 1): unknown keys found during decoding:\nmachine:\n    a: b\n\n1 error occurred:\n\t* etcd config is only allowed on control plane machines\n";
+    assert.match(
+      withoutValues(complaint),
+      /decoding: machine a 1 error occurred: etcd config is only allowed on control plane machines$/,
+    );
+  });
+
+  it("takes out what is quoted", () => {
+    assert.equal(
+      withoutValues(
+        `yaml: construct errors:\n  line 212: parse "foo bar://${secret}": first path segment in URL cannot contain colon`,
+      ),
+      'yaml: construct errors: line 212: parse "…": first path segment in URL cannot contain colon',
+    );
+  });
+
+  it("takes out what is quoted to the end, as where a long complaint is cut", () => {
+    assert.equal(withoutValues('bad value "secret'), 'bad value "…"');
+    assert.equal(withoutValues('bad value "sec\\"ret\\'), 'bad value "…"');
+  });
+
+  it("reads a long complaint once", () => {
+    assert.equal(withoutValues(`a${" .".repeat(200_000)}b`).length, 400_002);
+    assert.equal(withoutValues(`"${'\\"'.repeat(200_000)}`), '"…"');
+  });
+
+  it("names a document that is not known", () => {
+    assert.equal(
+      withoutValues('"FancyConfig" "v1alpha1": not registered\n'),
+      "FancyConfig v1alpha1: not registered",
+    );
+  });
+
+  it("takes out what looks like a key or a token", () => {
+    assert.equal(withoutValues("bad token abcdef.0123456789abcdef."), "bad token …");
+    assert.equal(withoutValues(`bad key ${"QUJD".repeat(10)}==`), "bad key …");
+  });
+
+  it("never tells a value of an unknown key", () => {
+    fc.assert(
+      fc.property(fc.stringMatching(/^[a-z0-9]{8,40}$/), (value) => {
+        const complaint = `error decoding document /v1alpha1/ (line 1): unknown keys found during decoding:\nx:\n    y: ${value}Z\n`;
+        assert.equal(withoutValues(complaint).includes(`${value}Z`), false);
+      }),
+    );
+  });
+});

@@ -1,0 +1,142 @@
+import assert from "node:assert/strict";
+import type { OwnPod } from "../../../../../provider/ports/inspection";
+import type { Facts } from "../../../../../provider/preflight/facts";
+import {
+  expiringCertificates,
+  missingPermissions,
+  ownNode,
+  weakRole,
+} from "../../../../../provider/preflight/rules/access";
+import { buildFacts } from "../../../../support/facts-builder";
+import { now } from "../../../../support/rehearsal-cluster";
+
+const hourMs = 3_600_000;
+const dayMs = 24 * hourMs;
+
+function found(leftMs: number, estimatedMs: number | undefined = hourMs) {
+  const access = { roles: ["os:admin"], expiresAt: now + leftMs };
+  return expiringCertificates(buildFacts({ access, estimatedMs })).map(
+    ({ severity, message }) => [severity, message] as const,
+  );
+}
+
+describe("rule expiring-certificates", () => {
+  it("warns within a week", () => {
+    assert.deepEqual(found(7 * dayMs), []);
+    assert.deepEqual(found(7 * dayMs - 1), [
+      ["warning", "The client certificate of the talosconfig expires in 6 days."],
+    ]);
+    assert.deepEqual(found(dayMs), [
+      ["warning", "The client certificate of the talosconfig expires in 1 day."],
+    ]);
+    assert.deepEqual(found(2 * hourMs), [
+      ["warning", "The client certificate of the talosconfig expires within a day."],
+    ]);
+  });
+
+  it("blocks where the upgrade would outlast it", () => {
+    assert.deepEqual(found(hourMs), [
+      [
+        "blocker",
+        "The client certificate of the talosconfig expires before the upgrade is expected to finish.",
+      ],
+    ]);
+    assert.equal(found(10 * dayMs, 11 * dayMs)[0]?.[0], "blocker");
+    assert.deepEqual(found(0, 0), [
+      ["blocker", "The client certificate of the talosconfig has expired."],
+    ]);
+  });
+
+  it("judges the kubeconfig alike where its end is known", () => {
+    const facts = buildFacts({ kubeconfigExpiresAt: now - 1, estimatedMs: undefined });
+    assert.deepEqual(
+      expiringCertificates(facts).map(({ severity, message }) => [severity, message]),
+      [["blocker", "The client certificate of the kubeconfig has expired."]],
+    );
+  });
+});
+
+describe("rule weak-role", () => {
+  function found(...roles: readonly string[]) {
+    const access = { roles, expiresAt: undefined };
+    return weakRole(buildFacts({ access })).map(({ message }) => message);
+  }
+
+  it("asks for os:admin", () => {
+    assert.deepEqual(found("os:reader", "os:admin"), []);
+    assert.deepEqual(found("os:operator", "os:etcd:backup"), [
+      "The talosconfig has os:operator, os:etcd:backup, which may not upgrade nodes. The upgrade needs os:admin.",
+    ]);
+    assert.match(found()[0] ?? "", /^The talosconfig has no role, /);
+  });
+
+  it("says nothing where the certificate could not be read", () => {
+    assert.deepEqual(weakRole(buildFacts({ access: undefined })), []);
+  });
+});
+
+const leases = {
+  group: "coordination.k8s.io",
+  resource: "leases",
+  namespace: "kube-system",
+};
+const patch = { group: "", resource: "nodes", namespace: "", verb: "patch" };
+
+describe("rule missing-permissions", () => {
+  it("finds nothing where all is permitted", () => {
+    assert.deepEqual(missingPermissions({ denied: [] }), []);
+  });
+
+  it("names verbs, resource, namespace and the role that is missing, once for each resource", () => {
+    const denied = [{ ...leases, verb: "create" }, patch, { ...leases, verb: "update" }];
+    const found = missingPermissions({ denied });
+    assert.deepEqual(
+      found.map(({ code, severity, message }) => [code, severity, message]),
+      [
+        [
+          "permission-missing",
+          "blocker",
+          "The kubeconfig's user may not create, update leases.coordination.k8s.io in the namespace kube-system.",
+        ],
+        ["permission-missing", "blocker", "The kubeconfig's user may not patch nodes."],
+      ],
+    );
+    assert.match(
+      found[0]?.remedy ?? "",
+      /a Role with create, update on leases\.coordination\.k8s\.io in the namespace kube-system, or/,
+    );
+    assert.match(found[1]?.remedy ?? "", /a ClusterRole with patch on nodes, or/);
+  });
+});
+
+describe("rule own-node", () => {
+  const found = (ownPod: OwnPod | undefined, changes: Partial<Facts> = {}) =>
+    ownNode(buildFacts({ ownPod, ...changes })).map(({ severity, node }) => [severity, node]);
+
+  const [pod] = buildFacts().pods ?? [];
+  assert.ok(pod);
+  const { namespace, name, uid, node } = pod;
+
+  it("forbids to drain the node on which this run lives", () => {
+    assert.deepEqual(found({ namespace, name, uid }), [["blocker", node]]);
+  });
+
+  it("says nothing of a pod of another cluster, though it is called alike", () => {
+    assert.deepEqual(found({ namespace, name, uid: "another" }), []);
+    assert.deepEqual(found(undefined), []);
+  });
+
+  it("says nothing while the node stays up", () => {
+    const { plan } = buildFacts();
+    const changes = plan.changes.filter((change) => !("node" in change) || change.node !== node);
+    assert.deepEqual(found({ namespace, name, uid }, { plan: { ...plan, changes } }), []);
+  });
+
+  it("warns where it cannot be known", () => {
+    const unknown = [["warning", undefined]];
+    assert.deepEqual(found({ namespace, name, uid }, { pods: undefined }), unknown);
+    assert.deepEqual(found({ namespace, name, uid: undefined }), unknown);
+    assert.deepEqual(found({ namespace: undefined, name, uid: undefined }), unknown);
+    assert.deepEqual(found({ namespace: "another", name, uid: undefined }), []);
+  });
+});

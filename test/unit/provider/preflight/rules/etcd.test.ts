@@ -1,0 +1,87 @@
+import assert from "node:assert/strict";
+import type { Plan } from "../../../../../provider/model/plan";
+import type { ClusterSnapshot } from "../../../../../provider/model/snapshot";
+import { etcdHealth, pinnedEtcd } from "../../../../../provider/preflight/rules/etcd";
+import { buildFacts } from "../../../../support/facts-builder";
+import { buildPlan } from "../../../../support/rehearsal-cluster";
+import {
+  buildSnapshot,
+  memberId,
+  withEtcdView,
+  withNode,
+} from "../../../../support/snapshot-builder";
+
+describe("rule etcd-health", () => {
+  const healthy = buildSnapshot();
+  const node = "demo-control-plane-2";
+  const members = healthy.etcd[0]?.members ?? [];
+  const joining = { id: "ff", name: "", isLearner: false, peerUrls: ["https://10.5.1.2:2380"] };
+  const withMember = (member: typeof joining): ClusterSnapshot => ({
+    ...healthy,
+    etcd: healthy.etcd.map((view) => ({ ...view, members: [...members, member] })),
+  });
+  const cases: readonly (readonly [code: string, at: string, snapshot: ClusterSnapshot])[] = [
+    ["etcd-alarm", node, withEtcdView(healthy, node, { alarms: [`NOSPACE ${memberId(1)}`] })],
+    ["etcd-learner", node, withEtcdView(healthy, node, { isLearner: true })],
+    ["etcd-member-lists-differ", node, withEtcdView(healthy, node, { members: members.slice(1) })],
+    [
+      "etcd-member-missing",
+      node,
+      { ...healthy, etcd: healthy.etcd.filter((view) => view.node !== node) },
+    ],
+    ["etcd-member-not-started", "demo-worker-1", withMember(joining)],
+    ["etcd-member-without-node", "-", withMember({ ...joining, name: "old", peerUrls: [] })],
+  ];
+  for (const [code, at, snapshot] of cases)
+    it(`${code} blocks a plan that takes control-plane nodes down, and ${code === "etcd-alarm" ? "every other" : "warns elsewhere"}`, () => {
+      const all = buildPlan(snapshot);
+      const changes = all.changes.filter(({ kind }) => kind !== "upgrade-control-plane-node");
+      const others: Plan = { ...all, changes };
+      const told = (plan: Plan) =>
+        etcdHealth(buildFacts({ snapshot, plan })).map((finding) =>
+          [finding.severity, finding.node ?? "-", finding.code].join(" "),
+        );
+      assert.deepEqual(told(all), [`blocker ${at} ${code}`]);
+      const severity = code === "etcd-alarm" ? "blocker" : "warning";
+      assert.deepEqual(told(others), [`${severity} ${at} ${code}`]);
+    });
+});
+
+describe("rule pinned-etcd", () => {
+  const node = "demo-control-plane-2";
+
+  /** What is found where the plan brings the node with this image of etcd to a Talos version. */
+  function found(etcdImage: string | undefined, to: string): string[] {
+    const configuration = {
+      ...{ images: {}, documentKinds: [], settings: [] },
+      ...{ installsExtensions: false, shape: "a" },
+      ...(etcdImage === undefined ? {} : { etcdImage }),
+    };
+    const facts = buildFacts({ snapshot: withNode(buildSnapshot(), node, { configuration }) });
+    const changes = facts.plan.changes.map((change) =>
+      change.kind === "upgrade-kubernetes" ? change : { ...change, to },
+    );
+    const findings = pinnedEtcd({ ...facts, plan: { ...facts.plan, changes } });
+    return findings.map(({ code, severity, node: at = "-" }) => `${severity} ${at} ${code}`);
+  }
+
+  const etcd = (version: string): string => `registry.k8s.io/etcd:${version}`;
+
+  it("says nothing where Talos chooses", () => {
+    assert.deepEqual(found(undefined, "1.14.0"), []);
+  });
+
+  it("blocks where Talos would start it with flags that it refuses", () => {
+    const blocked = [`blocker ${node} etcd-image-too-far`];
+    for (const version of ["v3.5.21", "3.5.21-0", `v3.5.9@sha256:${"ab".repeat(32)}`])
+      assert.deepEqual(found(etcd(version), "1.14.0"), blocked, version);
+    assert.deepEqual(found(etcd("v3.7.1"), "1.13.0"), blocked);
+  });
+
+  it("notes elsewhere that it stays", () => {
+    const noted = ["note - etcd-image-pinned"];
+    assert.deepEqual(found(etcd("v3.5.21"), "1.13.0"), noted);
+    assert.deepEqual(found(etcd("v3.6.12"), "1.14.0"), noted);
+    assert.deepEqual(found("registry.local:5000/etcd", "1.14.0"), noted);
+  });
+});

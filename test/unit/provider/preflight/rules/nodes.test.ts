@@ -1,0 +1,215 @@
+import assert from "node:assert/strict";
+import type { Node } from "../../../../../provider/model/node";
+import type { Plan } from "../../../../../provider/model/plan";
+import type { Request } from "../../../../../provider/model/request";
+import {
+  bootingNodes,
+  clockSkew,
+  closedWindows,
+  humanCordons,
+  nodesAhead,
+  stagedConfigurations,
+  unreadFacts,
+} from "../../../../../provider/preflight/rules/nodes";
+import { buildFacts } from "../../../../support/facts-builder";
+import { now } from "../../../../support/rehearsal-cluster";
+import { buildRequest } from "../../../../support/request-builder";
+import { buildSnapshot, withNode } from "../../../../support/snapshot-builder";
+
+const names = buildSnapshot().nodes.map(({ name }) => name);
+
+/** What is found where the first node renewed so long ago, by its clock, and the others just now. */
+function found(agoMs: number, othersAgoMs = 3_000, tookMs = 0) {
+  const renewals = names.map((node, index) => ({
+    node,
+    renewedAt: now - (index === 0 ? agoMs : othersAgoMs),
+  }));
+  return clockSkew(buildFacts({ leases: { askedAt: now, answeredAt: now + tookMs, renewals } }));
+}
+
+describe("rule staged-configurations", () => {
+  it("says what becomes of them: Kubernetes' upgrade drops them where it comes first", () => {
+    const { plan } = buildFacts();
+    const told = ({ changes }: Pick<Plan, "changes">) =>
+      stagedConfigurations(buildFacts({ staged: ["demo-worker-1"], plan: { ...plan, changes } }));
+    assert.match(told(plan)[0]?.message ?? "", /the upgrade of Kubernetes drops it\.$/);
+    const [landing] = told({ changes: plan.changes.toReversed() });
+    assert.match(landing?.message ?? "", /the reboot makes it the active one\.$/);
+    assert.equal(landing?.node, "demo-worker-1");
+  });
+});
+
+describe("rule clock-skew", () => {
+  it("allows five seconds ahead, and thirty behind a renewal of every ten", () => {
+    assert.deepEqual(found(-5_000), []);
+    assert.deepEqual(found(40_000), []);
+    assert.deepEqual(
+      [...found(-6_000), ...found(45_000)].map(({ node, message }) => [node, message]),
+      [
+        [
+          names[0],
+          `The clock of ${names[0] ?? ""} is at least 6 s ahead of the clock of this machine.`,
+        ],
+        [
+          names[0],
+          `The clock of ${names[0] ?? ""} is at least 35 s behind the clock of this machine.`,
+        ],
+      ],
+    );
+  });
+
+  it("does not take a slow answer for a fast clock", () => {
+    assert.deepEqual(found(-6_000, -6_000, 10_000), []);
+  });
+
+  it("suspects our own clock where all nodes are off alike", () => {
+    assert.deepEqual(
+      found(-3_600_000, -3_605_000).map(({ node, message }) => [node, message]),
+      [
+        [
+          undefined,
+          "The clocks of all nodes are at least 3600 s ahead of the clock of this machine, which is probably wrong.",
+        ],
+      ],
+    );
+  });
+
+  it("names each node where all are off, but not alike", () => {
+    assert.equal(found(-3_600_000, -60_000).length, names.length);
+  });
+
+  it("takes no notice of nodes that are not ready, nor of leases without a node", () => {
+    const snapshot = withNode(buildSnapshot(), names[0] ?? "", { kubernetesReady: false });
+    const renewals = [names[0] ?? "", "gone"].map((node) => ({ node, renewedAt: now - 900_000 }));
+    const leases = { askedAt: now, answeredAt: now, renewals };
+    assert.deepEqual(clockSkew(buildFacts({ snapshot, leases })), []);
+  });
+});
+
+describe("rule nodes-ahead", () => {
+  const snapshot = withNode(buildSnapshot(), "demo-worker-1", { talosVersion: "1.13.2" });
+
+  function found(request: Partial<Request>) {
+    return nodesAhead(buildFacts({ snapshot, request: buildRequest(request) })).map(
+      ({ severity, node }) => [severity, node],
+    );
+  }
+
+  it("warns of a node that is newer than requested", () => {
+    assert.deepEqual(found({ talosVersion: "1.13.0" }), [["warning", "demo-worker-1"]]);
+    assert.deepEqual(found({ talosVersion: "1.13.2" }), []);
+    assert.deepEqual(found({ talosVersion: undefined }), []);
+  });
+
+  it("notes it where downgrades are allowed, and leaves nodes out that are not requested", () => {
+    const allow = ["downgrade"] as const;
+    assert.deepEqual(found({ talosVersion: "1.13.0", allow }), [["note", "demo-worker-1"]]);
+    assert.deepEqual(found({ talosVersion: "1.13.0", nodes: ["demo-worker-2"] }), []);
+  });
+});
+
+describe("rule human-cordons", () => {
+  function found(facts: Partial<Node>) {
+    const snapshot = withNode(buildSnapshot(), "demo-worker-1", facts);
+    return humanCordons(buildFacts({ snapshot })).map(({ severity, node }) => [severity, node]);
+  }
+
+  const noted = [["note", "demo-worker-1"]];
+
+  it("notes a cordon that is not ours, and one that was there before ours", () => {
+    assert.deepEqual(found({ unschedulable: true }), noted);
+    assert.deepEqual(found({ unschedulable: true, cordonMark: "true" }), noted);
+  });
+
+  it("says nothing of our own and of Talos' cordons", () => {
+    assert.deepEqual(found({ unschedulable: true, cordonMark: "false" }), []);
+    assert.deepEqual(found({ unschedulable: true, cordonedByTalos: true }), []);
+    assert.deepEqual(found({ unschedulable: false, cordonMark: "true" }), []);
+  });
+});
+
+describe("rule closed-windows", () => {
+  const maintenanceWindows = [
+    { days: ["sat"], start: 1_320, end: 300, timeZone: "Europe/Berlin" },
+  ] as const;
+
+  const found = (time: string, request = buildRequest({ maintenanceWindows })) =>
+    closedWindows({ request, now: Date.parse(time) });
+
+  it("notes when an upgrade may begin", () => {
+    const [finding, ...others] = found("2026-12-18T12:00:00Z");
+    assert.deepEqual(others, []);
+    assert.equal(finding?.severity, "note");
+    assert.match(finding.message, /until sat 22:00 \(Europe\/Berlin\)\. /);
+  });
+
+  it("says nothing while one is open, or without any", () => {
+    assert.deepEqual(found("2026-12-19T22:00:00Z"), []);
+    assert.deepEqual(found("2026-12-18T12:00:00Z", buildRequest()), []);
+  });
+});
+
+describe("rule unread-facts", () => {
+  it("makes one note of equal failures", () => {
+    const failure = { what: "the partitions", kind: "unsupported", reason: "not known" } as const;
+    const unread = ["c", "a", "b", "d"].map((node) => ({ ...failure, node }));
+    assert.deepEqual(
+      unreadFacts(buildFacts({ unread })).map(({ severity, node, message }) => [
+        severity,
+        node,
+        message,
+      ]),
+      [["note", undefined, "The partitions of a, b, c and 1 more could not be read: not known."]],
+    );
+  });
+
+  it("names the node where it is one", () => {
+    const unread = [
+      { what: "the partitions", node: "a", kind: "not-permitted", reason: "no" } as const,
+      { what: "the pods", node: undefined, kind: "unreachable", reason: "silent" } as const,
+    ];
+    assert.deepEqual(
+      unreadFacts(buildFacts({ unread })).map(({ node, remedy }) => [node, remedy]),
+      [
+        ["a", "Use a talosconfig or kubeconfig that may read it, or go without this check."],
+        [undefined, "Run the preview again."],
+      ],
+    );
+  });
+});
+
+describe("bootingNodes", () => {
+  const attempt = { image: "installer:v1.13.0", bootId: "1" };
+  const cases = [
+    ["only an extension service", ["ext-nut-client"], 0, {}, "blocker"],
+    ["the kubelet too", ["ext-nut-client", "kubelet"], 10_000, {}, "warning"],
+    ["the kubelet since five minutes", ["kubelet"], 300_000, {}, "blocker"],
+    [
+      "an extension service right after our reboot",
+      ["ext-nut-client"],
+      10_000,
+      { attempt },
+      "warning",
+    ],
+    ["no known service", [], 0, {}, "warning"],
+  ] as const;
+  for (const [title, ids, agoMs, facts, severity] of cases) {
+    it(`reports a ${severity} for a node that waits for ${title}`, () => {
+      const pendingServices = ids.map((id) => ({
+        id,
+        state: "Waiting",
+        lastEvent: "",
+        lastEventAt: now - agoMs,
+      }));
+      const snapshot = withNode(buildSnapshot(), "demo-worker-1", {
+        ...facts,
+        stage: "booting",
+        pendingServices,
+      });
+      assert.deepEqual(
+        bootingNodes({ ...buildFacts(), snapshot, now }).map((finding) => finding.severity),
+        [severity],
+      );
+    });
+  }
+});

@@ -1,0 +1,156 @@
+import assert from "node:assert/strict";
+import type { Version } from "../../../../../provider/model/version";
+import {
+  refusedPods,
+  rejectedConfigurations,
+  removedApis,
+  staleObjects,
+} from "../../../../../provider/preflight/rules/objects";
+import { buildFacts } from "../../../../support/facts-builder";
+import { buildPlacedPod, buildPlan } from "../../../../support/rehearsal-cluster";
+import { buildRequest } from "../../../../support/request-builder";
+import { buildSnapshot } from "../../../../support/snapshot-builder";
+
+function found(
+  call: { readonly apiVersion: string; readonly resource: string; readonly removedIn: string },
+  [from, to]: readonly [string, string] = ["1.31.4", "1.32.2"],
+) {
+  const changes = [{ kind: "upgrade-kubernetes", from, to, prune: false } as const];
+  const plan = buildPlan(buildSnapshot(), { changes });
+  return removedApis(buildFacts({ deprecatedCalls: [call], plan })).map(
+    ({ severity, message }) => [severity, message] as const,
+  );
+}
+
+/** Removed in 1.32 (Kubernetes, Deprecated API Migration Guide). */
+const flowSchemas = {
+  apiVersion: "flowcontrol.apiserver.k8s.io/v1beta3",
+  resource: "flowschemas",
+  removedIn: "1.32",
+};
+
+/** go-kubernetes v0.2.41 kubernetes/upgrade/checks.go, 1.31->1.32. */
+const schedulingContexts = {
+  apiVersion: "resource.k8s.io/v1alpha3",
+  resource: "podschedulingcontexts",
+  removedIn: "",
+};
+
+describe("rule removed-apis", () => {
+  it("warns of calls that the target no longer serves", () => {
+    assert.deepEqual(found(flowSchemas), [
+      [
+        "warning",
+        "Someone uses flowschemas of flowcontrol.apiserver.k8s.io/v1beta3, which Kubernetes 1.32 no longer serves.",
+      ],
+    ]);
+  });
+
+  it("counts minors as numbers and says nothing of those beyond the target", () => {
+    assert.deepEqual(found({ ...flowSchemas, removedIn: "1.33" }), []);
+    assert.equal(found({ ...flowSchemas, removedIn: "1.9" }).length, 1);
+    assert.deepEqual(found({ ...flowSchemas, removedIn: "" }), []);
+  });
+
+  it("blocks where talosctl would refuse, on a way that goes over that minor", () => {
+    assert.deepEqual(found(schedulingContexts), [
+      [
+        "blocker",
+        "The cluster has podschedulingcontexts of resource.k8s.io/v1alpha3. talosctl upgrade-k8s refuses Kubernetes 1.32 while one exists.",
+      ],
+    ]);
+    assert.deepEqual(found(schedulingContexts, ["1.32.0", "1.33.0"]), []);
+  });
+
+  it("says nothing where Kubernetes does not move", () => {
+    const plan = buildPlan(buildSnapshot(), { changes: [] });
+    assert.deepEqual(removedApis(buildFacts({ deprecatedCalls: [flowSchemas], plan })), []);
+  });
+});
+
+describe("rule stale-objects", () => {
+  function found({ prune, talosVersion }: { prune: boolean; talosVersion: Version }) {
+    const snapshot = buildSnapshot();
+    const move = { kind: "upgrade-kubernetes", from: "1.34.1", to: "1.35.1", prune } as const;
+    const facts = buildFacts({
+      staleObjects: [{ namespace: "kube-system", name: "old", group: "", kind: "ConfigMap" }],
+      plan: buildPlan(snapshot, { changes: [move] }),
+      request: buildRequest({ talosVersion }),
+      snapshot,
+    });
+    return staleObjects(facts).map(({ severity, message }) => [severity, message]);
+  }
+
+  const kept = [
+    ["note", "Talos no longer ships ConfigMap kube-system/old; upgrade-k8s will leave it."],
+  ];
+
+  it("warns where it will be deleted: by talosctl 1.13 and with leave", () => {
+    assert.deepEqual(found({ prune: true, talosVersion: "1.13.0" }), [
+      ["warning", "Talos no longer ships ConfigMap kube-system/old; upgrade-k8s will delete it."],
+    ]);
+  });
+
+  it("notes it where it stays", () => {
+    assert.deepEqual(found({ prune: false, talosVersion: "1.13.0" }), kept);
+    assert.deepEqual(found({ prune: true, talosVersion: "1.12.11" }), kept);
+  });
+});
+
+const pods = [
+  buildPlacedPod("bare", { controller: undefined }),
+  buildPlacedPod("scratch", { hasLocalData: true }),
+];
+
+describe("rule refused-pods", () => {
+  it("names what each setting refuses", () => {
+    const drain = {
+      timeoutMs: 300_000,
+      waitMs: 3_600_000,
+      barePods: "refuse",
+      localData: "refuse",
+    } as const;
+    const findings = refusedPods(buildFacts({ pods, request: buildRequest({ drain }) }));
+    assert.deepEqual(
+      findings.map(({ code, message }) => [code, message]),
+      [
+        ["bare-pod", "The drain would evict pods that no controller recreates: default/bare."],
+        ["local-data", "The drain would delete the data in emptyDir volumes of default/scratch."],
+      ],
+    );
+  });
+
+  it("says nothing where both may be evicted", () => {
+    const drain = {
+      timeoutMs: 300_000,
+      waitMs: 3_600_000,
+      barePods: "evict",
+      localData: "evict",
+    } as const;
+    assert.deepEqual(refusedPods(buildFacts({ pods, request: buildRequest({ drain }) })), []);
+  });
+
+  it("takes no notice of bare pods that have finished", () => {
+    const finished = [buildPlacedPod("once", { controller: undefined, phase: "Succeeded" })];
+    assert.deepEqual(refusedPods(buildFacts({ pods: finished })), []);
+  });
+});
+
+describe("rule rejected-configurations", () => {
+  it("names the node, or the first of many", () => {
+    const rejected = [
+      { nodes: ["a"], complaint: "unknown keys found" },
+      { nodes: ["b", "c", "d", "e"], complaint: "not registered" },
+    ];
+    assert.deepEqual(
+      rejectedConfigurations(buildFacts({ rejected })).map(({ node, message }) => [node, message]),
+      [
+        ["a", "The target's talosctl rejects the machine configuration of a: unknown keys found."],
+        [
+          undefined,
+          "The target's talosctl rejects the machine configuration of b, c, d and 1 more: not registered.",
+        ],
+      ],
+    );
+  });
+});

@@ -1,0 +1,284 @@
+import assert from "node:assert/strict";
+import type { LabelSelector } from "../../../../../provider/model/kubernetes-objects";
+import type { PlacedPodFacts } from "../../../../../provider/ports/inspection";
+import {
+  evictedLeftPods,
+  lastReplicas,
+  localVolumes,
+  longGracePeriods,
+  roomElsewhere,
+  runningJobs,
+} from "../../../../../provider/preflight/rules/pods";
+import { volumesOnlyOn } from "../../../../../provider/preflight/placement";
+import { buildFacts } from "../../../../support/facts-builder";
+import {
+  buildCapacity,
+  buildPlacedPod,
+  buildPlan,
+  mebibyte,
+} from "../../../../support/rehearsal-cluster";
+import { buildRequest } from "../../../../support/request-builder";
+import { buildSnapshot, withNode } from "../../../../support/snapshot-builder";
+import { buildBudgetFacts } from "../../run/pods";
+
+function homelessIn(pods: readonly PlacedPodFacts[], snapshot = buildSnapshot()) {
+  return roomElsewhere(buildFacts({ pods, snapshot })).map(({ node }) => node);
+}
+
+function greedy(name: string, cpuMillis: number, facts: Partial<PlacedPodFacts> = {}) {
+  return buildPlacedPod(name, { requests: { cpuMillis, memoryBytes: mebibyte }, ...facts });
+}
+
+describe("rule room-elsewhere", () => {
+  it("adds up what the other node already has to bear", () => {
+    const there = greedy("there", 2_000, { node: "demo-worker-2" });
+    assert.deepEqual(homelessIn([greedy("here", 1_950), there]), []);
+    assert.deepEqual(homelessIn([greedy("here", 1_951), there]), [
+      "demo-worker-1",
+      "demo-worker-2",
+    ]);
+  });
+
+  it("adds up the pods that move together", () => {
+    const two = [greedy("one", 2_000), greedy("two", 2_000)];
+    assert.deepEqual(
+      roomElsewhere(buildFacts({ pods: two })).map(({ message }) => message),
+      ["The other nodes have no room for 1 pod while this one is away: default/two."],
+    );
+  });
+
+  it("counts no pod that has finished", () => {
+    const finished = greedy("over", 3_950, { node: "demo-worker-2", phase: "Succeeded" });
+    assert.deepEqual(homelessIn([greedy("here", 3_950), finished]), []);
+  });
+
+  it("asks for the node selector", () => {
+    const nodeSelector = { "kubernetes.io/hostname": "demo-worker-1" };
+    assert.deepEqual(homelessIn([greedy("pinned", 1, { nodeSelector })]), ["demo-worker-1"]);
+  });
+
+  it("gives a place on tainted nodes to those only that tolerate them", () => {
+    const snapshot = buildSnapshot({ workers: 1 });
+    const taint = "node-role.kubernetes.io/control-plane";
+    assert.deepEqual(homelessIn([greedy("plain", 1)], snapshot), ["demo-worker-1"]);
+    assert.deepEqual(homelessIn([greedy("dns", 1, { tolerations: [taint] })], snapshot), []);
+    assert.deepEqual(homelessIn([greedy("agent", 1, { tolerations: ["*"] })], snapshot), []);
+    const onControlPlane = greedy("dns", 1, { node: "demo-control-plane-1" });
+    assert.deepEqual(homelessIn([onControlPlane], snapshot), []);
+  });
+
+  it("gives no place on nodes that are cordoned or not ready", () => {
+    const notReady = withNode(buildSnapshot(), "demo-worker-2", { kubernetesReady: false });
+    assert.deepEqual(homelessIn([greedy("here", 1)], notReady), ["demo-worker-1"]);
+    const capacities = [
+      buildCapacity("demo-worker-1"),
+      buildCapacity("demo-worker-2", { unschedulable: true }),
+    ];
+    const facts = buildFacts({ pods: [greedy("here", 1)], capacities });
+    assert.equal(roomElsewhere(facts).length, 1);
+  });
+
+  it("looks for no place for pods that nothing creates elsewhere, or that wait for their volume", () => {
+    const bare = greedy("bare", 9_000, { controller: undefined });
+    const bound = greedy("bound", 9_000, { claims: ["data"] });
+    const claim = { namespace: "default", name: "data" };
+    const persistentVolumes = [{ name: "pv", claim, nodes: ["demo-worker-1"] }];
+    assert.deepEqual(roomElsewhere(buildFacts({ pods: [bare, bound], persistentVolumes })), []);
+  });
+
+  it("finds each of 500 nodes whose pods fit nowhere", () => {
+    const snapshot = buildSnapshot({ workers: 500 });
+    const pods = Array.from({ length: 500 * 30 }, (_, index) =>
+      buildPlacedPod(`web-${index}`, {
+        node: `demo-worker-${1 + (index % 500)}`,
+        requests: { cpuMillis: 130, memoryBytes: mebibyte },
+      }),
+    );
+    // 30 times 130m of 3950m: 50m are left on each, so that none of them fits anywhere.
+    assert.equal(roomElsewhere(buildFacts({ pods, snapshot })).length, 500);
+  });
+});
+
+const pods = [buildPlacedPod("database", { claims: ["data"] })];
+const claim = { namespace: "default", name: "data" };
+
+function found(nodes: readonly string[] | undefined) {
+  return localVolumes(buildFacts({ pods, persistentVolumes: [{ name: "pv", claim, nodes }] }));
+}
+
+describe("rule local-volumes", () => {
+  it("warns of a volume that is on the drained node only", () => {
+    assert.deepEqual(
+      found(["demo-worker-1"]).map(({ node, message }) => [node, message]),
+      [
+        [
+          "demo-worker-1",
+          "Persistent volumes of default/database are on this node only, so these pods are down until it is back.",
+        ],
+      ],
+    );
+  });
+
+  it("says nothing of volumes that can be reached from elsewhere", () => {
+    assert.deepEqual(found(undefined), []);
+    assert.deepEqual(found(["demo-worker-1", "demo-worker-2"]), []);
+    assert.deepEqual(found(["demo-worker-2"]), []);
+  });
+
+  it("counts claims of their own namespace only", () => {
+    const volumes = [{ name: "pv", claim: { ...claim, namespace: "other" }, nodes: ["a"] }];
+    assert.deepEqual([...volumesOnlyOn("a", volumes)], ["other/data"]);
+    assert.deepEqual([...volumesOnlyOn("b", volumes)], []);
+  });
+});
+
+describe("rule running-jobs", () => {
+  it("names the Jobs that run on a node, once each and also where drain.leave names them", () => {
+    const of = (name: string, facts: Partial<PlacedPodFacts> = {}) =>
+      buildPlacedPod(`${name}-x1`, { controller: { kind: "Job", name }, ...facts });
+    const labels = { app: "dump" };
+    const pods = [
+      of("nightly-dump", { namespace: "backup", labels }),
+      of("import", { node: "demo-worker-2" }),
+      of("export", { node: "demo-worker-2" }),
+      of("export", { node: "demo-worker-2", phase: "Pending" }),
+      of("done", { phase: "Succeeded" }),
+      of("broken", { phase: "Failed" }),
+      buildPlacedPod("web"),
+    ];
+    const facts = buildFacts({
+      pods,
+      request: buildRequest({ leftPods: { matchLabels: labels } }),
+    });
+    assert.deepEqual(
+      runningJobs(facts).map(({ node, message }) => [node, message]),
+      [
+        ["demo-worker-1", "Job backup/nightly-dump runs on this node and would be killed."],
+        [
+          "demo-worker-2",
+          "Jobs default/export, default/import run on this node and would be killed.",
+        ],
+      ],
+    );
+  });
+});
+
+describe("rule last-replicas", () => {
+  it("warns where all ready replicas are on one node", () => {
+    const pods = [
+      buildPlacedPod("web-1"),
+      buildPlacedPod("web-2"),
+      buildPlacedPod("web-3", { node: "demo-worker-2", ready: false }),
+    ];
+    assert.deepEqual(
+      lastReplicas(buildFacts({ pods, budgets: [] })).map(({ node, message }) => [node, message]),
+      [
+        [
+          "demo-worker-1",
+          "All ready replicas of ReplicaSet default/web are on this node. The drain evicts them.",
+        ],
+      ],
+    );
+  });
+
+  it("says nothing where another node has one, nor of Jobs", () => {
+    const job = { kind: "Job", name: "once" };
+    const pods = [
+      buildPlacedPod("web-1"),
+      buildPlacedPod("web-2", { node: "demo-worker-2" }),
+      buildPlacedPod("once", { controller: job }),
+    ];
+    assert.deepEqual(lastReplicas(buildFacts({ pods })), []);
+  });
+
+  describe("with three replicas of a Deployment on one node", () => {
+    const names = ["web-1", "web-2", "web-3"];
+    const replicas = (changes: Partial<PlacedPodFacts> = {}) =>
+      names.map((name) =>
+        buildPlacedPod(name, {
+          controller: { kind: "ReplicaSet", name: "web-138546044d" },
+          labels: { "pod-template-hash": "138546044d" },
+          ...changes,
+        }),
+      );
+    const pdb = (disruptionsAllowed: number, pods = names) => [
+      buildBudgetFacts({ pods, disruptionsAllowed }),
+    ];
+    const protectedByPdb = { pods: replicas(), budgets: pdb(1) };
+
+    it("says nothing if a PDB and a free node keep one ready", () => {
+      assert.deepEqual(lastReplicas(buildFacts(protectedByPdb)), []);
+    });
+
+    for (const [title, changes] of Object.entries({
+      "there is no PDB": { budgets: [] },
+      "the PDB lets all of them go": { budgets: pdb(3) },
+      "the PDB covers other pods": { budgets: pdb(1, ["db-1", "db-2"]) },
+      "no other node can run them": { pods: replicas({ nodeSelector: { gpu: "true" } }) },
+      "force-drain overrides the PDB": { request: buildRequest({ allow: ["force-drain"] }) },
+    })) {
+      it(`names the Deployment if ${title}`, () => {
+        const [finding] = lastReplicas(buildFacts({ ...protectedByPdb, ...changes }));
+        assert.match(finding?.message ?? "", /Deployment default\/web are/);
+      });
+    }
+  });
+
+  it("says nothing on a cluster of one node", () => {
+    const snapshot = buildSnapshot({ controlPlaneNodes: 1, workers: 0 });
+    const pods = [buildPlacedPod("web-1", { node: "demo-control-plane-1" })];
+    assert.deepEqual(lastReplicas(buildFacts({ snapshot, pods })), []);
+  });
+
+  it("names every such workload of a node once", () => {
+    const pods = ["ledger", "mailer"].map((name) =>
+      buildPlacedPod(name, { controller: { kind: "StatefulSet", name } }),
+    );
+    assert.match(
+      lastReplicas(buildFacts({ pods }))[0]?.message ?? "",
+      /StatefulSet default\/ledger, StatefulSet default\/mailer are on/,
+    );
+  });
+});
+
+describe("rule long-grace-periods", () => {
+  function found(gracePeriodSeconds: number) {
+    return longGracePeriods(buildFacts({ pods: [buildPlacedPod("slow", { gracePeriodSeconds })] }));
+  }
+
+  it("warns from the first second beyond the drain's deadline", () => {
+    assert.deepEqual(found(3_600), []);
+    assert.deepEqual(
+      found(3_601).map(({ message }) => message),
+      ["Pod default/slow may take 3601 s to stop, but the drain waits only 3600 s."],
+    );
+  });
+});
+
+describe("rule left-pods-evicted", () => {
+  const pods = [
+    buildPlacedPod("cache-1", { labels: { app: "cache" } }),
+    buildPlacedPod("cache-2", { labels: { app: "cache" }, node: "demo-worker-2" }),
+    // Talos skips what nobody would make anew.
+    buildPlacedPod("cache-3", { labels: { app: "cache" }, controller: undefined }),
+    buildPlacedPod("web-1"),
+  ];
+  const found = (from: string, leftPods?: LabelSelector) => {
+    const snapshot = buildSnapshot({ talosVersion: from });
+    const request = buildRequest({ leftPods });
+    return evictedLeftPods(buildFacts({ snapshot, plan: buildPlan(snapshot), request, pods }));
+  };
+  const cache = { matchLabels: { app: "cache" } };
+
+  it("says that Talos up to 1.12 evicts what is to stay", () => {
+    assert.match(
+      found("1.12.4", cache)[0]?.message ?? "",
+      /^drain\.leave does not keep default\/cache-1, default\/cache-2 on demo-worker-1, demo-worker-2:/,
+    );
+  });
+
+  it("says nothing from 1.13 on, nor where nothing is to stay", () => {
+    assert.deepEqual(found("1.13.0", cache), []);
+    assert.deepEqual(found("1.12.4"), []);
+  });
+});

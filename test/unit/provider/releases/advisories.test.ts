@@ -1,0 +1,210 @@
+import assert from "node:assert/strict";
+import fc from "fast-check";
+import { parseAllDocuments } from "yaml";
+import type { Fields } from "../../../../provider/model/fields";
+import type { Hop } from "../../../../provider/model/plan";
+import type { Advisory } from "../../../../provider/model/releases";
+import {
+  advisoryFinding,
+  type AdvisoryNode,
+  matchAdvisories,
+  withAllowedHazards,
+} from "../../../../provider/releases/advisories";
+import { builtInMatrix } from "../../../../provider/releases/matrix";
+
+const example: Advisory = {
+  code: "example",
+  component: "talos",
+  from: "<1.14.0-0",
+  to: ">=1.14.0-0",
+  severity: "blocker",
+  message: "It hangs.",
+  remedy: "Restart <addresses>.",
+  source: "https://example.org/1",
+};
+
+/** Nodes whose name starts with `w` are workers. Without `yaml`, the configuration is unknown. */
+function node(name: string, yaml?: string, extensions: readonly string[] = []): AdvisoryNode {
+  const role = name.startsWith("w") ? "worker" : "controlplane";
+  const parsed = yaml === undefined ? undefined : [...parseAllDocuments(yaml)];
+  const documents = parsed?.map((document) => document.toJS() as Fields);
+  return { name, role, address: `${name}.test`, extensions, documents };
+}
+
+function talosHop(from: string, to: string, ...names: string[]): Pick<Hop, "changes"> {
+  const change = {
+    kind: "upgrade-worker",
+    address: "",
+    from,
+    to,
+    image: "",
+    legacy: false,
+  } as const;
+  return { changes: names.map((name) => ({ ...change, node: name })) };
+}
+
+function kubernetesHop(from: string, to: string): Pick<Hop, "changes"> {
+  return { changes: [{ kind: "upgrade-kubernetes", from, to, prune: false }] };
+}
+
+function matchOf(changes: Partial<Advisory>, nodes: readonly AdvisoryNode[]) {
+  const hop = talosHop("1.13.9", "1.14.1", ...nodes.map(({ name }) => name));
+  return matchAdvisories([{ ...example, ...changes }], [hop], nodes)[0] ?? assert.fail();
+}
+
+describe("matchAdvisories", () => {
+  const nodes = [node("b", "{}"), node("a", "{}"), node("w", "{}")];
+  for (const [title, component, hops, expected] of [
+    ["the nodes of a hop", "talos", [talosHop("1.13.9", "1.14.1", "b", "a")], "a,b"],
+    ["a pre-release", "talos", [talosHop("1.13.9", "1.14.0-rc.1", "a")], "a"],
+    ["a hop over a minor", "talos", [talosHop("1.12.9", "1.14.1", "a")], "a"],
+    [
+      "only the nodes that a resumed upgrade has left",
+      "talos",
+      [talosHop("1.13.9", "1.14.1", "w"), talosHop("1.14.0", "1.14.1", "a")],
+      "w",
+    ],
+    ["no downgrade", "talos", [talosHop("1.14.1", "1.13.9", "a")], ""],
+    ["no hop of the other component", "talos", [kubernetesHop("1.13.9", "1.14.1")], ""],
+    ["all nodes for Kubernetes", "kubernetes", [kubernetesHop("1.13.9", "1.14.1")], "a,b,w"],
+  ] as const)
+    it(`selects ${title}`, () => {
+      const matches = matchAdvisories([{ ...example, component }], hops, nodes);
+      assert.equal(matches.map((match) => match.nodes.join()).join(";"), expected);
+    });
+
+  it("is certain if any node meets the condition, and otherwise names the unread nodes", () => {
+    const when = { path: "debug" };
+    const certain = matchOf({ when }, [node("a"), node("b", "debug: true")]);
+    const possible = matchOf({ when }, [node("a"), node("b", "{}")]);
+    assert.deepEqual([certain.isCertain, certain.nodes], [true, ["b"]]);
+    assert.deepEqual([possible.isCertain, possible.nodes], [false, ["a"]]);
+    assert.equal(advisoryFinding(possible).severity, "blocker");
+  });
+
+  it("puts the addresses into the remedy", () => {
+    assert.match(advisoryFinding(matchOf({}, nodes)).remedy, /^Restart a\.test b\.test w\.test\./);
+  });
+
+  const command = (name: string, patch: string): string =>
+    `talosctl patch machineconfig -n ${name}.test -p '${patch.replaceAll("DELETE", '{"$patch":"delete"}')}'`;
+  for (const [title, yaml, expected] of [
+    ["every field", "args: { x: 1, y: 2 }", [command("a", '{"args":{"x":DELETE,"y":DELETE}}')]],
+    [
+      "a field of another document",
+      "{ kind: Other, args: { x: 1 } }",
+      [command("a", '{"apiVersion":"v1alpha1","kind":"Other","args":{"x":DELETE}}')],
+    ],
+    ["no field in a list", "args: [{ x: 1 }]", []],
+    ["no field of a named document", "{ kind: Other, name: n, args: { x: 1 } }", []],
+    ["no field that needs quoting", `args: { "x'; y": 1 }`, []],
+  ] as const)
+    it(`gives a command that removes ${title}`, () => {
+      const match = matchOf({ when: { path: "args.*" }, fix: "remove-fields" }, [node("a", yaml)]);
+      assert.deepEqual(match.commands, expected);
+    });
+
+  it("lets no configuration value reach a match or a finding", () => {
+    const yaml =
+      "a: { b: SECRET, c: [SECRET, { d: SECRET }] }\n---\n{ kind: K, name: SECRET, a: SECRET }";
+    const path = fc.array(fc.constantFrom("a", "b", "c", "name", "*"), { maxLength: 3 });
+    const value = fc.constantFrom({}, { value: "*" }, { value: "SEC*" });
+    fc.assert(
+      fc.property(path, fc.constantFrom("*", "**"), value, (keys, last, rest) => {
+        const when = { any: [{ path: [...keys, last].join("."), ...rest }, { kind: "*" }] };
+        const match = matchOf({ when, fix: "remove-fields" }, [node("a", yaml)]);
+        assert.doesNotMatch(JSON.stringify([match, advisoryFinding(match)]), /SECRET/);
+      }),
+      { seed: 1 },
+    );
+  });
+});
+
+describe("withAllowedHazards", () => {
+  it("turns only the blockers of an allowed hazard into warnings", () => {
+    const advisories: readonly Advisory[] = [
+      example,
+      { ...example, hazard: "manual-step" },
+      { ...example, hazard: "downgrade" },
+      { ...example, hazard: "manual-step", severity: "note" },
+    ];
+    assert.deepEqual(
+      withAllowedHazards(advisories, ["manual-step"]).map(({ severity }) => severity),
+      ["blocker", "warning", "blocker", "note"],
+    );
+  });
+});
+
+// test/simulation/release-advisories.slow.test.ts runs those whose effect the simulator has.
+describe("the bundled advisories", () => {
+  const etcd = (flag: string, image = ""): string =>
+    `cluster: { etcd: { image: "${image}", extraArgs: { ${flag}: x } } }`;
+  const ipvs = "cluster: { proxy: { mode: ipvs } }";
+  const criFile = (content: string): string =>
+    `machine: { files: [{ path: /etc/cri/conf.d/20-customization.part, content: "${content}" }] }`;
+  const [to111, to114, patch, to115] = [
+    "1.10.9 1.11.6",
+    "1.13.9 1.14.1",
+    "1.14.1 1.14.2",
+    "1.14.1 1.15.0",
+  ];
+  const table: readonly (readonly [string, hop: string, yaml: string, nodes: string])[] = [
+    ["etcd-legacy-flag-removed", to111, etcd("proxy-read-timeout"), "a"],
+    ["etcd-legacy-flag-removed", to111, etcd("enable-v2", "etcd:v3.5.21"), ""],
+    ["etcd-flag-denied", to114, etcd("feature-gates", "etcd:v3.6.14"), "a"],
+    ["etcd-flag-denied", to114, etcd("quota-backend-bytes"), ""],
+    ["etcd-flag-removed", to114, etcd("discovery"), "a"],
+    ["etcd-flag-removed", to114, etcd("discovery-srv"), ""],
+    ["etcd-flag-removed", to114, etcd("experimental-x", "etcd:v3.6.14"), ""],
+    ["etcd-flag-removed", to114, etcd("experimental-x", "etcd:3.6.5-0"), ""],
+    ["etcd-flag-removed", to114, etcd("experimental-x", "etcd:stable"), "a"],
+    ["etcd-flag-removed", patch, etcd("experimental-x"), ""],
+    [
+      "scheduler-config-integer",
+      "1.13.0 1.13.3",
+      "cluster: { scheduler: { config: { a: b } } }",
+      "",
+    ],
+    ["etcd-metrics-port-moved", to114, "{}", "a"],
+    ["etcd-metrics-port-moved", patch, "{}", ""],
+    ["host-containers-restart", patch, "kind: ContainerConfig", "a"],
+    ["host-containers-restart", patch, "kind: KubeletConfig", ""],
+    ["ipvs-modules-not-loaded", to115, ipvs, "a,w"],
+    ["ipvs-modules-not-loaded", to115, "{ kind: KubeProxyConfig, config: { mode: ipvs } }", "a,w"],
+    [
+      "ipvs-modules-not-loaded",
+      to115,
+      `${ipvs}\n---\n{ kind: KernelModuleConfig, name: ip_vs }`,
+      "w",
+    ],
+    [
+      "ipvs-modules-not-loaded",
+      to115,
+      `${ipvs}\nmachine: { kernel: { modules: [name: ip_vs] } }`,
+      "w",
+    ],
+    ["ipvs-modules-not-loaded", to115, "cluster: { proxy: { mode: ipvs, disabled: true } }", ""],
+    ["ipvs-modules-not-loaded", to115, "cluster: { proxy: { mode: nftables } }", ""],
+    ["ipvs-modules-not-loaded", to114, ipvs, ""],
+    ["containerd-settings-moved", to115, criFile("[metrics] address = 1"), "a"],
+    ["containerd-settings-moved", to115, criFile("[debug] level = 1"), ""],
+    [
+      "containerd-settings-moved",
+      to115,
+      '{ kind: CRICustomizationConfig, content: "[grpc]" }',
+      "a",
+    ],
+  ];
+  for (const [code, hop, yaml, expected] of table)
+    it(`${code} from ${hop.replace(" ", " to ")} names [${expected}] for ${JSON.stringify(yaml)}`, () => {
+      const [from = "", to = ""] = hop.split(" ");
+      const advisory = builtInMatrix.advisories.find((each) => each.code === code) ?? assert.fail();
+      const nodes = [node("a", yaml), node("w", "{}")];
+      const [match] = matchAdvisories([advisory], [talosHop(from, to, "a", "w")], nodes);
+      assert.equal(match?.nodes.join() ?? "", expected);
+    });
+
+  it("cite an https source", () => {
+    for (const { source } of builtInMatrix.advisories) assert.match(source, /^https:\/\//);
+  });
+});

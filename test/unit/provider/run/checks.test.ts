@@ -1,0 +1,304 @@
+import assert from "node:assert/strict";
+import { cordonMark } from "../../../../provider/model/node";
+import { checkNow, expectationOf, oneAtATime, waitForChecks } from "../../../../provider/run/checks";
+import type { RunState } from "../../../../provider/run/run-state";
+import { failuresOf } from "../../../../provider/verify/check";
+import { checks, cordonsRestored, nodesReady } from "../../../../provider/verify/checks";
+import { armFault } from "../../../../simulator/cluster/faults";
+import type { OutsideProgram } from "../../../../provider/ports/outside";
+import { buildNode, withNode } from "../../../support/snapshot-builder";
+import { simulate, type Simulation } from "../../../simulation/simulate";
+import { check, failed, hook, world } from "./programs";
+
+const awaited = {
+  what: "the cluster to be healthy",
+  checks: [nodesReady],
+  deadlineMs: 120_000,
+};
+
+describe("waitForChecks", () => {
+  it("observes anew until the checks pass twice in a row", async () => {
+    const { world, clock, settle, start } = simulate();
+    const run = await start().begin();
+    const lift = armFault(world, { kind: "kubelet-not-ready", node: "demo-worker-1" });
+    clock.after(60_000, lift);
+    await settle(waitForChecks(run, awaited));
+    assert.ok(clock.now() >= 65_000, `passed at ${clock.now()}`);
+  });
+
+  it("gives every reason when time is over", async () => {
+    const { world, settle, start } = simulate();
+    const run = await start().begin();
+    armFault(world, { kind: "kubelet-not-ready", node: "demo-worker-1" });
+    armFault(world, { kind: "kubelet-not-ready", node: "demo-worker-2" });
+    await assert.rejects(
+      settle(waitForChecks(run, awaited)),
+      /nodes-ready: demo-worker-1 is not Ready; demo-worker-2 is not Ready[^]*Code: CHECKS_FAILED$/,
+    );
+  });
+});
+
+/** A run that counts its observations. */
+async function begin(
+  simulation = simulate(),
+): Promise<{ run: RunState; observed: () => number; settle: Simulation["settle"] }> {
+  const run = await simulation.start().begin();
+  let observed = 0;
+  const observe = (): ReturnType<RunState["observe"]> => {
+    observed += 1;
+    return run.observe();
+  };
+  return { run: { ...run, observe }, observed: () => observed, settle: simulation.settle };
+}
+
+describe("checkedLook", () => {
+  it("is shared by all who ask while another one goes on", async () => {
+    const { run, observed, settle } = await begin();
+    const looks = [1, 2, 3].map(() => checkNow(run, checks));
+    const [first, second, third] = await settle(Promise.all(looks));
+    assert.equal(observed(), 2);
+    assert.notEqual(first, second, "what was begun before the question is not given");
+    assert.equal(second, third);
+  });
+
+  it("is another one for another list of checks, and for another run", async () => {
+    const simulation = simulate();
+    const { settle } = simulation;
+    const one = await begin(simulation);
+    const other = await begin(simulation);
+    await settle(
+      Promise.all([
+        checkNow(one.run, checks),
+        checkNow(one.run, [cordonsRestored]),
+        checkNow(other.run, checks),
+      ]),
+    );
+    assert.deepEqual([one.observed(), other.observed()], [2, 1]);
+  });
+
+  it("asks nothing of a node whose upgrade ends during the look", async () => {
+    const simulation = simulate();
+    const run = await simulation.start().begin();
+    const [node] = run.snapshot.nodes;
+    assert.ok(node);
+    run.record.inFlight.add(node.name);
+    await simulation.settle(
+      run.ports.kubernetes.annotateNode(node.name, { [cordonMark]: "false" }),
+    );
+    const observe: RunState["observe"] = async () => {
+      const seen = await run.observe();
+      run.record.inFlight.delete(node.name);
+      return seen;
+    };
+    const looking = { ...run, observe };
+    const during = await simulation.settle(checkNow(looking, [cordonsRestored]));
+    assert.deepEqual(failuresOf(during.results), []);
+    const after = await simulation.settle(checkNow(looking, [cordonsRestored]));
+    assert.match(failuresOf(after.results).join(), new RegExp(node.name));
+  });
+});
+
+/** A look whose answers, numbered from 1, are given by hand. */
+function byHand() {
+  const pending: { resolve: (n: number) => void; reject: (error: Error) => void }[] = [];
+  const look = oneAtATime(
+    () => new Promise<number>((resolve, reject) => pending.push({ resolve, reject })),
+  );
+  const turn = () => new Promise<void>((resolve) => setImmediate(resolve));
+  return { pending, look, turn };
+}
+
+describe("sharedLook", () => {
+  it("gives those who ask while one runs the next one, and one for all of them", async () => {
+    const { pending, look, turn } = byHand();
+    const first = look();
+    const others = [look(), look(), look()];
+    assert.equal(pending.length, 1);
+    pending[0]?.resolve(1);
+    assert.equal(await first, 1);
+    await turn();
+    assert.equal(pending.length, 2);
+    pending[1]?.resolve(2);
+    assert.deepEqual(await Promise.all(others), [2, 2, 2]);
+  });
+
+  it("never gives an answer that was begun before the question", async () => {
+    const { pending, look, turn } = byHand();
+    const first = look();
+    pending[0]?.resolve(1);
+    await first;
+    await turn();
+    const second = look();
+    assert.equal(pending.length, 2);
+    pending[1]?.resolve(2);
+    assert.equal(await second, 2);
+  });
+
+  it("goes on after a look that failed", async () => {
+    const { pending, look, turn } = byHand();
+    const first = look();
+    const second = look();
+    pending[0]?.reject(new Error("away"));
+    await assert.rejects(first, /away/);
+    await turn();
+    pending[1]?.resolve(2);
+    assert.equal(await second, 2);
+  });
+});
+
+const done = { kind: "plan", plan: { changes: [], hops: [], hazards: [], lines: [] } } as const;
+
+describe("expectationOf", () => {
+  it("wants no Kubernetes version before Kubernetes was upgraded", async () => {
+    const run = await simulate().start().begin();
+    assert.equal(expectationOf(run).kubernetesVersion, undefined);
+    run.planned = done;
+    assert.equal(expectationOf(run).kubernetesVersion, "1.35.1");
+  });
+
+  it("wants the Kubernetes version of the last hop, not that of the request", async () => {
+    const run = await simulate().start().begin();
+    run.record.kubernetesVersion = "1.34.11";
+    assert.equal(expectationOf(run).kubernetesVersion, "1.34.11");
+    run.planned = done;
+    assert.equal(expectationOf(run).kubernetesVersion, "1.34.11");
+  });
+
+  it("does not miss a worker that was taken out, and misses a control-plane node", async () => {
+    const run = await simulate().start().begin();
+    const now = {
+      ...run.snapshot,
+      nodes: run.snapshot.nodes.filter(({ name }) => !name.endsWith("-1")),
+    };
+    const names = expectationOf(run, now).before.nodes.map(({ name }) => name);
+    assert.ok(names.includes("demo-control-plane-1") && !names.includes("demo-worker-1"));
+    const silent = { name: "demo-worker-1", address: "", role: undefined, reason: "no answer" };
+    const down = expectationOf(run, { ...now, unreadable: [silent] });
+    assert.ok(down.before.nodes.some(({ name }) => name === "demo-worker-1"));
+  });
+
+  it("asks nothing of machines that have come since the last plan, until there is one with them", async () => {
+    const run = await simulate().start().begin();
+    const replaced = withNode(run.snapshot, "demo-worker-2", { systemUuid: "another" });
+    const joined = buildNode({ role: "worker", number: 9 });
+    const now = { ...replaced, nodes: [...replaced.nodes, joined] };
+    const { inFlight, before } = expectationOf(run, now);
+    assert.deepEqual([...inFlight], ["demo-worker-2", "demo-worker-9"]);
+    assert.ok(!before.nodes.some(({ name }) => name === "demo-worker-2"));
+    run.snapshot = now;
+    assert.equal(expectationOf(run, { ...now }).inFlight.size, 0);
+  });
+
+  it("asks nothing of a machine that has come and does not answer, beside those that are away", async () => {
+    const run = await simulate().start().begin();
+    run.record.inFlight.add("demo-worker-1");
+    const joined = { name: "demo-worker-9", address: "", role: undefined, reason: "no answer" };
+    const known = { name: "demo-worker-2", address: "", role: undefined, reason: "no answer" };
+    const { inFlight } = expectationOf(run, { ...run.snapshot, unreadable: [joined, known] });
+    assert.deepEqual([...inFlight], ["demo-worker-1", "demo-worker-9"]);
+  });
+
+  it("follows what the run has done", async () => {
+    const run = await simulate({ request: { allow: ["generic-image"] } })
+      .start()
+      .begin();
+    run.record.upgraded.set("demo-worker-1", "1.12.11");
+    run.record.upgraded.set("demo-worker-1", "1.13.0");
+    run.record.inFlight.add("demo-worker-2");
+    const expected = expectationOf(run);
+    assert.equal(expected.before, run.before);
+    assert.equal(expected.talosVersions.get("demo-worker-1"), "1.13.0");
+    assert.ok(expected.inFlight.has("demo-worker-2"));
+    assert.equal(expected.extensionsMayGo, true);
+  });
+});
+
+const minute = 60_000;
+
+describe("the user's own health checks in a run", () => {
+  it("hold back every change until they pass, twice in a row", async () => {
+    const { world: live, start } = simulate({ world, request: { healthChecks: [check] } });
+    const opensAt = live.clock.now() + 7 * minute;
+    const run = () => (live.clock.now() < opensAt ? failed : undefined);
+    const result = await start({ outside: { run } }).run();
+    assert.equal(result.kind, "done");
+    const first = live.log.find(({ isMutation }) => isMutation);
+    assert.ok((first?.at ?? 0) >= opensAt + 10_000, `changed at ${String(first?.at)}`);
+  });
+
+  it("stop the run between two nodes when one stays closed, and say why", async () => {
+    const { world: live, start } = simulate({ world, request: { healthChecks: [check] } });
+    const isUpgraded = () =>
+      [...live.nodes.values()].some((node) => node.running.talosVersion === "1.13.0");
+    const result = await start({
+      outside: { run: () => (isUpgraded() ? failed : undefined) },
+    }).run();
+    assert.ok(result.kind === "failed");
+    assert.match(
+      result.error.message,
+      /The run stopped before demo-\S+ went down; storage: it exited with code 1: rebalancing\.[^]*HEALTH_CHECK_CLOSED$/,
+    );
+    const upgraded = [...live.nodes.values()].filter(
+      (node) => node.running.talosVersion === "1.13.0",
+    );
+    assert.equal(upgraded.length, 1);
+  });
+
+  it("have their time each, from when they began to fail", async () => {
+    // The first takes nine minutes; the second only begins to fail then.
+    const { world: live, start } = simulate({
+      world,
+      request: { healthChecks: [check, { ...check, command: ["other"], timeoutMs: 5 * minute }] },
+    });
+    const began = live.clock.now();
+    const run = ({ command: [name] }: OutsideProgram) => {
+      const minutes = (live.clock.now() - began) / minute;
+      const isClosed = name === "other" ? minutes >= 9 && minutes < 12 : minutes < 9;
+      return isClosed ? failed : undefined;
+    };
+    assert.equal((await start({ outside: { run } }).run()).kind, "done");
+  });
+
+  it("stop the run where one passes only now and then", async () => {
+    const { start } = simulate({ world, request: { healthChecks: [check] } });
+    let asked = 0;
+    const run = () => ((asked += 1) % 2 === 0 ? undefined : failed);
+    const result = await start({ outside: { run } }).run();
+    assert.ok(result.kind === "failed" && result.error.code === "HEALTH_CHECK_CLOSED");
+  });
+
+  it("are interrupted when the run is asked to stop", async () => {
+    const healthChecks = [{ ...check, timeoutMs: 0 }];
+    const { start } = simulate({ world, request: { healthChecks } });
+    let isInterrupted = false;
+    const run = ({ signal }: OutsideProgram) => {
+      engine.upgrade.stopping.ask({ cause: "cancelled", reason: "Pulumi was interrupted" });
+      isInterrupted = signal?.aborted === true;
+      return { exitCode: undefined, outcome: "it was ended" };
+    };
+    const engine = start({ outside: { run } });
+    const result = await engine.run();
+    assert.ok(result.kind === "failed" && result.error.code === "RUN_STOPPED");
+    assert.ok(isInterrupted);
+  });
+
+  for (const [skipAfterHooks, hooks, kind] of [
+    [true, ["noout"], "done"],
+    [false, ["noout"], "failed"],
+    [true, [], "failed"],
+  ] as const)
+    it(`${kind === "done" ? "are left out" : "are asked"} after ${hooks.length} hooks where they say ${skipAfterHooks}`, async () => {
+      const { world: live, start } = simulate({
+        world,
+        request: {
+          healthChecks: [{ ...check, skipAfterHooks }],
+          hooks: { beforeRun: hooks.map(hook), beforeNode: [], afterNode: [], afterRun: [] },
+        },
+      });
+      const isUpgraded = () =>
+        [...live.nodes.values()].some((node) => node.running.talosVersion === "1.13.0");
+      const run = ({ command: [name] }: OutsideProgram) =>
+        name === check.command[0] && isUpgraded() ? failed : undefined;
+      assert.equal((await start({ outside: { run } }).run()).kind, kind);
+    });
+});

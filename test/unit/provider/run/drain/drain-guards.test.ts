@@ -1,0 +1,112 @@
+import assert from "node:assert/strict";
+import { type PodFacts, PortError, type Ports } from "../../../../../provider/ports";
+import {
+  requireDrainAllowed,
+  requireNoGuardedPod,
+} from "../../../../../provider/run/drain/drain-guards";
+import { armFault } from "../../../../../simulator/cluster/faults";
+import { simulate } from "../../../../simulation/simulate";
+import { buildBudgetFacts, buildPodFacts } from "../pods";
+import { cordonOthers, newTask, node, settings, stageOf } from "./drain-stage";
+
+type Call = "podsOnNode" | "budgets" | "nodes";
+
+/** The first such call gets no answer. */
+function failingOnce(ports: Ports, call: Call): Ports {
+  let asked = 0;
+  const read: Ports["kubernetes"][Call] = ports.kubernetes[call];
+  const silent = new PortError({ kind: "unreachable", message: "connection refused" });
+  const failing = (name: string) => (++asked === 1 ? Promise.reject(silent) : read(name));
+  return { ...ports, kubernetes: { ...ports.kubernetes, [call]: failing } };
+}
+
+describe("requireNoGuardedPod", () => {
+  const replaced = new Map([["ReplicaSet default/web", new Set(["uid-before"])]]);
+  const budgets = [buildBudgetFacts({ disruptionsAllowed: 5 })];
+  const tolerant = { toleratesCordon: true };
+
+  const cases: readonly (readonly [string, readonly PodFacts[], string | undefined])[] = [
+    ["a guarded pod, even where its budget would let it go", [buildPodFacts()], "GUARDED_POD_LEFT"],
+    [
+      "a guarded pod that was there before the drain",
+      [buildPodFacts({ ...tolerant, uid: "uid-before" })],
+      "GUARDED_POD_LEFT",
+    ],
+    ["one that came back because it tolerates the cordon", [buildPodFacts(tolerant)], undefined],
+    [
+      "pods without a budget, of another namespace and of a DaemonSet",
+      [
+        buildPodFacts({ name: "free" }),
+        buildPodFacts({ namespace: "other" }),
+        buildPodFacts({ controller: { kind: "DaemonSet", name: "web" } }),
+      ],
+      undefined,
+    ],
+  ];
+  for (const [title, pods, code] of cases) {
+    it(`${code === undefined ? "lets stay" : "stops for"} ${title}`, async () => {
+      const { ports, settle } = stageOf({ pods: () => pods, budgets });
+      const confirmed = settle(requireNoGuardedPod(ports, { node, replaced }));
+      await (code === undefined ? confirmed : assert.rejects(confirmed, { code }));
+    });
+  }
+
+  it("stops for a node that was uncordoned since its drain", async () => {
+    const { ports, settle, world } = stageOf({ pods: () => [] });
+    armFault(world, { kind: "operator-uncordons", node });
+    const confirmed = settle(requireNoGuardedPod(ports, { node, replaced }));
+    await assert.rejects(confirmed, { code: "DRAIN_OVERRULED" });
+  });
+
+  it("asks again where Kubernetes does not answer at once", async () => {
+    const { ports, settle } = stageOf({ pods: () => [] });
+    for (const call of ["nodes", "podsOnNode", "budgets"] as const)
+      await settle(requireNoGuardedPod(failingOnce(ports, call), { node, replaced }));
+  });
+});
+
+describe("requireDrainAllowed", () => {
+  it("allows a single node whatever its PDBs say, since it is not drained", async () => {
+    const web = { namespace: "default", name: "web", replicas: 2, minAvailable: 2 };
+    const { start, settle, world } = simulate({
+      world: { controlPlanes: 1, workers: 0, workloads: [web] },
+    });
+    await settle(requireDrainAllowed(start().ports, newTask({ node: "demo-control-plane-1" })));
+    assert.deepEqual(world.log, []);
+  });
+
+  it("refuses a budget without another place, unless another node of ours will be back", async () => {
+    const { ports, settle, world } = stageOf();
+    cordonOthers(world);
+    const ask = (...inFlight: readonly string[]) =>
+      settle(requireDrainAllowed(ports, newTask({ inFlight: new Set(inFlight) })));
+    await assert.rejects(ask(node), { code: "DRAIN_HAS_NO_PLACE" });
+    await ask(node, "demo-worker-2");
+  });
+
+  it("names all budgets of a pod that Kubernetes never evicts, unless it may be deleted", async () => {
+    const all = buildBudgetFacts({ name: "all", disruptionsAllowed: 1 });
+    const { ports, settle } = stageOf({ budgets: [buildBudgetFacts(), all] });
+    await assert.rejects(
+      settle(requireDrainAllowed(ports, newTask())),
+      /Pod default\/web-1 on demo-worker-1 is guarded by default\/all and default\/web[^]*Code: DRAIN_HAS_MANY_BUDGETS$/,
+    );
+    await settle(requireDrainAllowed(ports, newTask({ allow: ["force-drain"] })));
+  });
+
+  it("asks again where Kubernetes does not answer at once", async () => {
+    const { ports, settle, clock } = stageOf();
+    for (const call of ["podsOnNode", "budgets"] as const)
+      await settle(requireDrainAllowed(failingOnce(ports, call), newTask()));
+    assert.ok(clock.now() < 20_000, `${clock.now()} ms`);
+  });
+
+  it("refuses what the settings forbid, whatever is allowed", async () => {
+    const { ports, settle } = stageOf({ pods: () => [buildPodFacts({ controller: undefined })] });
+    const own = { ...settings, barePods: "refuse" } as const;
+    await assert.rejects(
+      settle(requireDrainAllowed(ports, newTask({ settings: own, allow: ["force-drain"] }))),
+      /drain\.barePods[^]*Code: DRAIN_REFUSED$/,
+    );
+  });
+});

@@ -1,0 +1,424 @@
+import assert from "node:assert/strict";
+import { UpgradeError } from "../../../../../provider/errors/upgrade-error";
+import { statusLagMs } from "../../../../../provider/disruption/pdb-outlook";
+import { lockMark } from "../../../../../provider/model/node";
+import { PortError } from "../../../../../provider/ports";
+import { withCordon } from "../../../../../provider/run/drain/cordon";
+import { drain, forceDrain } from "../../../../../provider/run/drain/drain";
+import { requireDrainAllowed } from "../../../../../provider/run/drain/drain-guards";
+import { evictablePods } from "../../../../../provider/run/drain/pods";
+import { armFault } from "../../../../../simulator/cluster/faults";
+import type { World } from "../../../../../simulator/cluster/types";
+import { rowsOf } from "../../../../support/rows-of";
+import { cordonedNodes } from "../../../../simulation/node-objects";
+import { simulate, type Simulation } from "../../../../simulation/simulate";
+import { buildBudgetFacts, buildPodFacts } from "../pods";
+import { cordonOthers, newTask, node, settings, simulateWorkload, stageOf } from "./drain-stage";
+
+/** Drains the first worker of a simulated cluster, and gives what is left on it. */
+async function drainWorker({ start, settle }: Simulation, task = newTask()) {
+  const { ports } = start();
+  const drained = withCordon(ports, node, async () => {
+    await drain(ports, task);
+    return evictablePods(ports.kubernetes, node);
+  });
+  return { ports, left: await settle(drained) };
+}
+
+function lock(world: World, reason: string): void {
+  const found = world.kubernetes.get("Node", undefined, node);
+  assert.ok(found !== undefined);
+  found.metadata.annotations = { ...found.metadata.annotations, [lockMark]: reason };
+  world.kubernetes.update(found);
+}
+
+describe("drain", () => {
+  it("empties the node and never takes more than the budget gives", async () => {
+    const simulation = simulateWorkload({ replicas: 6, minAvailable: 5 });
+    const { world } = simulation;
+    let fewest = Infinity;
+    world.listeners.add(() => {
+      const budget = world.kubernetes.get("PodDisruptionBudget", "default", "web");
+      const { currentHealthy } = budget?.status as { currentHealthy: number };
+      fewest = Math.min(fewest, currentHealthy);
+    });
+    const task = newTask();
+    assert.deepEqual((await drainWorker(simulation, task)).left, []);
+    assert.ok(task.evicted.size >= 2, `${task.evicted.size} evicted`);
+    assert.ok(fewest >= 5, `only ${fewest} were healthy`);
+  });
+
+  const operated = buildPodFacts({ controller: { kind: "InstanceManager", name: "a" } });
+  const starting = [buildBudgetFacts({ currentHealthy: 1, desiredHealthy: 1 })];
+  const stopping = (deletionGraceSeconds: number) =>
+    buildPodFacts({ terminating: true, deletionGraceSeconds });
+  for (const [title, pod, budgets, leavesAfterMinutes, code] of [
+    ["an operator that takes 20 minutes", operated, undefined, 20, undefined],
+    ["a replacement that takes 20 minutes", buildPodFacts(), starting, 20, undefined],
+    ["a pod that uses 20 minutes of its grace period", stopping(1_800), [], 20, undefined],
+    ["a pod that is stuck beyond its grace period", stopping(30), [], 6, "DRAIN_TIMED_OUT"],
+    ["an operator that takes more than an hour", operated, undefined, 62, "DRAIN_BLOCKED"],
+  ] as const) {
+    it(`${code === undefined ? "waits for" : "gives up on"} ${title}`, async () => {
+      const { ports, settle } = stageOf({
+        budgets,
+        pods: ({ world }) => (world.clock.now() < leavesAfterMinutes * 60_000 ? [pod] : []),
+      });
+      const error = await settle(drain(ports, newTask())).catch((reason: unknown) => reason);
+      assert.equal((error as UpgradeError | undefined)?.code, code);
+      assert.doesNotMatch(String(error), /force-drain/);
+    });
+  }
+
+  for (const opensAtMs of [290_000, 299_900])
+    it(`waits for a pod whose PDB opens ${settings.timeoutMs - opensAtMs} ms before the timeout`, async () => {
+      let evictedAt = Infinity;
+      const { ports, settle } = stageOf({
+        budgets: [buildBudgetFacts({ disruptionsAllowed: 1 })],
+        pods: ({ world: { clock } }) => {
+          if (clock.now() > evictedAt + 25_000) return [];
+          return [evictedAt === Infinity ? buildPodFacts() : stopping(30)];
+        },
+        evict: ({ world: { clock } }) => {
+          if (clock.now() < opensAtMs) return { kind: "refused", reason: "its PDB" };
+          evictedAt = clock.now();
+          return { kind: "accepted" };
+        },
+      });
+      await settle(drain(ports, newTask()));
+      assert.ok(evictedAt <= settings.timeoutMs + 1_000);
+    });
+
+  for (const [title, minAvailable, told, error] of [
+    [
+      "a budget that never gives",
+      4,
+      /: PodDisruptionBudget default\/web holds default\/web-.*: it needs 4 ready pods and has 4$/,
+      /after 5 min, PodDisruptionBudget default\/web [^]*default\/web-[^]*it needs 4 ready pods and has 4[^]*force-drain[^]*Code: DRAIN_BLOCKED$/,
+    ],
+    [
+      "a refused eviction",
+      1,
+      /: default\/web-\S+ \(eviction: Cannot evict pod as it would violate/,
+      /See what refuses their eviction \(kubectl get pdb/,
+    ],
+  ] as const) {
+    it(`tells at once what holds the pods, and at its end what to do: ${title}`, async () => {
+      const simulation = simulateWorkload({ replicas: 4, minAvailable });
+      if (minAvailable === 1) armFault(simulation.world, { kind: "eviction-refused", node });
+      const { ports } = simulation.start();
+      const drained = withCordon(ports, node, () => drain(ports, newTask()));
+      await assert.rejects(simulation.settle(drained), error);
+      assert.ok(simulation.clock.now() >= settings.timeoutMs);
+      const { lines } = ports.reporter;
+      const first = lines.find(({ text }) => text.includes("its pods to leave"));
+      const lasting = lines.filter(({ text }) => text.includes("its drain waits"));
+      assert.match(first?.text ?? "", told);
+      assert.equal(lasting.length, 1);
+      assert.match(lasting[0]?.text ?? "", told);
+    });
+  }
+
+  it("asks again for a refused eviction, each time after a longer pause", async () => {
+    const { ports, settle, asked } = stageOf();
+    const task = newTask();
+    await assert.rejects(settle(drain(ports, task)), { code: "DRAIN_BLOCKED" });
+    const pauses = asked.slice(1, -1).map(({ at }, index) => at - (asked[index]?.at ?? 0));
+    assert.ok(pauses.length >= 8, `asked ${asked.length} times`);
+    assert.ok((pauses[0] ?? 0) < 2_000 && (pauses.at(-1) ?? 0) >= 15_000, pauses.join(" "));
+    assert.equal(task.evicted.size, 0);
+  });
+
+  it("asks for no eviction before the API wants to be asked again, except for a last try at the timeout", async () => {
+    const { ports, settle, asked } = stageOf({
+      budgets: [],
+      evict: () => ({ kind: "refused", reason: "busy", retryAfterMs: 40_000 }),
+    });
+    const drained = settle(drain(ports, newTask()));
+    await assert.rejects(drained, /\(eviction: busy\)[^]*DRAIN_TIMED_OUT/);
+    for (const [index, { at }] of asked.slice(1, -1).entries())
+      assert.ok(at - (asked[index]?.at ?? 0) >= 40_000);
+    assert.ok(asked.length >= 5, `${asked.length} times`);
+  });
+
+  it("asks for the other evictions where one fails, and tells the failure", async () => {
+    const { ports, settle, asked } = stageOf({
+      pods: () => [buildPodFacts(), buildPodFacts({ name: "web-2", uid: "uid-web-2" })],
+      budgets: [],
+      evict: () => {
+        throw new PortError({ kind: "other", message: "webhook denied it" });
+      },
+    });
+    await assert.rejects(
+      settle(drain(ports, newTask())),
+      /web-1 \(eviction: webhook denied it\), default\/web-2[^]*DRAIN_TIMED_OUT/,
+    );
+    assert.equal(new Set(asked.map(({ name }) => name)).size, 2);
+  });
+
+  it("does not hide a bug behind a refused eviction", async () => {
+    const evict = () => {
+      throw new TypeError("broken");
+    };
+    const { ports, settle } = stageOf({ evict });
+    await assert.rejects(settle(drain(ports, newTask())), TypeError);
+  });
+
+  it("evicts no pod that is leaving, and names one that does not end, with its finalizers", async () => {
+    const stuck = buildPodFacts({ terminating: true, finalizers: ["example.com/keep"] });
+    const { ports, settle, asked } = stageOf({ pods: () => [stuck] });
+    await assert.rejects(
+      settle(drain(ports, newTask())),
+      /default\/web-1 \(terminating; finalizers: example\.com\/keep\)[^]*Code: DRAIN_TIMED_OUT$/,
+    );
+    assert.deepEqual(asked, []);
+  });
+
+  for (const [title, isUncordoned] of [
+    ["is done where the last pod leaves just after the deadline", false],
+    ["fails where the node was uncordoned just before the deadline", true],
+  ] as const) {
+    it(title, async () => {
+      let looks = 0;
+      const { ports, settle } = stageOf({
+        pods: ({ world }) => {
+          if (world.clock.now() >= settings.timeoutMs) looks += 1;
+          if (looks === 1 && isUncordoned) armFault(world, { kind: "operator-uncordons", node });
+          return looks > 1 ? [] : [buildPodFacts({ terminating: true })];
+        },
+      });
+      const drained = settle(drain(ports, newTask()));
+      if (isUncordoned) await assert.rejects(drained, { code: "DRAIN_OVERRULED" });
+      else await drained;
+    });
+  }
+
+  // Which other workers are away, what else holds, and how the drain of a guarded pod ends after how many deadlines.
+  const endings = rowsOf(`
+    waits for one deadline                      |     |                              | DRAIN_BLOCKED | 1
+    waits once more for a node that is away     | 2   |                              | DRAIN_BLOCKED | 2
+    waits once more for each of them            | 2 3 |                              | DRAIN_BLOCKED | 3
+    waits once more after they have come back   | 2 3 | back after a minute          | DRAIN_BLOCKED | 2
+    gives up at once without another place      |     | no place                     | DRAIN_HAS_NO_PLACE | 0
+    hopes for the place on a node that is away  | 2   | no place                     | DRAIN_BLOCKED | 2
+    has a place for what tolerates the cordon   |     | no place, tolerates cordon   | DRAIN_BLOCKED | 1
+  `);
+  for (const [title = "", away = "", facts = "", code = "", deadlines = ""] of endings) {
+    it(title, async () => {
+      const toleratesCordon = facts.includes("tolerates cordon");
+      const stage = stageOf({ pods: () => [buildPodFacts({ toleratesCordon })] });
+      const others = away.split(" ").filter((number) => number !== "");
+      const inFlight = new Set([node, ...others.map((number) => `demo-worker-${number}`)]);
+      if (facts.includes("no place")) cordonOthers(stage.world);
+      if (facts.includes("back"))
+        stage.clock.after(60_000, () => {
+          inFlight.clear();
+        });
+      const drained = drain(stage.ports, newTask({ inFlight }));
+      await assert.rejects(stage.settle(drained), { code });
+      const more = stage.clock.now() - Number(deadlines) * settings.timeoutMs;
+      assert.ok(more >= 0 && more < 10_000, `${stage.clock.now()} ms`);
+    });
+  }
+});
+
+describe("drain, of pods that tolerate the cordon", () => {
+  it("evicts each pod of the only worker once and leaves those that come back", async () => {
+    const alone = node;
+    const tolerations = [{ key: "node.kubernetes.io/unschedulable", operator: "Exists" }];
+    const web = { namespace: "default", name: "web", replicas: 2, minAvailable: 0, tolerations };
+    const simulation = simulate({ world: { controlPlanes: 1, workers: 1, workloads: [web] } });
+    const { ports } = simulation.start();
+    // A run that was killed has left those that came back; they are evicted once more.
+    for (let run = 1; run <= 2; run += 1) {
+      const task = newTask({ node: alone });
+      await simulation.settle(withCordon(ports, alone, () => drain(ports, task)));
+      const left = await simulation.settle(evictablePods(ports.kubernetes, alone));
+      const own = left.filter(({ labels }) => labels["app"] === "web");
+      assert.equal(own.length, 2);
+      assert.ok(own.every(({ uid }) => !task.evicted.has(uid)));
+      const evictions = simulation.world.log.filter(
+        ({ action, detail }) => action === "evict" && detail.includes("/web-"),
+      );
+      assert.equal(evictions.length, 2 * run);
+    }
+    assert.ok(simulation.clock.now() < 60_000);
+  });
+
+  for (const [title, isReadyElsewhere] of [
+    ["evicts again what a budget needs, until enough are ready elsewhere", true],
+    ["says why a pod is still there that was evicted again and again", false],
+  ] as const) {
+    it(title, async () => {
+      const { ports, settle, asked } = stageOf({
+        pods: ({ asked: { length } }) =>
+          (isReadyElsewhere && length >= 10 ? ["web-2"] : ["web-1", "web-2"]).map((name) =>
+            buildPodFacts({ name, uid: `${name}-${length}`, toleratesCordon: true }),
+          ),
+        budgets: [buildBudgetFacts({ disruptionsAllowed: 1 })],
+        evict: () => ({ kind: "accepted" }),
+      });
+      const drained = settle(drain(ports, newTask()));
+      const error = /web-1 \(came back because it tolerates the cordon\)[^]*DRAIN_TIMED_OUT/;
+      if (!isReadyElsewhere) return assert.rejects(drained, error);
+      await drained;
+      return assert.equal(asked.length, 10);
+    });
+  }
+});
+
+describe("drain, while others change the cluster", () => {
+  function withSecondBudget(): Simulation {
+    const simulation = simulateWorkload({ replicas: 3, minAvailable: 1 });
+    const { kubernetes } = simulation.world;
+    const web = kubernetes.get("PodDisruptionBudget", "default", "web");
+    assert.ok(web !== undefined);
+    kubernetes.create({ ...web, metadata: { name: "all", namespace: "default" } });
+    return simulation;
+  }
+
+  it("stops a minute after a pod got a second budget", async () => {
+    const simulation = withSecondBudget();
+    await assert.rejects(drainWorker(simulation), { code: "DRAIN_HAS_MANY_BUDGETS" });
+    assert.ok(simulation.clock.now() < 90_000);
+    assert.deepEqual(cordonedNodes(simulation.world), []);
+  });
+
+  it("goes on where one budget takes the place of another, with both there for a while", async () => {
+    const simulation = withSecondBudget();
+    const { kubernetes } = simulation.world;
+    simulation.clock.after(20_000, () =>
+      kubernetes.delete("PodDisruptionBudget", "default", "web"),
+    );
+    assert.deepEqual((await drainWorker(simulation)).left, []);
+  });
+
+  for (const [title, act, error] of [
+    [
+      "uncordoned",
+      (world: World) => void armFault(world, { kind: "operator-uncordons", node }),
+      /someone uncordoned it while its pods were leaving[^]*Code: DRAIN_OVERRULED$/,
+    ],
+    [
+      "locked",
+      (world: World) => {
+        lock(world, "keep it");
+      },
+      /locked it: keep it[^]*Code: DRAIN_OVERRULED$/,
+    ],
+  ] as const) {
+    it(`evicts nothing more once the node was ${title} by hand, and leaves it schedulable`, async () => {
+      const simulation = simulateWorkload({ replicas: 6, minAvailable: 5 });
+      const { world, clock } = simulation;
+      clock.after(2_500, () => {
+        act(world);
+      });
+      await assert.rejects(drainWorker(simulation), error);
+      const evictions = world.log.filter(({ action }) => action === "evict");
+      assert.ok(evictions.every(({ at }) => at <= 3_500) && clock.now() < 10_000);
+      assert.deepEqual(cordonedNodes(world), []);
+    });
+  }
+});
+
+describe("forceDrain", () => {
+  const allow = ["force-drain"] as const;
+
+  it("deletes the pods of a PDB that cannot open without waiting for the deadline, and says so", async () => {
+    const simulation = simulateWorkload({ replicas: 4, minAvailable: 4 });
+    const task = newTask({ allow });
+    const { ports } = await drainWorker(simulation, task);
+    const deletions = simulation.world.log.filter(({ action }) => action === "kubernetes-delete");
+    assert.ok(task.deleted.size > 0);
+    assert.deepEqual(
+      deletions.map(({ detail }) => detail).toSorted(),
+      [...task.deleted].map((name) => `Pod ${name}`).toSorted(),
+    );
+    assert.ok(deletions.every(({ at }) => at >= statusLagMs));
+    assert.ok(simulation.clock.now() < settings.timeoutMs / 4);
+    const warnings = ports.reporter.lines.filter(({ kind }) => kind === "warn");
+    for (const name of task.deleted) {
+      const told = warnings.filter(({ text }) => text.startsWith(`${node}: deleting pod ${name} `));
+      assert.equal(told.length, 1, name);
+      assert.match(told[0]?.text ?? "", /budget default\/web, because allow has "force-drain"$/);
+    }
+  });
+
+  const leaving = buildPodFacts({ terminating: true });
+  const tolerant = { toleratesCordon: true };
+  for (const [title, told, isEmptied, deletions] of [
+    [
+      "deletes nothing that can still be evicted, nor what ends by itself",
+      {
+        pods: ({ asked }) => (asked.length === 0 ? [buildPodFacts(), leaving] : []),
+        evict: () => ({ kind: "accepted" }),
+      },
+      true,
+      [],
+    ],
+    [
+      "deletes nothing that no budget guards, even where its eviction is refused",
+      {
+        pods: ({ asked }) => (asked.length < 3 ? [buildPodFacts()] : []),
+        budgets: [buildBudgetFacts({ pods: ["another"] })],
+      },
+      true,
+      [],
+    ],
+    [
+      "leaves what comes back because it tolerates the cordon",
+      { pods: ({ deleted }) => [buildPodFacts({ uid: `uid-${deleted.length}`, ...tolerant })] },
+      true,
+      ["uid-0"],
+    ],
+    ["gives up on a pod that does not end", { pods: () => [leaving] }, false, []],
+  ] as readonly (readonly [string, Parameters<typeof stageOf>[0], boolean, readonly string[]])[]) {
+    it(title, async () => {
+      const { ports, settle, deleted } = stageOf(told);
+      assert.equal(await settle(forceDrain(ports, newTask({ allow }))), isEmptied);
+      assert.deepEqual(deleted, deletions);
+    });
+  }
+
+  for (const [title, code] of [
+    ["deletes nothing more after the node was locked", "DRAIN_OVERRULED"],
+    ["deletes nothing more after a request to stop", "RUN_STOPPED"],
+  ] as const) {
+    it(title, async () => {
+      const { ports, settle, deleted } = stageOf({
+        // Its controller starts another one each time.
+        pods: ({ deleted: { length } }) => [buildPodFacts({ uid: `uid-${length}` })],
+        evict: ({ world }) => {
+          if (code === "DRAIN_OVERRULED") lock(world, "mine");
+          return { kind: "refused", reason: "its budget" };
+        },
+      });
+      const stop = new UpgradeError("RUN_STOPPED", { values: { reason: "ctrl-c", where: "now" } });
+      const interruption = () => (code === "RUN_STOPPED" && deleted.length > 0 ? stop : undefined);
+      const forced = forceDrain(ports, newTask({ allow, interruption }));
+      await assert.rejects(settle(forced), { code });
+      assert.deepEqual(deleted, ["uid-0"]);
+    });
+  }
+
+  it("does not wait for a replacement that the only worker leaves no node for", async () => {
+    const web = { namespace: "default", name: "web", replicas: 2, minAvailable: 1 };
+    const simulation = simulate({ world: { controlPlanes: 1, workers: 1, workloads: [web] } });
+    const only = newTask({ allow });
+    const { ports } = simulation.start();
+    await simulation.settle(requireDrainAllowed(ports, only));
+    await simulation.settle(withCordon(ports, only.node, () => drain(ports, only)));
+    assert.equal(only.deleted.size, 1, [...only.deleted].join());
+    assert.ok(simulation.clock.now() < settings.timeoutMs / 4);
+  });
+
+  it("deletes pods whose replacement is starting only at the deadline", async () => {
+    const budgets = [buildBudgetFacts({ currentHealthy: 1, desiredHealthy: 1 })];
+    const { ports, settle, clock } = stageOf({
+      budgets,
+      pods: ({ deleted }) => (deleted.length === 0 ? [buildPodFacts()] : []),
+    });
+    await settle(drain(ports, newTask({ allow })));
+    assert.ok(clock.now() >= settings.timeoutMs && clock.now() < 2 * settings.timeoutMs);
+  });
+});

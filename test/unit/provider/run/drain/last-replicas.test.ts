@@ -1,0 +1,173 @@
+import assert from "node:assert/strict";
+import type { KubernetesApi, PodFacts } from "../../../../../provider/ports";
+import {
+  findLastReplicas,
+  lastReplicasAlone,
+  namesOf,
+} from "../../../../../provider/run/drain/last-replicas";
+import { buildPodFacts } from "../pods";
+import { simulate } from "../../../../simulation/simulate";
+
+type Reads = Pick<KubernetesApi, "podsOnNode" | "workload">;
+
+/** A cluster of these pods, all of whose workloads want two replicas, counted as the controllers of Kubernetes do. */
+function clusterOf(pods: readonly PodFacts[]): Reads {
+  return {
+    podsOnNode: (node) => Promise.resolve(pods.filter((pod) => pod.node === node)),
+    workload: (kind, namespace, name) => {
+      const own = pods.filter(
+        ({ controller, ...pod }) =>
+          pod.namespace === namespace && controller?.kind === kind && controller.name === name,
+      );
+      const ready = own.filter((pod) => pod.ready && (kind === "StatefulSet" || !pod.terminating));
+      return Promise.resolve({ desired: 2, ready: ready.length });
+    },
+  };
+}
+
+async function lastOn(pods: readonly PodFacts[], away: readonly string[] = []): Promise<string> {
+  return namesOf(await findLastReplicas(clusterOf(pods), "w-1", away));
+}
+
+describe("findLastReplicas", () => {
+  const here = buildPodFacts({ node: "w-1" });
+  const there = buildPodFacts({ node: "w-2", name: "web-2" });
+
+  const cases: readonly (readonly [string, readonly PodFacts[], string])[] = [
+    ["a workload that is ready elsewhere", [here, there], ""],
+    [
+      "all of whose ready replicas are here",
+      [here, { ...here, name: "web-3" }],
+      "ReplicaSet default/web",
+    ],
+    [
+      "whose other replica is not ready",
+      [here, { ...there, ready: false }],
+      "ReplicaSet default/web",
+    ],
+    ["whose replica here serves nobody anyway", [{ ...here, ready: false }, there], ""],
+    ["no replica of which is ready", [{ ...here, ready: false }], ""],
+    [
+      "a StatefulSet's only replica",
+      [{ ...here, controller: { kind: "StatefulSet", name: "db" } }],
+      "StatefulSet default/db",
+    ],
+    ["a Job's pod", [{ ...here, controller: { kind: "Job", name: "once" } }], ""],
+    ["a bare pod", [{ ...here, controller: undefined }], ""],
+    ["a DaemonSet's pod", [{ ...here, controller: { kind: "DaemonSet", name: "d" } }], ""],
+  ];
+  for (const [title, pods, expected] of cases) {
+    it(`${title}: ${expected === "" ? "none" : expected}`, async () => {
+      assert.equal(await lastOn(pods), expected);
+    });
+  }
+
+  it("tells whether a workload wants more replicas than are there", async () => {
+    const hasMore = async (pods: readonly PodFacts[]): Promise<readonly boolean[]> =>
+      (await findLastReplicas(clusterOf(pods), "w-1", [])).map((last) => last.hasMore);
+    assert.deepEqual(await hasMore([here]), [true]);
+    assert.deepEqual(await hasMore([here, { ...here, ready: false }]), [false]);
+  });
+
+  it("does not count on replicas of nodes that are going away as well", async () => {
+    assert.equal(await lastOn([here, there], ["w-2"]), "ReplicaSet default/web");
+    assert.equal(await lastOn([here, there, { ...there, node: "w-3" }], ["w-2"]), "");
+  });
+
+  for (const kind of ["ReplicaSet", "StatefulSet"]) {
+    it(`does not count on a ${kind}'s replica that is just being evicted there`, async () => {
+      const controller = { kind, name: "db" };
+      const leaving = { ...there, controller, terminating: true };
+      const pods = [{ ...here, controller }, leaving];
+      assert.equal(await lastOn(pods, ["w-2"]), `${kind} default/db`);
+      const third = { ...there, controller, node: "w-3" };
+      assert.equal(await lastOn([...pods, third], ["w-2"]), "");
+    });
+  }
+
+  it("says nothing of a workload that cannot be found", async () => {
+    const reads = { ...clusterOf([here]), workload: () => Promise.resolve(undefined) };
+    assert.deepEqual(await findLastReplicas(reads, "w-1", []), []);
+  });
+});
+
+describe("lastReplicasAlone", () => {
+  const node = "demo-worker-2";
+  const controller = { kind: "StatefulSet", name: "db" };
+  const pod = buildPodFacts({ node, name: "db-1", controller });
+
+  /** A run on a cluster whose database has its second replica on the node, and its first one ready from then on. */
+  async function begin(firstReadyAtMs: number, desired = 2, other: Partial<PodFacts> = {}) {
+    const simulation = simulate();
+    const { clock } = simulation;
+    const run = await simulation.start().begin();
+    const kubernetes: KubernetesApi = {
+      ...run.ports.kubernetes,
+      podsIn: () =>
+        Promise.resolve([
+          pod,
+          { ...pod, uid: "first", node: "demo-worker-1", ready: false, ...other },
+        ]),
+      podsOnNode: (name) => Promise.resolve(name === node ? [pod] : []),
+      workload: () => Promise.resolve({ desired, ready: clock.now() < firstReadyAtMs ? 1 : 2 }),
+    };
+    const ask = async (): Promise<readonly string[]> => {
+      const last = await simulation.settle(
+        lastReplicasAlone({ ...run, ports: { ...run.ports, kubernetes } }, node),
+      );
+      return last.map(({ name }) => name);
+    };
+    return { run, clock, ask };
+  }
+
+  it("waits for a replica elsewhere that is still starting", async () => {
+    const { clock, ask } = await begin(60_000);
+    assert.deepEqual(await ask(), []);
+    assert.ok(clock.now() >= 60_000 && clock.now() < 70_000);
+  });
+
+  it("waits for one that never comes as long as for a check, and once in a run", async () => {
+    const { run, clock, ask } = await begin(Infinity);
+    assert.deepEqual(await ask(), ["db"]);
+    const first = clock.now();
+    assert.ok(first >= run.request.timeouts.verifyMs);
+    assert.deepEqual(await ask(), ["db"]);
+    assert.ok(clock.now() - first < 1_000);
+  });
+
+  it("does not wait where all replicas that are wanted are on the node", async () => {
+    const { clock, ask } = await begin(Infinity, 1);
+    assert.deepEqual(await ask(), ["db"]);
+    assert.ok(clock.now() < 1_000);
+  });
+
+  for (const [title, other, change] of [
+    ["is unschedulable", { node: "", stalled: "Unschedulable" }, {}],
+    ["is crash-looping", { stalled: "CrashLoopBackOff" }, {}],
+    ["is on the same node", { node }, {}],
+    [
+      "brokenPods names",
+      { labels: { app: "big" } },
+      { brokenPods: { matchLabels: { app: "big" } } },
+    ],
+  ] as const)
+    it(`does not wait for a replica that ${title}`, async () => {
+      const { run, clock, ask } = await begin(Infinity, 2, other);
+      Object.assign(run.request, change);
+      assert.deepEqual(await ask(), ["db"]);
+      assert.ok(clock.now() < 1_000);
+    });
+
+  it("does not wait for a replica that was not ready before the run", async () => {
+    const { run, clock, ask } = await begin(Infinity);
+    run.record.baseline = { closedPdbs: new Set(), unreadyPods: new Set(["first"]) };
+    assert.deepEqual(await ask(), ["db"]);
+    assert.ok(clock.now() < 1_000);
+  });
+
+  it("is ended by a request to stop", async () => {
+    const { run, ask } = await begin(Infinity);
+    run.stopping.ask({ cause: "cancelled", reason: "ctrl-c" });
+    await assert.rejects(ask(), { code: "RUN_STOPPED" });
+  });
+});

@@ -1,0 +1,150 @@
+import assert from "node:assert/strict";
+import type { KubernetesNodeFacts } from "../../../../../provider/ports";
+import {
+  budgetObstacle,
+  hasAnotherPlace,
+  lastingObstacle,
+  manyBudgetsObstacle,
+  overruling,
+  policyObstacle,
+} from "../../../../../provider/run/drain/obstacles";
+import { cordonMark, lockMark } from "../../../../../provider/model/node";
+import { buildBudgetFacts, buildPodFacts } from "../pods";
+
+const evict = { timeoutMs: 1, waitMs: 3_600_000, barePods: "evict", localData: "evict" } as const;
+
+describe("policyObstacle", () => {
+  const bare = buildPodFacts({ name: "bare", controller: undefined });
+  const local = buildPodFacts({ name: "local", hasLocalData: true });
+
+  it("is none where everything may be evicted", () => {
+    assert.equal(policyObstacle([bare, local], evict), undefined);
+  });
+
+  it("names the pod and the setting that keeps it", () => {
+    const refusesBare = policyObstacle([local, bare], { ...evict, barePods: "refuse" });
+    assert.equal(`${refusesBare?.pod} ${refusesBare?.setting}`, "default/bare drain.barePods");
+    const refusesLocal = policyObstacle([bare, local], { ...evict, localData: "refuse" });
+    assert.equal(`${refusesLocal?.pod} ${refusesLocal?.setting}`, "default/local drain.localData");
+  });
+});
+
+describe("budgetObstacle", () => {
+  it("names the budget that lets nobody go, with its pods and what it needs", () => {
+    const pods = [buildPodFacts(), buildPodFacts({ name: "web-2" })];
+    assert.deepEqual(budgetObstacle(pods, [buildBudgetFacts()]), {
+      budget: "default/web",
+      pods: "default/web-1, default/web-2",
+      needs: "it needs 2 ready pods and has 2",
+      operator: "",
+    });
+    const ofLonghorn = { controller: { kind: "InstanceManager", name: "im-1" } };
+    const kept = budgetObstacle([buildPodFacts(ofLonghorn)], [buildBudgetFacts()]);
+    assert.equal(kept?.operator, "InstanceManager");
+  });
+
+  it("does not take one for a pod that it lets go because it is not ready", () => {
+    const pods = [buildPodFacts({ ready: false })];
+    assert.notEqual(budgetObstacle(pods, [buildBudgetFacts()]), undefined);
+    const lenient = [buildBudgetFacts({ letsUnreadyGo: true })];
+    assert.equal(budgetObstacle(pods, lenient), undefined);
+    assert.equal(lastingObstacle(pods, lenient), undefined);
+    assert.notEqual(budgetObstacle([buildPodFacts()], lenient), undefined);
+  });
+
+  it("does not take a budget of another namespace, or one that has a disruption to give", () => {
+    const budgets = [
+      buildBudgetFacts({ namespace: "other" }),
+      buildBudgetFacts({ disruptionsAllowed: 1 }),
+    ];
+    assert.equal(budgetObstacle([buildPodFacts()], budgets), undefined);
+  });
+});
+
+describe("manyBudgetsObstacle", () => {
+  it("names the pod with all budgets that guard it, sorted", () => {
+    const budgets = [buildBudgetFacts(), buildBudgetFacts({ name: "all" })];
+    assert.deepEqual(manyBudgetsObstacle([buildPodFacts()], budgets), {
+      pod: "default/web-1",
+      budgets: "default/all and default/web",
+    });
+  });
+
+  it("is none for a pod that one budget guards", () => {
+    const budgets = [buildBudgetFacts(), buildBudgetFacts({ name: "all", pods: ["web-2"] })];
+    assert.equal(manyBudgetsObstacle([buildPodFacts()], budgets), undefined);
+  });
+});
+
+describe("lastingObstacle", () => {
+  const pods = [buildPodFacts(), buildPodFacts({ name: "web-2" })];
+
+  it("is a budget that lets fewer go than are to go", () => {
+    const one = [buildBudgetFacts({ disruptionsAllowed: 1 })];
+    assert.equal(lastingObstacle(pods, one)?.budget, "default/web");
+    assert.equal(lastingObstacle(pods.slice(0, 1), one), undefined);
+  });
+});
+
+describe("hasAnotherPlace", () => {
+  const facts = (name: string, ready: boolean, unschedulable: boolean): KubernetesNodeFacts => ({
+    name,
+    addresses: [],
+    role: "worker",
+    ready,
+    unschedulable,
+    kubeletVersion: "1.34.1",
+    systemUuid: "",
+    bootId: "",
+    osImage: "",
+    labels: {},
+    annotations: {},
+  });
+
+  it("is another node that is Ready and schedulable", () => {
+    const own = facts("a", true, false);
+    assert.equal(hasAnotherPlace([own], "a"), false);
+    assert.equal(hasAnotherPlace([own, facts("b", false, false)], "a"), false);
+    assert.equal(hasAnotherPlace([own, facts("b", true, true)], "a"), false);
+    assert.equal(hasAnotherPlace([own, facts("b", true, false)], "a"), true);
+  });
+});
+
+function reasonOf(facts: Partial<KubernetesNodeFacts>): string | undefined {
+  const node: KubernetesNodeFacts = {
+    name: "w-1",
+    addresses: [],
+    role: "worker",
+    ready: true,
+    unschedulable: true,
+    kubeletVersion: "1.34.1",
+    systemUuid: "",
+    bootId: "",
+    osImage: "",
+    labels: {},
+    annotations: { [cordonMark]: "false" },
+    ...facts,
+  };
+  const error = overruling([node], "w-1");
+  assert.ok(error === undefined || error.code === "DRAIN_OVERRULED");
+  return error === undefined ? undefined : String(error.values["reason"]);
+}
+
+describe("overruling", () => {
+  it("is none while our cordon stands, whatever it remembers", () => {
+    assert.equal(reasonOf({}), undefined);
+    assert.equal(reasonOf({ annotations: { [cordonMark]: "true" } }), undefined);
+  });
+
+  it("ends the drain of a Node that was deleted", () => {
+    assert.equal(overruling([], "w-1")?.code, "NODE_LEFT_KUBERNETES");
+  });
+
+  it("is somebody who uncordons or locks the node that we empty, or a machine that takes its name", () => {
+    assert.match(reasonOf({ unschedulable: false }) ?? "", /uncordoned/);
+    assert.match(reasonOf({ unschedulable: false, annotations: {} }) ?? "", /mark are gone/);
+    const annotations = { [cordonMark]: "false", [lockMark]: "keep it" };
+    assert.match(reasonOf({ annotations }) ?? "", /locked it: keep it/);
+    assert.match(reasonOf({ annotations: { [lockMark]: "" } }) ?? "", /no reason given/);
+  });
+});

@@ -1,0 +1,96 @@
+import assert from "node:assert/strict";
+import type { BudgetFacts, PodFacts } from "../../../../../provider/ports";
+import {
+  evictablePods,
+  isReplacement,
+  noteReplaced,
+  podsToGo,
+  type ReplacedPods,
+} from "../../../../../provider/run/drain/pods";
+import { buildBudgetFacts, buildPodFacts } from "../pods";
+
+function tolerant(name: string, facts: Partial<PodFacts> = {}): PodFacts {
+  return buildPodFacts({ name, uid: `uid-${name}`, toleratesCordon: true, ...facts });
+}
+
+/** After the first of two pods was sent away. */
+function replacedOf(...onNode: readonly PodFacts[]): ReplacedPods {
+  const replaced: ReplacedPods = new Map();
+  for (const pod of onNode) noteReplaced(replaced, pod, onNode);
+  return replaced;
+}
+
+describe("isReplacement", () => {
+  const replaced = replacedOf(tolerant("web-1"), tolerant("web-2"));
+
+  it("knows a pod that came after one of its controller was sent away", () => {
+    assert.equal(isReplacement(tolerant("web-3"), replaced), true);
+    assert.equal(isReplacement(tolerant("web-2"), replaced), false);
+  });
+
+  it("is none without the toleration, or of another controller", () => {
+    assert.equal(isReplacement(tolerant("web-3", { toleratesCordon: false }), replaced), false);
+    assert.equal(isReplacement(tolerant("web-3", { namespace: "other" }), replaced), false);
+    for (const controller of [undefined, { kind: "StatefulSet", name: "web" }])
+      assert.equal(isReplacement(tolerant("web-3", { controller }), replaced), false);
+  });
+
+  it("is still known after a further pod was sent away", () => {
+    const again = new Map(replaced);
+    noteReplaced(again, tolerant("web-3"), [tolerant("web-3"), tolerant("web-4")]);
+    assert.equal(isReplacement(tolerant("web-4"), again), true);
+  });
+
+  it("is never one of a bare pod", () => {
+    const bare = tolerant("bare", { controller: undefined });
+    assert.equal(replacedOf(bare).size, 0);
+  });
+});
+
+describe("podsToGo", () => {
+  async function namesToGo(
+    pods: readonly PodFacts[],
+    budget: Partial<BudgetFacts>,
+  ): Promise<readonly string[]> {
+    const kubernetes = {
+      podsOnNode: () => Promise.resolve(pods),
+      budgets: () => Promise.resolve([buildBudgetFacts({ pods: ["web-2", "web-3"], ...budget })]),
+    };
+    const replaced = replacedOf(tolerant("web-1"));
+    const found = await podsToGo(kubernetes, { node: "demo-worker-1", replaced });
+    return found.map(({ name }) => name);
+  }
+
+  it("are not the replacements that their budget can lose together", async () => {
+    const pods = [tolerant("web-1", { terminating: true }), tolerant("web-2"), tolerant("web-3")];
+    assert.deepEqual(await namesToGo(pods, { disruptionsAllowed: 2 }), ["web-1"]);
+    assert.deepEqual(await namesToGo(pods, { pods: ["other"] }), ["web-1"]);
+    assert.deepEqual(await namesToGo(pods, { disruptionsAllowed: 1 }), ["web-1", "web-2", "web-3"]);
+  });
+
+  it("are no replacements that are not ready or end anyway", async () => {
+    const pods = [tolerant("web-2", { ready: false }), tolerant("web-3", { terminating: true })];
+    assert.deepEqual(await namesToGo(pods, { disruptionsAllowed: 0 }), []);
+    const one = [tolerant("web-2", { ready: false }), tolerant("web-3")];
+    assert.deepEqual(await namesToGo(one, { disruptionsAllowed: 0 }), ["web-3"]);
+  });
+});
+
+describe("evictablePods", () => {
+  it("leaves mirror pods, those of a DaemonSet and those that have finished", async () => {
+    const pods = [
+      buildPodFacts({ name: "etcd", isMirror: true, controller: { kind: "Node", name: "cp" } }),
+      buildPodFacts({ name: "proxy", controller: { kind: "DaemonSet", name: "kube-proxy" } }),
+      buildPodFacts({ name: "job", phase: "Succeeded" }),
+      buildPodFacts({ name: "crash", phase: "Failed" }),
+      buildPodFacts({ name: "web" }),
+      buildPodFacts({ name: "bare", controller: undefined }),
+      buildPodFacts({ name: "leaving", terminating: true }),
+    ];
+    const found = await evictablePods({ podsOnNode: () => Promise.resolve(pods) }, "demo-worker-1");
+    assert.deepEqual(
+      found.map(({ name }) => name),
+      ["web", "bare", "leaving"],
+    );
+  });
+});

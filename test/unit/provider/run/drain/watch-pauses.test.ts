@@ -1,0 +1,67 @@
+import assert from "node:assert/strict";
+import type { Beginning } from "../../../../../provider/model/timeline";
+import { watchPauses } from "../../../../../provider/run/drain/watch-pauses";
+import { simulate } from "../../../../simulation/simulate";
+
+describe("watchPauses", () => {
+  it("tells from when to when a workload has no ready replica", async () => {
+    const workloads = [
+      { namespace: "shop", name: "checkout", replicas: 1, minAvailable: undefined },
+      { namespace: "shop", name: "web", replicas: 3, minAvailable: 2 },
+    ];
+    const simulation = simulate({ world: { kubernetesVersion: "1.35.1", workloads } });
+    const { ports, upgrade } = simulation.start();
+    const told: (Beginning & { readonly at: number })[] = [];
+    const begins = (beginning: Beginning) => {
+      if (beginning.of === "workload") told.push({ ...beginning, at: ports.clock.now() });
+    };
+    const run = { ...upgrade, ports: { ...ports, reporter: { ...ports.reporter, begins } } };
+    const { runUpgrade } = await import("../../../../../provider/run/run.js");
+    await simulation.settle(runUpgrade(run));
+    const changes = told.filter(({ does }, at) => does !== told[at - 1]?.does);
+    const [begin, end] = changes.slice(changes.findIndex(({ does }) => does === "pauses"));
+    assert.deepEqual(
+      [...new Set(told.map(({ name }) => name))],
+      ["shop/checkout"],
+      "a budget keeps the other one up",
+    );
+    assert.ok(begin && end && end.at - begin.at >= 4_000 && end.at - begin.at <= 30_000);
+  });
+
+  it("reports every workload of a single node, although the API server is down with them", async () => {
+    const workloads = [{ namespace: "shop", name: "web", replicas: 3, minAvailable: 2 }];
+    const versions = { talosVersion: "1.13.0", kubernetesVersion: "1.35.1" };
+    const simulation = simulate({
+      world: { ...versions, controlPlanes: 1, workers: 0, workloads },
+      request: { talosVersion: "1.13.4", allow: ["control-plane-downtime", "unproven-backup"] },
+    });
+    const { ports, upgrade } = simulation.start();
+    const paused = new Set<string>();
+    const begins = ({ name, does }: Beginning) => void (does === "pauses" && paused.add(name));
+    const run = { ...upgrade, ports: { ...ports, reporter: { ...ports.reporter, begins } } };
+    const { runUpgrade } = await import("../../../../../provider/run/run.js");
+    assert.equal((await simulation.settle(runUpgrade(run))).kind, "done");
+    assert.deepEqual([...paused].sort(), ["kube-system/coredns", "shop/web"]);
+  });
+
+  it("survives whatever goes wrong, since nobody waits for it", async () => {
+    const { ports } = simulate().start();
+    const failures: unknown[] = [];
+    const note = (error: unknown) => void failures.push(error);
+    process.on("unhandledRejection", note);
+    const kubernetes = { ...ports.kubernetes, workload: () => Promise.reject(new Error("odd")) };
+    const reporter = { ...ports.reporter, begins: () => undefined };
+    const workload = { kind: "ReplicaSet" as const, namespace: "shop", name: "web-5d" };
+    watchPauses({ ...ports, kubernetes, reporter }, [workload])();
+    await new Promise((resolve) => setImmediate(resolve));
+    process.off("unhandledRejection", note);
+    assert.deepEqual(failures, []);
+  });
+
+  it("asks nothing where nobody listens", () => {
+    const { ports } = simulate().start();
+    const kubernetes = { ...ports.kubernetes, workload: () => assert.fail("it asks") };
+    const workload = { kind: "ReplicaSet" as const, namespace: "shop", name: "web-5d" };
+    watchPauses({ ...ports, kubernetes }, [workload])();
+  });
+});

@@ -1,0 +1,274 @@
+import assert from "node:assert/strict";
+import { UpgradeError } from "../../../../../provider/errors/upgrade-error";
+import { PortError } from "../../../../../provider/ports";
+import {
+  controlPlaneNow,
+  guardEtcd,
+  guardQuorum,
+  isSafeNow,
+  obstacleReader,
+} from "../../../../../provider/run/etcd/quorum";
+import type { RunState } from "../../../../../provider/run/run-state";
+import { armFault } from "../../../../../simulator/cluster/faults";
+import type { World } from "../../../../../simulator/cluster/types";
+import { simulate, type Simulation } from "../../../../simulation/simulate";
+
+async function guard(simulation: Simulation, run: RunState): Promise<void> {
+  const node = run.snapshot.nodes.find(({ role }) => role === "controlplane");
+  assert.ok(node !== undefined);
+  await simulation.settle(guardQuorum(run, node));
+}
+
+function stop(world: World, index: number): { readonly start: () => void } {
+  const member = world.etcd.members[index];
+  assert.ok(member !== undefined);
+  member.isStarted = false;
+  return { start: () => void (member.isStarted = true) };
+}
+
+describe("guardQuorum", () => {
+  it("lets a node of a whole etcd go after two looks, not after one", async () => {
+    const simulation = simulate();
+    const run = await simulation.start().begin();
+    const observe = () => assert.fail("all members answer where they were seen");
+    await guard(simulation, { ...run, observe });
+    assert.ok(simulation.clock.now() >= 2_000);
+  });
+
+  it("waits for a member that comes back", async () => {
+    const simulation = simulate();
+    const run = await simulation.start().begin();
+    const member = stop(simulation.world, 2);
+    simulation.clock.after(30_000, () => {
+      member.start();
+    });
+    await guard(simulation, run);
+    assert.ok(simulation.clock.now() >= 30_000);
+  });
+
+  it("waits for a member that has not applied what the others have, however little it is", async () => {
+    const simulation = simulate();
+    const run = await simulation.start().begin();
+    const node = "demo-control-plane-3";
+    const lift = armFault(simulation.world, { kind: "etcd-lagging", node, entries: 40 });
+    simulation.clock.after(30_000, lift);
+    await guard(simulation, run);
+    assert.ok(simulation.clock.now() >= 30_000);
+  });
+
+  it("lets a node go where clients write all the time and every member keeps up", async () => {
+    const simulation = simulate({ world: { etcdWritesBetweenLooks: 2_000 } });
+    const run = await simulation.start().begin();
+    await guard(simulation, run);
+    assert.ok(simulation.clock.now() < 10_000);
+  });
+
+  it("finds a member again whose address has changed since it was seen", async () => {
+    const simulation = simulate();
+    const run = await simulation.start().begin();
+    const node = "demo-control-plane-3";
+    armFault(simulation.world, { kind: "endpoint-moves", node, address: "10.5.200.9" });
+    await guard(simulation, run);
+    assert.ok(simulation.clock.now() < 60_000);
+  });
+
+  it("knows a member whose node has joined since the cluster was seen", async () => {
+    const simulation = simulate();
+    const run = await simulation.start().begin();
+    const joined = "demo-control-plane-3";
+    const nodes = run.snapshot.nodes.filter(({ name }) => name !== joined);
+    await guard(simulation, { ...run, snapshot: { ...run.snapshot, nodes } });
+    assert.ok(simulation.clock.now() < 60_000);
+  });
+
+  it("refuses when a member stays away, and says so", async () => {
+    const simulation = simulate();
+    const run = await simulation.start().begin();
+    stop(simulation.world, 2);
+    await assert.rejects(
+      guard(simulation, run),
+      /etcd on demo-control-plane-3 does not answer[^]*Code: QUORUM_AT_RISK$/,
+    );
+  });
+
+  it("has the leader hand off first, and lets it go only when another leads", async () => {
+    const simulation = simulate();
+    const run = await simulation.start().begin();
+    const { etcd } = simulation.world;
+    const leader = etcd.members.find(({ id }) => id === etcd.leader)?.node;
+    const node = run.snapshot.nodes.find(({ name }) => name === leader);
+    assert.ok(node !== undefined);
+    assert.equal(await simulation.settle(isSafeNow(run, node)), false);
+    await simulation.settle(guardQuorum(run, node));
+    assert.notEqual(etcd.members.find(({ id }) => id === etcd.leader)?.node, leader);
+    assert.equal(await simulation.settle(isSafeNow(run, node)), true);
+  });
+
+  it("has the leader hand off where another member's address has changed", async () => {
+    const simulation = simulate();
+    const run = await simulation.start().begin();
+    const { etcd } = simulation.world;
+    const leader = etcd.members.find(({ id }) => id === etcd.leader)?.node;
+    const controlPlane = run.snapshot.nodes.filter(({ role }) => role === "controlplane");
+    const node = controlPlane.find(({ name }) => name === leader);
+    const other = controlPlane.find(({ name }) => name !== leader);
+    assert.ok(node !== undefined && other !== undefined);
+    const address = "10.5.200.9";
+    armFault(simulation.world, { kind: "endpoint-moves", node: other.name, address });
+    await simulation.settle(guardQuorum(run, node));
+    assert.equal(await simulation.settle(isSafeNow(run, node)), true);
+    assert.deepEqual(await simulation.settle(obstacleReader(run, node.name)()), []);
+  });
+
+  it("minds that another member is behind while a node installs, and not that its own is", async () => {
+    const simulation = simulate();
+    const run = await simulation.start().begin();
+    const [node = "", other = ""] = [...simulation.world.nodes.keys()];
+    armFault(simulation.world, { kind: "etcd-lagging", node, entries: 100_000 });
+    assert.deepEqual(await simulation.settle(obstacleReader(run, node)()), []);
+    const [obstacle] = await simulation.settle(obstacleReader(run, other)());
+    assert.match(obstacle?.what ?? "", new RegExp(`^etcd on ${node} still has to apply`));
+  });
+
+  it("gives up on a leader that is elected again and again", async () => {
+    const simulation = simulate();
+    const run = await simulation.start().begin();
+    const { etcd } = simulation.world;
+    const { leader } = etcd;
+    const name = etcd.members.find(({ id }) => id === leader)?.node;
+    const node = run.snapshot.nodes.find((each) => each.name === name);
+    assert.ok(node !== undefined);
+    const { talosctl } = run.ports;
+    const forfeitLeadership: typeof talosctl.forfeitLeadership = async (...given) => {
+      const result = await talosctl.forfeitLeadership(...given);
+      simulation.clock.after(1_000, () => void (etcd.leader = leader));
+      return result;
+    };
+    const ports = { ...run.ports, talosctl: { ...talosctl, forfeitLeadership } };
+    await assert.rejects(
+      simulation.settle(guardQuorum({ ...run, ports }, node)),
+      /elected again[^]*Code: LEADER_NOT_HANDED_OFF$/,
+    );
+  });
+
+  it("does not count two looks under different leaders or terms as two in a row", async () => {
+    const simulation = simulate();
+    const run = await simulation.start().begin();
+    const { etcd } = simulation.world;
+    let isFlapping = true;
+    const flap = (): void => {
+      if (!isFlapping) return;
+      etcd.term += 1;
+      simulation.clock.after(1_500, flap);
+    };
+    flap();
+    simulation.clock.after(20_000, () => void (isFlapping = false));
+    await guard(simulation, run);
+    assert.ok(simulation.clock.now() >= 20_000);
+  });
+
+  it("refuses a single member unless the downtime is allowed by name", async () => {
+    const world = { controlPlanes: 1, workers: 1 };
+    const strict = simulate({ world });
+    const run = await strict.start().begin();
+    await assert.rejects(
+      guard(strict, run),
+      /etcd has no quorum without it: 1 of 1 voting members/,
+    );
+    const allowing = simulate({ world, request: { allow: ["control-plane-downtime"] } });
+    await guard(allowing, await allowing.start().begin());
+  });
+});
+
+describe("isSafeNow", () => {
+  it("is not so where a member cannot be asked, and hides no mistake", async () => {
+    const simulation = simulate();
+    const run = await simulation.start().begin();
+    const node = run.snapshot.nodes.find(({ role }) => role === "worker");
+    assert.ok(node !== undefined);
+    assert.equal(await simulation.settle(isSafeNow(run, node)), true);
+    const failing = (error: Error): RunState => ({
+      ...run,
+      ports: {
+        ...run.ports,
+        talos: { ...run.ports.talos, etcdMembers: () => Promise.reject(error) },
+      },
+    });
+    const silent = failing(new PortError({ kind: "unreachable", message: "no answer" }));
+    assert.equal(await simulation.settle(isSafeNow(silent, node)), false);
+    const unreachable = new UpgradeError("CLUSTER_UNREACHABLE", {
+      values: { reason: "no quorum" },
+    });
+    const unseen = { ...silent, observe: () => Promise.reject(unreachable) };
+    assert.equal(await simulation.settle(isSafeNow(unseen, node)), false);
+    assert.equal((await simulation.settle(obstacleReader(unseen, node.name)())).length, 1);
+    const mistaken = failing(new TypeError("ours"));
+    await assert.rejects(simulation.settle(isSafeNow(mistaken, node)), /ours/);
+  });
+});
+
+describe("guardEtcd", () => {
+  it("names what keeps components from restarting: a member that is not whole, and an alarm", async () => {
+    const node = "demo-control-plane-2";
+    for (const [kind, words] of [
+      ["etcd-learner", /learner/],
+      [
+        "etcd-alarm",
+        /etcd is out of space \(alarm on demo-control-plane-2\)[^]*talosctl etcd defrag/,
+      ],
+    ] as const) {
+      const simulation = simulate();
+      const run = await simulation.start().begin();
+      armFault(simulation.world, { kind, node });
+      await assert.rejects(simulation.settle(guardEtcd(run)), words);
+    }
+  });
+
+  it("lets components restart on a single whole member, and not while one is away", async () => {
+    const single = simulate({ world: { controlPlanes: 1, workers: 1 } });
+    await single.settle(guardEtcd(await single.start().begin()));
+    assert.ok(single.clock.now() >= 2_000);
+    const simulation = simulate();
+    const run = await simulation.start().begin();
+    stop(simulation.world, 1);
+    await assert.rejects(simulation.settle(guardEtcd(run)), /Code: QUORUM_AT_RISK$/);
+  });
+});
+
+const name = "demo-control-plane-3";
+
+describe("controlPlaneNow", () => {
+  it("finds a node at its new address, and leaves the others as they were seen", async () => {
+    const simulation = simulate();
+    const run = await simulation.start().begin();
+    const { nodes } = run.snapshot;
+    armFault(simulation.world, { kind: "endpoint-moves", node: name, address: "10.5.200.9" });
+    const now = await simulation.settle(controlPlaneNow(run, nodes));
+    const expected = nodes.map((node) =>
+      node.name === name ? { ...node, address: "10.5.200.9" } : node,
+    );
+    assert.deepEqual(now, expected);
+  });
+
+  it("keeps what was seen of a node that cannot be read, and of one whose name another machine has", async () => {
+    const simulation = simulate();
+    const run = await simulation.start().begin();
+    const [one, two, three] = run.snapshot.nodes.filter(({ role }) => role === "controlplane");
+    assert.ok(one !== undefined && two !== undefined && three !== undefined);
+    const node = simulation.world.nodes.get(one.name);
+    assert.ok(node !== undefined);
+    node.isUp = false;
+    const replaced = { ...two, address: "10.5.0.99", systemUuid: "another" };
+    const moved = { ...three, address: "10.5.0.98" };
+    const now = await simulation.settle(controlPlaneNow(run, [one, replaced, moved]));
+    assert.deepEqual(now, [one, replaced, three]);
+  });
+
+  it("takes a control-plane node that has joined, and no worker", async () => {
+    const simulation = simulate();
+    const run = await simulation.start().begin();
+    const all = run.snapshot.nodes.filter(({ role }) => role === "controlplane");
+    const now = await simulation.settle(controlPlaneNow(run, all.slice(0, 2)));
+    assert.deepEqual(now, all);
+  });
+});

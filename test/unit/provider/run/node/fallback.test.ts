@@ -1,0 +1,243 @@
+import assert from "node:assert/strict";
+import { UpgradeError } from "../../../../../provider/errors/upgrade-error";
+import { attemptMark, fallbackMark } from "../../../../../provider/model/fallback";
+import type { UpgradeNode } from "../../../../../provider/model/plan";
+import { readAttempt, readFallback } from "../../../../../provider/lease/fallbacks";
+import { PortError } from "../../../../../provider/ports";
+import {
+  annotate,
+  fallbackOf,
+  liftAfterUpgrade,
+  liftFallback,
+  recordFallback,
+  recordingFallback,
+  withAttempt,
+} from "../../../../../provider/run/node/fallback";
+import { armFault } from "../../../../../simulator/cluster/faults";
+import { nodeAnnotations } from "../../../../simulation/node-objects";
+import { simulate, type Simulation } from "../../../../simulation/simulate";
+
+const node = "demo-worker-1";
+const image = "example.org/installer:v1.13.0";
+
+const change: UpgradeNode = {
+  kind: "upgrade-worker",
+  node,
+  address: "",
+  from: "1.12.0",
+  to: "1.13.0",
+  image,
+  legacy: false,
+};
+const expected = { extensions: ["gvisor"], schematic: "ab", extensionsMayGo: false };
+
+async function attempt({ world, settle, start }: Simulation, name: string, error?: Error) {
+  const run = await start().begin();
+  const address = run.snapshot.nodes.find((each) => each.name === node)?.address ?? "";
+  const during: (string | undefined)[] = [];
+  const body = (): Promise<void> => {
+    during.push(nodeAnnotations(world, node)[attemptMark]);
+    return error === undefined ? Promise.resolve() : Promise.reject(error);
+  };
+  const promise = settle(
+    withAttempt(run, { change: { ...change, node: name, address }, expected }, body),
+  );
+  const failure: unknown = await promise.then(
+    () => undefined,
+    (thrown: unknown) => thrown,
+  );
+  const bootId = run.snapshot.nodes.find((each) => each.name === node)?.bootId;
+  return { during, failure, bootId, annotations: nodeAnnotations(world, node) };
+}
+
+describe("withAttempt", () => {
+  it("marks the Node before the body, and leaves the mark until the node is proven", async () => {
+    const { during, bootId, annotations } = await attempt(simulate(), node);
+    const { extensions, schematic } = expected;
+    assert.deepEqual(readAttempt(during[0]), { image, bootId, extensions, schematic });
+    assert.equal(annotations[attemptMark], during[0]);
+  });
+
+  for (const code of [
+    "NODE_NOT_UPGRADED",
+    "NODE_BUSY",
+    "QUORUM_AT_RISK",
+    "LEADER_NOT_HANDED_OFF",
+    "CHECKS_FAILED",
+    "DRAIN_OVERRULED",
+    "RUN_STOPPED",
+    "LEASE_LOST",
+    "LEASE_UNPROVEN",
+    "FILE_UNUSABLE",
+  ] as const) {
+    it(`takes the mark off where the node stayed in its boot: ${code}`, async () => {
+      const error = new UpgradeError(code);
+      const { failure, annotations } = await attempt(simulate(), node, error);
+      assert.equal(failure, error);
+      assert.equal(annotations[attemptMark], undefined);
+    });
+  }
+
+  it("leaves the mark where nobody knows what became of the node", async () => {
+    const error = new Error("the line is dead");
+    const { failure, annotations } = await attempt(simulate(), node, error);
+    assert.equal(failure, error);
+    assert.notEqual(annotations[attemptMark], undefined);
+  });
+
+  it("puts a fallback in its place", async () => {
+    const values = { node, image, kind: "old-slot", bootId: "b", runs: "1.12.0", to: "1.13.0" };
+    const error = new UpgradeError("NODE_FELL_BACK", { values });
+    const { annotations } = await attempt(simulate(), node, error);
+    assert.equal(annotations[attemptMark], undefined);
+    const { kind, from } = readFallback(node, annotations[fallbackMark]) ?? {};
+    assert.deepEqual([kind, from], ["old-slot", "1.12.0"]);
+  });
+
+  it("does not begin where the mark cannot be set", async () => {
+    const simulation = simulate();
+    armFault(simulation.world, { kind: "patch-conflicts", node });
+    const { during, failure } = await attempt(simulation, node);
+    assert.deepEqual(during, []);
+    assert.ok(failure instanceof UpgradeError && failure.code === "CLUSTER_CALL_FAILED");
+  });
+
+  it("does not begin where another node answers at the address", async () => {
+    const simulation = simulate();
+    const { during, failure } = await attempt(simulation, "demo-worker-9");
+    assert.deepEqual(during, []);
+    assert.ok(failure instanceof UpgradeError && failure.code === "CLUSTER_CALL_FAILED");
+    assert.match(failure.message, /demo-worker-1 answers at .*, the address of demo-worker-9/);
+  });
+});
+
+const values = { node: "w-1", kind: "old-slot", image: "installer:v1.13.0", bootId: "b" };
+
+describe("fallbackOf", () => {
+  it("reads what an error of a node that came back otherwise tells, also with what was changed", () => {
+    const error = new UpgradeError("NODE_FELL_BACK", { values });
+    assert.deepEqual(fallbackOf(error), values);
+    assert.deepEqual(fallbackOf(error.withChanged(["something"])), values);
+  });
+
+  it("reads nothing from other errors", () => {
+    assert.equal(fallbackOf(new UpgradeError("NODE_NOT_UPGRADED", { values })), undefined);
+    assert.equal(fallbackOf(new UpgradeError("NODE_FELL_BACK")), undefined);
+    assert.equal(fallbackOf(new Error("no")), undefined);
+  });
+});
+
+describe("annotate", () => {
+  it("sets and removes, and needs no second try for it", async () => {
+    const { world, settle, start } = simulate();
+    const { ports } = start();
+    assert.equal(await settle(annotate(ports, node, { a: "1", b: "2" })), undefined);
+    assert.equal(await settle(annotate(ports, node, { a: null })), undefined);
+    assert.equal(nodeAnnotations(world, node)["a"], undefined);
+    assert.equal(nodeAnnotations(world, node)["b"], "2");
+    assert.ok(world.clock.now() < 1_000);
+  });
+
+  it("tries until Kubernetes answers again", async () => {
+    const { world, settle, start } = simulate();
+    const { kubernetes, ...others } = start().ports;
+    let left = 5;
+    const annotateNode: typeof kubernetes.annotateNode = (name, annotations) => {
+      left -= 1;
+      const away = new PortError({ kind: "unreachable", message: "no route" });
+      return left > 0 ? Promise.reject(away) : kubernetes.annotateNode(name, annotations);
+    };
+    const ports = { ...others, kubernetes: { ...kubernetes, annotateNode } };
+    assert.equal(await settle(annotate(ports, node, { a: "1" })), undefined);
+    assert.equal(nodeAnnotations(world, node)["a"], "1");
+  });
+
+  it("gives up after two minutes, and says why", async () => {
+    const { world, settle, start } = simulate();
+    armFault(world, { kind: "patch-conflicts", node });
+    const reason = await settle(annotate(start().ports, node, { a: "1" }));
+    assert.match(reason ?? "", /demo-worker-1/);
+    assert.ok(world.clock.now() >= 120_000 && world.clock.now() < 130_000);
+  });
+
+  it("does not wait for a Node that was deleted, and has nothing to remove from it", async () => {
+    const { world, settle, start } = simulate();
+    assert.match((await settle(annotate(start().ports, "nobody", { a: "1" }))) ?? "", /nobody/);
+    assert.equal(await settle(annotate(start().ports, "nobody", { a: null })), undefined);
+    assert.ok(world.clock.now() < 1_000);
+  });
+});
+
+describe("liftFallback", () => {
+  it("takes both marks off and leaves every other annotation", async () => {
+    const { world, settle, start } = simulate();
+    const run = await start().begin();
+    const marks = { [attemptMark]: "{}", [fallbackMark]: "{}", other: "1" };
+    await settle(run.ports.kubernetes.annotateNode(node, marks));
+    assert.equal(await settle(liftFallback(run, node)), undefined);
+    const annotations = nodeAnnotations(world, node);
+    assert.deepEqual(
+      Object.keys(marks).map((name) => annotations[name]),
+      [undefined, undefined, "1"],
+    );
+    assert.deepEqual([...run.record.lifted], [node]);
+  });
+
+  it("gives the reason where Kubernetes does not take it", async () => {
+    const { world, settle, start } = simulate();
+    const run = await start().begin();
+    armFault(world, { kind: "patch-conflicts", node });
+    assert.match((await settle(liftFallback(run, node))) ?? "", /demo-worker-1/);
+  });
+});
+
+describe("liftAfterUpgrade", () => {
+  it("warns where the mark stays, and goes on", async () => {
+    const { world, settle, start } = simulate();
+    const engine = start();
+    armFault(world, { kind: "patch-conflicts", node });
+    await settle(liftAfterUpgrade(await engine.begin(), node));
+    const { lines } = engine.ports.reporter;
+    assert.ok(
+      lines.some(({ text }) => /worker-1: cannot remove the mark of its upgrade/.test(text)),
+    );
+  });
+});
+
+const fallback = { node, kind: "not-back", image: "example.org/a:v1.13.0", bootId: "" } as const;
+const error = new UpgradeError("NODE_NOT_BACK", { values: { ...fallback, to: "1.13.0" } });
+
+describe("recordingFallback", () => {
+  it("keeps what the error tells on the Node and in the record, and throws it", async () => {
+    const { world, settle, start } = simulate();
+    const run = await start().begin();
+    await settle(run.ports.kubernetes.annotateNode(node, { [attemptMark]: "{}" }));
+    run.record.lifted.add(node);
+    await assert.rejects(settle(recordingFallback(run, () => Promise.reject(error))), error);
+    const annotations = nodeAnnotations(world, node);
+    assert.deepEqual(readFallback(node, annotations[fallbackMark]), fallback);
+    assert.equal(annotations[attemptMark], undefined);
+    assert.deepEqual([...run.record.fallbacks.values()], [fallback]);
+    assert.equal(run.record.lifted.size, 0);
+  });
+
+  it("keeps nothing of any other failure, nor of none", async () => {
+    const { world, settle, start } = simulate();
+    const run = await start().begin();
+    const other = new UpgradeError("NODE_NOT_UPGRADED", { values: { node } });
+    await assert.rejects(settle(recordingFallback(run, () => Promise.reject(other))), other);
+    assert.equal(await settle(recordingFallback(run, () => Promise.resolve(7))), 7);
+    assert.equal(nodeAnnotations(world, node)[fallbackMark], undefined);
+    assert.equal(run.record.fallbacks.size, 0);
+  });
+});
+
+describe("recordFallback", () => {
+  it("is known to this run also where Kubernetes does not take the mark", async () => {
+    const { settle, start } = simulate();
+    const run = await start().begin();
+    const gone = { ...fallback, node: "gone" };
+    await settle(recordFallback(run, gone));
+    assert.deepEqual([...run.record.fallbacks.values()], [gone]);
+  });
+});

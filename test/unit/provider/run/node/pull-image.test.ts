@@ -1,0 +1,148 @@
+import assert from "node:assert/strict";
+import { simulate, type Simulation } from "../../../../simulation/simulate";
+import type { RunState } from "../../../../../provider/run/run-state";
+import type { UpgradeNode } from "../../../../../provider/model/plan";
+import { pendingNodes } from "../../../../../provider/run/progress";
+import { PortError } from "../../../../../provider/ports";
+import { armFault } from "../../../../../simulator/cluster/faults";
+import { namesImage, pullImage, requireImage } from "../../../../../provider/run/node/pull-image";
+import { mutations } from "../../../../simulation/judge";
+
+const deadlineMs = 1_800_000;
+
+async function beginRoll(): Promise<{
+  simulation: Simulation;
+  run: RunState;
+  change: UpgradeNode;
+}> {
+  const simulation = simulate({ world: { kubernetesVersion: "1.35.1" } });
+  const run = await simulation.start().begin();
+  const [change] = pendingNodes(run, "upgrade-worker");
+  assert.ok(change !== undefined);
+  return { simulation, run, change };
+}
+
+/** The run with a node that does not tell its images. */
+function withoutList(run: RunState): RunState {
+  const systemImages = () =>
+    Promise.reject(new PortError({ kind: "unsupported", message: "unknown method" }));
+  return { ...run, ports: { ...run.ports, talos: { ...run.ports.talos, systemImages } } };
+}
+
+describe("pullImage", () => {
+  it("looks whether the image is there, whatever talosctl says", async () => {
+    const stories = [
+      { kind: "talosctl-exits-without-doing", outcome: /does not have the image$/ },
+      { kind: "talosctl-fails-after-success", outcome: undefined },
+    ] as const;
+    for (const { kind, outcome } of stories) {
+      const { simulation, run, change } = await beginRoll();
+      armFault(simulation.world, { kind, command: "image-pull" });
+      const given = await simulation.settle(pullImage(run, change, deadlineMs));
+      if (outcome === undefined) assert.equal(given, undefined);
+      else assert.match(given ?? "", outcome);
+    }
+  });
+
+  it("believes talosctl where the node does not tell its images", async () => {
+    const { simulation, run, change } = await beginRoll();
+    const given = await simulation.settle(pullImage(withoutList(run), change, deadlineMs));
+    assert.equal(given, undefined);
+  });
+
+  it("ends a pull that has fallen silent", async () => {
+    const { simulation, run, change } = await beginRoll();
+    const signals: (AbortSignal | undefined)[] = [];
+    const pull: typeof run.ports.talosctl.pullImage = (_node, _image, { signal, onLine }) => {
+      signals.push(signal);
+      onLine?.("1 of 2 layers");
+      return new Promise(() => undefined);
+    };
+    const ports = { ...run.ports, talosctl: { ...run.ports.talosctl, pullImage: pull } };
+    const given = await simulation.settle(pullImage({ ...run, ports }, change, deadlineMs));
+    assert.match(given ?? "", /made no progress/);
+    assert.deepEqual(
+      signals.map((signal) => signal?.aborted),
+      [true],
+    );
+  });
+});
+
+describe("requireImage", () => {
+  it("has a node fetch its image once, and leaves one that has it alone", async () => {
+    const { simulation, run, change } = await beginRoll();
+    for (const expected of [1, 1]) {
+      await simulation.settle(requireImage(run, change, deadlineMs));
+      const lines = mutations(simulation.world);
+      assert.equal(lines.length, expected);
+      assert.match(lines[0] ?? "", /^demo-worker-1 pull-image system /);
+    }
+  });
+
+  it("has it fetched as well where the node does not tell its images", async () => {
+    const { simulation, run, change } = await beginRoll();
+    await simulation.settle(requireImage(withoutList(run), change, deadlineMs));
+    assert.equal(mutations(simulation.world).length, 1);
+  });
+
+  it("refuses a node that does not get it", async () => {
+    const { simulation, run, change } = await beginRoll();
+    armFault(simulation.world, { kind: "image-missing", reference: change.image });
+    await assert.rejects(
+      simulation.settle(requireImage(run, change, deadlineMs)),
+      /demo-worker-1 did not get [^]*Code: IMAGE_NOT_PULLED$/,
+    );
+  });
+
+  it("says so of a node that has left", async () => {
+    const { simulation, run, change } = await beginRoll();
+    armFault(simulation.world, { kind: "operator-removes-worker", node: change.node });
+    await assert.rejects(
+      simulation.settle(requireImage(run, change, deadlineMs)),
+      /demo-worker-1[^]*Code: NODE_LEFT_KUBERNETES$/,
+    );
+  });
+
+  it("asks for nothing where the run is to stop, and says so of a pull that the request has ended", async () => {
+    const request = { cause: "cancelled", reason: "Pulumi was interrupted" } as const;
+    const early = await beginRoll();
+    early.run.stopping.ask(request);
+    await assert.rejects(
+      early.simulation.settle(requireImage(early.run, early.change, deadlineMs)),
+      /before demo-worker-1 got its image[^]*Code: RUN_STOPPED$/,
+    );
+    assert.deepEqual(mutations(early.simulation.world), []);
+
+    const { simulation, run, change } = await beginRoll();
+    simulation.clock.after(100, () => {
+      run.stopping.ask(request);
+    });
+    await assert.rejects(
+      simulation.settle(requireImage(run, change, deadlineMs)),
+      /before demo-worker-1 had its image[^]*Code: RUN_STOPPED$/,
+    );
+  });
+});
+
+const digest = `sha256:${"0a".repeat(32)}`;
+
+describe("namesImage", () => {
+  it("finds an image by its tag, and one that was asked for by its digest by that", () => {
+    const image = "factory.talos.dev/metal-installer/376567:v1.13.9";
+    assert.equal(namesImage([digest, image], image), true);
+    assert.equal(namesImage([image], `${image}@${digest}`), true);
+    const pinned = `factory.talos.dev/metal-installer/376567@${digest}`;
+    assert.equal(namesImage([pinned], `${image}@${digest}`), true);
+  });
+
+  it("finds a short name under the registry that it means", () => {
+    assert.equal(namesImage(["docker.io/mine/installer:v1"], "mine/installer:v1"), true);
+  });
+
+  it("takes no other image for it", () => {
+    const image = "registry.local:5000/installer:v1.13.9";
+    const others = [digest, "registry.local:5000/installer:v1.13.0", "ghcr.io/installer:v1.13.9"];
+    assert.equal(namesImage(others, image), false);
+    assert.equal(namesImage([], "no reference at all"), false);
+  });
+});

@@ -1,0 +1,124 @@
+import assert from "node:assert/strict";
+import type { UpgradeNode } from "../../../../../provider/model/plan";
+import { requireSafety, requireWhole } from "../../../../../provider/run/node/require-safety";
+import { armFault } from "../../../../../simulator/cluster/faults";
+import { simulate } from "../../../../simulation/simulate";
+
+async function requireFor(name: string, change: Parameters<typeof armFault>[1] | undefined) {
+  const simulation = simulate();
+  const run = await simulation.start().begin();
+  const node = run.snapshot.nodes.find((each) => each.name === name);
+  assert.ok(node !== undefined);
+  if (change !== undefined) armFault(simulation.world, change);
+  await simulation.settle(requireSafety(run, node));
+  return simulation.clock.now();
+}
+
+describe("requireSafety", () => {
+  it("guards etcd for a control-plane node, and only for one", async () => {
+    assert.ok((await requireFor("demo-control-plane-1", undefined)) >= 2_000);
+    assert.ok((await requireFor("demo-worker-1", undefined)) < 2_000);
+  });
+
+  it("refuses while another node is not Ready", async () => {
+    const fault = { kind: "kubelet-not-ready", node: "demo-worker-2" } as const;
+    await assert.rejects(requireFor("demo-worker-1", fault), /demo-worker-2 is not Ready/);
+  });
+
+  it("refuses a control-plane node while etcd has an alarm", async () => {
+    const fault = { kind: "etcd-alarm", node: "demo-control-plane-3" } as const;
+    await assert.rejects(requireFor("demo-control-plane-1", fault), /Code: CHECKS_FAILED$/);
+  });
+});
+
+const change: UpgradeNode = {
+  kind: "upgrade-worker",
+  node: "demo-worker-1",
+  address: "10.5.0.5",
+  from: "1.12.0",
+  to: "1.13.0",
+  image: "ghcr.io/siderolabs/installer:v1.13.0",
+  legacy: false,
+};
+
+async function begin() {
+  const simulation = simulate();
+  const begun = await simulation.start().begin();
+  const node = simulation.world.nodes.get(change.node);
+  assert.ok(node !== undefined);
+  let observed = 0;
+  const run = {
+    ...begun,
+    observe: () => {
+      observed += 1;
+      return begun.observe();
+    },
+  };
+  const request = { ...change, address: node.address };
+  return { simulation, run, node, request, looks: () => observed };
+}
+
+describe("requireWhole", () => {
+  it("looks at the whole cluster only when the node itself is ready", async () => {
+    const { simulation, run, node, request, looks } = await begin();
+    node.ready = false;
+    let before: number | undefined;
+    simulation.clock.after(60_000, () => {
+      before = looks();
+      node.ready = true;
+    });
+    await simulation.settle(requireWhole(run, request));
+    assert.equal(before, 0);
+    assert.ok(looks() >= 2 && looks() <= 3, `${looks()} looks`);
+  });
+
+  it("waits for kubelet to report from the new boot", async () => {
+    const { simulation, run, node, request, looks } = await begin();
+    run.record.leftBoots.set(request.node, node.bootId);
+    await assert.rejects(
+      simulation.settle(requireWhole(run, request)),
+      /kubelet on demo-worker-1 has not reported since its reboot[^]*Code: CHECKS_FAILED$/,
+    );
+    assert.equal(looks(), 0);
+  });
+
+  it("names a node that does not become ready, and asks no other", async () => {
+    const { simulation, run, node, request, looks } = await begin();
+    node.isUp = false;
+    await assert.rejects(simulation.settle(requireWhole(run, request)), /Code: CHECKS_FAILED$/);
+    assert.equal(looks(), 0);
+  });
+
+  it("names the stage of a machine that does not run, and asks no other", async () => {
+    const { simulation, run, request, looks } = await begin();
+    const booting = { stage: "booting", ready: true, unmetConditions: [] } as const;
+    const talos = { ...run.ports.talos, machineStatus: () => Promise.resolve(booting) };
+    await assert.rejects(
+      simulation.settle(requireWhole({ ...run, ports: { ...run.ports, talos } }, request)),
+      /demo-worker-1 is booting[^]*Code: CHECKS_FAILED$/,
+    );
+    assert.equal(looks(), 0);
+  });
+
+  it("names a node that Kubernetes does not know, and asks no other", async () => {
+    const { simulation, run, request, looks } = await begin();
+    const kubernetes = { ...run.ports.kubernetes, nodes: () => Promise.resolve([]) };
+    await assert.rejects(
+      simulation.settle(requireWhole({ ...run, ports: { ...run.ports, kubernetes } }, request)),
+      /demo-worker-1 has left the cluster[^]*Code: CHECKS_FAILED$/,
+    );
+    assert.equal(looks(), 0);
+  });
+
+  it("names a node that is not Ready in Kubernetes, and asks no other", async () => {
+    const { simulation, run, request, looks } = await begin();
+    const nodes = async () =>
+      (await run.ports.kubernetes.nodes()).map((node) => ({ ...node, ready: false }));
+    const kubernetes = { ...run.ports.kubernetes, nodes };
+    await assert.rejects(
+      simulation.settle(requireWhole({ ...run, ports: { ...run.ports, kubernetes } }, request)),
+      /demo-worker-1 is not Ready[^]*Code: CHECKS_FAILED$/,
+    );
+    assert.equal(looks(), 0);
+  });
+});

@@ -1,0 +1,304 @@
+import assert from "node:assert/strict";
+import { UpgradeError } from "../../../../../provider/errors/upgrade-error";
+import type { UpgradeNode } from "../../../../../provider/model/plan";
+import { type CommandResult, PortError, type TalosApi } from "../../../../../provider/ports";
+import { fallbackOf } from "../../../../../provider/run/node/fallback";
+import type { ExpectedSystem } from "../../../../../provider/run/node/follow-node";
+import { type Reboot, waitForReboot } from "../../../../../provider/run/node/wait-for-reboot";
+import { startCommand } from "../../../../../provider/run/talosctl-command";
+import { armFault } from "../../../../../simulator/cluster/faults";
+import type { World, WorldNode } from "../../../../../simulator/cluster/types";
+import { buildCommandResult } from "../../../../support/command-result-builder";
+import { vanillaSchematicId } from "../../../../support/snapshot-builder";
+import { simulate } from "../../../../simulation/simulate";
+
+const worker = "demo-worker-1";
+
+/** What happens to the worker while it is awaited. */
+type Story = (node: WorldNode, after: (ms: number, then: () => void) => void, world: World) => void;
+
+interface Given extends Partial<UpgradeNode> {
+  /** How talosctl ends; it hangs until it is killed where this is left out. */
+  readonly command?: () => Promise<CommandResult>;
+  readonly expected?: Partial<ExpectedSystem>;
+  readonly talos?: Partial<TalosApi>;
+  /** Why the node may not go down at a time; by default it may. */
+  readonly obstacles?: (now: number) => readonly string[];
+  readonly deadlineMs?: number;
+}
+
+interface Awaited {
+  readonly reboot: Reboot | undefined;
+  readonly error: unknown;
+  readonly tookMs: number;
+}
+
+async function waitDuring(story: Story, given: Given = {}): Promise<Awaited> {
+  const { command, expected, talos, obstacles, deadlineMs = 1_800_000, ...changed } = given;
+  const { world, clock, settle, start } = simulate();
+  const { ports } = start();
+  const node = world.nodes.get(worker);
+  assert.ok(node !== undefined);
+  const { bootId, name, address, uuid } = node;
+  const change: UpgradeNode = {
+    ...{ kind: "upgrade-worker", node: name, address, from: "1.12.0", to: "1.13.0", legacy: false },
+    image: "ghcr.io/siderolabs/installer:v1.13.0",
+    ...changed,
+  };
+  story(node, (ms, then) => void clock.after(ms, then), world);
+  let endCommand = (): void => undefined;
+  const killed = new Promise<CommandResult>((resolve) => {
+    endCommand = () => {
+      resolve(ended({ exitCode: undefined, signal: "SIGKILL" }));
+    };
+  });
+  const awaited = {
+    ...{ change, bootId, systemUuid: uuid, names: [...world.nodes.keys()], deadlineMs, endCommand },
+    expected: { extensions: [], schematic: undefined, extensionsMayGo: false, ...expected },
+    command: startCommand(command === undefined ? killed : Promise.race([command(), killed])),
+    obstacles: () =>
+      Promise.resolve((obstacles?.(clock.now()) ?? []).map((what) => ({ what, remedy: "Wait." }))),
+  };
+  const waiting = waitForReboot({ ...ports, talos: { ...ports.talos, ...talos } }, awaited);
+  const result = await settle(
+    waiting.then(
+      (reboot) => ({ reboot, error: undefined }),
+      (error: unknown) => ({ reboot: undefined, error }),
+    ),
+  );
+  return { ...result, tookMs: clock.now() };
+}
+
+const ended = (end: Partial<CommandResult>) => buildCommandResult({ durationMs: 1_000, ...end });
+const exit =
+  (exitCode: number, stderr = "") =>
+  () =>
+    Promise.resolve(ended({ exitCode, stderr }));
+
+function boot(node: WorldNode, talosVersion = "1.13.0"): void {
+  node.isUp = true;
+  node.bootId = "another-boot";
+  node.running = { ...node.running, talosVersion };
+}
+
+/** The node boots at a time; then this is true of it. */
+const bootsAt =
+  (ms: number, talosVersion?: string, facts: Partial<WorldNode> = {}): Story =>
+  (node, after) => {
+    after(ms, () => {
+      boot(node, talosVersion);
+      Object.assign(node, facts);
+    });
+  };
+const stays: Story = () => undefined;
+const goesDown: Story = (node) => void (node.isUp = false);
+const seconds = 1_000;
+const factoryImage = (version: string) =>
+  `factory.talos.dev/metal-installer/${vanillaSchematicId}:${version}`;
+
+describe("waitForReboot", () => {
+  it("needs a new boot and the wanted version", async () => {
+    const { reboot } = await waitDuring((node, after, world) => {
+      after(10 * seconds, () => void (node.isUp = false));
+      bootsAt(70 * seconds)(node, after, world);
+    });
+    assert.ok(reboot?.kind === "booted");
+  });
+
+  const runningSchematic = simulate().world.nodes.get(worker)?.running.schematicId;
+  const lockedMutex = "rpc error: code = Unknown desc = failed to acquire upgrade mutex: locked";
+
+  // What happens, how talosctl ends or what else is given, what comes of it, and between which seconds.
+  type Case = readonly [string, Story, Given, string | RegExp, number?, number?];
+  const cases: readonly Case[] = [
+    [
+      "does not believe an exit code 1 of an upgrade that was good",
+      bootsAt(40 * seconds),
+      { command: exit(1, "upgrade failed with exit code 1") },
+      "booted",
+      40,
+      60,
+    ],
+    [
+      "does not believe an exit code 0 without an upgrade",
+      stays,
+      { command: exit(0) },
+      /talosctl exited with code 0[^]*Code: NODE_NOT_UPGRADED$/,
+    ],
+    [
+      "waits for a node that still upgrades after its talosctl has died",
+      (node, after, world) => {
+        node.stage = "upgrading";
+        bootsAt(300 * seconds)(node, after, world);
+      },
+      { command: exit(1) },
+      "booted",
+      300,
+    ],
+    [
+      "says at once that a node fell back",
+      bootsAt(5 * seconds, "1.12.0"),
+      {},
+      /demo-worker-1 has rebooted and runs Talos 1\.12\.0[^]*Code: NODE_FELL_BACK$/,
+      5,
+      15,
+    ],
+    [
+      "tells a fallback by the schematic where the version stays",
+      bootsAt(5 * seconds, "1.12.0"),
+      { to: "1.12.0", image: factoryImage("v1.12.0"), expected: { schematic: runningSchematic } },
+      /Code: NODE_FELL_BACK$/,
+    ],
+    ["may try again after a refusal", stays, { command: exit(1, lockedMutex) }, "busy", 60],
+    [
+      "may not try again after a talosctl that was killed",
+      stays,
+      { command: () => Promise.resolve(ended({ exitCode: undefined, signal: "SIGKILL" })) },
+      /killed by SIGKILL[^]*Code: NODE_NOT_UPGRADED$/,
+      0,
+      120,
+    ],
+    [
+      "kills a talosctl that hung and never told the node",
+      stays,
+      {},
+      /killed by SIGKILL[^]*Code: NODE_NOT_UPGRADED$/,
+      1_800,
+    ],
+    [
+      "does the same where the node got another address without a reboot",
+      ({ name }, after, world) => {
+        const moves = { kind: "endpoint-moves", node: name, address: "10.5.200.7" } as const;
+        after(60 * seconds, () => void armFault(world, moves));
+      },
+      {},
+      /killed by SIGKILL[^]*Code: NODE_NOT_UPGRADED$/,
+      1_800,
+    ],
+    ["believes a node that boots just after the deadline", bootsAt(1_830 * seconds), {}, "booted"],
+    [
+      "kills talosctl before it reboots a node that may no longer go down",
+      stays,
+      { obstacles: (now) => (now < 40 * seconds ? [] : ["a member is gone"]) },
+      "held-back: a member is gone",
+      40,
+      120,
+    ],
+    [
+      "kills nothing for an election, or when the node moves already",
+      (node, after, world) => {
+        after(60 * seconds, () => void (node.stage = "rebooting"));
+        bootsAt(80 * seconds, "1.13.0", { stage: "running" })(node, after, world);
+      },
+      {
+        obstacles: (now) =>
+          (now > 1_000 && now < 3_500) || (now > 30_000 && now < 33_000) || now > 60_000
+            ? ["an election"]
+            : [],
+      },
+      "booted",
+      80,
+      90,
+    ],
+    ["gives up on a node that stays away", goesDown, {}, /it does not answer[^]*NODE_NOT_BACK$/],
+    [
+      "gives up where another node answers at its address",
+      stays,
+      { command: exit(1), talos: { nodename: () => Promise.resolve("demo-worker-2") } },
+      /demo-worker-2 answers at its address[^]*Code: NODE_NOT_BACK$/,
+    ],
+    ...(["LEASE_LOST", "LEASE_UNPROVEN", "FILE_UNUSABLE"] as const).map((code): Case => {
+      const refused = new UpgradeError(code, { values: { reason: "tested" } });
+      const given = { command: () => Promise.reject(refused) };
+      return [`ends at once where talosctl never began: ${code}`, goesDown, given, code, 0, 10];
+    }),
+  ];
+  for (const [title, story, given, expected, from = 0, to = Infinity] of cases) {
+    it(title, async () => {
+      const { reboot, error, tookMs } = await waitDuring(story, given);
+      const obstacle = reboot?.kind === "held-back" ? `: ${reboot.obstacle.what}` : "";
+      const told = error instanceof Error ? error.message : `${reboot?.kind}${obstacle}`;
+      if (typeof expected === "string") assert.ok(told.endsWith(expected), told);
+      else assert.match(told, expected);
+      assert.ok(tookMs >= from * seconds && tookMs <= to * seconds, `${tookMs} ms`);
+    });
+  }
+
+  it("sees at once that talosctl has ended", async () => {
+    let end: (result: CommandResult) => void = () => undefined;
+    const command = new Promise<CommandResult>((resolve) => (end = resolve));
+    const story: Story = (node, after) => {
+      after(81_111, () => {
+        boot(node);
+        end(ended({}));
+      });
+    };
+    const { tookMs } = await waitDuring(story, { command: () => command });
+    assert.ok(tookMs - 81_111 < 100, `${tookMs} ms`);
+  });
+
+  const image = factoryImage("v1.13.0");
+  const lost = { extensions: ["gvisor-debug"] };
+  const strange = new PortError({ kind: "unreachable", message: "x509: unknown authority" });
+  const fallbacks: readonly (readonly [string | undefined, string, Story, Given])[] = [
+    ["old-slot", "another-boot", bootsAt(5 * seconds, "1.12.0"), {}],
+    ["other-schematic", "another-boot", bootsAt(5 * seconds), { image }],
+    ["lost-extensions", "another-boot", bootsAt(5 * seconds), { expected: lost }],
+    [undefined, "no boot", bootsAt(5 * seconds), { expected: { ...lost, extensionsMayGo: true } }],
+    ["maintenance", "another-boot", bootsAt(5 * seconds, "1.13.0", { stage: "maintenance" }), {}],
+    ["maintenance", "", stays, { talos: { bootId: () => Promise.reject(strange) } }],
+    ["not-back", "the boot before", goesDown, {}],
+  ];
+  for (const [kind, bootId, story, given] of fallbacks) {
+    it(`tells in a way that can be kept how a node came back: ${String(kind)}, ${bootId}`, async () => {
+      const { error, tookMs } = await waitDuring(story, { deadlineMs: 60 * seconds, ...given });
+      const before = simulate().world.nodes.get(worker)?.bootId;
+      const fallback = fallbackOf(error);
+      const expected = kind && [worker, kind, bootId === "the boot before" ? before : bootId];
+      assert.deepEqual(fallback && [fallback.node, fallback.kind, fallback.bootId], expected);
+      assert.ok(tookMs - 60 * seconds < 100, `${tookMs} ms`);
+    });
+  }
+
+  for (const [address, limit] of [
+    [undefined, 66],
+    ["10.5.200.7", 140],
+  ] as const) {
+    it(`names a node that has booted under another name, at ${address ?? "its old address"}`, async () => {
+      const name = "talos-u4e-prh";
+      const { error, tookMs } = await waitDuring((node, after, world) => {
+        node.isUp = false;
+        after(60 * seconds, () => {
+          world.nodes.delete(node.name);
+          Object.assign(node, { name });
+          world.nodes.set(name, node);
+          boot(node);
+          if (address !== undefined)
+            armFault(world, { kind: "endpoint-moves", node: name, address });
+        });
+      });
+      assert.match(
+        String(error),
+        /demo-worker-1 runs Talos 1\.13\.0 and is called talos-u4e-prh now[^]*kubectl delete node demo-worker-1\. [^]*Code: NODE_RENAMED$/,
+      );
+      assert.ok(tookMs < limit * seconds, `${tookMs} ms`);
+    });
+  }
+
+  for (const talosVersion of ["1.12.0", "1.13.0"]) {
+    it(`takes no verdict from another node at its address, which runs ${talosVersion}`, async () => {
+      let name = "demo-worker-2";
+      const story: Story = (node, after) => {
+        boot(node, talosVersion);
+        after(200 * seconds, () => {
+          boot(node);
+          name = worker;
+        });
+      };
+      const talos = { nodename: () => Promise.resolve(name) };
+      const { reboot, tookMs } = await waitDuring(story, { talos });
+      assert.equal(reboot?.kind, "booted");
+      assert.ok(tookMs >= 200 * seconds);
+    });
+  }
+});

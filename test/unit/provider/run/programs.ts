@@ -1,0 +1,22 @@
+import type { HealthCheck, Hook } from "../../../../provider/model/request";
+import type { ProgramEnd } from "../../../../provider/ports/outside";
+
+const minute = 60_000;
+
+export const check = {
+  kind: "command",
+  command: ["storage-is-well"],
+  description: "storage",
+  timeoutMs: 10 * minute,
+  skipAfterHooks: false,
+} as const satisfies HealthCheck;
+
+export const world = { workers: 2, workloads: [] };
+export const failed: ProgramEnd = { exitCode: 1, outcome: "it exited with code 1: rebalancing" };
+
+/** As people write one who take it for a line of a shell: only its program may be told. */
+export const hook = (name: string): Hook => ({
+  kind: "command",
+  command: [`${name} --pin hunter2`],
+  timeoutMs: minute,
+});

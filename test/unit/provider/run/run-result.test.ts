@@ -1,0 +1,118 @@
+import assert from "node:assert/strict";
+import { UpgradeError } from "../../../../provider/errors/upgrade-error";
+import { PortError } from "../../../../provider/ports";
+import { FileError } from "../../../../provider/ports/file-error";
+import { describeChanges, meanDurations, toUpgradeError } from "../../../../provider/run/run-result";
+import { buildComponents, buildSnapshot, withNode } from "../../../support/snapshot-builder";
+
+const before = buildSnapshot({ controlPlaneNodes: 1, workers: 1 });
+
+describe("describeChanges", () => {
+  it("says nothing of a cluster that has not moved", () => {
+    assert.deepEqual(describeChanges(before, before), []);
+  });
+
+  it("says once what nodes have in common", () => {
+    const many = buildSnapshot({ controlPlaneNodes: 3, workers: 20 });
+    const now = {
+      ...many,
+      nodes: many.nodes.map((node) => ({
+        ...node,
+        kubeletVersion: "1.35.1",
+        components: node.components.map((component) => ({ ...component, version: "1.35.1" })),
+        talosVersion: node.role === "worker" ? "1.13.0" : node.talosVersion,
+      })),
+    };
+    const [talos = "", kubernetes = ""] = describeChanges(many, now).toSorted().toReversed();
+    assert.match(talos, /^Talos 1\.12\.0 → 1\.13\.0 on demo-worker-1, .* and 10 more$/);
+    assert.equal(kubernetes, "Kubernetes 1.34.1 → 1.35.1 on all 23 nodes");
+  });
+
+  it("says every fact that is different", () => {
+    const now = withNode(
+      withNode(before, "demo-control-plane-1", {
+        components: buildComponents("1.35.1").map((component) =>
+          component.name === "kube-apiserver" ? component : { ...component, version: "1.34.1" },
+        ),
+      }),
+      "demo-worker-1",
+      { talosVersion: "1.13.0", kubeletVersion: "1.35.1", unschedulable: true },
+    );
+    assert.deepEqual(describeChanges(before, now), [
+      "kube-apiserver 1.34.1 → 1.35.1 on demo-control-plane-1",
+      "Talos 1.12.0 → 1.13.0 on demo-worker-1",
+      "Kubernetes 1.34.1 → 1.35.1 on demo-worker-1",
+      "demo-worker-1 is cordoned",
+    ]);
+  });
+
+  it("says when a node is new and when one is schedulable again", () => {
+    const cordoned = withNode(before, "demo-worker-1", { unschedulable: true });
+    assert.deepEqual(describeChanges(cordoned, before), ["demo-worker-1 is schedulable again"]);
+    const smaller = { ...before, nodes: before.nodes.slice(0, 1) };
+    assert.deepEqual(describeChanges(smaller, before), ["demo-worker-1 is new"]);
+  });
+
+  it("says who has left, who has another name and whose name another machine has", () => {
+    const smaller = { ...before, nodes: before.nodes.slice(0, 1) };
+    assert.deepEqual(describeChanges(before, smaller), ["demo-worker-1 has left the cluster"]);
+    const renamed = withNode(before, "demo-worker-1", { name: "demo-worker-7" });
+    assert.deepEqual(describeChanges(before, renamed), ["demo-worker-1 is now demo-worker-7"]);
+    const replaced = withNode(before, "demo-worker-1", {
+      systemUuid: "another",
+      talosVersion: "1.9.5",
+    });
+    assert.deepEqual(describeChanges(before, replaced), [
+      "another machine has taken the name demo-worker-1",
+    ]);
+  });
+
+  it("does not call a node gone that only does not answer", () => {
+    const [worker] = before.nodes.slice(1);
+    assert.ok(worker !== undefined);
+    const silent = {
+      ...before,
+      nodes: before.nodes.slice(0, 1),
+      unreadable: [{ name: worker.name, address: worker.address, role: undefined, reason: "" }],
+    };
+    assert.deepEqual(describeChanges(before, silent), []);
+  });
+});
+
+describe("meanDurations", () => {
+  it("is empty where nothing was timed", () => {
+    assert.deepEqual(meanDurations([]), {});
+  });
+
+  it("gives the mean of each kind, in whole milliseconds", () => {
+    const timings = [
+      { kind: "workerMs", ms: 100 },
+      { kind: "kubernetesMs", ms: 7 },
+      { kind: "workerMs", ms: 201 },
+    ] as const;
+    assert.deepEqual(meanDurations(timings), { workerMs: 151, kubernetesMs: 7 });
+  });
+});
+
+describe("toUpgradeError", () => {
+  it("keeps what is one already", () => {
+    const error = new UpgradeError("BACKUP_MISSING");
+    assert.equal(toUpgradeError(error), error);
+  });
+
+  it("tells a failing call from a mistake of ours, and keeps the cause", () => {
+    const port = new PortError({ kind: "unreachable", message: "no route" });
+    assert.equal(toUpgradeError(port).code, "CLUSTER_CALL_FAILED");
+    const broken = new TypeError("x is undefined");
+    assert.equal(toUpgradeError(broken).code, "RUN_BROKE");
+    assert.equal(toUpgradeError(broken).cause, broken);
+    assert.match(toUpgradeError("odd").message, /odd/);
+  });
+
+  it("tells which file cannot be written, and why", () => {
+    const full = Object.assign(new Error("ENOSPC"), { code: "ENOSPC" });
+    const { code, message } = toUpgradeError(new FileError("write", "/srv/cluster.yaml", full));
+    assert.equal(code, "FILE_UNUSABLE");
+    assert.match(message, /cannot write \/srv\/cluster\.yaml: the disk is full\./);
+  });
+});

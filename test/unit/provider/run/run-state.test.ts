@@ -1,0 +1,63 @@
+import assert from "node:assert/strict";
+import {
+  newRecord,
+  requireBackup,
+  requireControlPlaneNode,
+  requireNothing,
+  requireReadableCluster,
+} from "../../../../provider/run/run-state";
+import { withNode } from "../../../support/snapshot-builder";
+import { simulate } from "../../../simulation/simulate";
+
+describe("newRecord", () => {
+  it("shares nothing with the record of another run", () => {
+    const first = newRecord();
+    first.notes.push("moved");
+    first.inFlight.add("cp-1");
+    const second = newRecord();
+    assert.deepEqual(second.notes, []);
+    assert.equal(second.inFlight.size, 0);
+    assert.equal(second.backup, undefined);
+  });
+});
+
+describe("requirements", () => {
+  it("no change without the backup of this run", async () => {
+    const run = await simulate().start().begin();
+    assert.throws(() => {
+      requireBackup(run);
+    }, /Code: BACKUP_MISSING$/);
+    run.record.backup = { path: "/srv/a", size: 1, sha256: "00", etcdRevision: 1 };
+    requireBackup(run);
+  });
+
+  it("no beginning with a node that cannot be read", async () => {
+    const run = await simulate().start().begin();
+    requireReadableCluster(run);
+    const unreadable = [{ name: "w-9", address: "10.5.0.9", role: undefined, reason: "no route" }];
+    run.snapshot = { ...run.snapshot, unreadable };
+    assert.throws(() => {
+      requireReadableCluster(run);
+    }, /w-9[^]*Code: NODE_UNREADABLE$/);
+  });
+
+  it("some steps require nothing", () => {
+    assert.doesNotThrow(requireNothing);
+  });
+});
+
+describe("requireControlPlaneNode", () => {
+  it("passes over those that are not healthy", async () => {
+    const run = await simulate().start().begin();
+    const rebooting = withNode(run.snapshot, "demo-control-plane-1", { stage: "rebooting" });
+    run.snapshot = withNode(rebooting, "demo-control-plane-2", { kubernetesReady: false });
+    assert.equal(requireControlPlaneNode(run).name, "demo-control-plane-3");
+  });
+
+  it("says so when there is none; a worker does not count", async () => {
+    const run = await simulate().start().begin();
+    const nodes = run.snapshot.nodes.filter(({ role }) => role === "worker");
+    run.snapshot = { ...run.snapshot, nodes };
+    assert.throws(() => requireControlPlaneNode(run), /Code: NO_HEALTHY_CONTROL_PLANE$/);
+  });
+});

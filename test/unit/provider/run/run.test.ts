@@ -1,0 +1,542 @@
+import assert from "node:assert/strict";
+import { UpgradeError } from "../../../../provider/errors/upgrade-error";
+import type { Fields } from "../../../../provider/model/fields";
+import type { Planned } from "../../../../provider/model/plan";
+import type { Request } from "../../../../provider/model/request";
+import type { ClusterSnapshot } from "../../../../provider/model/snapshot";
+import { PortError } from "../../../../provider/ports";
+import type { OutsideProgram, OutsideRequest } from "../../../../provider/ports/outside";
+import { runUpgrade } from "../../../../provider/run/run";
+import type { RunResult } from "../../../../provider/run/run-result";
+import type { UpgradeRun } from "../../../../provider/run/run-state";
+import { armFault } from "../../../../simulator/cluster/faults";
+import type { WorldNode } from "../../../../simulator/cluster/types";
+import { buildCommandResult } from "../../../support/command-result-builder";
+import { assertDone, mutations } from "../../../simulation/judge";
+import { simulate, type Simulation, type SimulationOptions } from "../../../simulation/simulate";
+
+type Change = (upgrade: UpgradeRun) => Partial<UpgradeRun>;
+
+/** A run of which something is changed, with the steps that it began. */
+async function runWith(simulation: Simulation, change: Change) {
+  const { upgrade, ports } = simulation.start();
+  const changed = { ...upgrade, ...change(upgrade) };
+  const began: string[] = [];
+  const onStep: UpgradeRun["onStep"] = (step, record) => {
+    began.push(step);
+    changed.onStep?.(step, record);
+  };
+  const result = await simulation.settle(runUpgrade({ ...changed, onStep }));
+  return { result, began, message: messageOf(result), lines: ports.reporter.lines };
+}
+
+function messageOf(result: RunResult): string {
+  return result.kind === "failed" ? result.error.message : "done";
+}
+
+/** The plan is refused as soon as this is true of the cluster. */
+const refusedWhen =
+  (isRefused: (snapshot: ClusterSnapshot) => boolean): Change =>
+  ({ plan }) => ({
+    plan: async (snapshot) => {
+      const planned = await plan(snapshot);
+      if (!isRefused(snapshot)) return planned;
+      const hazard = "skip-talos-minor" as const;
+      const refusals = [{ code: "X", message: "Now it is a risk.", hazard }];
+      return { ...planned, kind: "refused", refusals };
+    },
+  });
+
+/** The plan stays as it was first. */
+const neverShrinks: Change = ({ plan }) => {
+  let first: Promise<Planned> | undefined;
+  return { plan: (snapshot) => (first ??= plan(snapshot)) };
+};
+
+const stop = { cause: "cancelled", reason: "a human asked for it" } as const;
+const stopAt =
+  (name: string): Change =>
+  ({ stopping }) => ({
+    onStep: (step) => {
+      if (step === name) stopping.ask(stop);
+    },
+  });
+
+/** The cluster has these objects in place of its own, by kind. */
+const withObjects =
+  (objectsAt: (kind: string) => readonly Fields[] | undefined): Change =>
+  ({ ports }) => {
+    const { kubernetes } = ports;
+    const objects: typeof kubernetes.objects = async (selection) =>
+      objectsAt(selection.kind) ?? kubernetes.objects(selection);
+    return { ports: { ...ports, kubernetes: { ...kubernetes, objects } } };
+  };
+
+describe("runUpgrade", () => {
+  it("gives what moved, and where the backup lies", async () => {
+    const { world, start } = simulate();
+    const { ports, run } = start();
+    const result = await run();
+    assertDone(result);
+    assert.ok(result.changed.includes("Talos 1.12.0 → 1.13.0 on all 5 nodes"));
+    const names = [...world.nodes.keys()];
+    assert.ok(ports.files.contents.has(result.backup?.path ?? ""));
+    assert.ok(Math.abs(result.finished - result.started - world.clock.now()) < 1);
+    assert.deepEqual(result.pending, []);
+    // Each line about nodes begins with their names.
+    for (const { text } of ports.reporter.lines) {
+      const [subjects = ""] = text.split(": ");
+      const isNamed = subjects.split(", ").every((subject) => names.includes(subject));
+      const mentioned = names.filter((name) => text.includes(name));
+      assert.ok(isNamed || mentioned.length === 0 || /^(waiting|taking|no etcd)/.test(text), text);
+    }
+  });
+
+  for (const [from, to, kubernetes] of [
+    ["1.12.0", "1.13.0", "1.35.1"],
+    // It does not tell whether a unified kernel has booted.
+    ["1.9.5", "1.10.9", "1.32.13"],
+  ] as const) {
+    it(`keeps signed images where the firmware does not ask for them, from Talos ${from}`, async () => {
+      const { world, start } = simulate({
+        world: {
+          ...{ secureBoot: true, secureBootEnforced: false, platform: "aws" },
+          ...{ talosVersion: from, kubernetesVersion: kubernetes, workers: 1, workloads: [] },
+        },
+        request: { talosVersion: to, kubernetesVersion: kubernetes },
+      });
+      assertDone(await start().run());
+      for (const { running } of world.nodes.values())
+        assert.match(running.image, new RegExp(`/aws-installer-secureboot/.*:v${to}$`));
+    });
+  }
+
+  it("gives the partial truth of a run that failed in the middle", async () => {
+    const { world, start } = simulate();
+    armFault(world, { kind: "boot-fallback", node: "demo-worker-1" });
+    const result = await start().run();
+    assert.ok(result.kind === "failed" && result.error.code === "NODE_FELL_BACK");
+    const [moved = ""] = result.changed;
+    assert.match(moved, /^Talos 1\.12\.0 → 1\.13\.0 on demo-control-plane-1, .*-2, .*-3$/);
+    assert.ok(result.error.message.includes(moved));
+    const nodes = result.pending.filter((line) => line.includes(", reboot"));
+    assert.deepEqual(
+      nodes.map((line) => /^\[(\S+) /.exec(line)?.[1]),
+      ["demo-worker-1", "demo-worker-2"],
+    );
+    assert.notEqual(result.backup, undefined);
+    const worker = result.snapshot.nodes.find(({ name }) => name === "demo-worker-1");
+    assert.equal(worker?.talosVersion, "1.12.0");
+  });
+
+  for (const kind of ["boot-fallback", "installer-fails"] as const) {
+    it(`tells of a node that was given its image and runs the old one: ${kind}`, async () => {
+      const { world, clock, start } = simulate({
+        world: { talosVersion: "1.11.6", kubernetesVersion: "1.34.1" },
+        request: { kubernetesVersion: "1.34.1" },
+      });
+      const armInSecondHop = () => {
+        if (world.nodes.get("demo-control-plane-1")?.running.image.endsWith(":v1.13.0"))
+          armFault(world, { kind, node: "demo-worker-1" });
+        else clock.after(10_000, armInSecondHop);
+      };
+      armInSecondHop();
+      const { changed } = await start().run();
+      assert.deepEqual(
+        changed.filter((line) => line.includes("begun")),
+        ["the upgrade of demo-worker-1 to Talos 1.13.0 was begun"],
+      );
+    });
+  }
+
+  /** Kubernetes lists no nodes for so long, once a node runs the new version. */
+  function runWithApiAway(awayMs: number, request: Partial<Request>) {
+    const simulation = simulate({ request });
+    const { world, clock } = simulation;
+    const isNew = ({ running, kubelet }: WorldNode) =>
+      running.image.endsWith(":v1.13.0") || kubelet.image.endsWith(":v1.35.1");
+    let until: number | undefined;
+    const unlessAway = <T>(ask: () => Promise<T>): Promise<T> => {
+      if ([...world.nodes.values()].some(isNew)) until ??= clock.now() + awayMs;
+      if (until === undefined || clock.now() >= until) return ask();
+      return Promise.reject(new PortError({ kind: "unreachable", message: "no answer" }));
+    };
+    return runWith(simulation, ({ ports, observe }) => {
+      const nodes = () => unlessAway(() => ports.kubernetes.nodes());
+      const kubernetes = { ...ports.kubernetes, nodes };
+      return { ports: { ...ports, kubernetes }, observe: () => unlessAway(observe) };
+    });
+  }
+
+  it("waits for Kubernetes after a reboot as long as for any verification", async () => {
+    const { message } = await runWithApiAway(540_000, { kubernetesVersion: "1.34.1" });
+    assert.equal(message, "done");
+  });
+
+  for (const [kubernetesVersion, begun] of [
+    ["1.34.1", "demo-control-plane-\\d to Talos 1.13.0"],
+    ["1.35.1", "Kubernetes to 1.35.1"],
+  ] as const) {
+    it(`tells what it had begun where it cannot see what came of it: ${begun}`, async () => {
+      const { message, lines } = await runWithApiAway(Infinity, { kubernetesVersion });
+      assert.match(
+        message,
+        new RegExp(`^Changed so far: .*the upgrade of ${begun} was begun`, "m"),
+      );
+      assert.ok(!lines.some(({ text }) => text.includes("Changed so far: nothing")));
+    });
+  }
+
+  const full = buildCommandResult({ exitCode: 1, stderr: "write: no space left on device" });
+  const withoutBackup: Change = ({ ports }) => {
+    const talosctl = { ...ports.talosctl, etcdSnapshot: () => Promise.resolve(full) };
+    return { ports: { ...ports, talosctl } };
+  };
+  const stopBefore: Change = ({ stopping }) => {
+    stopping.ask(stop);
+    return {};
+  };
+  for (const [title, change, error, steps] of [
+    ["the plan is refused", refusedWhen(() => true), /PLAN_REFUSED$/, 0],
+    ["no backup can be had", withoutBackup, /DISK_FULL$/, undefined],
+    ["it was asked to stop", stopBefore, /before it changed anything[^]*RUN_STOPPED$/, 0],
+    [
+      "it is asked to stop before its first hop",
+      stopAt("record-versions"),
+      /before it changed anything[^]*RUN_STOPPED$/,
+      3,
+    ],
+  ] as const) {
+    it(`changes nothing where ${title}`, async () => {
+      const simulation = simulate();
+      const { result, began, message } = await runWith(simulation, change);
+      assert.match(message, error);
+      assert.equal(result.backup, undefined);
+      assert.deepEqual(mutations(simulation.world), []);
+      if (steps !== undefined) assert.equal(began.length, steps, began.join());
+    });
+  }
+
+  const onlyTalos = { upgradeType: "os", kubernetesVersion: "1.34.1" } as const;
+  const onlyKubernetes = { upgradeType: "k8s", talosVersion: undefined } as const;
+  const hasKubernetes = ({ nodes }: ClusterSnapshot) =>
+    nodes.every(({ kubeletVersion }) => kubeletVersion === "1.35.1");
+  const hasTalos = ({ nodes }: ClusterSnapshot) =>
+    nodes.some(({ talosVersion }) => talosVersion === "1.13.0");
+
+  // The request, what is changed, the error, the last step and how many nodes were touched.
+  type Case = readonly [string, Partial<Request>, Change, RegExp, string, number];
+  const cases: readonly Case[] = [
+    [
+      "before a hop whose plan is refused by then",
+      {},
+      refusedWhen(hasKubernetes),
+      /Kubernetes 1\.34\.1 → 1\.35\.1[^]*PLAN_REFUSED$/,
+      "upgrade-kubernetes",
+      0,
+    ],
+    [
+      "before a node where the plan is refused by then",
+      onlyTalos,
+      refusedWhen(hasTalos),
+      /PLAN_REFUSED$/,
+      "upgrade-control-plane-nodes",
+      1,
+    ],
+    [
+      "after the hop in which it was asked to, and its verification",
+      {},
+      stopAt("verify-kubernetes"),
+      /before the hop to Talos 1\.13\.0[^]*RUN_STOPPED$/,
+      "verify-kubernetes",
+      0,
+    ],
+    [
+      "after a hop that has changed nothing of the plan",
+      onlyKubernetes,
+      neverShrinks,
+      /STEP_WITHOUT_EFFECT$/,
+      "verify-kubernetes",
+      0,
+    ],
+    [
+      "after a node that is still pending",
+      onlyTalos,
+      neverShrinks,
+      /upgrade-control-plane-nodes[^]*STEP_WITHOUT_EFFECT$/,
+      "upgrade-control-plane-nodes",
+      1,
+    ],
+  ];
+  for (const [title, request, change, error, last, touched] of cases) {
+    it(`stops ${title}`, async () => {
+      const simulation = simulate({ request });
+      const { began, message } = await runWith(simulation, change);
+      assert.match(message, error);
+      assert.equal(began.at(-1), last);
+      assert.equal(new Set(began).size, began.length);
+      const { log } = simulation.world;
+      const nodes = log.filter(({ action }) => /^(cordon|down)$/.test(action));
+      assert.equal(new Set(nodes.map(({ node }) => node)).size, touched);
+    });
+  }
+
+  it("goes the hops of one component in order, nodes of both kinds in each", async () => {
+    const { world, start } = simulate({
+      world: { talosVersion: "1.10.9", kubernetesVersion: "1.33.13" },
+      request: { talosVersion: "1.12.11", kubernetesVersion: "1.33.13" },
+    });
+    const result = await start().run();
+    assertDone(result);
+    const order = world.log
+      .filter(({ action }) => action === "down")
+      .map(({ node }) => (/worker/.test(node ?? "") ? "worker" : "control-plane"));
+    const hop = ["control-plane", "control-plane", "control-plane", "worker", "worker"];
+    assert.deepEqual(order, [...hop, ...hop]);
+    assert.deepEqual(Object.keys(result.durations).toSorted(), ["controlPlaneNodeMs", "workerMs"]);
+  });
+
+  it("tells each hop of several, and no hop where there is one", async () => {
+    const told = async (kubernetesVersion: string) => {
+      const { ports, run } = simulate({ request: { kubernetesVersion } }).start();
+      await run();
+      const hops = ports.reporter.lines.filter(({ text }) => text.startsWith("Hop"));
+      return hops.map(({ text }) => text.replace(/\(.+\)/, "()"));
+    };
+    assert.deepEqual(await told("1.34.1"), []);
+    assert.deepEqual(await told("1.35.1"), [
+      "Hop 1 of 2: Kubernetes 1.34.1 → 1.35.1 ().",
+      "Hop 2 of 2: Talos 1.12.0 → 1.13.0 ().",
+    ]);
+  });
+
+  it("throws when there is no cluster to observe", async () => {
+    const { world, settle, start } = simulate();
+    for (const node of world.nodes.values()) node.isUp = false;
+    await assert.rejects(settle(runUpgrade(start().upgrade)), UpgradeError);
+  });
+});
+
+const minute = 60_000;
+const small = { controlPlanes: 1, workers: 3, workloads: [], kubernetesVersion: "1.35.1" };
+const allow = ["control-plane-downtime"] as const;
+
+/** A cluster of one control-plane node and three workers, on which only Talos is upgraded. */
+function simulateSmall(
+  request: Partial<Request>,
+  world: SimulationOptions["world"] = {},
+): Simulation {
+  return simulate({ world: { ...small, ...world }, request: { allow, ...request } });
+}
+
+/** How long after the first of three nodes the second went down, and the third after that. */
+function pausesOf({ world }: Simulation, kind: string): readonly [number, number] {
+  const downs = world.log.filter(
+    ({ action, node }) => action === "down" && node?.startsWith(`demo-${kind}`),
+  );
+  const [first = NaN, second = NaN, third = NaN] = downs.map(({ at }) => at);
+  return [second - first, third - second];
+}
+
+describe("a run where a volume has one good copy", () => {
+  const replica = (nodeID: string, healthyAt: string): Fields => ({
+    spec: { volumeName: "pvc-1", nodeID, healthyAt, failedAt: "" },
+  });
+  const forbidden = new PortError({
+    kind: "not-permitted",
+    message: "volumes.longhorn.io is forbidden",
+  });
+
+  // When the second copy is good, what the request says, how the run ends and between which minutes.
+  for (const [title, rebuiltAfterMs, storage, expected, from, to] of [
+    ["waits until there is another", 40 * minute, "wait", /^done$/, 40, 120],
+    [
+      "ends before that node where there is none in an hour",
+      Infinity,
+      "wait",
+      /demo-worker-1 cannot go down: .*last good copy[^]*STORAGE_NOT_READY$/,
+      60,
+      120,
+    ],
+    [
+      "ends within minutes where the volumes may not be read",
+      undefined,
+      "wait",
+      /is forbidden[^]*CLUSTER_CALL_FAILED$/,
+      0,
+      30,
+    ],
+    [
+      "waits by default, since Longhorn would block the drain",
+      40 * minute,
+      "warn",
+      /^done$/,
+      40,
+      120,
+    ],
+    [
+      "ends before any change by default if there is none in an hour",
+      Infinity,
+      "warn",
+      /so far: nothing[^]*STORAGE_NOT_READY$/,
+      60,
+      62,
+    ],
+    ["does not wait with storage: off", Infinity, "off", /^done$/, 0, 30],
+  ] as const) {
+    it(title, async () => {
+      const simulation = simulateSmall({ storage });
+      const change = withObjects((kind) => {
+        if (kind === "Volume" && rebuiltAfterMs === undefined) throw forbidden;
+        if (kind === "Volume")
+          return [{ metadata: { name: "pvc-1" }, spec: { numberOfReplicas: 2 } }];
+        if (kind !== "Replica") return undefined;
+        const isRebuilt = simulation.clock.now() >= (rebuiltAfterMs ?? 0);
+        return [replica("demo-worker-1", "then"), replica("demo-worker-2", isRebuilt ? "now" : "")];
+      });
+      assert.match((await runWith(simulation, change)).message, expected);
+      const worker = simulation.world.log.find(
+        ({ action, node }) => action === "down" && node === "demo-worker-1",
+      );
+      const minutes = (worker?.at ?? simulation.clock.now()) / minute;
+      assert.ok(minutes >= from && minutes <= to, `${minutes} min`);
+    });
+  }
+});
+
+describe("a run that soaks", () => {
+  const soakMs = 20 * minute;
+
+  for (const [kind, controlPlanes, workers] of [
+    ["worker", 1, 3],
+    ["control-plane", 3, 0],
+  ] as const) {
+    it(`watches the first ${kind} node, and not the others`, async () => {
+      const workersParallel = { kind: "count", count: 2 } as const;
+      const simulation = simulateSmall({ soakMs, workersParallel }, { controlPlanes, workers });
+      assertDone(await simulation.start().run());
+      const [afterFirst, afterSecond] = pausesOf(simulation, kind);
+      assert.ok(afterFirst >= soakMs && afterSecond < soakMs, `${afterFirst}, ${afterSecond}`);
+    });
+  }
+
+  /** A run with one more pod, of which this is true from the soak on. */
+  async function soakWith(then: { readonly ready?: string; readonly restartCount?: number }) {
+    const simulation = simulateSmall({ soakMs });
+    const { log } = simulation.world;
+    const told = await runWith(simulation, (upgrade) => {
+      let isSoaking = false;
+      const { reporter } = upgrade.ports;
+      const status = (line: string): void => {
+        isSoaking ||= line.includes("soak period to end: 20 min left");
+        reporter.status(line);
+      };
+      const pods = withObjects((kind) => {
+        if (kind !== "Pod") return undefined;
+        const { ready = "True", restartCount = 1 } = isSoaking ? then : {};
+        // A reboot counts as a restart.
+        const restarts = log.some(({ action }) => action === "down") ? restartCount : 0;
+        const conditions = [{ type: "Ready", status: ready }];
+        const containerStatuses = [{ restartCount: restarts }];
+        return [
+          {
+            metadata: { namespace: "a", name: "x" },
+            spec: { nodeName: "demo-worker-1" },
+            status: { phase: "Running", conditions, containerStatuses },
+          },
+        ];
+      });
+      return pods({ ...upgrade, ports: { ...upgrade.ports, reporter: { ...reporter, status } } });
+    });
+    const warned = told.lines.filter(({ kind, text }) => kind === "warn" && /restarted/.test(text));
+    return { ...told, warned: warned.map(({ text }) => text) };
+  }
+
+  it("ends where a pod dies meanwhile", async () => {
+    const { message, lines } = await soakWith({ ready: "False" });
+    assert.match(
+      message,
+      /Still missing: demo-worker-1: Pod a\/x: pod x is not ready[^]*SOAK_FAILED$/,
+    );
+    const told = "demo-worker-1: waiting for the soak period to end: 10 min left";
+    assert.ok(lines.some(({ text }) => text === told));
+  });
+
+  it("warns of restarts during the soak, and of none before", async () => {
+    assert.deepEqual((await soakWith({})).warned, []);
+    const { message, warned } = await soakWith({ restartCount: 2 });
+    assert.equal(message, "done");
+    const told = "demo-worker-1: containers restarted while its pods were watched, in a/x";
+    assert.deepEqual(warned, [told]);
+  });
+});
+
+describe("a run with other wishes", () => {
+  it("takes pods down with their node that are to be left, whatever guards them", async () => {
+    const cache = { namespace: "default", name: "cache", replicas: 1, minAvailable: 1 };
+    const drain = {
+      timeoutMs: minute,
+      waitMs: minute,
+      barePods: "refuse",
+      localData: "evict",
+    } as const;
+    const runOf = (request: Partial<Request>) =>
+      simulateSmall({ drain, ...request }, { workloads: [cache] })
+        .start()
+        .run();
+    assert.equal((await runOf({})).kind, "failed");
+    assertDone(await runOf({ leftPods: { matchLabels: { app: "cache" } } }));
+  });
+
+  const clear = { kind: "command", command: ["clear"], timeoutMs: minute } as const;
+  const hooks = { beforeRun: [], beforeNode: [], afterNode: [], afterRun: [clear] };
+  for (const [title, cause, failures, times] of [
+    ["does the hooks that a killed run has left, also if it may not begin", "window-closed", 0, 1],
+    ["tries them again where they fail", "window-closed", 2, 3],
+    ["gives them up in the end", "window-closed", Infinity, 4],
+    ["leaves them to the run that has taken the lease", "lease-lost", 0, 0],
+  ] as const) {
+    it(title, async () => {
+      const simulation = simulateSmall({ hooks });
+      const told: unknown[] = [];
+      const run = ({ environment }: OutsideProgram) => {
+        told.push(environment["UPGRADE_OUTCOME"]);
+        return { exitCode: told.length > failures ? 0 : 1, outcome: "it ended" };
+      };
+      const { upgrade } = simulation.start({ outside: { run } });
+      upgrade.stopping.ask({ cause, reason: "it is over" });
+      const result = await simulation.settle(runUpgrade({ ...upgrade, areHooksLeft: true }));
+      assert.equal(result.kind, "failed");
+      assert.deepEqual(
+        told,
+        Array.from({ length: times }, () => "RUN_STOPPED"),
+      );
+      assert.ok(simulation.world.log.every(({ action }) => action !== "down"));
+    });
+  }
+
+  const matchers = [{ name: "node", value: "w.*", isRegex: true, isEqual: true }];
+  const silences = { alertmanager: "http://alerts/", matchers };
+
+  it("extends its silence while it is at work, and ends it", async () => {
+    const sent: OutsideRequest[] = [];
+    const send = (request: OutsideRequest) => {
+      sent.push(request);
+      return { status: 200, text: '{"silenceID":"s-1"}' };
+    };
+    assertDone(await simulateSmall({ silences }).start({ outside: { send } }).run());
+    const [first, second] = sent
+      .filter(({ method }) => method === "POST")
+      .map(({ body }) => body as { id?: string; matchers: unknown });
+    assert.deepEqual([first?.id, first?.matchers, second?.id], [undefined, matchers, "s-1"]);
+    const { method, url } = sent.at(-1) ?? {};
+    assert.deepEqual([method, url], ["DELETE", "http://alerts/api/v2/silence/s-1"]);
+  });
+
+  it("goes on where Alertmanager does not answer", async () => {
+    const send = () => {
+      throw new Error("no answer");
+    };
+    assertDone(await simulateSmall({ silences }).start({ outside: { send } }).run());
+  });
+});

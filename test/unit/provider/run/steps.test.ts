@@ -1,0 +1,85 @@
+import assert from "node:assert/strict";
+import { join } from "node:path";
+import { UpgradeError } from "../../../../provider/errors/upgrade-error";
+import type { RunState, Step } from "../../../../provider/run/run-state";
+import { steps } from "../../../../provider/run/steps";
+import { exportsBelow } from "../../../support/exports-of";
+import { simulate } from "../../../simulation/simulate";
+
+describe("steps", () => {
+  const all: readonly Step[] = [...steps.first, ...steps.eachHop, ...steps.last];
+
+  it("read like the product", () => {
+    const names = (list: readonly Step[]) => list.map(({ name }) => name);
+    assert.deepEqual(names(steps.first), [
+      "check-health",
+      "ask-own-checks",
+      "check-drains",
+      "record-versions",
+      "back-up-etcd",
+      "begin-hooks",
+      "restore-cordons",
+      "await-belongings",
+      "lift-fallbacks",
+    ]);
+    assert.deepEqual(names(steps.eachHop), [
+      "upgrade-kubernetes",
+      "verify-kubernetes",
+      "prepare-installer-images",
+      "pull-installer-images",
+      "upgrade-control-plane-nodes",
+      "upgrade-workers",
+      "verify-talos",
+    ]);
+    assert.deepEqual(names(steps.last), ["verify-cluster", "update-profile", "check-talosctl"]);
+  });
+
+  it("hold every step of the folder exactly once", () => {
+    const exported = exportsBelow(join(__dirname, "../../../../provider/run/steps"));
+    const written = exported.filter((value) => value instanceof Object && "isDue" in value);
+    assert.deepEqual(new Set<unknown>(all), new Set(written));
+    assert.equal(all.length, written.length);
+  });
+
+  it("change the cluster only after the backup", () => {
+    const backup = all.findIndex(({ name }) => name === "back-up-etcd");
+    const early = all.filter(({ changesCluster }, index) => changesCluster && index < backup);
+    assert.deepEqual(early, []);
+  });
+
+  it("ask for a readable cluster until there is a backup, and then each for that of this run", async () => {
+    const run = await simulate().start().begin();
+    const silent = { name: "demo-worker-9", address: "", role: undefined, reason: "no answer" };
+    const broken = { ...run, snapshot: { ...run.snapshot, unreadable: [silent] } };
+    const codeOf = (step: Step, of: RunState): string => {
+      try {
+        step.precondition(of);
+        return "";
+      } catch (error) {
+        return error instanceof UpgradeError ? error.code : String(error);
+      }
+    };
+    const wanted = (step: Step) => [step.name, codeOf(step, broken), codeOf(step, run)];
+    assert.deepEqual(steps.first.map(wanted), [
+      ["check-health", "NODE_UNREADABLE", ""],
+      ["ask-own-checks", "", ""],
+      ["check-drains", "", ""],
+      ["record-versions", "", ""],
+      ["back-up-etcd", "NODE_UNREADABLE", ""],
+      ["begin-hooks", "BACKUP_MISSING", "BACKUP_MISSING"],
+      ["restore-cordons", "BACKUP_MISSING", "BACKUP_MISSING"],
+      ["await-belongings", "BACKUP_MISSING", "BACKUP_MISSING"],
+      ["lift-fallbacks", "BACKUP_MISSING", "BACKUP_MISSING"],
+    ]);
+    for (const step of steps.eachHop) assert.equal(codeOf(step, run), "BACKUP_MISSING", step.name);
+    run.record.backup = { path: "/srv/a.snapshot", size: 1, sha256: "00", etcdRevision: 1 };
+    for (const step of [...steps.first.slice(4), ...steps.eachHop])
+      assert.equal(codeOf(step, run), "", step.name);
+  });
+
+  it("take a backup for taken only where it is on record", async () => {
+    const run = await simulate().start().begin();
+    const { proof } = steps.first[4];
+    await assert.rejects(async () => proof(run, 0), /BACKUP_MISSING/);
+  });
+});

@@ -1,0 +1,166 @@
+import assert from "node:assert/strict";
+import {
+  updateProfile,
+  verifyCluster,
+  verifyKubernetes,
+  verifyTalos,
+} from "../../../../../provider/run/steps/finish";
+import type { RunState } from "../../../../../provider/run/run-state";
+import { simulate, type Simulation } from "../../../../simulation/simulate";
+import { backup, perform } from "./perform";
+
+const world = { talosVersion: "1.13.0", kubernetesVersion: "1.35.1" };
+
+describe("step verify-cluster", () => {
+  it("is due only in a run that had something to change, or after one that did not end well", async () => {
+    const run = await simulate({ world }).start().begin();
+    assert.equal(verifyCluster.isDue(run), false);
+    assert.equal(verifyCluster.isDue({ ...run, isUnverified: true }), true);
+    run.record.backup = backup;
+    assert.equal(verifyCluster.isDue(run), true);
+  });
+
+  it("passes on a cluster that is whole", async () => {
+    const simulation = simulate({ world });
+    await perform(simulation, await simulation.start().begin(), verifyCluster);
+  });
+
+  it("does not pass while anything is pending", async () => {
+    const simulation = simulate();
+    const run = await simulation.start().begin();
+    await assert.rejects(
+      perform(simulation, run, verifyCluster),
+      /hop 1 of 2: Kubernetes 1\.34\.1 → 1\.35\.1[^]*Code: STILL_PENDING$/,
+    );
+  });
+
+  it("tells the stop where that is why something is pending", async () => {
+    const simulation = simulate();
+    const run = await simulation.start().begin();
+    run.stopping.ask({ cause: "lease-lost", reason: "somebody has taken it" });
+    await assert.rejects(perform(simulation, run, verifyCluster), { code: "LEASE_LOST" });
+  });
+
+  it("does not pass while a machine reports a problem", async () => {
+    const simulation = simulate({ world });
+    const run = await simulation.start().begin();
+    const node = simulation.world.nodes.get("demo-worker-1");
+    node?.diagnostics.push({ message: "address is in use twice", details: [] });
+    await assert.rejects(
+      perform(simulation, run, verifyCluster),
+      /diagnostics: demo-worker-1: address is in use twice[^]*Code: CHECKS_FAILED$/,
+    );
+  });
+});
+
+const done = { kind: "plan", plan: { changes: [], hops: [], hazards: [], lines: [] } } as const;
+
+describe("step verify-kubernetes", () => {
+  it("is due only after Kubernetes was upgraded", async () => {
+    const run = await simulate().start().begin();
+    assert.equal(verifyKubernetes.isDue(run), false);
+    run.record.hasUnverifiedKubernetes = true;
+    assert.equal(verifyKubernetes.isDue(run), true);
+  });
+
+  it("passes where everything runs the request and names what does not", async () => {
+    const reached = simulate({ world: { kubernetesVersion: "1.35.1" } });
+    const good = await reached.start().begin();
+    good.record.backup = backup;
+    await perform(reached, good, verifyKubernetes);
+    const behind = simulate();
+    const bad = await behind.start().begin();
+    bad.record.backup = backup;
+    bad.planned = done;
+    await assert.rejects(
+      perform(behind, bad, verifyKubernetes),
+      /kubelet-versions: demo-control-plane-1 runs kubelet 1\.34\.1, not 1\.35\.1/,
+    );
+  });
+});
+
+describe("step verify-talos", () => {
+  it("is due after nodes have moved, while another hop is left", async () => {
+    const run = await simulate().start().begin();
+    assert.equal(verifyTalos.isDue(run), false);
+    run.record.hasUnverifiedTalos = true;
+    assert.equal(verifyTalos.isDue(run), true);
+    run.planned = { kind: "plan", plan: { changes: [], hops: [], hazards: [], lines: [] } };
+    assert.equal(verifyTalos.isDue(run), false);
+  });
+
+  it("passes once where the cluster is whole", async () => {
+    const simulation = simulate();
+    const run = await simulation.start().begin();
+    run.record.backup = backup;
+    run.record.hasUnverifiedTalos = true;
+    await perform(simulation, run, verifyTalos);
+    assert.equal(verifyTalos.isDue(run), false);
+  });
+
+  it("does not let the next hop begin where a node runs something else", async () => {
+    const simulation = simulate();
+    const run = await simulation.start().begin();
+    run.record.backup = backup;
+    run.record.upgraded.set("demo-worker-2", "1.12.11");
+    await assert.rejects(
+      perform(simulation, run, verifyTalos),
+      /before the next hop; talos-versions: demo-worker-2 runs 1\.12\.0, not 1\.12\.11[^]*Code: CHECKS_FAILED$/,
+    );
+  });
+});
+
+const profile = "/srv/program/cluster.yaml";
+
+async function beginWith(
+  simulation: Simulation,
+  text: string,
+): Promise<{ run: RunState; read: () => Promise<string | undefined> }> {
+  const engine = simulation.start();
+  await engine.ports.files.writeText(profile, text, 0o644);
+  return { run: await engine.begin(), read: () => engine.ports.files.readText(profile) };
+}
+
+describe("step update-profile", () => {
+  it("changes the two versions and keeps everything else", async () => {
+    const simulation = simulate({ world, request: { profile } });
+    const text = 'talos: # pinned\n  kubernetes_version: "v1.34.1"\n  version: 1.12.0\nother: 1\n';
+    const { run, read } = await beginWith(simulation, text);
+    assert.equal(updateProfile.isDue(run), true);
+    await perform(simulation, run, updateProfile);
+    assert.equal(
+      await read(),
+      'talos: # pinned\n  kubernetes_version: "v1.35.1"\n  version: 1.13.0\nother: 1\n',
+    );
+    assert.equal(updateProfile.isDue(run), false);
+  });
+
+  it("writes no Talos that nodes left out of the request do not run", async () => {
+    const request = { profile, talosVersion: "1.13.4", nodes: [] };
+    const simulation = simulate({ world, request });
+    const text = "talos:\n  version: v1.13.0\n  kubernetes_version: v1.34.1\n";
+    const { run, read } = await beginWith(simulation, text);
+    await perform(simulation, run, updateProfile);
+    assert.equal(await read(), text.replace("v1.34.1", "v1.35.1"));
+  });
+
+  it("does not write what the cluster has not reached", async () => {
+    const simulation = simulate({ request: { profile } });
+    const text = "talos:\n  version: v1.12.0\n  kubernetes_version: v1.34.1\n";
+    const { run, read } = await beginWith(simulation, text);
+    await assert.rejects(perform(simulation, run, updateProfile), /Code: STILL_PENDING$/);
+    assert.equal(await read(), text);
+  });
+
+  it("notices that nothing was written", async () => {
+    const simulation = simulate({ world, request: { profile } });
+    const text = "talos:\n  version: v1.12.0\n  kubernetes_version: v1.34.1\n";
+    const { run } = await beginWith(simulation, text);
+    const idle = { ...run, updateProfile: () => Promise.resolve() };
+    await assert.rejects(perform(simulation, idle, updateProfile), /Code: PROFILE_NOT_UPDATED$/);
+  });
+
+  it("is not due without a profile", async () => {
+    assert.equal(updateProfile.isDue(await simulate({ world }).start().begin()), false);
+  });
+});

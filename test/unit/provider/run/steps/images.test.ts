@@ -1,0 +1,241 @@
+import assert from "node:assert/strict";
+import fc from "fast-check";
+import { simulate, type SimulationOptions } from "../../../../simulation/simulate";
+import { backup, perform } from "./perform";
+import {
+  prepareInstallerImages,
+  pullInstallerImages,
+  runPool,
+} from "../../../../../provider/run/steps/images";
+import { armFault } from "../../../../../simulator/cluster/faults";
+import { mutations } from "../../../../simulation/judge";
+import { buildCommandResult } from "../../../../support/command-result-builder";
+import { settle, virtualClock } from "../../../../../simulator/cluster/clocks";
+import type { UpgradeNode } from "../../../../../provider/model/plan";
+
+const reached = { world: { kubernetesVersion: "1.35.1" } };
+
+describe("step pull-installer-images", () => {
+  it("leaves the image of the hop on every node that waits for it", async () => {
+    const simulation = simulate(reached);
+    const run = await simulation.start().begin();
+    run.record.backup = backup;
+    await perform(simulation, run, pullInstallerImages);
+    for (const node of simulation.world.nodes.values()) {
+      const pulled = [...node.images.system].filter((image) => image.includes("-installer/"));
+      assert.equal(pulled.length, 1, node.name);
+      assert.match(pulled[0] ?? "", /:v1\.13\.0/);
+    }
+  });
+
+  it("is not due where only Kubernetes moves", async () => {
+    const simulation = simulate({ request: { upgradeType: "k8s", talosVersion: undefined } });
+    const run = await simulation.start().begin();
+    assert.equal(pullInstallerImages.isDue(run), false);
+  });
+
+  it("stops the hop before any node is touched where an image cannot be had", async () => {
+    const simulation = simulate(reached);
+    const run = await simulation.start().begin();
+    run.record.backup = backup;
+    const image = run.planned.plan.changes.flatMap((change) =>
+      change.kind === "upgrade-worker" ? [change.image] : [],
+    )[0];
+    assert.ok(image);
+    armFault(simulation.world, { kind: "image-missing", reference: image });
+    const error: unknown = await perform(simulation, run, pullInstallerImages).catch(
+      (thrown: unknown) => thrown,
+    );
+    assert.match(String(error), /cannot pull its installer image[^]*Code: IMAGE_NOT_PULLED$/);
+    // Several nodes have failed, and the command is for one.
+    assert.match(String(error), /, demo-[^]*Try: talosctl image pull \S+ system \S+ -n [\d.]+\. /);
+    const touched = mutations(simulation.world).filter((line) => !line.startsWith("image-pull"));
+    assert.deepEqual(touched, []);
+  });
+
+  it("asks no node where the run is to stop", async () => {
+    const simulation = simulate(reached);
+    const run = await simulation.start().begin();
+    run.record.backup = backup;
+    run.stopping.ask({ cause: "cancelled", reason: "a human asked for it" });
+    const asked: string[] = [];
+    const pullImage: typeof run.ports.talosctl.pullImage = (node, ...given) => {
+      asked.push(node);
+      return run.ports.talosctl.pullImage(node, ...given);
+    };
+    const ports = { ...run.ports, talosctl: { ...run.ports.talosctl, pullImage } };
+    const pulling = perform(simulation, { ...run, ports }, pullInstallerImages);
+    await assert.rejects(pulling, /Code: RUN_STOPPED$/);
+    assert.deepEqual(asked, []);
+    assert.deepEqual(mutations(simulation.world), []);
+  });
+
+  it("ends the pulls that are under way when the run is to stop, and says so", async () => {
+    const simulation = simulate(reached);
+    const { clock } = simulation;
+    const run = await simulation.start().begin();
+    run.record.backup = backup;
+    const pullImage: typeof run.ports.talosctl.pullImage = (_node, _image, { signal }) =>
+      new Promise((resolve) => {
+        signal?.addEventListener("abort", () => {
+          const ended = { exitCode: undefined, signal: "SIGINT", timedOut: false } as const;
+          resolve({ ...ended, stdout: "", stderr: "", durationMs: clock.now() });
+        });
+      });
+    const ports = { ...run.ports, talosctl: { ...run.ports.talosctl, pullImage } };
+    clock.after(10_000, () => {
+      run.stopping.ask({ cause: "cancelled", reason: "Pulumi was interrupted" });
+    });
+    await assert.rejects(
+      perform(simulation, { ...run, ports }, pullInstallerImages),
+      /Code: RUN_STOPPED$/,
+    );
+    assert.ok(clock.now() < 20_000);
+  });
+
+  it("asks no more nodes, and at most 16, after one did not get its image", async () => {
+    const world = { ...reached.world, workers: 17 };
+    const simulation = simulate({ world });
+    const run = await simulation.start().begin();
+    run.record.backup = backup;
+    const asked: string[] = [];
+    const pullImage: typeof run.ports.talosctl.pullImage = (node) => {
+      asked.push(node);
+      return Promise.resolve(buildCommandResult({ exitCode: 1, stderr: "no such image" }));
+    };
+    const ports = { ...run.ports, talosctl: { ...run.ports.talosctl, pullImage } };
+    await assert.rejects(
+      perform(simulation, { ...run, ports }, pullInstallerImages),
+      /no such image[^]*Code: IMAGE_NOT_PULLED$/,
+    );
+    assert.equal(asked.length, 16);
+  });
+});
+
+interface Watched {
+  readonly started: readonly number[];
+  readonly ended: readonly number[];
+  readonly most: number;
+  readonly failed: readonly number[];
+}
+
+/** Works on items of these lengths, of which some fail at their end. */
+async function watchPool(
+  lengths: readonly number[],
+  limit: number,
+  failing: readonly number[] = [],
+): Promise<Watched> {
+  const clock = virtualClock();
+  const started: number[] = [];
+  const ended: number[] = [];
+  let most = 0;
+  const failures = await settle(
+    clock,
+    runPool({
+      items: lengths.map((_, index) => index),
+      limit,
+      work: async (item) => {
+        started.push(item);
+        most = Math.max(most, started.length - ended.length);
+        await new Promise<void>((resolve) => void clock.after(lengths[item] ?? 0, resolve));
+        ended.push(item);
+        if (failing.includes(item)) throw new Error(`item ${item}`);
+      },
+    }),
+  );
+  return { started, ended, most, failed: failures.map(({ item }) => item) };
+}
+
+describe("runPool", () => {
+  it("works on every item once, and never on more than the limit at once", async () => {
+    const lengths = fc.array(fc.integer({ min: 1, max: 50 }), { maxLength: 12 });
+    await fc.assert(
+      fc.asyncProperty(lengths, fc.integer({ min: 1, max: 5 }), async (items, limit) => {
+        const { ended, most, failed } = await watchPool(items, limit);
+        assert.deepEqual(
+          ended.toSorted((left, right) => left - right),
+          items.map((_, index) => index),
+        );
+        assert.ok(most <= limit);
+        assert.deepEqual(failed, []);
+      }),
+      { numRuns: 50 },
+    );
+  });
+
+  it("starts nothing after a failure and brings to its end what is running", async () => {
+    const { started, ended, failed } = await watchPool([10, 30, 10, 10], 2, [0]);
+    assert.deepEqual(started, [0, 1]);
+    assert.deepEqual(ended, [0, 1]);
+    assert.deepEqual(failed, [0]);
+  });
+
+  it("gives every failure of those that were running", async () => {
+    const { failed } = await watchPool([10, 20, 10], 2, [0, 1]);
+    assert.deepEqual(failed, [0, 1]);
+  });
+});
+
+async function prepareWith(
+  image: (change: UpgradeNode) => string,
+  options: SimulationOptions = {},
+): Promise<readonly string[]> {
+  // Kubernetes is there already: the first hop of the plan is that of Talos.
+  const simulation = simulate({
+    ...options,
+    world: { ...options.world, kubernetesVersion: "1.35.1" },
+  });
+  const engine = simulation.start();
+  const run = await engine.begin();
+  run.record.backup = backup;
+  const hops = run.planned.plan.hops.map((hop) => ({
+    ...hop,
+    changes: hop.changes.map((change) =>
+      change.kind === "upgrade-worker" ? { ...change, image: image(change) } : change,
+    ),
+  }));
+  run.planned = { kind: "plan", plan: { ...run.planned.plan, hops } };
+  await perform(simulation, run, prepareInstallerImages);
+  return engine.ports.reporter.lines.map(({ text }) => text);
+}
+
+describe("step prepare-installer-images", () => {
+  it("tells each image once, with the nodes that get it", async () => {
+    const lines = await prepareWith(({ image }) => image);
+    assert.equal(lines.length, 1);
+    assert.match(
+      lines[0] ?? "",
+      /^demo-control-plane-1, .*, demo-worker-2: will install factory\.talos\.dev[^]*:v1\.13\.0$/,
+    );
+  });
+
+  it("is not due where only Kubernetes moves", async () => {
+    const simulation = simulate({ request: { upgradeType: "k8s", talosVersion: undefined } });
+    assert.equal(prepareInstallerImages.isDue(await simulation.start().begin()), false);
+  });
+
+  it("stops before a node would lose its schematic", async () => {
+    const bare = "ghcr.io/siderolabs/installer:v1.13.0";
+    await assert.rejects(
+      prepareWith(() => bare),
+      /demo-worker-1 runs schematic 613e1592[^]*Code: SCHEMATIC_NOT_KEPT$/,
+    );
+  });
+
+  it("lets the user choose another image by name", async () => {
+    const id = "376567988ad370138ad8b2698212367b8edcb69b5fd68c80be1f2ec7d603b4ba";
+    const image = `factory.talos.dev/metal-installer/${id}:v1.13.0`;
+    const schematic = { id: "a".repeat(64), factory: "factory.talos.dev", extensions: [] };
+    const lines = await prepareWith(() => image, {
+      world: { schematic },
+      request: { schematicId: id },
+    });
+    assert.ok(lines.some((line) => line.endsWith(`demo-worker-2: will install ${image}`)));
+  });
+
+  it("lets a schematic go where that is allowed by name", async () => {
+    const bare = "ghcr.io/siderolabs/installer:v1.13.0";
+    const lines = await prepareWith(() => bare, { request: { allow: ["generic-image"] } });
+    assert.ok(lines.some((line) => line.endsWith(`demo-worker-2: will install ${bare}`)));
+  });
+});

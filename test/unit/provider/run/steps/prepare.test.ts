@@ -1,0 +1,204 @@
+import assert from "node:assert/strict";
+import { createHash } from "node:crypto";
+import { UpgradeError } from "../../../../../provider/errors/upgrade-error";
+import {
+  backUpEtcd,
+  checkTalosctl,
+  goOnUnproven,
+  recordVersions,
+} from "../../../../../provider/run/steps/prepare";
+import type { BackupKeeping } from "../../../../../provider/backup/settings";
+import { simulate } from "../../../../simulation/simulate";
+import { buildCommandResult } from "../../../../support/command-result-builder";
+import { perform } from "./perform";
+
+async function adviceOf(talosctlVersion: string, talosVersion: string): Promise<string> {
+  const simulation = simulate({ talosctlVersion, world: { talosVersion } });
+  const run = await simulation.start().begin();
+  await perform(simulation, run, checkTalosctl);
+  return run.record.talosctl?.advice ?? "missing";
+}
+
+describe("step check-talosctl", () => {
+  it("has no advice for a client of the cluster's minor", async () => {
+    assert.equal(await adviceOf("1.13.0", "1.13.9"), "");
+  });
+
+  it("says which client fits", async () => {
+    assert.equal(
+      await adviceOf("1.12.0", "1.13.9"),
+      "talosctl 1.12.0 is older than the cluster; install 1.13, such as 1.13.9.",
+    );
+    assert.match(await adviceOf("1.13.0", "1.12.0"), /is newer than the cluster/);
+  });
+
+  it("does not fail a finished upgrade for want of a client", async () => {
+    const simulation = simulate();
+    const engine = simulation.start();
+    const run = await engine.begin();
+    const error = new UpgradeError("TALOSCTL_NOT_STARTED");
+    const talosctl = { ...run.ports.talosctl, version: () => Promise.reject(error) };
+    await perform(simulation, { ...run, ports: { ...run.ports, talosctl } }, checkTalosctl);
+    assert.equal(run.record.talosctl, undefined);
+    assert.match(engine.ports.reporter.lines.at(-1)?.text ?? "", /Cannot start talosctl/);
+  });
+});
+
+describe("step record-versions", () => {
+  it("tells what each node runs before anything is changed", async () => {
+    const simulation = simulate();
+    const engine = simulation.start();
+    const run = await engine.begin();
+    assert.equal(recordVersions.isDue(run), true);
+    await perform(simulation, run, recordVersions);
+    const lines = engine.ports.reporter.lines.map(({ text }) => text);
+    assert.equal(lines.length, 5);
+    assert.equal(
+      lines[0],
+      "demo-control-plane-1: Talos 1.12.0, Kubernetes 1.34.1, schematic 613e1592b2da",
+    );
+  });
+});
+
+const keptHere: BackupKeeping = {
+  stores: [],
+  required: 1,
+  encryption: undefined,
+  maxAgeMs: undefined,
+  retention: undefined,
+};
+
+const damages = { talosctlFault: () => "damages-file" as const };
+
+describe("step back-up-etcd", () => {
+  it("leaves a proven file, and the record names it", async () => {
+    const simulation = simulate();
+    const engine = simulation.start();
+    const run = await engine.begin();
+    assert.equal(backUpEtcd.isDue(run), true);
+    await perform(simulation, run, backUpEtcd);
+    const { backup } = run.record;
+    assert.ok(backup !== undefined);
+    assert.equal(engine.ports.files.contents.get(backup.path)?.length, backup.size);
+    assert.equal(backup.etcdRevision, simulation.world.etcd.revision);
+  });
+
+  it("stops the run when what was written is no good", async () => {
+    const simulation = simulate({ request: { allow: ["force-drain"] } });
+    const run = await simulation.start(damages).begin();
+    await assert.rejects(perform(simulation, run, backUpEtcd), /Code: BACKUP_UNPROVEN$/);
+    assert.equal(run.record.backup, undefined);
+  });
+
+  it("goes on with a file that is no good where that is allowed by name", async () => {
+    const simulation = simulate({ request: { allow: ["unproven-backup"] } });
+    const engine = simulation.start(damages);
+    const run = await engine.begin();
+    await perform(simulation, run, backUpEtcd);
+    const { backup, notes } = run.record;
+    assert.match(backup?.path ?? "", /\.bad$/);
+    assert.match(backup?.problem ?? "", /checksum/);
+    assert.equal(engine.ports.files.contents.get(backup?.path ?? "")?.length, backup?.size);
+    assert.equal(notes.length, 1);
+  });
+
+  it("ends what is on its way to a store when the run is asked to stop, and says that nothing was changed", async () => {
+    const stores = ["/mnt/near", "/mnt/far"].map(
+      (directory) => ({ kind: "folder", directory }) as const,
+    );
+    const backupKeeping = { ...keptHere, stores, required: 2 };
+    const simulation = simulate({ request: { backupKeeping } });
+    const run = await simulation.start().begin();
+    const opened: string[] = [];
+    const open: typeof run.ports.backupStores.open = async (setting) => {
+      const store = await run.ports.backupStores.open(setting);
+      return {
+        ...store,
+        write: async (name, _content, { signal }) => {
+          opened.push(`${store.place}/${name}`);
+          // Longer than anybody waits, unless the signal ends it.
+          run.stopping.ask({ cause: "cancelled", reason: "the engine was interrupted" });
+          await new Promise((_resolve, reject) => {
+            const end = (): void => {
+              reject(new Error("aborted"));
+            };
+            if (signal?.aborted === true) end();
+            else signal?.addEventListener("abort", end);
+          });
+        },
+      };
+    };
+    const ports = { ...run.ports, backupStores: { ...run.ports.backupStores, open } };
+    await assert.rejects(
+      perform(simulation, { ...run, ports }, backUpEtcd),
+      /during the etcd backup, before it changed anything[^]*Code: RUN_STOPPED$/,
+    );
+    assert.equal(opened.length, 1);
+    assert.equal(run.record.backup, undefined);
+  });
+
+  it("ends the talosctl that takes the snapshot when the run is asked to stop", async () => {
+    const simulation = simulate();
+    const run = await simulation.start().begin();
+    let asked = 0;
+    const etcdSnapshot: typeof run.ports.talosctl.etcdSnapshot = (_node, _path, options) => {
+      asked += 1;
+      run.stopping.ask({ cause: "stop-requested", reason: "somebody asked" });
+      assert.equal(options.signal?.aborted, true);
+      return Promise.resolve(buildCommandResult({ exitCode: undefined, signal: "SIGINT" }));
+    };
+    const ports = { ...run.ports, talosctl: { ...run.ports.talosctl, etcdSnapshot } };
+    await assert.rejects(perform(simulation, { ...run, ports }, backUpEtcd), /Code: RUN_STOPPED$/);
+    assert.equal(asked, 1);
+  });
+
+  it("does not go on without a snapshot, whatever is allowed", async () => {
+    const simulation = simulate({ request: { allow: ["unproven-backup"] } });
+    const run = await simulation.start().begin();
+    const etcdSnapshot: typeof run.ports.talosctl.etcdSnapshot = () =>
+      Promise.resolve(buildCommandResult({ exitCode: 1, stderr: "rpc error" }));
+    const ports = { ...run.ports, talosctl: { ...run.ports.talosctl, etcdSnapshot } };
+    await assert.rejects(
+      perform(simulation, { ...run, ports }, backUpEtcd),
+      /Code: BACKUP_FAILED$/,
+    );
+  });
+});
+
+const path = "/srv/a.bad";
+const error = new UpgradeError("BACKUP_UNPROVEN", {
+  values: { path, problem: "it is cut off" },
+});
+
+describe("keepUnproven", () => {
+  it("keeps what is there, with its problem, and tells it loudly", async () => {
+    const simulation = simulate();
+    const engine = simulation.start();
+    const run = await engine.begin();
+    await run.ports.files.writeText(path, "cut off", 0o600);
+    assert.deepEqual(await goOnUnproven(run, error), {
+      path,
+      size: 7,
+      sha256: createHash("sha256").update("cut off").digest("hex"),
+      etcdRevision: 0,
+      problem: "it is cut off",
+    });
+    assert.deepEqual(run.record.notes, [`the etcd snapshot ${path} was not proven: it is cut off`]);
+    const { kind, text } = engine.ports.reporter.lines.at(-1) ?? {};
+    assert.deepEqual(
+      [kind, text],
+      [
+        "warn",
+        `The etcd snapshot ${path} is NOT proven: it is cut off. Continuing, because allow has "unproven-backup".`,
+      ],
+    );
+  });
+
+  it("never goes on without a file", async () => {
+    const run = await simulate().start().begin();
+    await assert.rejects(goOnUnproven(run, error), error);
+    await run.ports.files.writeText(path, "", 0o600);
+    await assert.rejects(goOnUnproven(run, error), error);
+    assert.deepEqual(run.record.notes, []);
+  });
+});

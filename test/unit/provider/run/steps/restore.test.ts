@@ -1,0 +1,91 @@
+import assert from "node:assert/strict";
+import { cordonMark } from "../../../../../provider/model/node";
+import { liftFallbacks, restoreCordons } from "../../../../../provider/run/steps/restore";
+import { fallbackMark } from "../../../../../provider/model/fallback";
+import { PortError } from "../../../../../provider/ports";
+import { cordonedNodes, nodeAnnotations } from "../../../../simulation/node-objects";
+import { simulate, type Simulation } from "../../../../simulation/simulate";
+import { backup, perform } from "./perform";
+
+async function leaveCordon({ settle, start }: Simulation, node: string): Promise<void> {
+  const { kubernetes } = start().ports;
+  await settle(
+    kubernetes.patchNode(node, { unschedulable: true, annotations: { [cordonMark]: "false" } }),
+  );
+}
+
+describe("step restore-cordons", () => {
+  it("is due where an earlier run left its mark, and takes it away after the backup", async () => {
+    const simulation = simulate();
+    await leaveCordon(simulation, "demo-worker-1");
+    const run = await simulation.start().begin();
+    assert.equal(restoreCordons.isDue(run), true);
+    await assert.rejects(perform(simulation, run, restoreCordons), /BACKUP_MISSING/);
+    run.record.backup = backup;
+    await perform(simulation, run, restoreCordons);
+    assert.deepEqual(cordonedNodes(simulation.world), []);
+  });
+
+  it("is not due without a mark", async () => {
+    assert.equal(restoreCordons.isDue(await simulate().start().begin()), false);
+  });
+
+  it("waits until pods that had no place are there again", async () => {
+    const simulation = simulate({ world: { controlPlanes: 1, workers: 0, workloads: [] } });
+    const { world, clock, settle } = simulation;
+    await leaveCordon(simulation, "demo-control-plane-1");
+    for (const pod of world.kubernetes.list("Pod", "kube-system")) {
+      if (pod.metadata.labels?.["k8s-app"] !== "kube-dns") continue;
+      world.kubernetes.delete("Pod", "kube-system", pod.metadata.name);
+    }
+    clock.advance(60_000);
+    const run = await simulation.start().begin();
+    run.record.backup = backup;
+    await perform(simulation, run, restoreCordons);
+    const workload = run.ports.kubernetes.workload("Deployment", "kube-system", "coredns");
+    assert.deepEqual(await settle(workload), { desired: 2, ready: 2 });
+  });
+});
+
+const node = "demo-worker-1";
+const runs = { talosVersion: "1.13.0", kubernetesVersion: "1.35.1" };
+
+describe("step lift-fallbacks", () => {
+  it("is due for a fallback that allow names and that nothing is pending for, after the backup", async () => {
+    const simulation = simulate({ world: runs, request: { retryFallback: [node] } });
+    const { world, settle, start } = simulation;
+    await settle(start().ports.kubernetes.annotateNode(node, { [fallbackMark]: "{}" }));
+    const run = await start().begin();
+    assert.equal(liftFallbacks.isDue(run), true);
+    await assert.rejects(perform(simulation, run, liftFallbacks), /BACKUP_MISSING/);
+    run.record.backup = backup;
+    await perform(simulation, run, liftFallbacks);
+    assert.equal(nodeAnnotations(world, node)[fallbackMark], undefined);
+    assert.deepEqual(run.record.notes, [`removed the mark of an earlier upgrade from ${node}`]);
+  });
+
+  it("is not due for a fallback that nothing lifts", async () => {
+    const { settle, start } = simulate({ world: runs });
+    await settle(start().ports.kubernetes.annotateNode(node, { [fallbackMark]: "{}" }));
+    assert.equal(liftFallbacks.isDue(await start().begin()), false);
+  });
+
+  it("fails where Kubernetes does not take it", async () => {
+    const simulation = simulate({ world: runs });
+    const { kubernetes } = simulation.start().ports;
+    await simulation.settle(
+      kubernetes.annotateNode(node, {
+        [fallbackMark]: JSON.stringify({ kind: "old-slot", image: "a/b:v1.13.0" }),
+      }),
+    );
+    const run = await simulation.start().begin();
+    run.record.backup = backup;
+    const away = new PortError({ kind: "unreachable", message: "no route to it" });
+    const silent = { ...run.ports.kubernetes, annotateNode: () => Promise.reject(away) };
+    const deaf = { ...run, ports: { ...run.ports, kubernetes: silent } };
+    await assert.rejects(
+      perform(simulation, deaf, liftFallbacks),
+      /no route to it[^]*CLUSTER_CALL_FAILED/,
+    );
+  });
+});

@@ -1,0 +1,366 @@
+import assert from "node:assert/strict";
+import type { ClusterSnapshot } from "../../../../../provider/model/snapshot";
+import { PortError, type Talosctl } from "../../../../../provider/ports";
+import type { RunState } from "../../../../../provider/run/run-state";
+import {
+  tellKubernetesProgress,
+  upgradeKubernetes,
+  waitForKubernetes,
+} from "../../../../../provider/run/steps/upgrade-kubernetes";
+import {
+  plantConfiguration,
+  withField,
+} from "../../../../../simulator/cluster/defects/configuration-defects";
+import { armFault } from "../../../../../simulator/cluster/faults";
+import { buildCommandResult } from "../../../../support/command-result-builder";
+import { rowsOf } from "../../../../support/rows-of";
+import { assertRuns, mutations } from "../../../../simulation/judge";
+import { simulate, type Simulation } from "../../../../simulation/simulate";
+import { backup, perform } from "./perform";
+
+type Upgrade = Talosctl["upgradeKubernetes"];
+
+/** The step with a talosctl that is changed; gives its error, its lines and how often talosctl ran. */
+async function performWith(
+  simulation: Simulation,
+  change: (upgrade: Upgrade, run: RunState) => Upgrade = (upgrade) => upgrade,
+  before: (run: RunState) => void = () => undefined,
+) {
+  const engine = simulation.start();
+  const run = await engine.begin();
+  run.record.backup = backup;
+  before(run);
+  const { talosctl } = run.ports;
+  const changed = change((...given) => talosctl.upgradeKubernetes(...given), run);
+  let tries = 0;
+  const upgrade: Upgrade = (...given) => {
+    tries += 1;
+    return changed(...given);
+  };
+  const ports = { ...run.ports, talosctl: { ...talosctl, upgradeKubernetes: upgrade } };
+  const performed = perform(simulation, { ...run, ports }, upgradeKubernetes);
+  const error = await performed.then(
+    () => "",
+    (thrown: unknown) => (thrown instanceof Error ? thrown.message : String(thrown)),
+  );
+  return { error, tries, lines: engine.ports.reporter.lines, timings: run.record.timings };
+}
+
+const secret = "c2VjcmV0";
+const failed = buildCommandResult({
+  exitCode: 1,
+  stdout: `+  token-secret: ${secret}`,
+  stderr: 'unsupported upgrade path 1.34->1.35 (from "1.34.1" to "1.35.1")',
+  durationMs: 1_000,
+});
+const interrupted = buildCommandResult({ exitCode: 1, signal: "SIGINT", durationMs: 1_000 });
+const stop = { cause: "cancelled", reason: "a human asked for it" } as const;
+
+describe("step upgrade-kubernetes", () => {
+  it("brings every component and kubelet to the version, and tells the progress of talosctl alone", async () => {
+    const simulation = simulate();
+    const { error, lines } = await performWith(simulation);
+    assert.equal(error, "");
+    assertRuns(simulation.world, { talosVersion: "1.12.0", kubernetesVersion: "1.35.1" });
+    assert.ok(lines.some(({ text }) => text === "Kubernetes: upgrading kube-scheduler"));
+    assert.ok(!lines.some(({ text }) => text.startsWith("waiting for")));
+  });
+
+  it("measures a whole upgrade for later estimates, and not the rest of a broken one", async () => {
+    assert.equal((await performWith(simulate())).timings.length, 1);
+    const simulation = simulate();
+    const breakOff =
+      (upgrade: Upgrade): Upgrade =>
+      (command, options) => {
+        const ending = new AbortController();
+        const onLine = (line: string) => {
+          if (line.startsWith('updating "kube-scheduler"')) ending.abort();
+        };
+        return upgrade(command, { ...options, signal: ending.signal, onLine });
+      };
+    assert.match((await performWith(simulation, breakOff)).error, /KUBERNETES_NOT_UPGRADED/);
+    const { error, timings } = await performWith(simulation);
+    assert.deepEqual({ error, timings }, { error: "", timings: [] });
+  });
+
+  it("has an hour, in big clusters two minutes for each node, or what the user gives it", async () => {
+    const { request } = await simulate().start().begin();
+    const hour = 3_600_000;
+    assert.equal(upgradeKubernetes.deadlineMs(request, 30), hour);
+    assert.equal(upgradeKubernetes.deadlineMs(request, 500), 1_000 * 60_000);
+    const timeouts = { ...request.timeouts, kubernetesMs: 5_000 };
+    assert.equal(upgradeKubernetes.deadlineMs({ ...request, timeouts }, 500), 5_000);
+  });
+
+  it("asks one control-plane node, for the version, the user's own images and no pruning", async () => {
+    const simulation = simulate();
+    const { world } = simulation;
+    const image = (yaml: string) =>
+      withField(yaml, ["machine", "kubelet", "image"], "harbor.lan/k8s/kubelet:v1.34.1");
+    plantConfiguration(world, [...world.nodes.values()], image);
+    const asked: unknown[] = [];
+    await performWith(simulation, () => (command) => {
+      asked.push(command);
+      return Promise.resolve(failed);
+    });
+    const images = { kubelet: "harbor.lan/k8s/kubelet" };
+    const versions = { from: "1.34.1", to: "1.35.1" };
+    assert.deepEqual(asked, [{ node: "10.5.0.2", ...versions, prune: false, images }]);
+  });
+
+  for (const [title, before, error] of [
+    ["the backup of this run", (run) => (run.record.backup = undefined), /BACKUP_MISSING/],
+    [
+      "a whole etcd",
+      (_run, { world }) =>
+        void armFault(world, { kind: "etcd-learner", node: "demo-control-plane-2" }),
+      /Code: QUORUM_AT_RISK$/,
+    ],
+    [
+      "a run that may go on",
+      ({ stopping }) => {
+        stopping.ask(stop);
+      },
+      /before Kubernetes was changed[^]*Code: RUN_STOPPED$/,
+    ],
+  ] as readonly (readonly [string, (run: RunState, simulation: Simulation) => unknown, RegExp])[]) {
+    it(`touches nothing without ${title}`, async () => {
+      const simulation = simulate();
+      const told = await performWith(simulation, undefined, (run) => before(run, simulation));
+      assert.match(told.error, error);
+      assert.equal(told.tries, 0);
+      assert.deepEqual(mutations(simulation.world), []);
+    });
+  }
+
+  // How talosctl ends each time: well, with a failure after all was done, or with one at a line of its output.
+  const tries = rowsOf(`
+    well                                                            | 0 |
+    failure, well                                                   | 0 |
+    failure, failure                                                | 1 |
+    updating manifests, well                                        | 0 |
+    updating manifests, updating manifests                          | 0 | kube-proxy
+    updating "kube-controller-manager", updating kubelet, well      | 0 |
+    discovered                                                      | 0 | kube-apiserver
+    updating "kube-scheduler", discovered                           | 0 | kube-scheduler
+  `);
+  for (const [ends = "", warnings = "", missing = ""] of tries) {
+    const outcome = missing === "" ? "reaches the version" : `gives up without ${missing}`;
+    it(`runs talosctl again as long as that moves something, and ${outcome}: ${ends}`, async () => {
+      const script = ends.split(", ");
+      let count = 0;
+      const told = await performWith(simulate(), (upgrade) => async (command, options) => {
+        const end = script[count++] ?? assert.fail("it was run once more");
+        const ending = new AbortController();
+        const onLine = (line: string): void => {
+          options.onLine?.(line);
+          if (line.startsWith(end)) ending.abort();
+        };
+        const signal = end === "well" ? options.signal : ending.signal;
+        const done = await upgrade(command, { ...options, ...(signal && { signal }), onLine });
+        return end === "well" ? done : { ...failed, stderr: "connection reset" };
+      });
+      const error = new RegExp(`connection reset[^]*${missing}[^]*NOT_UPGRADED$`);
+      assert.match(told.error, missing === "" ? /^$/ : error);
+      assert.equal(told.tries, script.length);
+      const warned = told.lines.filter(
+        ({ kind, text }) => kind === "warn" && /manifests/.test(text),
+      );
+      assert.equal(warned.length, Number(warnings));
+    });
+  }
+
+  const unstarted = new PortError({ kind: "other", message: "talosctl could not be started" });
+  for (const [title, upgrade, error] of [
+    [
+      "says what talosctl said and what is missing, but never a manifest",
+      () => Promise.resolve(failed),
+      /unsupported upgrade path 1\.34->1\.35[^]*kubelet 1\.34\.1, not 1\.35\.1[^]*Code: KUBERNETES_NOT_UPGRADED$/,
+    ],
+    [
+      "does not believe an exit code 0",
+      () => Promise.resolve({ ...failed, exitCode: 0, stderr: "" }),
+      /talosctl reported no failure[^]*Code: KUBERNETES_NOT_UPGRADED$/,
+    ],
+    [
+      "says that it was stopped, and what is missing, where talosctl was interrupted",
+      ({ stopping }) => {
+        stopping.ask(stop);
+        return Promise.resolve(interrupted);
+      },
+      /during the upgrade of Kubernetes to 1\.35\.1, when talosctl was interrupted; still missing[^]*Code: RUN_STOPPED$/,
+    ],
+    [
+      "tells what kept talosctl from running at all",
+      () => Promise.reject(unstarted),
+      /talosctl could not be started/,
+    ],
+  ] as readonly (readonly [string, (run: RunState) => ReturnType<Upgrade>, RegExp])[]) {
+    it(title, async () => {
+      const told = await performWith(simulate(), (_upgrade, run) => () => upgrade(run));
+      assert.match(told.error, error);
+      assert.ok(!told.error.includes(secret));
+    });
+  }
+
+  it("lets a talosctl that works for long come to its end", async () => {
+    const simulation = simulate({ world: { controlPlanes: 3, workers: 12 } });
+    const told: unknown[] = [];
+    await performWith(simulation, (upgrade) => async (command, options) => {
+      const result = await upgrade(command, options);
+      told.push([result.exitCode, options.signal?.aborted]);
+      return result;
+    });
+    assert.deepEqual(told, [[0, false]]);
+    assert.ok(simulation.clock.now() > 600_000, String(simulation.clock.now()));
+  });
+
+  it("says what a talosctl waits for that does not get on", async () => {
+    const { lines } = await performWith(simulate(), (_upgrade, run) => async () => {
+      await run.ports.clock.sleep(600_000);
+      return failed;
+    });
+    const [told] = lines.filter(({ text }) =>
+      text.startsWith("Kubernetes: no progress for 5 min: "),
+    );
+    assert.match(told?.text ?? "", /kube-apiserver on demo-control-plane-1 runs 1\.34\.1/);
+  });
+
+  for (const [title, downMs, warnings] of [
+    ["names a kubelet that stays away before its pods are evicted, and warns once", 240_000, 1],
+    ["says nothing of a kubelet that only restarts", 70_000, 0],
+  ] as const) {
+    it(title, async () => {
+      const simulation = simulate();
+      const { lines } = await performWith(simulation, (upgrade, run) => async (...given) => {
+        const lift = armFault(simulation.world, {
+          kind: "kubelet-not-ready",
+          node: "demo-worker-1",
+        });
+        await run.ports.clock.sleep(downMs);
+        lift();
+        return upgrade(...given);
+      });
+      const advice = /demo-worker-1 is not Ready.* talosctl logs kubelet -n 10\.5\.0\.5$/;
+      const kinds = lines.filter(({ text }) => advice.test(text)).map(({ kind }) => kind);
+      assert.equal(kinds.filter((kind) => kind === "warn").length, warnings);
+      assert.equal(kinds.includes("status"), warnings > 0);
+    });
+  }
+
+  it("ends a talosctl that hangs although everything runs the version", async () => {
+    const simulation = simulate();
+    const { error } = await performWith(simulation, (upgrade) => async (command, options) => {
+      await upgrade(command, options);
+      await new Promise((resolve) => options.signal?.addEventListener("abort", resolve));
+      return interrupted;
+    });
+    assert.equal(error, "");
+    assert.ok(simulation.clock.now() < 1_800_000, String(simulation.clock.now()));
+  });
+});
+
+describe("waitForKubernetes", () => {
+  it("is through at once where everything runs the version", async () => {
+    const { settle, start } = simulate();
+    const run = await start().begin();
+    const missing = waitForKubernetes(run, { version: "1.34.1", deadlineMs: 60_000 });
+    assert.equal(await settle(missing), undefined);
+  });
+
+  it("says what is missing when time is over", async () => {
+    const { settle, start } = simulate();
+    const run = await start().begin();
+    const missing = await settle(waitForKubernetes(run, { version: "1.35.1", deadlineMs: 60_000 }));
+    assert.match(
+      missing ?? "",
+      /kube-apiserver on demo-control-plane-1 runs 1\.34\.1, not 1\.35\.1/,
+    );
+    assert.match(missing ?? "", /demo-worker-2 runs kubelet 1\.34\.1/);
+  });
+
+  it("waits for as long as something more comes to the version, however many nodes there are", async () => {
+    const { settle, start, clock } = simulate({ world: { controlPlanes: 3, workers: 12 } });
+    const run = await start().begin();
+    const node = run.snapshot.nodes[0]?.address ?? "";
+    const command = run.ports.talosctl.upgradeKubernetes(
+      { node, to: "1.35.1", prune: false },
+      { deadlineMs: 3_600_000 },
+    );
+    // Until then it pulls images on one node after the other, of which versions tell nothing.
+    await settle(new Promise<void>((resolve) => void clock.after(480_000, resolve)));
+    const began = clock.now();
+    const missing = waitForKubernetes(run, { version: "1.35.1", deadlineMs: 100_000 });
+    assert.equal(await settle(missing), undefined);
+    assert.ok(clock.now() - began > 200_000);
+    await settle(command);
+  });
+
+  it("counts each kubelet and each kube-proxy that comes to the version as progress", async () => {
+    const everyMs = 80_000;
+    const parts: Readonly<
+      Record<string, (seen: ClusterSnapshot, done: number) => ClusterSnapshot>
+    > = {
+      kubelets: (seen, done) => ({
+        ...seen,
+        nodes: seen.nodes.map((node, place) =>
+          place < done ? node : { ...node, kubeletVersion: "1.34.1" },
+        ),
+      }),
+      proxies: (seen, done) => ({
+        ...seen,
+        kubeProxy: seen.kubeProxy.map((proxy, place) =>
+          place < done ? proxy : { ...proxy, ready: false },
+        ),
+      }),
+    };
+    for (const [part, lag] of Object.entries(parts)) {
+      const { settle, start, clock } = simulate({ world: { kubernetesVersion: "1.35.1" } });
+      const run = await start().begin();
+      const began = clock.now();
+      const observe = async () =>
+        lag(await run.observe(), Math.floor((clock.now() - began) / everyMs));
+      const wanted = { version: "1.35.1", deadlineMs: 100_000 } as const;
+      const missing = await settle(waitForKubernetes({ ...run, observe }, wanted));
+      assert.equal(missing, undefined, part);
+      assert.ok(clock.now() - began >= 5 * everyMs, part);
+    }
+  });
+});
+
+describe("tellKubernetesProgress", () => {
+  it("tells steps and never the manifests between them, which may be Secrets", () => {
+    const told: string[] = [];
+    const kept: string[] = [];
+    const status = (line: string): void => void told.push(line);
+    const detail = (line: string): void => void kept.push(line);
+    const tell = tellKubernetesProgress({ status, info: status, warn: status, detail });
+    // As pkg/cluster/kubernetes/upgrade.go and talos_managed.go print (v1.9 to v1.14).
+    [
+      "automatically detected the lowest Kubernetes version 1.34.1",
+      'updating "kube-apiserver" to version "1.35.1"',
+      ' > "10.5.0.2": pre-pulling registry.k8s.io/kube-apiserver:v1.35.1',
+      ' > "10.5.0.2": starting update',
+      ' > "10.5.0.2": machine configuration patched',
+      ' < "10.5.0.2": successfully updated',
+      "updating manifests",
+      "--- a/v1.Secret/kube-system/bootstrap-token-abc",
+      "+  token-secret: c2VjcmV0",
+      "   data:",
+      "waiting for all manifests to be applied",
+    ].forEach(tell);
+    assert.deepEqual(told, [
+      "Kubernetes: upgrading kube-apiserver",
+      "Kubernetes: upgraded kube-apiserver on 1 node",
+      "Kubernetes: upgrading manifests",
+    ]);
+    assert.deepEqual(kept, [
+      "Kubernetes: automatically detected the lowest Kubernetes version 1.34.1",
+      'Kubernetes: updating "kube-apiserver" to version "1.35.1"',
+      'Kubernetes: > "10.5.0.2": pre-pulling registry.k8s.io/kube-apiserver:v1.35.1',
+      'Kubernetes: < "10.5.0.2": successfully updated',
+      "Kubernetes: updating manifests",
+      "Kubernetes: waiting for all manifests to be applied",
+    ]);
+  });
+});

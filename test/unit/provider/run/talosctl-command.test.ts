@@ -1,0 +1,186 @@
+import assert from "node:assert/strict";
+import type { CommandOptions, CommandResult } from "../../../../provider/ports";
+import {
+  describeOutcome,
+  endWhenStalled,
+  isBusy,
+  letEnd,
+  startCommand,
+  type Unstalled,
+} from "../../../../provider/run/talosctl-command";
+import { buildCommandResult } from "../../../support/command-result-builder";
+import { simulate } from "../../../simulation/simulate";
+
+const result = buildCommandResult();
+
+describe("startCommand", () => {
+  it("has no result before the command has ended", async () => {
+    let end: (value: CommandResult) => void = () => undefined;
+    const command = startCommand(new Promise((resolve) => (end = resolve)));
+    assert.equal(command.hasEnded(), false);
+    assert.equal(command.result(), undefined);
+    end(result);
+    await command.ended;
+    assert.equal(command.hasEnded(), true);
+    assert.equal(command.result(), result);
+  });
+
+  it("keeps a failure to start as a value", async () => {
+    const command = startCommand(Promise.reject(new Error("no such file")));
+    await command.ended;
+    assert.equal(command.hasEnded(), true);
+    assert.equal(command.failure()?.message, "no such file");
+  });
+});
+
+describe("letEnd", () => {
+  it("waits for a command that ends, and no longer", async () => {
+    const { clock, settle, start } = simulate();
+    const { ports } = start();
+    const command = startCommand(
+      ports.clock.sleep(5_000).then(() => buildCommandResult({ durationMs: 5_000 })),
+    );
+    await settle(letEnd(ports.clock, command, 60_000));
+    assert.equal(command.hasEnded(), true);
+    assert.ok(clock.now() <= 6_000);
+  });
+
+  it("leaves a command that hangs behind", async () => {
+    const { clock, settle, start } = simulate();
+    const { ports } = start();
+    const command = startCommand(new Promise(() => undefined));
+    await settle(letEnd(ports.clock, command, 60_000));
+    assert.equal(command.hasEnded(), false);
+    assert.equal(clock.now(), 60_000);
+  });
+});
+
+const done = buildCommandResult();
+
+/** A command that tells a line at each of these times, in milliseconds, and ends at the last one or never. */
+async function follow(
+  times: readonly number[],
+  endsAt: number | undefined,
+): Promise<{ outcome: Unstalled; tookMs: number; isEnded: boolean }> {
+  const { clock, settle, start } = simulate();
+  const { ports } = start();
+  let given: CommandOptions | undefined;
+  const outcome = await settle(
+    endWhenStalled(ports.clock, { deadlineMs: 1_800_000, stalledMs: 60_000 }, (options) => {
+      given = options;
+      for (const time of times) clock.after(time, () => options.onLine?.("progress"));
+      return new Promise((resolve) => {
+        if (endsAt !== undefined)
+          clock.after(endsAt, () => {
+            resolve(done);
+          });
+      });
+    }),
+  );
+  return { outcome, tookMs: clock.now(), isEnded: given?.signal?.aborted === true };
+}
+
+describe("endWhenStalled", () => {
+  it("gives how a command ended that told its progress, at once", async () => {
+    const { outcome, tookMs } = await follow([10_000, 60_000, 110_000], 150_001);
+    assert.equal(outcome.kind, "ended");
+    assert.ok(tookMs < 150_100);
+  });
+
+  it("ends one that falls silent", async () => {
+    const { outcome, tookMs, isEnded } = await follow([10_000], undefined);
+    assert.equal(outcome.kind, "stalled");
+    assert.equal(isEnded, true);
+    assert.ok(tookMs >= 70_000 && tookMs <= 110_000, `${tookMs} ms`);
+  });
+
+  it("leaves one alone that tells nothing before its end", async () => {
+    const { outcome, isEnded } = await follow([], 600_000);
+    assert.equal(outcome.kind, "ended");
+    assert.equal(isEnded, false);
+  });
+
+  it("throws what kept a command from running", async () => {
+    const { settle, start } = simulate();
+    const { ports } = start();
+    const limits = { deadlineMs: 1_000, stalledMs: 1_000 };
+    await assert.rejects(
+      settle(endWhenStalled(ports.clock, limits, () => Promise.reject(new Error("no program")))),
+      /no program/,
+    );
+  });
+});
+
+const failed = buildCommandResult({
+  exitCode: 1,
+  stdout: "+  token: c2VjcmV0\n",
+  stderr: "one\ntwo\n\nthree\nfour\nfive\n",
+  durationMs: 90_000,
+});
+
+describe("describeOutcome", () => {
+  it("says the exit code and the last lines of stderr, and nothing of stdout", () => {
+    assert.equal(describeOutcome(failed), "talosctl exited with code 1: two | three | four | five");
+  });
+
+  it("says what the output is known to mean, beside its own words", () => {
+    const stderr = "lookup kube.cluster.local: no such host";
+    const explanation = "the node or its endpoint is not reachable";
+    assert.equal(
+      describeOutcome({ ...failed, stderr, explanation }),
+      `talosctl exited with code 1: ${explanation} (${stderr})`,
+    );
+    assert.equal(
+      describeOutcome({ ...failed, stderr: "", explanation }),
+      `talosctl exited with code 1: ${explanation}`,
+    );
+  });
+
+  it("says when it ran out of time or was killed", () => {
+    const ended = { ...failed, exitCode: undefined, stderr: "" };
+    assert.equal(
+      describeOutcome({ ...ended, timedOut: true }),
+      "talosctl was ended after 1 min 30 s",
+    );
+    assert.equal(
+      describeOutcome({ ...ended, signal: "SIGKILL" }),
+      "talosctl was killed by SIGKILL",
+    );
+  });
+
+  it("does not quote what Kubernetes refuses, and says why", () => {
+    const stderr =
+      'Job.batch "certs" is invalid: spec.template: Invalid value: {"env":[{"value":"c2VjcmV0: x"}]}: field is immutable';
+    assert.equal(
+      describeOutcome({ ...failed, stderr }),
+      'talosctl exited with code 1: Job.batch "certs" is invalid: spec.template: Invalid value: field is immutable',
+    );
+  });
+
+  it("keeps a line short", () => {
+    const long = describeOutcome({ ...failed, stderr: "y".repeat(5_000) });
+    assert.ok(long.length < 400, `${long.length} characters`);
+  });
+});
+
+function ended(stderr: string, exitCode: number | undefined = 1): CommandResult {
+  return { exitCode, signal: undefined, timedOut: false, stdout: "", stderr, durationMs: 1 };
+}
+
+describe("isBusy", () => {
+  it("knows the refusals of both upgrade APIs", () => {
+    // v1.12.0 v1alpha1_server.go and v1.13.0 internal/app/lifecycle/lifecycle.go.
+    for (const text of [
+      "rpc error: code = Unknown desc = failed to acquire upgrade mutex: context deadline exceeded",
+      "rpc error: code = FailedPrecondition desc = another installation/upgrade is already in progress",
+    ]) {
+      assert.equal(isBusy(ended(text)), true, text);
+    }
+  });
+
+  it("takes no other end for a refusal", () => {
+    assert.equal(isBusy(ended("upgrade failed with exit code 1")), false);
+    assert.equal(isBusy(ended("failed to acquire upgrade mutex", 0)), false);
+    assert.equal(isBusy(undefined), false);
+  });
+});

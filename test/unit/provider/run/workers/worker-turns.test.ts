@@ -1,0 +1,293 @@
+import assert from "node:assert/strict";
+import fc from "fast-check";
+import type { UpgradeNode } from "../../../../../provider/model/plan";
+import { makePlan } from "../../../../../provider/plan/make-plan";
+import { pendingNodes } from "../../../../../provider/run/progress";
+import {
+  askForTurn,
+  budgetObstacleBeside,
+  nextWorker,
+  type Turns,
+  workerLimit,
+} from "../../../../../provider/run/workers/worker-turns";
+import { type BudgetFacts, type PodFacts, PortError } from "../../../../../provider/ports";
+import { installLonghorn } from "../../../../../simulator/cluster/kubernetes/longhorn";
+import { buildRequest } from "../../../../support/request-builder";
+import { buildSnapshot, withNode } from "../../../../support/snapshot-builder";
+import { simulate, type Simulation } from "../../../../simulation/simulate";
+import { buildBudgetFacts, buildPodFacts } from "../pods";
+
+const pools = ["a", "b", "c"];
+const groups = ["pool=b", "pool=a"];
+
+/** The plan of a cluster whose workers belong to pools; those with an index in `done` run the target. */
+function turnsOf(
+  drawn: readonly number[],
+  done: readonly number[] = [],
+): Omit<Turns, "running" | "limit"> {
+  const snapshot = buildSnapshot({ workers: drawn.length, kubernetesVersion: "1.35.1" });
+  const nodes = snapshot.nodes.map((node) => {
+    if (node.role === "controlplane") return { ...node, talosVersion: "1.13.0" };
+    const index = Number(node.name.split("-").at(-1)) - 1;
+    const labels = { pool: pools[drawn[index] ?? 0] ?? "" };
+    return { ...node, labels, ...(done.includes(index) ? { talosVersion: "1.13.0" } : {}) };
+  });
+  const planned = makePlan({ ...snapshot, nodes }, buildRequest({ workerGroups: groups }));
+  const pending = pendingNodes({ planned, hop: undefined }, "upgrade-worker");
+  return { pending, nodes, groups, booted: new Set() };
+}
+
+function poolOf({ node }: UpgradeNode, { nodes }: Pick<Turns, "nodes">): string {
+  return nodes.find(({ name }) => name === node)?.labels["pool"] ?? "";
+}
+
+/** All that are started at once beside those that run. */
+function startAll(turns: Omit<Turns, "running">): readonly UpgradeNode[] {
+  const running: UpgradeNode[] = [];
+  for (;;) {
+    const next = nextWorker({ ...turns, running });
+    if (next === undefined) return running;
+    running.push(next);
+  }
+}
+
+describe("nextWorker", () => {
+  it("gives an image that no worker runs to one alone, and then to as many as allowed", () => {
+    const fresh = turnsOf([0, 0, 0, 0]);
+    assert.equal(startAll({ ...fresh, limit: 3 }).length, 1);
+    assert.equal(startAll({ ...turnsOf([0, 0, 0, 0], [0]), limit: 3 }).length, 3);
+  });
+
+  it("passes over those that wait, but not over the group of one", () => {
+    const turns = { ...turnsOf([1, 1, 1, 0], [0]), limit: 3 };
+    const [running, waiting, behind] = turns.pending;
+    assert.ok(running !== undefined && waiting !== undefined);
+    assert.ok(behind !== undefined && poolOf(behind, turns) !== poolOf(waiting, turns));
+    assert.equal(nextWorker({ ...turns, running: [running] })?.node, waiting.node);
+    assert.equal(nextWorker({ ...turns, running: [running], waiting: [waiting] }), undefined);
+    const alike = { ...turnsOf([1, 1, 1, 1], [0]), limit: 3 };
+    const [first, second, third] = alike.pending;
+    assert.ok(first !== undefined && second !== undefined);
+    const next = nextWorker({ ...alike, running: [first], waiting: [second] });
+    assert.equal(next?.node, third?.node);
+  });
+
+  it("begins no node of a later group while one of an earlier group waits, whoever runs", () => {
+    const turns = { ...turnsOf([0, 0, 1, 0], [3]), limit: 3 };
+    const [waiting, running, next] = turns.pending;
+    assert.ok(waiting !== undefined && running !== undefined && next !== undefined);
+    assert.deepEqual(
+      [waiting, running, next].map((change) => poolOf(change, turns)),
+      ["b", "a", "a"],
+    );
+    assert.equal(nextWorker({ ...turns, running: [running], waiting: [waiting] }), undefined);
+  });
+
+  it("believes what this run has booted where the image does not tell its version", () => {
+    const turns = turnsOf([0, 0, 0]);
+    const pending = turns.pending.map((change) => ({ ...change, image: "local/installer:mine" }));
+    assert.equal(startAll({ ...turns, pending, limit: 2 }).length, 1);
+    const booted = new Set(["local/installer:mine"]);
+    assert.equal(startAll({ ...turns, pending, booted, limit: 2 }).length, 2);
+  });
+
+  it("starts a canary of another image only when nobody else runs", () => {
+    const turns = turnsOf([0, 0, 0], [0]);
+    const [first, second] = turns.pending;
+    assert.ok(first !== undefined && second !== undefined);
+    const image = `factory.talos.dev/metal-installer/${"ab".repeat(32)}:v1.13.0`;
+    const pending = [first, { ...second, image }];
+    assert.deepEqual(startAll({ ...turns, pending, limit: 3 }), [first]);
+    assert.deepEqual(
+      nextWorker({ ...turns, pending: [first], running: [{ ...second, image }], limit: 3 }),
+      undefined,
+    );
+  });
+
+  it("never starts more than the limit, nobody twice, in the plan's order, one group after the other", () => {
+    const indexes = fc.array(fc.integer({ min: 0, max: 2 }), { minLength: 1, maxLength: 8 });
+    const done = fc.uniqueArray(fc.integer({ min: 0, max: 7 }));
+    fc.assert(
+      fc.property(indexes, done, fc.integer({ min: 1, max: 5 }), (drawn, finished, limit) => {
+        const turns = turnsOf(drawn, finished);
+        const started = startAll({ ...turns, limit });
+        assert.deepEqual(started, turns.pending.slice(0, started.length));
+        assert.ok(started.length <= limit);
+        assert.ok(started.length > 0 || turns.pending.length === 0);
+        assert.ok(new Set(started.map((change) => poolOf(change, turns))).size <= 1);
+      }),
+    );
+  });
+
+  it("lets a node of an earlier group that has just joined go before", () => {
+    const turns = turnsOf([1, 0, 0], [2]);
+    const late = turns.pending.find((change) => poolOf(change, turns) === "a");
+    const early = turns.pending.find((change) => poolOf(change, turns) === "b");
+    assert.ok(late !== undefined && early !== undefined);
+    assert.equal(nextWorker({ ...turns, running: [late], limit: 2 }), early);
+    assert.equal(nextWorker({ ...turns, running: [early], limit: 2 }), undefined);
+  });
+});
+
+function limitOf(request: Parameters<typeof workerLimit>[0], workers: number): number {
+  return workerLimit(request, buildSnapshot({ workers }).nodes);
+}
+
+describe("workerLimit", () => {
+  it("takes a number as it is", () => {
+    assert.equal(limitOf({ kind: "count", count: 3 }, 10), 3);
+  });
+
+  it("rounds a share down, and lets one go always", () => {
+    assert.equal(limitOf({ kind: "percent", percent: 50 }, 5), 2);
+    assert.equal(limitOf({ kind: "percent", percent: 10 }, 5), 1);
+    assert.equal(limitOf({ kind: "percent", percent: 100 }, 0), 1);
+  });
+
+  it("leaves one worker to take the pods of the others", () => {
+    assert.equal(limitOf({ kind: "count", count: 2 }, 2), 1);
+    assert.equal(limitOf({ kind: "percent", percent: 100 }, 4), 3);
+  });
+
+  it("counts a worker that only we have cordoned: it takes pods again", () => {
+    const parallel = { kind: "count", count: 3 } as const;
+    const ours = { unschedulable: true, cordonMark: "false" };
+    const snapshot = withNode(buildSnapshot({ workers: 4 }), "demo-worker-1", ours);
+    assert.equal(workerLimit(parallel, snapshot.nodes), 3);
+    const humans = withNode(snapshot, "demo-worker-1", { ...ours, cordonMark: "true" });
+    assert.equal(workerLimit(parallel, humans.nodes), 2);
+  });
+
+  it("is never above what is requested, never all workers and never none", () => {
+    const request = fc.oneof(
+      fc.record({ kind: fc.constant("count" as const), count: fc.integer({ min: 1, max: 60 }) }),
+      fc.record({
+        kind: fc.constant("percent" as const),
+        percent: fc.integer({ min: 1, max: 100 }),
+      }),
+    );
+    fc.assert(
+      fc.property(request, fc.integer({ min: 0, max: 50 }), (parallelism, workers) => {
+        const limit = limitOf(parallelism, workers);
+        const requested =
+          parallelism.kind === "count" ? parallelism.count : (workers * parallelism.percent) / 100;
+        assert.ok(Number.isInteger(limit) && limit >= 1);
+        assert.ok(limit === 1 || (limit <= requested && limit < workers));
+        const isMost = limit + 1 > requested || limit + 1 >= workers;
+        assert.ok(isMost, `${String(limit)} of ${String(workers)}`);
+      }),
+    );
+  });
+
+  it("does not count a cordoned worker as a place for pods", () => {
+    const snapshot = withNode(buildSnapshot({ workers: 3 }), "demo-worker-1", {
+      unschedulable: true,
+    });
+    assert.equal(workerLimit({ kind: "count", count: 2 }, snapshot.nodes), 1);
+  });
+});
+
+const [first, second] = ["demo-worker-1", "demo-worker-2"] as const;
+
+async function ask(simulation: Simulation, running: readonly string[]) {
+  const run = await simulation.start().begin();
+  return simulation.settle(askForTurn(run, first, running));
+}
+
+describe("askForTurn", () => {
+  it("lets a node go that is alone, and tells which workloads pause", async () => {
+    const solo = { namespace: "default", name: "solo", replicas: 1, minAvailable: undefined };
+    const simulation = simulate({ world: { workers: 1, workloads: [solo] } });
+    const turn = await ask(simulation, []);
+    assert.equal(turn.kind, "go");
+    assert.match(turn.last.map(({ name }) => name).join(), /^solo$/);
+  });
+
+  it("lets a node wait whose pods a budget does not let go beside another", async () => {
+    const web = { namespace: "default", name: "web", replicas: 4, minAvailable: 4 };
+    const simulation = simulate({ world: { workers: 3, workloads: [web] } });
+    const turn = await ask(simulation, [second]);
+    assert.ok(turn.kind === "wait" && /budget default\/web/.test(turn.reason));
+    assert.equal((await ask(simulation, [])).kind, "go");
+  });
+
+  it("lets a node wait that has the other copy of a volume", async () => {
+    const simulation = simulate({ world: { workers: 3, workloads: [] } });
+    installLonghorn(simulation.world, { rebuildMs: 0 });
+    const turn = await ask(simulation, [second]);
+    assert.ok(
+      turn.kind === "wait" && /Longhorn volume pvc-1 has its last good copy/.test(turn.reason),
+    );
+    assert.equal((await ask(simulation, [])).kind, "go");
+  });
+
+  it("lets nodes go one by one whose volumes nobody may read", async () => {
+    const simulation = simulate({ world: { workers: 3, workloads: [] } });
+    const run = await simulation.start().begin();
+    const objects = () =>
+      Promise.reject(new PortError({ kind: "not-permitted", message: "forbidden" }));
+    const ports = { ...run.ports, kubernetes: { ...run.ports.kubernetes, objects } };
+    const askWith = (running: readonly string[]) =>
+      simulation.settle(askForTurn({ ...run, ports }, first, running));
+    const turn = await askWith([second]);
+    assert.ok(turn.kind === "wait" && /volumes cannot be read \(forbidden\)/.test(turn.reason));
+    assert.equal((await askWith([])).kind, "go");
+  });
+
+  it("lets a node wait that would take down the last replica together with another", async () => {
+    const web = { namespace: "default", name: "web", replicas: 2, minAvailable: undefined };
+    const simulation = simulate({ world: { workers: 2, controlPlanes: 1, workloads: [web] } });
+    const turn = await ask(simulation, [second]);
+    assert.ok(
+      turn.kind === "wait" && /last ready replica of Deployment default\/web/.test(turn.reason),
+    );
+    assert.deepEqual(await ask(simulation, []), { kind: "go", last: [] });
+  });
+
+  it("lets nodes go together that have nothing to do with each other", async () => {
+    const simulation = simulate({ world: { workers: 3, workloads: [] } });
+    assert.equal((await ask(simulation, [second])).kind, "go");
+  });
+});
+
+describe("budgetObstacleBeside", () => {
+  function ask(
+    pods: readonly PodFacts[],
+    budgets: readonly BudgetFacts[],
+  ): Promise<string | undefined> {
+    const kubernetes = {
+      podsOnNode: (node: string) => Promise.resolve(pods.filter((pod) => pod.node === node)),
+      budgets: () => Promise.resolve(budgets),
+    };
+    return budgetObstacleBeside(kubernetes, "w-1", ["w-2"]);
+  }
+
+  const here = buildPodFacts({ node: "w-1" });
+  const there = buildPodFacts({ node: "w-2", name: "web-2" });
+  const generous = buildBudgetFacts({ disruptionsAllowed: 1 });
+
+  it("is none where no budget guards what is on the node", async () => {
+    assert.equal(await ask([], [buildBudgetFacts()]), undefined);
+    assert.equal(await ask([here], []), undefined);
+    assert.equal(await ask([{ ...here, name: "free" }], [buildBudgetFacts()]), undefined);
+  });
+
+  it("is none where the budget has a disruption left and nobody else asks for it", async () => {
+    assert.equal(await ask([here], [generous]), undefined);
+    assert.equal(await ask([here, { ...there, node: "w-3" }], [generous]), undefined);
+  });
+
+  it("is a budget that has nothing to give", async () => {
+    assert.match(
+      (await ask([here], [buildBudgetFacts()])) ?? "",
+      /budget default\/web allows no disruption/,
+    );
+  });
+
+  it("is a drain that is not over and asks the same budget", async () => {
+    assert.match(
+      (await ask([here, there], [generous])) ?? "",
+      /budget default\/web are still leaving w-2/,
+    );
+  });
+});

@@ -1,0 +1,99 @@
+import assert from "node:assert/strict";
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { dirname, join } from "node:path";
+import * as pulumi from "@pulumi/pulumi";
+import { ignoredSettings } from "../../../provider/settings";
+import { recordResources } from "../components/support/record-resources";
+
+const readsThree = `
+  import { TalosClusterVersion } from "pulumi-talos-upgrade";
+  const config = new pulumi.Config();
+  export const { nodes } = new TalosClusterVersion("c", {
+    talosVersion: config.require("talosVersion"),
+    kubernetesVersion: config.require('kubernetesVersion'),
+    talosconfig: config.requireSecret("talosconfig"),
+  });`;
+
+const settings = {
+  "project:talosVersion": "1.13.0",
+  "project:talosconfigPath": "for the command line",
+  "project:maintenanceWindows": "[]",
+  "project:nodes": '["worker-1"]',
+  "project:worker": "{}",
+  "project:domain": "example.org",
+};
+
+describe("ignoredSettings", () => {
+  const folder = mkdtempSync(join(tmpdir(), "program-"));
+
+  beforeEach(() => {
+    recordResources();
+    pulumi.runtime.setAllConfig(settings);
+  });
+
+  after(() => {
+    pulumi.runtime.setAllConfig({});
+    rmSync(folder, { recursive: true });
+  });
+
+  for (const { program, sources, ignored } of [
+    {
+      program: "that reads three",
+      sources: { "index.ts": readsThree },
+      ignored: ["maintenanceWindows", "nodes", "worker"],
+    },
+    {
+      program: "that reads others for itself, here, below and beside its folder",
+      sources: {
+        "index.ts": `${readsThree} import "../shared/config"; config.getObject("nodes");`,
+        "lib/windows.mjs": 'config.get("project:maintenanceWindows")',
+        "../shared/config.ts": 'import "../shared/config"; config.getObject<object>(`worker`)',
+      },
+      ignored: [],
+    },
+    {
+      program: "whose packages name them",
+      sources: {
+        "index.js": readsThree,
+        "node_modules/other/index.js": '"nodes", "maintenanceWindows", "worker"',
+      },
+      ignored: ["maintenanceWindows", "nodes", "worker"],
+    },
+    {
+      program: "that takes all",
+      sources: { "index.ts": 'import { stackSettings } from "pulumi-talos-upgrade";' },
+      ignored: [],
+    },
+    {
+      program: "that leaves the upgrade to a library",
+      sources: { "index.ts": 'import { upgrade } from "@acme/talos";' },
+      ignored: [],
+    },
+  ]) {
+    it(`knows them of a program ${program}`, () => {
+      assert.deepEqual(ignoredSettings({ talosVersion: "1.13.0" }, write(sources)), ignored);
+    });
+  }
+
+  it("takes what is given for the setting where it is the same, or cannot be seen", () => {
+    const given = { nodes: ["worker-1"], maintenanceWindows: pulumi.output([]), worker: "mine" };
+    assert.deepEqual(ignoredSettings(given, write({ "index.ts": readsThree })), ["worker"]);
+  });
+
+  it("knows them in another namespace that names a version, and leaves those of providers alone", () => {
+    const config = { "aws:profile": "p", "cluster:talosVersion": "1.13.0", "cluster:drain": "{}" };
+    pulumi.runtime.setAllConfig(config);
+    assert.deepEqual(ignoredSettings({}, write({ "index.ts": readsThree })), ["drain"]);
+  });
+
+  function write(sources: Readonly<Record<string, string>>): string {
+    const place = join(mkdtempSync(join(folder, "case-")), "program");
+    for (const [name, text] of Object.entries(sources)) {
+      const path = join(place, name);
+      mkdirSync(dirname(path), { recursive: true });
+      writeFileSync(path, text);
+    }
+    return place;
+  }
+});

@@ -1,0 +1,60 @@
+import assert from "node:assert/strict";
+import * as pulumi from "@pulumi/pulumi";
+import { isSecret } from "@pulumi/pulumi";
+import { stackSettings } from "../../../../provider/settings/stack-settings";
+import { recordResources, valueOf } from "../../components/support/record-resources";
+
+describe("stackSettings", () => {
+  beforeEach(() => {
+    recordResources();
+  });
+
+  after(() => {
+    pulumi.runtime.setAllConfig({});
+  });
+
+  it("gives lists and objects as such, and anything else as the text that it is", () => {
+    const access = { talosconfig: '{"context":"demo"}', kubeconfig: '{"kind":"Config"}' };
+    pulumi.runtime.setAllConfig({
+      "project:talosVersion": "1.13.0",
+      "project:kubernetesVersion": "1.30",
+      "project:nodes": '["worker-1","worker-2"]',
+      "project:workers": ' {"parallel":2}',
+      "project:allow": "[control-plane-downtime]",
+      "project:talosconfig": access.talosconfig,
+      "project:kubeconfig": access.kubeconfig,
+    });
+    assert.deepEqual(stackSettings(), {
+      talosVersion: "1.13.0",
+      kubernetesVersion: "1.30",
+      nodes: ["worker-1", "worker-2"],
+      workers: { parallel: 2 },
+      allow: "[control-plane-downtime]",
+      ...access,
+    });
+  });
+
+  it("keeps what was set as a secret one", async () => {
+    const settings = { "project:backup": '{"directory":"d"}', "project:talosVersion": "1.13.0" };
+    pulumi.runtime.setAllConfig(settings, ["project:backup"]);
+    const { backup, talosVersion } = stackSettings();
+    assert.equal(talosVersion, "1.13.0");
+    assert.equal(await isSecret(backup as pulumi.Output<unknown>), true);
+    assert.deepEqual(await valueOf(backup as pulumi.Output<unknown>), { directory: "d" });
+  });
+
+  it("leaves out what belongs to the program, to other projects and to providers", () => {
+    pulumi.runtime.setAllConfig({
+      "project:talosVerion": "1.13.0",
+      "project:domain": "example.org",
+      "project-too:nodes": "[]",
+      "aws:region": "eu-central-1",
+    });
+    assert.deepEqual(stackSettings({ own: ["domain"] }), { talosVerion: "1.13.0" });
+  });
+
+  it("takes another namespace", () => {
+    pulumi.runtime.setAllConfig({ "cluster:storage": "wait", "project:storage": "nfs" });
+    assert.deepEqual(stackSettings({ namespace: "cluster" }), { storage: "wait" });
+  });
+});

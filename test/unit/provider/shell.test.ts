@@ -1,0 +1,120 @@
+import assert from "node:assert/strict";
+import { createHash } from "node:crypto";
+import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { runtime } from "@pulumi/pulumi";
+import { TalosClusterVersion } from "../../../provider/resource";
+import { shell } from "../../../provider/shell";
+import { recordResources, valueOf } from "../components/support/record-resources";
+import { startDynamicProvider, type DynamicProvider } from "../../integration/engine/support/dynamic-provider";
+
+/** Changes only together with the format of stored state: older state keeps the older text. */
+const goldenSha256 = "632f2dd497e611ac0d170c973f5aa8b404bdc565ac2cee8571ba2a6ad02d678a";
+
+const serialise = () => runtime.serializeFunction(() => shell, { allowSecrets: true });
+
+/** The text as the resource gives it to the engine. */
+async function storedText(): Promise<unknown> {
+  const registered = recordResources();
+  await valueOf(new TalosClusterVersion("cluster", {}).urn);
+  return registered[0]?.inputs["__provider"];
+}
+
+describe("shell: the text that Pulumi stores", () => {
+  it("is the one whose format we promised to keep", async () => {
+    const text = await storedText();
+    assert.ok(typeof text === "string");
+    assert.equal(createHash("sha256").update(text).digest("hex"), goldenSha256);
+  });
+
+  it("is small, the same each time, and free of secrets and of paths", async () => {
+    const [first, second] = [await serialise(), await serialise()];
+    assert.equal(first.text, second.text);
+    assert.equal(first.containsSecrets, false);
+    assert.ok(first.text.length < 4_500, `${String(first.text.length)} bytes`);
+    assert.ok(!first.text.includes(process.cwd()));
+    assert.ok(!first.text.includes(tmpdir()));
+    const needed = ['require("node:module")', 'require("node:fs")'];
+    assert.deepEqual(first.text.match(/require\("[^"]*"\)/g), needed);
+  });
+});
+
+describe("shell: in Pulumi's own dynamic provider process", () => {
+  let folder: string;
+  let provider: DynamicProvider | undefined;
+  let text: string;
+
+  beforeEach(async () => {
+    folder = mkdtempSync(join(tmpdir(), "shell-test-"));
+    text = (await serialise()).text;
+  });
+
+  afterEach(async () => {
+    await provider?.stop();
+    provider = undefined;
+    rmSync(folder, { recursive: true, force: true });
+  });
+
+  it("forwards every call to v1 of the installed package's runtime", async () => {
+    installRuntime(folder);
+    provider = await startDynamicProvider(folder);
+    const inputs = { __provider: text, request: "a" };
+    assert.equal((await provider.check({ old: 1 }, inputs)).inputs.seen, "check 1 a");
+    assert.deepEqual(await provider.create(inputs), {
+      id: "id of a",
+      properties: { made: true, __provider: text },
+    });
+    assert.equal(await provider.diff("id", { ...inputs, request: "b" }, inputs), "changes");
+    assert.equal(await provider.diff("id", inputs, inputs), "no changes");
+    assert.equal((await provider.read("id", inputs)).properties.seen, "read id a");
+    assert.equal((await provider.update("id", inputs, inputs)).seen, "update id a a");
+    await assert.rejects(provider.delete("id", inputs), /deleted id a/);
+  });
+
+  it("finds the package through the library that depends on it, where the program does not see it", async () => {
+    // As pnpm lays packages out: links into a store in which each package sees its own dependencies alone.
+    const store = join(folder, "node_modules", ".pnpm", "platform@1.0.0", "node_modules");
+    const library = join(store, "@acme", "platform");
+    mkdirSync(library, { recursive: true });
+    mkdirSync(join(folder, "node_modules", "@acme"));
+    symlinkSync(library, join(folder, "node_modules", "@acme", "platform"));
+    const manifest = (name: string) => JSON.stringify({ name, dependencies: { [name]: "1" } });
+    writeFileSync(join(folder, "package.json"), manifest("@acme/platform"));
+    writeFileSync(join(library, "package.json"), manifest("pulumi-talos-upgrade"));
+    installRuntime(join(store, ".."));
+    provider = await startDynamicProvider(folder);
+    assert.equal((await provider.create({ __provider: text, request: "a" })).id, "id of a");
+  });
+
+  it("lets Pulumi forget a cluster without the package", async () => {
+    provider = await startDynamicProvider(folder);
+    await provider.delete("id", { __provider: text });
+  });
+
+  it("says what to run when the package is not installed", async () => {
+    provider = await startDynamicProvider(folder);
+    await assert.rejects(
+      provider.create({ __provider: text }),
+      /pulumi-talos-upgrade cannot be loaded from .*Nothing was changed\. Run `npm ci` there.*Cannot find module 'pulumi-talos-upgrade\/runtime'/s,
+    );
+  });
+});
+
+function installRuntime(folder: string): void {
+  const installed = join(folder, "node_modules", "pulumi-talos-upgrade");
+  mkdirSync(installed, { recursive: true });
+  const manifest = { name: "pulumi-talos-upgrade", exports: { "./runtime": "./runtime.js" } };
+  writeFileSync(join(installed, "package.json"), JSON.stringify(manifest));
+  writeFileSync(
+    join(installed, "runtime.js"),
+    `exports.v1 = {
+      check: async (olds, news) => ({ inputs: { ...news, seen: "check " + olds.old + " " + news.request } }),
+      diff: async (id, olds, news) => ({ changes: olds.request !== news.request }),
+      create: async (inputs) => ({ id: "id of " + inputs.request, outs: { made: true } }),
+      read: async (id, props) => ({ id, props: { seen: "read " + id + " " + props.request } }),
+      update: async (id, olds, news) => ({ outs: { seen: "update " + id + " " + olds.request + " " + news.request } }),
+      delete: async (id, props) => { throw new Error("deleted " + id + " " + props.request); },
+    };`,
+  );
+}

@@ -1,0 +1,63 @@
+import assert from "node:assert/strict";
+import type { Fields } from "../../../../provider/model/fields";
+import { PortError } from "../../../../provider/ports";
+import { attachedVolumes } from "../../../../provider/storage/attached-volumes";
+
+/** Objects by their kind; the cluster serves no other. */
+const clusterOf = (objects: Readonly<Record<string, readonly Fields[]>>) => ({
+  objects: ({ kind }: { readonly kind: string }) => Promise.resolve(objects[kind]),
+});
+
+describe("attachedVolumes", () => {
+  it("names those of the node that are still attached", async () => {
+    const attachment = (
+      nodeName: string,
+      attached: boolean,
+      persistentVolumeName: string,
+    ): Fields => ({
+      spec: { nodeName, source: { persistentVolumeName } },
+      status: { attached },
+    });
+    const VolumeAttachment = [
+      attachment("w-1", true, "a"),
+      attachment("w-1", false, "b"),
+      attachment("w-2", true, "c"),
+    ];
+    assert.deepEqual(await attachedVolumes(clusterOf({ VolumeAttachment }), "w-1"), ["a"]);
+    assert.deepEqual(await attachedVolumes(clusterOf({}), "w-1"), []);
+  });
+
+  it("leaves out those of pods that stay on the node", async () => {
+    const VolumeAttachment = ["kept", "scratch", "leaving"].map((persistentVolumeName) => ({
+      spec: { nodeName: "w-1", source: { persistentVolumeName } },
+      status: { attached: true },
+    }));
+    const pod = (name: string, volume: Fields, metadata: Fields = {}) => ({
+      metadata: { namespace: "shop", name, ...metadata },
+      spec: { volumes: [{ name: "data", ...volume }] },
+    });
+    const Pod = [
+      pod("db", { persistentVolumeClaim: { claimName: "db" } }),
+      pod("cache", { ephemeral: {} }),
+      pod("web", { persistentVolumeClaim: { claimName: "web" } }, { deletionTimestamp: "now" }),
+    ];
+    const PersistentVolume = [
+      ["kept", "db"],
+      ["scratch", "cache-data"],
+      ["leaving", "web"],
+    ].map(([name, claim]) => ({
+      metadata: { name },
+      spec: { claimRef: { namespace: "shop", name: claim } },
+    }));
+    const cluster = clusterOf({ VolumeAttachment, Pod, PersistentVolume });
+    assert.deepEqual(await attachedVolumes(cluster, "w-1"), ["leaving"]);
+    const secretive: typeof cluster = {
+      objects: (selection) =>
+        selection.kind === "PersistentVolume"
+          ? Promise.reject(new PortError({ kind: "not-permitted", message: "forbidden" }))
+          : cluster.objects(selection),
+    };
+    const all = ["kept", "scratch", "leaving"];
+    assert.deepEqual(await attachedVolumes(secretive, "w-1"), all);
+  });
+});

@@ -1,0 +1,397 @@
+import assert from "node:assert/strict";
+import type { Fields } from "../../../../provider/model/fields";
+import type { UpgradeNode } from "../../../../provider/model/plan";
+import type { Hazard } from "../../../../provider/model/request";
+import { type ObjectSelection, PortError } from "../../../../provider/ports";
+import { previewStorage, storageRisks } from "../../../../provider/storage/storage-risks";
+import { rowsOf } from "../../../support/rows-of";
+import { buildRequest } from "../../../support/request-builder";
+
+type Objects = Readonly<Record<string, readonly Fields[]>>;
+
+const now = Date.parse("2026-11-23T12:00:00Z");
+const ago = (seconds: number) => new Date(now - seconds * 1_000).toISOString();
+const readiness = (status: "True" | "False", since = ago(86_400)) => ({
+  conditions: [{ type: "Ready", status, lastTransitionTime: since }],
+});
+const words = (cell = "") => cell.split(" ").filter((word) => word !== "");
+
+/** Four nodes. `down` are not Ready. */
+const nodes = (down: readonly string[] = []) =>
+  ["w-1", "w-2", "w-3", "w-4"].map((name) => ({
+    metadata: { name },
+    status: readiness(down.includes(name) ? "False" : "True"),
+  }));
+
+/** Each risk of w-1 as `kind: reason`. The cluster serves no other kinds of objects. */
+async function risksOf(objects: Objects, away: readonly string[] = []): Promise<readonly string[]> {
+  const all: Objects = { Node: nodes(), ...objects };
+  const kubernetes = {
+    objects: ({ kind, name }: ObjectSelection) =>
+      Promise.resolve(
+        all[kind]?.filter(
+          ({ metadata }) => name === undefined || (metadata as Fields)["name"] === name,
+        ),
+      ),
+  };
+  const risks = await storageRisks(kubernetes, { node: "w-1", away, now });
+  return risks.map(({ kind, reason }) => `${kind}: ${reason}`);
+}
+
+describe("storageRisks", () => {
+  const definition = (name: string) => ({ metadata: { name } });
+
+  it("finds none without Longhorn and Rook", async () => {
+    const CustomResourceDefinition = [definition("certificates.cert-manager.io")];
+    assert.deepEqual(await risksOf({ Pod: [], CustomResourceDefinition }), []);
+  });
+
+  it("is unclear while an API server that has just started lists no volumes", async () => {
+    for (const name of ["volumes.longhorn.io", "cephclusters.ceph.rook.io"])
+      assert.deepEqual(await risksOf({ Pod: [], CustomResourceDefinition: [definition(name)] }), [
+        `unclear: the API server knows ${name}, but does not list them`,
+      ]);
+  });
+
+  it("fails without permission to read", async () => {
+    const objects = () => Promise.reject(new PortError({ kind: "not-permitted", message: "no" }));
+    await assert.rejects(storageRisks({ objects }, { node: "w-1", away: [], now }), PortError);
+  });
+});
+
+const volume = (name: string, spec: Fields, status?: Fields): Fields => ({
+  metadata: { name },
+  spec,
+  status,
+});
+const replica = (volumeName: string, nodeID: string, state = "good"): Fields => ({
+  spec: {
+    volumeName,
+    nodeID,
+    healthyAt: state === "rebuilding" ? "" : "2026-11-23T10:00:00Z",
+    failedAt: state === "failed" ? "2026-11-23T11:00:00Z" : "",
+  },
+});
+const shard = (shardGroupName: string, nodeID: string, state = "normal"): Fields => ({
+  spec: { shardGroupName, nodeID },
+  status: { state },
+});
+
+describe("storageRisks of Longhorn", () => {
+  // Copies that are wanted, those that there are, nodes that are away or not Ready (!), state and robustness, the risk.
+  const rows = rowsOf(`
+    another good copy                  | 3 | w-1 w-2            |         |                    |
+    its own copy is not good yet       | 3 | w-2 w-1:rebuilding |         |                    |
+    the other copy is being rebuilt    | 3 | w-1 w-2:rebuilding |         |                    | last-copy: PVC has its last good copy there
+    the other copy has failed          | 3 | w-1 w-2:failed     |         |                    | last-copy: PVC has its last good copy there
+    one copy by design                 | 1 | w-1                |         |                    | only-copy: PVC has its only copy there
+    soft anti-affinity: both on one    | 2 | w-1 w-1            |         |                    | only-copy: PVC has its only copies there
+    nodes without a copy are away      | 2 | w-1 w-2            | w-1 w-3 |                    |
+    the node of the other copy is away | 2 | w-1 w-2            | w-2     |                    | last-copy: PVC has its last good copy there
+    the node of the other copy is dead | 2 | w-1 w-2            | !w-2    |                    | last-copy: PVC has its last good copy there
+    Longhorn does not rebuild it       | 2 | w-1 w-2:failed     |         | detached unknown   | only-copy: PVC, which is detached, has its only copy there
+    healthy                            | 3 | w-1 w-2 w-3        |         | attached healthy   |
+    degraded                           | 3 | w-1 w-2 w-3        |         | attached degraded  |
+    being attached                     | 3 | w-1 w-2 w-3        |         | attaching unknown  |
+    attached in an unknown state       | 3 | w-1 w-2 w-3        |         | attached unknown   | unclear: Longhorn does not know how PVC is, and a copy is there
+    a robustness of the future         | 3 | w-1 w-2 w-3        |         | attached sleepy    | unclear: Longhorn does not know how PVC is, and a copy is there
+    a state of the future              | 3 | w-1 w-2 w-3        |         | levitating         | unclear: Longhorn does not know how PVC is, and a copy is there
+    enough shards elsewhere            | shards | w-1 w-2 w-3   |         | attached healthy   |
+    a shard elsewhere is being replaced | shards | w-1 w-2 w-3:replacing | | attached healthy  | last-copy: PVC cannot be read without its shards there
+    too few shards elsewhere           | shards | w-1 w-1 w-2   |         | attached healthy   | only-copy: PVC cannot be read without its shards there
+    no shards                          | shards |               |         | attached healthy   | unclear: Longhorn does not say where PVC is
+  `);
+  for (const [title = "", wanted, copies, down = "", told, risk = ""] of rows) {
+    it(`${title}: ${risk || "no risk"}`, async () => {
+      const isSharded = wanted === "shards";
+      const dataLayout = { type: "sharded", dataChunks: 2 };
+      const [state, robustness] = words(told);
+      const kubernetesStatus = { namespace: "shop", pvcName: "data" };
+      const spec = isSharded ? { dataLayout } : { numberOfReplicas: Number(wanted) };
+      const pieces = words(copies).map((copy) => copy.split(":") as [string, string?]);
+      const objects: Objects = {
+        Volume: [volume("pvc-1", spec, { kubernetesStatus, state, robustness })],
+        Replica: isSharded ? [] : pieces.map((piece) => replica("pvc-1", ...piece)),
+        Shard: isSharded ? pieces.map((piece) => shard("pvc-1", ...piece)) : [],
+        Node: nodes(down.startsWith("!") ? [down.slice(1)] : []),
+      };
+      const away = words(down).filter((name) => !name.startsWith("!"));
+      const expected = risk.replace("PVC", "Longhorn volume pvc-1 (shop/data)");
+      assert.deepEqual((await risksOf(objects, away)).join(), expected);
+    });
+  }
+});
+
+describe("storageRisks of Rook Ceph", () => {
+  const pod = (labels: Fields, nodeName: string | undefined, status: Fields) => ({
+    metadata: { namespace: "rook", labels, creationTimestamp: ago(86_400) },
+    spec: { nodeName },
+    status,
+  });
+  const statuses: Readonly<Record<string, Fields>> = {
+    dead: readiness("False"),
+    back: readiness("True", ago(30)),
+  };
+  /** `disk@w-1`, or `a@w-1` for monitor a, with `:dead` or such after it. Without a node: evicted. */
+  const pods = (cell: string): readonly Fields[] =>
+    words(cell).map((word) => {
+      const [, name = "", node = "", state = ""] = /^(\w+)@([^:]*):?(.*)$/.exec(word) ?? [];
+      const status = node === "" ? { phase: "Pending" } : (statuses[state] ?? readiness("True"));
+      const monitor =
+        name === "canary" ? { mon: "d", mon_canary: "true" } : { app: "rook-ceph-mon", mon: name };
+      const labels = name === "disk" ? { app: "rook-ceph-osd" } : monitor;
+      return pod(labels, node === "" ? undefined : node, status);
+    });
+  const disks = "disk@w-1 disk@w-2 disk@w-3";
+  const cluster = (ceph: Fields = {}): Fields => ({
+    metadata: { namespace: "rook" },
+    status: { ceph: { health: "HEALTH_OK", lastChecked: ago(50), ...ceph } },
+  });
+  const check = (code: string, severity = "HEALTH_WARN") => ({ [code]: { severity, message: "" } });
+  const warning = (code: string) => ({ health: "HEALTH_WARN", details: check(code) });
+  const risksWith = (ceph: Fields, cell = disks, away: readonly string[] = []) =>
+    risksOf({ CephCluster: [cluster(ceph)], Pod: pods(cell) }, away);
+
+  // Ceph's check, if any, its pods, nodes that are away, and the risk.
+  const rows = rowsOf(`
+    all copies are there                  |          | disk@w-1 disk@w-2 | |
+    a node without a disk is away         |          | disk@w-1 disk@w-2 | w-4 |
+    another disk is away                  |          | disk@w-1 disk@w-2 | w-2 | last-copy: disks of Ceph are there and on w-2
+    the pod of the other disk is evicted  |          | disk@w-1 disk@    | w-2 | last-copy: disks of Ceph are there and on a node that is away
+    a pod is back since the last check    |          | disk@w-1 disk@w-2:back | | unclear: Rook has not asked Ceph how it is since one of its pods came or went
+    two monitors stay                     |          | a@w-1 b@w-2 c@w-3 | |
+    a node without a monitor is away      |          | a@w-1 b@w-2 c@w-3 | w-4 |
+    another monitor is away               |          | a@w-1 b@w-2 c@w-3 | w-2 | last-copy: Ceph would have 1 of 3 monitors left, which is no majority
+    another monitor does not vote         | MON_DOWN | a@w-1 b@w-2 c@w-3 | | last-copy: Ceph would have 1 of 3 monitors left, which is no majority
+    another monitor is dead               |          | a@w-1 b@w-2 c@w-3:dead | | last-copy: Ceph would have 1 of 3 monitors left, which is no majority
+    the canary of a monitor has no vote   |          | canary@w-1 b@w-2 c@w-3 | |
+    the only monitor                      |          | a@w-1             | | only-copy: Ceph would have 0 of 1 monitors left, which is no majority
+  `);
+  for (const [title = "", code = "", cell, away, risk = ""] of rows) {
+    it(`${title}: ${risk || "no risk"}`, async () => {
+      const found = await risksWith(code === "" ? {} : warning(code), cell, words(away));
+      assert.equal(found.join(), risk);
+    });
+  }
+
+  it("trusts a status that is newer than its pods", async () => {
+    assert.deepEqual(await risksWith({ lastChecked: ago(10) }, "disk@w-1 disk@w-2:back"), []);
+  });
+
+  it("is none by warnings and errors that say nothing about copies", async () => {
+    for (const code of [
+      ...["OSDMAP_FLAGS", "OSD_NEARFULL", "POOL_NEAR_FULL", "MON_CLOCK_SKEW", "MON_DISK_LOW"],
+      ...["RECENT_CRASH", "PG_NOT_DEEP_SCRUBBED", "TOO_MANY_PGS", "OBJECT_MISPLACED", "SLOW_OPS"],
+      ...["AUTH_INSECURE_GLOBAL_ID_RECLAIM_ALLOWED", "POOL_NO_REDUNDANCY", "DAEMON_OLD_VERSION"],
+    ])
+      assert.deepEqual(await risksWith(warning(code)), [], code);
+    const failed = check("MGR_MODULE_ERROR", "HEALTH_ERR");
+    assert.deepEqual(await risksWith({ health: "HEALTH_ERR", details: failed }), []);
+  });
+
+  it("is the last copy while copies are missing, on hosts with disks alone", async () => {
+    for (const code of ["PG_DEGRADED", "PG_AVAILABILITY", "OSD_DOWN", "OSD_RACK_DOWN"]) {
+      const reason = `last-copy: Ceph lacks copies (${code}), and a disk of it is there`;
+      assert.deepEqual(await risksWith(warning(code)), [reason]);
+      assert.deepEqual(await risksWith(warning(code), "disk@w-2 disk@w-3"), []);
+    }
+  });
+
+  it("is unclear where Ceph's status does not tell", async () => {
+    const unanswered = { error: { severity: "Urgent", message: "timed out" } };
+    const damaged = check("PG_DAMAGED", "HEALTH_ERR");
+    for (const [ceph, reason] of [
+      [{ health: "HEALTH_ERR", details: unanswered }, "Ceph does not answer Rook"],
+      [{ health: "HEALTH_ERR", details: damaged }, "Ceph reports PG_DAMAGED"],
+      [{ health: "HEALTH_ERR", details: {} }, "Ceph reports HEALTH_ERR"],
+      [{ health: "HEALTH_ERR", details: check("RECENT_CRASH") }, "Ceph reports HEALTH_ERR"],
+      [{ health: "HEALTH_FINE", details: check("RECENT_CRASH") }, "Ceph reports HEALTH_FINE"],
+      [{ health: undefined }, "Ceph reports no health"],
+      [warning("MGR_DOWN"), "Ceph reports MGR_DOWN"],
+      [{ lastChecked: undefined }, "Rook does not say how Ceph is"],
+      [{ lastChecked: ago(7_200) }, "Rook has not asked Ceph how it is for 2 h"],
+    ] as const) {
+      assert.deepEqual(await risksWith(ceph), [`unclear: ${reason}`]);
+      assert.deepEqual(await risksWith(ceph, "a@w-1 b@w-2"), [
+        `unclear: ${reason}`,
+        "only-copy: Ceph would have 1 of 2 monitors left, which is no majority",
+      ]);
+      assert.deepEqual(await risksWith(ceph, "disk@w-2"), []);
+    }
+  });
+
+  it("tells the age of that status by the clocks of the nodes, not by ours", async () => {
+    const Node = [3_600, 7_200, 7_300].map((seconds) => ({
+      status: { conditions: [{ type: "Ready", status: "True", lastHeartbeatTime: ago(seconds) }] },
+    }));
+    const late = "unclear: Rook has not asked Ceph how it is for 1 h 1 min";
+    for (const [seconds, objects, expected] of [
+      [7_300, { Node }, []],
+      [7_300 + 3_600, { Node }, [late]],
+      [300, {}, []],
+      [-300, {}, []],
+    ] as const) {
+      const CephCluster = [cluster({ lastChecked: ago(seconds) })];
+      assert.deepEqual(await risksOf({ CephCluster, Pod: pods(disks), ...objects }), expected);
+    }
+  });
+
+  it("judges each cluster by its own status, and an external one not at all", async () => {
+    const elsewhere = { ...cluster(warning("PG_DEGRADED")), metadata: { namespace: "external" } };
+    assert.deepEqual(await risksOf({ CephCluster: [cluster(), elsewhere], Pod: pods(disks) }), []);
+  });
+
+  it("tells of pools that keep all copies on one host", async () => {
+    const single = { replicated: { size: 1 } };
+    const byDisk = { failureDomain: "osd", replicated: { size: 3 } };
+    const once = ["only-copy: Ceph pool fast keeps one copy, which may be there"];
+    for (const [kind, spec, cell, expected] of [
+      ["CephBlockPool", single, disks, once],
+      ["CephFilesystem", { dataPools: [single] }, disks, once],
+      ["CephObjectStore", { dataPool: single }, disks, once],
+      ["CephBlockPool", byDisk, disks, []],
+      [
+        "CephBlockPool",
+        byDisk,
+        `disk@w-1 ${disks}`,
+        ["only-copy: Ceph pool fast may keep all copies there"],
+      ],
+    ] as const) {
+      const withPoolIn = (namespace: string) => {
+        const store = { metadata: { name: "fast", namespace }, spec };
+        return risksOf({ CephCluster: [cluster()], Pod: pods(cell), [kind]: [store] });
+      };
+      assert.deepEqual(await withPoolIn("rook"), expected);
+      assert.deepEqual(await withPoolIn("another"), []);
+    }
+  });
+});
+
+const lists: Objects = {
+  Volume: [
+    volume("alone", { numberOfReplicas: 1 }),
+    volume("rebuilt", { numberOfReplicas: 2 }),
+    volume("well", { numberOfReplicas: 2 }),
+  ],
+  Replica: [
+    replica("alone", "w-1"),
+    replica("rebuilt", "w-2"),
+    replica("rebuilt", "w-1", "failed"),
+    replica("well", "w-1"),
+    replica("well", "w-2"),
+  ],
+  Node: nodes(),
+};
+const changes = ["w-1", "w-2", "w-3"].map(
+  (node) => ({ kind: "upgrade-worker", node }) as UpgradeNode,
+);
+
+interface Asked {
+  readonly storage?: "warn" | "wait" | "off";
+  readonly allow?: readonly Hazard[];
+  /** Longhorn's, for the drain of a node that has the last copy. */
+  readonly policy?: string | undefined;
+  readonly objects?: (selection: ObjectSelection) => Promise<readonly Fields[] | undefined>;
+}
+
+function preview({ storage = "warn", allow = [], policy, objects }: Asked = {}) {
+  const setting = { metadata: { name: "node-drain-policy" }, value: policy };
+  const all: Objects = policy === undefined ? lists : { ...lists, Setting: [setting] };
+  const answer = ({ kind }: ObjectSelection) =>
+    Promise.resolve(kind === "Pod" ? [manager] : all[kind]);
+  const manager = { metadata: { ownerReferences: [{ kind: "InstanceManager" }] } };
+  const cluster = { kubernetes: { objects: objects ?? answer } };
+  return previewStorage({
+    plan: { changes },
+    request: buildRequest({ storage, allow }),
+    now: 0,
+    cluster,
+  });
+}
+
+describe("previewStorage", () => {
+  it("tells for each node what is at risk, and lists each kind once", async () => {
+    const asked: string[] = [];
+    const found = await preview({
+      objects: (selection) => {
+        asked.push(JSON.stringify(selection));
+        return Promise.resolve(lists[selection.kind]);
+      },
+    });
+    assert.deepEqual(
+      found.map(({ code, node }) => `${code} ${String(node)}`),
+      ["volume-with-one-copy w-1", "volume-with-last-copy w-2"],
+    );
+    assert.deepEqual(asked.toSorted(), [...new Set(asked)].toSorted());
+  });
+
+  const blocked = "Longhorn's node-drain-policy lets no such node be drained";
+  const pauses = "what uses it pauses until the node is back";
+  const moves = "Longhorn moves it to another node before the drain can end";
+  const toStop = /kubectl patch settings.longhorn.io node-drain-policy .*"value":"[a-z-]+"/;
+  const toPause = /^Add a copy first if it must not pause\./;
+  for (const [policy, outcome, remedy] of [
+    [undefined, blocked, toStop],
+    ["block-if-contains-last-replica", blocked, toStop],
+    ["allow-if-replica-is-stopped", pauses, toPause],
+    ["always-allow", pauses, toPause],
+    ["block-for-eviction-if-contains-last-replica", moves, toPause],
+  ] as const) {
+    it(`says what becomes of the drain with ${policy ?? "Longhorn's default policy"}`, async () => {
+      const [found] = await preview({ policy });
+      assert.equal(found?.message, `Longhorn volume alone has its only copy there: ${outcome}.`);
+      assert.match(found.remedy, remedy);
+      assert.equal(found.severity, outcome === blocked ? "blocker" : "warning");
+    });
+  }
+
+  it("does not say that a forced drain stops", async () => {
+    const [forced] = await preview({ allow: ["force-drain"] });
+    assert.match(forced?.remedy ?? "", toPause);
+  });
+
+  it("tells once what is true of many nodes", async () => {
+    const osd = (nodeName: string) => ({
+      metadata: { namespace: "rook", labels: { app: "rook-ceph-osd" } },
+      spec: { nodeName },
+    });
+    const CephCluster = [{ metadata: { namespace: "rook" } }];
+    const ceph: Objects = { CephCluster, Pod: ["w-1", "w-2"].map(osd) };
+    const found = await preview({ objects: ({ kind }) => Promise.resolve(ceph[kind]) });
+    const message =
+      "w-1, w-2: Rook does not say how Ceph is: it is not known whether another copy is good.";
+    assert.deepEqual(
+      found.map((each) => [each.node, each.message]),
+      [[undefined, message]],
+    );
+  });
+
+  it("says that a node waits for what may be over", async () => {
+    const [, last] = await preview({ storage: "wait" });
+    assert.equal(last?.message, "Longhorn volume rebuilt has its last good copy there.");
+    assert.match(last.remedy, /^pulumi up waits until that is over\./);
+    const [, told] = await preview({ policy: "always-allow" });
+    assert.match(told?.remedy ?? "", /pulumi config set storage wait/);
+  });
+
+  it("asks nothing where storage is off", async () => {
+    const objects = () => Promise.reject(new Error("asked"));
+    assert.deepEqual(await preview({ storage: "off", objects }), []);
+  });
+
+  it("says that the volumes cannot be read", async () => {
+    for (const [storage, kind, severity] of [
+      ["warn", "not-permitted", "warning"],
+      // A run that shall wait for them would not wait.
+      ["wait", "not-permitted", "blocker"],
+      ["wait", "other", "warning"],
+    ] as const) {
+      const objects = () => Promise.reject(new PortError({ kind, message: "no answer" }));
+      const found = await preview({ storage, objects });
+      assert.deepEqual(
+        found.map((each) => [each.code, each.severity]),
+        [["volumes-unreadable", severity]],
+      );
+    }
+  });
+});

@@ -1,0 +1,206 @@
+import assert from "node:assert/strict";
+import { type ChildProcess, spawn } from "node:child_process";
+import { once } from "node:events";
+import { existsSync } from "node:fs";
+import { join } from "node:path";
+import { text } from "node:stream/consumers";
+import { setTimeout as sleep } from "node:timers/promises";
+import { execa } from "execa";
+import { talosctl } from "../../../scripts/catalogue";
+import {
+  allWays,
+  findPulumi,
+  findTalosctl,
+  getNeeds,
+  getTool,
+  lookUps,
+  purposeVariable,
+} from "../../../scripts/find-tools";
+import { found, isToolMissing, missing, type Way } from "../../../scripts/tool";
+import { bareSurroundings, fakeTool, programText } from "./fixtures/fake-tool";
+import {
+  type Answer,
+  answerFile,
+  checksumLine,
+  type ReleaseServer,
+  startReleaseServer,
+} from "./fixtures/release-server";
+import { scratchFolder, writeScript } from "./fixtures/scratch-folder";
+
+const program = programText("2.0.0");
+const sums = checksumLine(program, "hammer-linux");
+
+describe("getTool", () => {
+  it("takes the first way that leads to the tool and asks no further one", async () => {
+    const installation = { binary: "/b", directory: "/", version: "2.0.0" };
+    const never: Way = { name: "never", look: () => Promise.reject(new Error("was asked")) };
+    const ways: Way[] = [
+      { name: "one", look: () => Promise.resolve(missing("no")) },
+      { name: "two", look: () => Promise.resolve(found(installation)) },
+      never,
+    ];
+    const tool = await getTool(fakeTool(), ways, bareSurroundings(scratchFolder()));
+    assert.deepEqual(tool, installation);
+  });
+
+  it("tells every way that was tried and the one thing to do", async () => {
+    await assert.rejects(
+      getTool(fakeTool(), allWays, bareSurroundings(scratchFolder())),
+      (error: Error) => {
+        assert.ok(isToolMissing(error));
+        const lines = error.message.split("\n");
+        assert.equal(lines.length, allWays.length + 2);
+        assert.equal(lines[0], "hammer 2.0.0 could not be had. Tried:");
+        allWays.forEach(({ name }, index) => {
+          assert.ok(lines[index + 1]?.startsWith(`  ${name} `), lines[index + 1]);
+        });
+        assert.equal(
+          lines.at(-1),
+          "Do this: install hammer 2.0.0 and set HAMMER_2_0_0 to its path.",
+        );
+        return true;
+      },
+    );
+  });
+
+  describe("in a run of all tests of a purpose", () => {
+    const find = (folder: string, version: string) =>
+      getTool(talosctl(version), lookUps, bareSurroundings(folder, { [purposeVariable]: "test" }));
+
+    it("leaves out what the purpose does not bring, wherever it lies", async () => {
+      const folder = scratchFolder();
+      const binary = writeScript(join(folder, "path", "talosctl"), 'echo "Talos v1.12.0"');
+      assert.equal(
+        (await getTool(talosctl("1.12.0"), lookUps, bareSurroundings(folder))).binary,
+        binary,
+      );
+      await assert.rejects(find(folder, "1.12.0"), (error: Error) => {
+        assert.ok(isToolMissing(error));
+        assert.match(
+          error.message,
+          /^talosctl 1\.12\.0 .*\n {2}purpose {2}all tests of "test" run without it.*\nDo this: have/,
+        );
+        return true;
+      });
+      writeScript(binary, 'echo "Talos v1.13.0"');
+      assert.equal((await find(folder, "1.13.0")).binary, binary);
+    });
+
+    it("gives no reason to skip a test when what the purpose brings is not here", async () => {
+      await assert.rejects(find(scratchFolder(), "1.13.0"), (error: Error) => {
+        assert.match(error.message, /^talosctl 1\.13\.0 could not be had/);
+        return !isToolMissing(error);
+      });
+    });
+  });
+
+  describe("in processes of their own", () => {
+    let server: ReleaseServer;
+
+    afterEach(() => server.close());
+
+    it("gets the tool once when two want it at once", async () => {
+      server = await startReleaseServer({
+        "/v2.0.0/sums.txt": answerFile(sums),
+        "/v2.0.0/hammer-linux": (request, response) => {
+          setTimeout(() => {
+            answerFile(program)(request, response);
+          }, 300);
+        },
+      });
+      const folder = scratchFolder();
+      const [first, second] = await Promise.all([
+        resultOf(startGetting(folder, server)),
+        resultOf(startGetting(folder, server)),
+      ]);
+      assert.equal(first.code, 0, first.output);
+      assert.deepEqual(second, first);
+      assert.equal(server.requests.filter((each) => each.includes("hammer-linux")).length, 1);
+    });
+
+    it("goes on where a killed process stopped, and takes nothing half for whole", async () => {
+      let isFirst = true;
+      const firstStalls: Answer = (request, response) => {
+        if (!isFirst) {
+          answerFile(program)(request, response);
+          return;
+        }
+        isFirst = false;
+        response.writeHead(200, { "content-length": program.length });
+        response.write(program.slice(0, 12));
+      };
+      server = await startReleaseServer({
+        "/v2.0.0/sums.txt": answerFile(sums),
+        "/v2.0.0/hammer-linux": firstStalls,
+      });
+      const folder = scratchFolder();
+      const place = join(folder, "cache/hammer/2.0.0/linux-x64");
+      const killed = startGetting(folder, server);
+      while (!existsSync(`${place}.download/hammer-linux`)) await sleep(20);
+      killed.kill("SIGKILL");
+      await once(killed, "exit");
+      assert.equal(existsSync(place), false);
+
+      const { code, output } = await resultOf(startGetting(folder, server));
+      assert.equal(code, 0, output);
+      assert.equal(output.trim(), join(place, "hammer"));
+    });
+  });
+});
+
+describe("getNeeds", () => {
+  const welcome = { tool: fakeTool(), without: "The work goes on by hand." };
+
+  it("fails without a tool that is needed, and goes on without one that is only welcome", async () => {
+    const notes: string[] = [];
+    const bare = bareSurroundings(scratchFolder());
+    const progress = { ...bare.progress, note: (line: string) => notes.push(line) };
+    await getNeeds([welcome], { ...bare, progress });
+    assert.match(notes.join("\n"), /could not be had\. Tried:[^]*The work goes on by hand\./);
+    await assert.rejects(getNeeds([{ tool: fakeTool() }], bare), /could not be had/);
+  });
+
+  it("does not go on when a variable is wrong", async () => {
+    const folder = scratchFolder();
+    const environment = { HAMMER: join(folder, "nowhere") };
+    const surroundings = bareSurroundings(folder, environment);
+    await assert.rejects(getNeeds([welcome], surroundings), /HAMMER is wrong/);
+  });
+});
+
+describe("findTalosctl", () => {
+  it("leads to the real talosctl", async () => {
+    const { stdout } = await execa(await findTalosctl("1.13.0"), ["version", "--client"]);
+    assert.ok(stdout.includes("v1.13.0"), stdout);
+  });
+
+  it("tells where it looked, and neither downloads nor builds", async () => {
+    const folder = scratchFolder();
+    await assert.rejects(findTalosctl("1.13.0", bareSurroundings(folder)), (error: Error) => {
+      assert.match(error.message, /environment .*\n {2}PATH .*\n {2}cache .*\nDo this: /);
+      return true;
+    });
+    assert.equal(existsSync(join(folder, "cache")), false);
+  });
+});
+
+describe("findPulumi", () => {
+  it("leads to a real engine with its language host", async () => {
+    const { binary, directory, version } = await findPulumi();
+    assert.ok(binary.startsWith(directory));
+    assert.match(version, /^3\./);
+  });
+});
+
+function startGetting(folder: string, server: ReleaseServer): ChildProcess {
+  const script = join(__dirname, "fixtures", "get-fake-tool.js");
+  return spawn(process.execPath, [script, folder, server.address], {
+    stdio: ["ignore", "pipe", "inherit"],
+  });
+}
+
+async function resultOf(child: ChildProcess): Promise<{ code: number | null; output: string }> {
+  const exit = once(child, "exit") as Promise<[number | null]>;
+  const output = child.stdout ? await text(child.stdout) : "";
+  return { code: (await exit)[0], output };
+}

@@ -1,0 +1,297 @@
+import assert from "node:assert/strict";
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { cpSync, existsSync, readFileSync, rmSync, statSync, symlinkSync } from "node:fs";
+import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import { execa } from "execa";
+import { loadSetUp, setUpFile } from "../../../scripts/load-set-up";
+import { projectRoot } from "../../../scripts/project-root";
+import { quietProgress } from "../../../scripts/surroundings";
+import { scratchFolder, writeScript, writeText } from "./fixtures/scratch-folder";
+
+describe("set-up", () => {
+  let root: string;
+
+  // A tiny project with a fake compiler. The set-up itself is the real one.
+  beforeEach(() => {
+    root = scratchFolder();
+    cpSync(join(projectRoot(), "scripts/set-up"), join(root, "scripts/set-up"), { recursive: true });
+    cpSync(join(projectRoot(), "scripts/set-up.mjs"), join(root, "scripts/set-up.mjs"));
+    writeText(join(root, "package.json"), "{}");
+    writeText(join(root, "package-lock.json"), "{}");
+    for (const name of ["tsconfig.json", "tsconfig.build.json"]) {
+      writeText(join(root, name), `{"include":["scripts"]}`);
+    }
+    writeText(join(root, "scripts/find-tools.ts"), "");
+    writeText(
+      join(root, "compiler.js"),
+      `const fs = require("fs");
+       fs.mkdirSync("dist/tools", { recursive: true });
+       fs.writeFileSync("dist/scripts/find-tools.js", "exports.getToolsFor = async (purpose) => require('fs').writeFileSync('purpose', purpose);");`,
+    );
+    writeScript(
+      join(root, "bin/npm"),
+      "mkdir -p node_modules/@typescript/native/bin",
+      "cp compiler.js node_modules/@typescript/native/bin/tsc",
+    );
+  });
+
+  const setUp = (...purpose: readonly string[]) =>
+    execa(process.execPath, [join(root, "scripts/set-up.mjs"), ...purpose], {
+      reject: false,
+      cwd: root,
+      env: { PATH: `${join(root, "bin")}:/bin:/usr/bin` },
+    });
+
+  it("tells what it does the first time, and nothing the second", async () => {
+    const first = await setUp("bench");
+    assert.equal(first.exitCode, 0, first.stderr);
+    assert.equal(readFileSync(join(root, "purpose"), "utf8"), "bench");
+    assert.match(first.stderr, /set-up: dependencies \(npm ci\) …\n.*done in/);
+    assert.match(first.stderr, /set-up: build \(tsc\) …\n.*done in/);
+    const second = await setUp("bench");
+    assert.equal(second.exitCode, 0);
+    assert.equal(second.stderr + second.stdout, "");
+  });
+
+  it("does the work once when two run at once, and the other says whom it waits for", async () => {
+    writeScript(
+      join(root, "bin/npm"),
+      "echo call >> calls",
+      // The second process waits for the lock with this folder.
+      "until ls -d scratch/set-up.lock.*-* >/dev/null 2>&1; do sleep 0.05; done",
+      "sleep 0.5; mkdir -p node_modules/@typescript/native/bin",
+      "cp compiler.js node_modules/@typescript/native/bin/tsc",
+    );
+    const both = await Promise.all([setUp("demo"), setUp("demo")]);
+    const said = both.map(({ stderr }) => stderr).join("\n");
+    assert.deepEqual(
+      both.map(({ exitCode }) => exitCode),
+      [0, 0],
+      said,
+    );
+    assert.equal(said.match(/npm ci\) …/g)?.length, 1, said);
+    assert.match(said, /waiting for process \d+ on /);
+  });
+
+  it("ends with a message and exit code 1 when a step fails", async () => {
+    writeScript(join(root, "bin/npm"), "echo no network; exit 1");
+    const { exitCode, stderr } = await setUp("test");
+    assert.equal(exitCode, 1);
+    assert.match(stderr, /set-up: npm ci .* failed:\nno network\n/);
+    assert.doesNotMatch(stderr, /\n\s+at /);
+  });
+
+  it("names the purposes when a wrong one is given, and the Node.js that it needs to an old one", async () => {
+    const wrong = await setUp("dmeo");
+    assert.equal(wrong.exitCode, 1);
+    assert.match(wrong.stderr, /<build\|prepare\|demo\|test\|all\|matrix\|bench\|simulate>/);
+    const old = writeText(
+      join(root, "old.cjs"),
+      'Object.defineProperty(process, "versions", { value: { ...process.versions, node: "20.18.3" } });',
+    );
+    const argv = ["--require", old, join(root, "scripts/set-up.mjs"), "build"];
+    const { exitCode, stderr } = await execa(process.execPath, argv, { reject: false });
+    assert.equal(exitCode, 1);
+    assert.match(stderr, /^This project needs Node\.js 20\.19 or newer; this is 20\.18\.3\./);
+  });
+});
+
+describe("installDependencies", () => {
+  let install: () => Promise<void>;
+  let root: string;
+  let environment: NodeJS.ProcessEnv;
+
+  beforeEach(async () => {
+    const { installDependencies } = await loadSetUp("run-set-up");
+    root = scratchFolder();
+    writeText(join(root, "package-lock.json"), "{}");
+    environment = { PATH: `${join(root, "bin")}:/bin:/usr/bin` };
+    install = () => installDependencies({ root, progress: quietProgress, environment });
+  });
+
+  // Like npm ci, it first empties node_modules.
+  function writeNpm(...lines: readonly string[]): void {
+    const begin = [`echo "$@" >> ${root}/calls`, "rm -rf node_modules && mkdir node_modules"];
+    writeScript(join(root, "bin", "npm"), ...begin, ...lines);
+  }
+
+  const calls = () => readFileSync(join(root, "calls"), "utf8").trim().split("\n");
+
+  it("installs without install scripts, and again when it failed or the lock changed", async () => {
+    writeNpm("exit 1");
+    await assert.rejects(install(), /npm ci .* failed/);
+    writeNpm("touch node_modules/whole");
+    await install();
+    await install();
+    writeText(join(root, "package-lock.json"), '{"changed":1}');
+    await install();
+    const call = "ci --ignore-scripts --no-audit --no-fund";
+    assert.deepEqual(calls(), [call, call, call]);
+  });
+
+  it("begins anew after it was killed, once the npm it left behind has ended", async () => {
+    writeNpm(
+      "touch started",
+      "until [ -e killed ]; do sleep 0.05; done",
+      "sleep 0.6",
+      "touch node_modules/orphan",
+    );
+    const program = `
+      import { installDependencies } from ${JSON.stringify(setUpFile("run-set-up"))};
+      const progress = { note() {}, step: (title, work) => work() };
+      await installDependencies({ root: ${JSON.stringify(root)}, progress });
+    `;
+    const killed = spawn(process.execPath, ["--input-type=module", "-e", program], {
+      env: environment,
+    });
+    while (!existsSync(join(root, "started"))) await sleep(10);
+    killed.kill("SIGKILL");
+    await once(killed, "exit");
+    writeText(join(root, "killed"), "");
+    writeNpm("touch node_modules/whole");
+    await install();
+    assert.equal(calls().length, 2);
+    assert.ok(existsSync(join(root, "node_modules/whole")));
+    assert.equal(existsSync(join(root, "node_modules/orphan")), false);
+  });
+});
+
+describe("createProgress", () => {
+  it("tells a step, that it is still at work, and how it ended", async () => {
+    const { createProgress } = await loadSetUp("run-set-up");
+    let text = "";
+    const progress = createProgress((line) => (text += line), 20);
+    assert.equal(await progress.step("sawing", () => sleep(70, "board")), "board");
+    assert.match(text, /^set-up: sawing …\n(set-up: sawing: still at it after \d+\.\d s\n)+/);
+    assert.match(text, /set-up: sawing: done in \d+\.\d s\n$/);
+    const failing = progress.step("sawing", () => Promise.reject(new Error("blunt")));
+    await assert.rejects(failing, /blunt/);
+    assert.match(text, /sawing: failed after \d+\.\d s\n$/);
+  });
+});
+
+describe("build", function () {
+  let build: (withTests?: boolean) => Promise<void>;
+  let root: string;
+  let steps: string[];
+
+  beforeEach(async () => {
+    const module = await loadSetUp("build");
+    root = scratchFolder();
+    steps = [];
+    const progress = {
+      note: () => undefined,
+      step: <Result>(title: string, work: () => Promise<Result>) => {
+        steps.push(title);
+        return work();
+      },
+    };
+    build = (withTests = true) => module.build({ root, progress, withTests });
+    symlinkSync(join(projectRoot(), "node_modules"), join(root, "node_modules"));
+    writeText(join(root, "package.json"), "{}");
+    writeText(join(root, "package-lock.json"), "{}");
+    const compilerOptions = {
+      outDir: "dist",
+      rootDir: ".",
+      incremental: true,
+      module: "nodenext",
+      types: [],
+      noLib: false,
+      lib: ["ES2023"],
+    };
+    const settings = { compilerOptions, include: ["lib", "test"] };
+    writeText(join(root, "tsconfig.json"), JSON.stringify(settings));
+    const ofProgram = { extends: "./tsconfig.json", include: ["lib"] };
+    writeText(join(root, "tsconfig.build.json"), JSON.stringify(ofProgram));
+    writeText(join(root, "lib/one.ts"), "export const one = 1;\n");
+    writeText(join(root, "test/one.test.ts"), 'import "../lib/one";\n');
+  });
+
+  const output = (file: string) => join(root, "dist", file);
+
+  it("compiles when the sources changed and only then, and leaves the tests out for a program", async () => {
+    await build(false);
+    assert.equal(existsSync(output("test/one.test.js")), false);
+    await build();
+    assert.ok(existsSync(output("test/one.test.js")));
+    await build(false);
+    await build();
+    assert.deepEqual(steps, ["build (tsc)", "build (tsc)"]);
+    writeText(join(root, "lib/one.ts"), "export const one = 2;\n");
+    rmSync(join(root, "test/one.test.ts"));
+    await build();
+    assert.match(readFileSync(output("lib/one.js"), "utf8"), /one = 2/);
+    // A deleted test must not run any more.
+    assert.equal(existsSync(output("test/one.test.js")), false);
+  });
+
+  it("takes neither a failed nor a killed build for a whole one", async () => {
+    writeText(join(root, "lib/one.ts"), 'export const one: number = "1";\n');
+    await assert.rejects(build(), /do not compile:\nlib\/one\.ts\(1,14\): error TS2322/);
+    writeText(join(root, "lib/one.ts"), "export const one = 1;\n");
+    await build();
+    // The state after a kill between two files: an output is missing, but the compiler believes it is there.
+    rmSync(output(".stamp-tests"));
+    rmSync(output("lib/one.js"));
+    await build();
+    assert.ok(statSync(output("lib/one.js")).size > 0);
+  });
+});
+
+describe("runCommand", () => {
+  let runCommand: Awaited<ReturnType<typeof loadSetUp<"run-command">>>["runCommand"];
+  let directory: string;
+
+  before(async () => {
+    ({ runCommand } = await loadSetUp("run-command"));
+  });
+
+  beforeEach(() => {
+    directory = scratchFolder();
+  });
+
+  it("answers the exit code and all output, and tells the process number", async () => {
+    const script = writeScript(join(directory, "s"), 'echo "$1"; echo err >&2; exit 3');
+    const pids: number[] = [];
+    const { code, output } = await runCommand(script, ["out"], {
+      directory,
+      onStart: (pid) => pids.push(pid),
+    });
+    assert.equal(code, 3);
+    assert.deepEqual(output.trim().split("\n").sort(), ["err", "out"]);
+    assert.equal(pids.length, 1);
+  });
+
+  it("rejects when there is no such program", async () => {
+    await assert.rejects(runCommand(join(directory, "none"), [], { directory }), /ENOENT/);
+  });
+
+  it("takes the program along when it is stopped", async () => {
+    const [begun, ended] = [join(directory, "begun"), join(directory, "ended")];
+    const script = writeScript(
+      join(directory, "s"),
+      `trap 'touch ${ended}; exit' TERM`,
+      `touch ${begun}`,
+      "while :; do sleep 0.02; done",
+    );
+    const program = `
+      import { runCommand } from ${JSON.stringify(setUpFile("run-command"))};
+      await runCommand(${JSON.stringify(script)}, [], { directory: ${JSON.stringify(directory)} });
+    `;
+    const parent = spawn(process.execPath, ["--input-type=module", "-e", program]);
+    await appearance(begun);
+    parent.kill("SIGTERM");
+    assert.deepEqual(await once(parent, "exit"), [null, "SIGTERM"]);
+    await appearance(ended);
+  });
+});
+
+async function appearance(file: string): Promise<void> {
+  for (let attempt = 0; attempt < 500; attempt += 1) {
+    if (existsSync(file)) return;
+    await sleep(20);
+  }
+  assert.fail(`${file} never appears`);
+}

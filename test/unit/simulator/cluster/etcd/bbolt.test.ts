@@ -1,0 +1,90 @@
+import assert from "node:assert/strict";
+import fc from "fast-check";
+import { readDatabase, writeDatabase } from "../../../../../simulator/cluster/etcd/bbolt";
+import { WorldError } from "../../../../../simulator/cluster/world-error";
+import { worldError } from "../fixtures/small-world";
+
+describe("readDatabase", () => {
+  const entries = Array.from({ length: 200 }, (_, index) => ({
+    key: Buffer.from(String(index).padStart(4, "0")),
+    value: Buffer.alloc(index * 5, index),
+  }));
+  const file = writeDatabase([{ name: "key", entries }]);
+
+  it("finds the entries of every bucket", () => {
+    assert.deepEqual([...readDatabase(file).keys()], ["key"]);
+    assert.equal(readDatabase(file).get("key")?.length, 200);
+  });
+
+  it("refuses a file of which something is missing, and one that is none", () => {
+    assert.throws(() => readDatabase(file.subarray(0, -4096)), worldError("internal", /missing/));
+    assert.throws(() => readDatabase(Buffer.alloc(0)), worldError("internal"));
+    assert.throws(() => readDatabase(Buffer.alloc(16_384)), worldError("internal", /magic/));
+  });
+
+  it("ends with a WorldError or with entries, whatever byte is another", () => {
+    fc.assert(
+      fc.property(fc.nat(file.length - 1), fc.integer({ min: 1, max: 255 }), (offset, change) => {
+        const broken = Buffer.from(file);
+        broken[offset] = (broken[offset] ?? 0) ^ change;
+        try {
+          assert.ok(readDatabase(broken).size <= 1);
+        } catch (error) {
+          assert.ok(error instanceof WorldError, String(error));
+        }
+      }),
+      { numRuns: 500 },
+    );
+  });
+});
+
+describe("writeDatabase", () => {
+  const bytes = fc.uint8Array({ minLength: 1, maxLength: 40 }).map((array) => Buffer.from(array));
+  const entries = fc.array(
+    fc.tuple(bytes, bytes).map(([key, value]) => ({ key, value })),
+    { maxLength: 20 },
+  );
+  const names = fc.uniqueArray(fc.stringMatching(/^[a-z]{1,12}$/), { maxLength: 5 });
+
+  it("writes what a reader of the format finds again", () => {
+    fc.assert(
+      fc.property(names, entries, (bucketNames, content) => {
+        const file = writeDatabase(bucketNames.map((name) => ({ name, entries: content })));
+        const found = readDatabase(file);
+        assert.deepEqual([...found.keys()], [...bucketNames].sort());
+        for (const bucket of found.values())
+          assert.deepEqual(
+            bucket.map(({ key, value }) => ({ key, value })),
+            content,
+          );
+      }),
+    );
+  });
+
+  it("needs branches, and branches of branches, for many entries", () => {
+    const many = Array.from({ length: 30_000 }, (_, index) => ({
+      key: Buffer.from(`${"k".repeat(60)}${String(index).padStart(8, "0")}`),
+      value: Buffer.from(String(index)),
+    }));
+    assert.deepEqual(
+      readDatabase(writeDatabase([{ name: "key", entries: many }])).get("key"),
+      many.map((entry) => ({ flags: 0, ...entry })),
+    );
+  });
+
+  it("is whole pages long", () => {
+    assert.equal(writeDatabase([{ name: "key", entries: [] }]).length % 4096, 0);
+  });
+
+  it("lets what is larger than a page overflow", () => {
+    const entries = [3_000, 4_060, 4_061, 20_000, 10].map((length, index) => ({
+      key: Buffer.from(String(index)),
+      value: Buffer.alloc(length, index + 1),
+    }));
+    const file = writeDatabase([{ name: "key", entries }]);
+    assert.deepEqual(
+      readDatabase(file).get("key"),
+      entries.map((entry) => ({ flags: 0, ...entry })),
+    );
+  });
+});

@@ -1,0 +1,189 @@
+import assert from "node:assert/strict";
+import { createHash } from "node:crypto";
+import fc from "fast-check";
+import { readContent } from "../../../../../provider/backup/verify/read-content";
+import { writeDatabase } from "../../../../../simulator/cluster/etcd/bbolt";
+import { commitWrite } from "../../../../../simulator/cluster/etcd/membership";
+import {
+  etcdBuckets,
+  keyValue,
+  readKeyValue,
+  registryKey,
+  restoreSnapshot,
+} from "../../../../../simulator/cluster/etcd/snapshot";
+import type { World } from "../../../../../simulator/cluster/types";
+import { smallWorld, worldError } from "../fixtures/small-world";
+
+describe("keyValue", () => {
+  it("writes the fields of mvccpb.KeyValue (etcd v3.6.0 api/mvccpb/kv.proto)", () => {
+    const bytes = keyValue({
+      key: "a",
+      createRevision: 300,
+      modRevision: 300,
+      version: 1,
+      value: "bc",
+    });
+    // 1: "a" · 2: varint 300 = ac 02 · 3: the same · 4: 1 · 5: "bc"
+    assert.equal(bytes.toString("hex"), "0a016110ac0218ac0220012a026263");
+  });
+});
+
+describe("readKeyValue", () => {
+  it("finds what was written", () => {
+    const numbers = fc.nat(Number.MAX_SAFE_INTEGER);
+    fc.assert(
+      fc.property(fc.string(), fc.string(), numbers, (key, value, modRevision) => {
+        const bytes = keyValue({ key, createRevision: 1, modRevision, version: 1, value });
+        const expected = { key, modRevision, value };
+        assert.deepEqual(readKeyValue(bytes), {
+          ...expected,
+          key: Buffer.from(key).toString(),
+          value: Buffer.from(value).toString(),
+        });
+      }),
+    );
+  });
+
+  it("ends at a message that is cut off", () => {
+    assert.throws(() => readKeyValue(Buffer.from("18ff", "hex")), RangeError);
+  });
+});
+
+const prefixes = ["/registry/minions/", "/registry/pods/", "/registry/services/specs/"];
+
+function contentOf(world: World) {
+  const database = writeDatabase(etcdBuckets(world));
+  return readContent(
+    (offset, length) => Promise.resolve(database.subarray(offset, offset + length)),
+    prefixes,
+  );
+}
+
+describe("etcdBuckets", () => {
+  it("hold the objects of Kubernetes, the members, and the revision that etcd has", async () => {
+    const { world } = smallWorld();
+    const { revision, counts, memberIds } = await contentOf(world);
+    assert.equal(revision, world.etcd.revision);
+    assert.deepEqual(memberIds, world.etcd.members.map(({ id }) => id.toString(16)).sort());
+    assert.deepEqual(
+      counts,
+      Object.fromEntries(
+        ["Node", "Pod", "Service"].map((kind, index) => [
+          prefixes[index],
+          world.kubernetes.list(kind).length,
+        ]),
+      ),
+    );
+  });
+
+  it("have the revision also where the last write was no object, or took one away", async () => {
+    const { world } = smallWorld();
+    commitWrite(world.etcd);
+    assert.equal((await contentOf(world)).revision, world.etcd.revision);
+    const pod = world.kubernetes.list("Pod")[0];
+    assert.ok(pod !== undefined);
+    world.kubernetes.delete("Pod", pod.metadata.namespace, pod.metadata.name);
+    const { revision, counts } = await contentOf(world);
+    assert.equal(revision, world.etcd.revision);
+    assert.equal(counts["/registry/pods/"], world.kubernetes.list("Pod").length);
+  });
+
+  it("keep each object as the API server serves it", () => {
+    const { world } = smallWorld();
+    const values = etcdBuckets(world)
+      .find(({ name }) => name === "key")
+      ?.entries.map(({ value }) => readKeyValue(value));
+    const node = values?.find(({ key }) => key === "/registry/minions/demo-worker-1");
+    const object = world.kubernetes.get("Node", undefined, "demo-worker-1");
+    assert.deepEqual(JSON.parse(node?.value ?? ""), object);
+    assert.equal(String(node?.modRevision), object?.metadata.resourceVersion);
+  });
+});
+
+const cases: readonly (readonly [
+  apiVersion: string,
+  kind: string,
+  namespace: string | undefined,
+  key: string,
+])[] = [
+  ["v1", "Node", undefined, "/registry/minions/it"],
+  ["v1", "Service", "web", "/registry/services/specs/web/it"],
+  ["v1", "Endpoints", "web", "/registry/services/endpoints/web/it"],
+  ["apps/v1", "Deployment", "web", "/registry/deployments/web/it"],
+  ["networking.k8s.io/v1", "NetworkPolicy", "web", "/registry/networkpolicies/web/it"],
+  ["networking.k8s.io/v1", "Ingress", "web", "/registry/ingresses/web/it"],
+  [
+    "apiextensions.k8s.io/v1",
+    "CustomResourceDefinition",
+    undefined,
+    "/registry/apiextensions.k8s.io/customresourcedefinitions/it",
+  ],
+  ["cert-manager.io/v1", "Certificate", "web", "/registry/cert-manager.io/certificates/web/it"],
+];
+
+describe("registryKey", () => {
+  for (const [apiVersion, kind, namespace, key] of cases) {
+    it(`is ${key}`, () => {
+      const metadata = { name: "it", ...(namespace === undefined ? {} : { namespace }) };
+      assert.equal(registryKey({ apiVersion, kind, metadata }), key);
+    });
+  }
+});
+
+/** A snapshot of these writes, from revision 1 on; a write without a value is a deletion. */
+function snapshotOf(writes: readonly { readonly key: string; readonly value?: string }[]): Buffer {
+  const entries = writes.map(({ key, value }, index) => {
+    const revision = Buffer.alloc(17, "_");
+    revision.writeBigUInt64BE(BigInt(index + 1), 0);
+    revision.writeBigUInt64BE(0n, 9);
+    const record = { key, createRevision: 1, modRevision: index + 1, version: 1 };
+    return {
+      key: value === undefined ? Buffer.concat([revision, Buffer.from("t")]) : revision,
+      value: keyValue({ ...record, value: value ?? "" }),
+    };
+  });
+  const database = writeDatabase([{ name: "key", entries }]);
+  return Buffer.concat([database, createHash("sha256").update(database).digest()]);
+}
+
+function pod(name: string, resourceVersion: string): { key: string; value: string } {
+  const metadata = { namespace: "default", name, uid: name, resourceVersion };
+  const value = JSON.stringify({ apiVersion: "v1", kind: "Pod", metadata });
+  return { key: `/registry/pods/default/${name}`, value };
+}
+
+describe("restoreSnapshot", () => {
+  it("keeps the last write of every key, and none that was deleted", () => {
+    const { world, controlPlane } = smallWorld();
+    const file = snapshotOf([
+      pod("one", "1"),
+      pod("two", "2"),
+      pod("one", "3"),
+      { key: "/registry/pods/default/two" },
+      { key: "compact_rev_key", value: "{}" },
+    ]);
+    restoreSnapshot(world, controlPlane(1), { file, skipHashCheck: false });
+    assert.equal(world.etcd.revision, 5);
+    assert.deepEqual(
+      world.kubernetes.list("Pod").map(({ metadata }) => [metadata.name, metadata.resourceVersion]),
+      [["one", "3"]],
+    );
+    assert.deepEqual(world.kubernetes.list("Node"), []);
+    assert.deepEqual(
+      world.etcd.members.map(({ node, id }) => [node, id === world.etcd.leader]),
+      [[controlPlane(1).name, true]],
+    );
+  });
+
+  it("refuses what the API server of a real cluster wrote", () => {
+    const { world, controlPlane } = smallWorld();
+    const file = snapshotOf([{ key: "/registry/pods/default/one", value: "k8s\0binary" }]);
+    const { members } = world.etcd;
+    const before = [...members];
+    assert.throws(
+      () => restoreSnapshot(world, controlPlane(1), { file, skipHashCheck: false }),
+      worldError("internal", /no object of a sandbox/),
+    );
+    assert.deepEqual(members, before);
+  });
+});

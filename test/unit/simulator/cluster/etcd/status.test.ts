@@ -1,0 +1,118 @@
+import assert from "node:assert/strict";
+import { stopMember } from "../../../../../simulator/cluster/etcd/membership";
+import {
+  learnerRefusal,
+  localMember,
+  ownErrors,
+  refuseAsLearner,
+  statusErrors,
+  validateForUpgrade,
+} from "../../../../../simulator/cluster/etcd/status";
+import type { WorldEtcdMember } from "../../../../../simulator/cluster/types";
+import { testWorld } from "../../talos-api/fixtures/test-call";
+import { smallWorld, worldError } from "../fixtures/small-world";
+
+describe("localMember", () => {
+  it("is the started member of the node", () => {
+    const { world, controlPlane } = smallWorld();
+    assert.equal(localMember(world, controlPlane(2), "etcd status").node, controlPlane(2).name);
+  });
+
+  it("does not exist on workers, in Talos' words (talos.md §1.6)", () => {
+    const { world, worker } = smallWorld();
+    assert.throws(
+      () => localMember(world, worker(1), "etcd snapshot"),
+      worldError("unimplemented", /etcd snapshot is only available on control plane nodes/),
+    );
+  });
+
+  it("does not answer while it is stopped", () => {
+    const { world, controlPlane } = smallWorld();
+    stopMember(world, controlPlane(2));
+    assert.throws(
+      () => localMember(world, controlPlane(2), "etcd status"),
+      worldError("unavailable"),
+    );
+  });
+});
+
+describe("refuseAsLearner", () => {
+  const member = (isLearner: boolean) => {
+    const [first] = testWorld().world.etcd.members;
+    assert.ok(first !== undefined);
+    return { ...first, isLearner };
+  };
+
+  it("refuses in the words of etcd, behind those of Talos where it has some", () => {
+    assert.throws(() => refuseAsLearner(member(true)), {
+      code: "unknown",
+      message: learnerRefusal,
+    });
+    assert.throws(() => refuseAsLearner(member(true), "failed to list etcd alarms"), {
+      message: `failed to list etcd alarms: ${learnerRefusal}`,
+    });
+  });
+
+  it("lets a voter answer", () => {
+    refuseAsLearner(member(false));
+  });
+});
+
+describe("statusErrors", () => {
+  it("name the alarms of every member, in the words of etcd, and a leader that is missing", () => {
+    const { world } = testWorld();
+    const [first, second] = world.etcd.members;
+    assert.ok(first && second);
+    assert.deepEqual(statusErrors(world, first), []);
+    second.alarms = ["NOSPACE"];
+    const alarm = `memberID:${String(second.id)} alarm:NOSPACE `;
+    assert.deepEqual(statusErrors(world, first), [alarm]);
+    world.etcd.leader = undefined;
+    first.errors = ["etcdserver: corrupt"];
+    const told = statusErrors(world, first);
+    assert.deepEqual(told, ["etcdserver: corrupt", "etcdserver: no leader", alarm]);
+    assert.deepEqual(ownErrors([...told, "alarm:CORRUPT "]), ["etcdserver: corrupt"]);
+  });
+});
+
+// v1.12.0 internal/pkg/etcd/etcd.go ValidateForUpgrade.
+describe("validateForUpgrade", () => {
+  for (const controlPlanes of [1, 3, 5])
+    it(`lets ${String(controlPlanes)} healthy members pass`, () => {
+      assert.equal(validateForUpgrade(smallWorld({ controlPlanes }).world.etcd), undefined);
+    });
+
+  it("refuses exactly two members", () => {
+    const { world } = smallWorld({ controlPlanes: 2 });
+    assert.match(validateForUpgrade(world.etcd) ?? "", /count\(2\) is insufficient/);
+  });
+
+  const refusals: Readonly<
+    Record<string, readonly [(member: WorldEtcdMember) => unknown, RegExp]>
+  > = {
+    "a member that does not run": [
+      (member) => (member.isStarted = false),
+      /\b00000000000000ab is not healthy/,
+    ],
+    "a member that never started": [(member) => (member.name = ""), /is not started/],
+    "a learner, which answers no linearizable read": [
+      (member) => (member.isLearner = true),
+      /rpc not supported for learner/,
+    ],
+  };
+  for (const [name, [change, message]] of Object.entries(refusals))
+    it(`refuses ${name}`, () => {
+      const { etcd } = smallWorld().world;
+      const member = etcd.members.find(({ id }) => id !== etcd.leader);
+      assert.ok(member);
+      Object.assign(member, { id: 0xabn });
+      change(member);
+      assert.match(validateForUpgrade(etcd) ?? "", message);
+    });
+
+  it("waits in vain without quorum", () => {
+    const { world, controlPlane } = smallWorld();
+    for (const number of [2, 3]) stopMember(world, controlPlane(number));
+    assert.match(validateForUpgrade(world.etcd) ?? "", /deadline exceeded/);
+  });
+});

@@ -1,0 +1,141 @@
+import assert from "node:assert/strict";
+import {
+  emptySchematic,
+  findImage,
+  isFactoryRepository,
+  isPublished,
+  pinned,
+  withoutDigest,
+} from "../../../../../simulator/cluster/factory/registry";
+import { talosReleases } from "../../../../../simulator/cluster/factory/releases";
+import { armFault } from "../../../../../simulator/cluster/faults";
+import { imageOf, smallWorld } from "../fixtures/small-world";
+
+describe("isPublished", () => {
+  const repository = `metal-installer/${emptySchematic}`;
+
+  it("tells by registry, or by any where none is named", () => {
+    const { world } = smallWorld();
+    const ask = (registry: string | undefined, name: string, tag: string): boolean =>
+      isPublished(world, { registry, repository: name, tag });
+    assert.equal(ask("factory.talos.dev", repository, "v1.13.0"), true);
+    assert.equal(ask("factory.example.org", repository, "v1.13.0"), false);
+    assert.equal(ask(undefined, repository, "v1.13.0"), true);
+    assert.equal(ask(undefined, "kube-apiserver", "v1.35.1"), true);
+    assert.equal(ask("ghcr.io", "siderolabs/installer", "v1.13.0"), true);
+    assert.equal(ask("ghcr.io", "siderolabs/installer", "v1.14.0"), false);
+    assert.equal(ask(undefined, "siderolabs/installer", "v1.99.0"), false);
+  });
+
+  it("hides a missing image under every host of the factory", () => {
+    const { world } = smallWorld();
+    const lift = armFault(world, {
+      kind: "image-missing",
+      reference: `factory.talos.dev/${repository}:v1.13.0`,
+    });
+    const question = { registry: undefined, repository, tag: "v1.13.0" };
+    assert.equal(isPublished(world, question), false);
+    lift();
+    assert.equal(isPublished(world, question), true);
+  });
+});
+
+describe("isFactoryRepository", () => {
+  it("knows the names of a factory (image-factory docs/api.md)", () => {
+    for (const name of [
+      "installer",
+      "installer-secureboot",
+      "aws-installer",
+      "metal-installer-secureboot",
+    ])
+      assert.equal(isFactoryRepository(`${name}/${emptySchematic}`), true, name);
+    assert.equal(isFactoryRepository("siderolabs/installer"), false);
+    assert.equal(isFactoryRepository(`mirror/metal-installer/${emptySchematic}`), false);
+  });
+});
+
+describe("findImage", () => {
+  const { world } = smallWorld();
+  const schematic = world.options.schematic?.id ?? "";
+
+  it("finds an installer with the extensions of its schematic", () => {
+    const found = findImage(world, imageOf(world, "1.13.0"));
+    assert.ok(found?.kind === "installer");
+    assert.equal(found.system.talosVersion, "1.13.0");
+    assert.deepEqual(found.system.extensions, world.options.schematic?.extensions);
+  });
+
+  it("finds the empty schematic, without extensions", () => {
+    const found = findImage(world, `factory.talos.dev/metal-installer/${emptySchematic}:v1.13.0`);
+    assert.ok(found?.kind === "installer");
+    assert.deepEqual(found.system.extensions, []);
+  });
+
+  it("tells Secure Boot images by their name, and takes a digest", () => {
+    const name = `factory.talos.dev/metal-installer-secureboot/${schematic}:v1.13.0`;
+    const found = findImage(world, `${name}@sha256:${"a".repeat(64)}`);
+    assert.ok(found?.kind === "installer");
+    assert.equal(found.secureBoot, true);
+    assert.equal(found.system.image, name);
+  });
+
+  const kubernetes: [string, string][] = [
+    ["registry.k8s.io/kube-apiserver:v1.35.1", "kube-apiserver"],
+    ["ghcr.io/siderolabs/kubelet:v1.35.1", "kubelet"],
+  ];
+  for (const [reference, component] of kubernetes)
+    it(`finds ${reference}`, () => {
+      assert.deepEqual(findImage(world, reference), {
+        kind: "kubernetes",
+        component,
+        version: "1.35.1",
+      });
+    });
+
+  it("finds the plain installer up to 1.13 only (v1.14.0-rc.1 hack/release.toml)", () => {
+    assert.equal(findImage(world, "ghcr.io/siderolabs/installer:v1.13.9")?.kind, "installer");
+    assert.equal(findImage(world, "ghcr.io/siderolabs/installer:v1.14.0"), undefined);
+  });
+
+  const missing = [
+    ["an unknown schematic", `factory.talos.dev/metal-installer/${"0".repeat(64)}:v1.13.0`],
+    ["an impossible patch", `factory.talos.dev/metal-installer/${emptySchematic}:v1.12.99`],
+    ["an impossible minor", `factory.talos.dev/metal-installer/${emptySchematic}:v1.50.0`],
+    ["an unknown platform", `factory.talos.dev/toaster-installer/${emptySchematic}:v1.13.0`],
+    ["a foreign factory", `factory.example.org/metal-installer/${emptySchematic}:v1.13.0`],
+    ["a Kubernetes that is not released", "registry.k8s.io/kube-apiserver:v1.99.0"],
+    ["text that is no reference", "installer"],
+  ];
+  for (const [what, reference] of missing)
+    it(`does not find ${what ?? ""}`, () => {
+      assert.equal(findImage(world, reference ?? ""), undefined);
+    });
+
+  it("does not find what a fault hides, until it is lifted", () => {
+    const image = imageOf(world, "1.12.1");
+    const lift = armFault(world, { kind: "image-missing", reference: image });
+    assert.equal(findImage(world, image), undefined);
+    lift();
+    assert.ok(findImage(world, image));
+  });
+});
+
+describe("pinned", () => {
+  it("puts a digest in place of the tag, and withoutDigest takes it away", () => {
+    const name = pinned("mirror:5000/kubelet:v1.35.1");
+    assert.match(name, /^mirror:5000\/kubelet@sha256:[0-9a-f]{64}$/);
+    assert.notEqual(pinned("mirror:5000/kubelet:v1.35.2"), name);
+    assert.equal(withoutDigest(name), "mirror:5000/kubelet");
+  });
+});
+
+describe("talosReleases", () => {
+  it("are those whose images are found", () => {
+    const { world } = smallWorld();
+    const releases = talosReleases();
+    assert.equal(new Set(releases).size, releases.length);
+    for (const version of releases)
+      assert.equal(findImage(world, imageOf(world, version))?.kind, "installer", version);
+    assert.ok(!releases.includes("1.13.99"));
+  });
+});

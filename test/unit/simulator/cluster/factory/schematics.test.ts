@@ -1,0 +1,196 @@
+import assert from "node:assert/strict";
+import { createHash } from "node:crypto";
+import { parseSchematic } from "../../../../../provider/inputs/schematic/canonical-schematic";
+import { emptySchematic } from "../../../../../simulator/cluster/factory/registry";
+import {
+  addFactoryHost,
+  builtExtensions,
+  canonicalSchematic,
+  createSchematic,
+  factoryHosts,
+  officialExtensions,
+  officialName,
+  presentName,
+  schematicText,
+  storedSchematics,
+} from "../../../../../simulator/cluster/factory/schematics";
+import { pullImage } from "../../../../../simulator/cluster/node/install";
+import { reboot } from "../../../../../simulator/cluster/operations/power";
+import { upgradeLifecycle } from "../../../../../simulator/cluster/operations/upgrade";
+import { smallWorld, worldError } from "../fixtures/small-world";
+
+describe("officialExtensions", () => {
+  it("come and go with Talos' minors, sorted by name", () => {
+    const { world } = smallWorld();
+    const names = (version: string): string[] =>
+      officialExtensions(world, version).map(({ name }) => name);
+    assert.ok(names("1.12.0").includes("siderolabs/xdma-driver"));
+    assert.ok(!names("1.13.0").includes("siderolabs/xdma-driver"));
+    assert.ok(!names("1.10.0").includes("siderolabs/netbird"));
+    assert.deepEqual(names("1.13.0"), names("1.13.0").toSorted());
+  });
+
+  it("hold what the world began with, and nothing that was only asked for", () => {
+    const extensions = [{ name: "own-driver", version: "1" }];
+    const schematic = { id: "ab".repeat(32), factory: "factory.local", extensions };
+    const { world } = smallWorld({ schematic });
+    createSchematic(world, "customization: {systemExtensions: {officialExtensions: [me/no]}}");
+    const found = officialExtensions(world, "1.13.0");
+    assert.ok(found.some(({ name }) => name === "siderolabs/own-driver"));
+    assert.ok(!found.some(({ name }) => name === "me/no"));
+  });
+});
+
+describe("builtExtensions", () => {
+  it("are named as a node reports them, in the schematic's order, other names followed", () => {
+    const { world } = smallWorld();
+    assert.deepEqual(
+      builtExtensions(world, ["siderolabs/zfs", "siderolabs/i915-ucode"], "1.13.0"),
+      [
+        { name: "zfs", version: "2.3.3" },
+        { name: "i915", version: "20250917" },
+      ],
+    );
+  });
+
+  it("are none where one is missing", () => {
+    const { world } = smallWorld();
+    const wanted = ["siderolabs/zfs", "siderolabs/xdma-driver"];
+    assert.equal(builtExtensions(world, wanted, "1.12.0")?.length, 2);
+    assert.equal(builtExtensions(world, wanted, "1.13.0"), undefined);
+  });
+});
+
+describe("presentName", () => {
+  it("is the one after a rename, without its owner", () => {
+    assert.equal(presentName("i915-ucode"), "i915");
+    assert.equal(presentName("siderolabs/amdgpu-firmware"), "amdgpu");
+    assert.equal(presentName("me/zfs"), "me/zfs");
+  });
+});
+
+describe("officialName", () => {
+  it("adds an owner where there is none", () => {
+    assert.equal(officialName("zfs"), "siderolabs/zfs");
+    assert.equal(officialName("me/zfs"), "me/zfs");
+  });
+});
+
+const withZfs = "customization: {systemExtensions: {officialExtensions: [siderolabs/zfs]}}";
+
+describe("schematics of the world's factory", () => {
+  it("are those that it began with, and whose text has their id", () => {
+    const { world } = smallWorld();
+    for (const id of [emptySchematic, world.options.schematic?.id ?? ""]) {
+      const text = schematicText(world, id) ?? "";
+      assert.equal(createHash("sha256").update(text).digest("hex"), id);
+    }
+    assert.equal(schematicText(world, "0".repeat(64)), undefined);
+  });
+
+  it("become known when they are posted, which changes no cluster", () => {
+    const { world } = smallWorld();
+    const { id, yaml } = createSchematic(world, withZfs);
+    assert.equal(schematicText(world, id), yaml);
+    assert.deepEqual(createSchematic(world, yaml), { id, yaml });
+    assert.deepEqual(
+      world.log.map(({ action, isMutation }) => [action, isMutation]),
+      [["schematic-created", false]],
+    );
+  });
+
+  it("run on a node after an upgrade to their image", async () => {
+    const { world, worker, play, rest } = smallWorld({ talosVersion: "1.13.0" });
+    const { id } = createSchematic(world, withZfs);
+    const node = worker(1);
+    const request = {
+      namespace: "system",
+      image: `factory.talos.dev/metal-installer/${id}:v1.13.9`,
+    } as const;
+    const { name } = await play(pullImage(world, node, request, () => undefined));
+    await play(
+      upgradeLifecycle(world, node, { namespace: "system", image: name }, () => undefined),
+    );
+    reboot(world, node, "default");
+    rest();
+    assert.equal(node.running.schematicId, id);
+    assert.deepEqual(node.running.extensions, [{ name: "zfs", version: "2.3.3" }]);
+  });
+});
+
+describe("canonicalSchematic", () => {
+  // Ids of image-factory pkg/schematic/schematic_test.go.
+  const golden: readonly [string, string][] = [
+    ["{}", "376567988ad370138ad8b2698212367b8edcb69b5fd68c80be1f2ec7d603b4ba"],
+    [
+      "customization: {extraKernelArgs: [noapic, nolapic]}",
+      "9cba8e32753f91a16c1837ab8abf356af021706ef284aef07380780177d9a06c",
+    ],
+    [
+      "overlay: {name: rpi_generic, image: siderolabs/sbc-raspberrypi}",
+      "ee21ef4a5ef808a9b7484cc0dda0f25075021691c8c09a276591eedb638ea1f9",
+    ],
+    [
+      "customization: {meta: [{key: 10, value: foo}]}",
+      "d308a2a5ee2277bed5fbaa104fcbc8d59122abfa737df987a95b4ca763459a7f",
+    ],
+    [
+      '{"customization":{"secureboot":{"includeWellKnownCertificates":true}}}',
+      "fa8e05f142a851d3ee568eb0a8e5841eaf6b0ebc8df9a63df16ac5ed2c04f3e6",
+    ],
+  ];
+  for (const [text, id] of golden) {
+    it(`gives ${text} its id`, () => {
+      assert.equal(canonicalSchematic(text).id, id);
+    });
+  }
+
+  it("writes as the provider does, which shares no code with it", () => {
+    const words = ["a: b", "yes", "10", "", "@x", " a", "- a", "#a", "1:20", "2001-12-14", "a'b"];
+    const schematic = {
+      overlay: { image: "a", name: "b", options: { x: 1 } },
+      customization: {
+        extraKernelArgs: words,
+        systemExtensions: { officialExtensions: ["siderolabs/zfs"] },
+        bootloader: "grub",
+      },
+    };
+    const provider = parseSchematic(schematic);
+    assert.ok(typeof provider !== "string");
+    const world = canonicalSchematic(JSON.stringify(schematic));
+    assert.equal(world.yaml, provider.canonicalYaml);
+    assert.deepEqual(world.extensions, ["siderolabs/zfs"]);
+  });
+
+  it("refuses what is no schematic", () => {
+    for (const [text, message] of [
+      ["customization: [", /no YAML/],
+      ["", /no YAML/],
+      ["customisation: {}", /field customisation not found/],
+      ["customization: 1", /holds no fields/],
+      ["customization: {systemExtensions: {officialExtensions: a}}", /no list/],
+      ["customization: {embeddedMachineConfiguration: |\n  a\n  b\n}", /invalid schematic/],
+      ['customization: {embeddedMachineConfiguration: "a\\nb"}', /several lines/],
+    ] as const)
+      assert.throws(() => canonicalSchematic(text), worldError("invalid-argument", message), text);
+  });
+});
+
+describe("a world's factory", () => {
+  it("is known under the public host, its own, and those that are added for a while", () => {
+    const schematic = { id: "ab".repeat(32), factory: "factory.local", extensions: [] };
+    const { world } = smallWorld({ schematic });
+    assert.deepEqual([...factoryHosts(world)], ["factory.talos.dev", "factory.local"]);
+    const forget = addFactoryHost(world, "127.0.0.1:1");
+    assert.ok(factoryHosts(world).has("127.0.0.1:1"));
+    forget();
+    assert.ok(!factoryHosts(world).has("127.0.0.1:1"));
+  });
+
+  it("is each world's own", () => {
+    const [first, second] = [smallWorld().world, smallWorld().world];
+    storedSchematics(first).set("x", { yaml: "", extensions: [] });
+    assert.equal(storedSchematics(first).size, 1);
+    assert.equal(storedSchematics(second).size, 0);
+  });
+});

@@ -1,0 +1,58 @@
+import assert from "node:assert/strict";
+import { armFault, faultCatalogue, hasNodeFault } from "../../../../simulator/cluster/faults";
+import { seededRandom } from "../../../../simulator/cluster/seeded-random";
+import { smallWorld } from "./fixtures/small-world";
+
+describe("armFault", () => {
+  it("holds for its own node until it is lifted", () => {
+    const { world, worker } = smallWorld();
+    const lift = armFault(world, { kind: "installer-fails", node: worker(1).name });
+    assert.equal(hasNodeFault(world, "installer-fails", worker(1).name), true);
+    assert.equal(hasNodeFault(world, "installer-fails", worker(2).name), false);
+    lift();
+    assert.equal(hasNodeFault(world, "installer-fails", worker(1).name), false);
+  });
+});
+
+describe("faultCatalogue", () => {
+  it("lists each kind once", () => {
+    const kinds = faultCatalogue.map(({ kind }) => kind);
+    assert.deepEqual([...new Set(kinds)], kinds);
+  });
+
+  it("draws what can be armed and lifted in any world", () => {
+    for (const size of [
+      { controlPlanes: 1, workers: 0 },
+      { controlPlanes: 3, workers: 2 },
+    ])
+      for (const entry of faultCatalogue)
+        for (let seed = 1; seed <= 5; seed++) {
+          const at = smallWorld({ ...size, seed });
+          const fault = entry.draw(seededRandom(seed), at.world);
+          if (fault === undefined) continue;
+          assert.equal(fault.kind, entry.kind);
+          const lift = armFault(at.world, fault);
+          at.rest();
+          lift();
+          at.rest();
+          assert.ok(
+            [...at.world.nodes.values()].every(({ ready }) => ready),
+            JSON.stringify(fault),
+          );
+          assert.equal(at.world.faults.size, 0);
+        }
+  });
+
+  it("draws every kind but a missing image in a common world", () => {
+    const { world } = smallWorld();
+    const undrawn = faultCatalogue.filter(({ draw }) =>
+      Array.from({ length: 20 }, (_none, seed) => draw(seededRandom(seed), world)).every(
+        (fault) => fault === undefined,
+      ),
+    );
+    assert.deepEqual(
+      undrawn.map(({ kind }) => kind),
+      ["image-missing"],
+    );
+  });
+});

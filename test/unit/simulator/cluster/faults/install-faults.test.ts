@@ -1,0 +1,175 @@
+import assert from "node:assert/strict";
+import { defaultWorldOptions } from "../../../../../simulator/cluster/create-world";
+import { emptySchematic } from "../../../../../simulator/cluster/factory/registry";
+import type { Fault } from "../../../../../simulator/cluster/fault";
+import {
+  bootDelayOf,
+  isFactoryUnreachable,
+  isImageMissing,
+  pullTimeout,
+  strangeCertificateOf,
+} from "../../../../../simulator/cluster/faults/install-faults";
+import { pullImage } from "../../../../../simulator/cluster/node/install";
+import type { WorldNode } from "../../../../../simulator/cluster/types";
+import { imageOf, type SmallWorld, smallWorld, worldError } from "../fixtures/small-world";
+import { controlPlane, faulty, install, nodeOf, rebootAndRest, upgrade, worker } from "./fixture";
+
+/** A node under a fault, and once more when that is lifted. */
+interface Case {
+  readonly fault: Fault;
+  readonly act?: (at: SmallWorld, name: string) => WorldNode | Promise<WorldNode>;
+  readonly see: (node: WorldNode) => unknown;
+  readonly during: unknown;
+  readonly after: unknown;
+}
+
+const versionOf = ({ running, ready }: WorldNode) => [running.talosVersion, ready];
+const { schematic } = defaultWorldOptions;
+
+const cases: readonly Case[] = [
+  {
+    fault: { kind: "another-schematic", node: worker },
+    see: ({ running }) => [running.talosVersion, running.schematicId],
+    during: ["1.13.0", emptySchematic],
+    after: ["1.13.0", schematic?.id],
+  },
+  {
+    fault: { kind: "extensions-lost", node: worker },
+    see: ({ running }) => [running.talosVersion, running.schematicId, running.extensions],
+    during: ["1.13.0", schematic?.id, []],
+    after: ["1.13.0", schematic?.id, schematic?.extensions],
+  },
+  {
+    fault: { kind: "boot-fallback", node: worker },
+    see: versionOf,
+    during: ["1.12.0", true],
+    after: ["1.13.0", true],
+  },
+  {
+    fault: { kind: "installer-fails", node: worker },
+    see: versionOf,
+    during: ["1.12.0", true],
+    after: ["1.13.0", true],
+  },
+  {
+    // The legacy sequence takes it back.
+    fault: { kind: "installer-fails-late", node: worker },
+    see: (node) => [...versionOf(node), node.bootCount],
+    during: ["1.12.0", true, 2],
+    after: ["1.13.0", true, 3],
+  },
+  {
+    fault: { kind: "upgrade-exits-without-doing", node: worker },
+    see: (node) => [...versionOf(node), node.bootCount],
+    during: ["1.12.0", true, 2],
+    after: ["1.13.0", true, 3],
+  },
+  {
+    fault: { kind: "boot-slow", node: worker, ms: 600_000 },
+    act: rebootAndRest,
+    see: ({ ready, lastUpAt, lastDownAt = 0 }) => [ready, lastUpAt - lastDownAt >= 600_000],
+    during: [true, true],
+    after: [true, false],
+  },
+];
+
+describe("faults of an upgrade and a boot", () => {
+  for (const { fault, act = upgrade, see, during, after } of cases)
+    it(fault.kind, async () => {
+      const at = faulty(fault);
+      assert.deepEqual(see(await act(at, worker)), during);
+      assert.equal(at.fired(), 1);
+      at.lift();
+      assert.deepEqual(see(await act(at, worker)), after);
+      assert.equal(at.fired(), 1);
+    });
+
+  it("boot-fallback does not fire at a reboot without a new system", () => {
+    const at = faulty({ kind: "boot-fallback", node: worker });
+    rebootAndRest(at, worker);
+    assert.equal(at.fired(), 0);
+  });
+
+  it("boot-slow delays only its own node", () => {
+    const { world } = faulty({ kind: "boot-slow", node: worker, ms: 5 });
+    assert.equal(bootDelayOf(world, controlPlane), 0);
+  });
+
+  // v1.13.0 internal/app/lifecycle/lifecycle.go: nothing reverts what a failed installer left.
+  it("installer-fails-late leaves the new slot to boot on the lifecycle path", async () => {
+    const at = faulty(
+      { kind: "installer-fails-late", node: worker },
+      smallWorld({ talosVersion: "1.13.0" }),
+    );
+    assert.equal(await install(at, worker), 1);
+    assert.equal(rebootAndRest(at, worker).running.talosVersion, "1.13.9");
+  });
+});
+
+describe("faults that hold a machine", () => {
+  for (const [kind, stage, certificate] of [
+    ["node-stays-down", "rebooting", undefined],
+    ["maintenance-mode", "maintenance", /unknown authority$/],
+  ] as const)
+    it(`${kind} until it is lifted`, () => {
+      const at = faulty({ kind, node: worker });
+      assert.equal(at.fired(), 0);
+      const node = rebootAndRest(at, worker);
+      assert.deepEqual([node.isUp, node.stage], [false, stage]);
+      assert.match(strangeCertificateOf(node) ?? "", certificate ?? /^$/);
+      assert.equal(at.fired(), 1);
+      at.lift();
+      at.rest();
+      assert.deepEqual([node.isUp, node.stage, node.ready], [true, "running", true]);
+      assert.equal(strangeCertificateOf(node), undefined);
+    });
+});
+
+describe("faults of images", () => {
+  const pull = (at: SmallWorld, name: string) => {
+    const request = { namespace: "system", image: imageOf(at.world, "1.12.1") } as const;
+    return pullImage(at.world, nodeOf(at.world, name), request, () => undefined);
+  };
+
+  it("factory-unreachable and image-missing count each time that they are met", () => {
+    const away = faulty({ kind: "factory-unreachable" });
+    const missing = faulty({ kind: "image-missing", reference: "a/b:v1.0.0" });
+    assert.equal(isImageMissing(missing.world, "a/b:v1.0.1"), false);
+    assert.deepEqual([away.fired(), missing.fired()], [0, 0]);
+    const ask = () => [
+      isFactoryUnreachable(away.world),
+      isImageMissing(missing.world, "a/b:v1.0.0"),
+    ];
+    assert.deepEqual(ask(), [true, true]);
+    away.lift();
+    missing.lift();
+    assert.deepEqual(ask(), [false, false]);
+    assert.deepEqual([away.fired(), missing.fired()], [1, 1]);
+  });
+
+  it("pull-fails on its node until it is lifted", async () => {
+    const at = faulty({ kind: "pull-fails", node: worker });
+    await assert.rejects(at.play(pull(at, worker)), worldError("unknown", /503/));
+    await at.play(pull(at, controlPlane));
+    at.lift();
+    await at.play(pull(at, worker));
+    assert.equal(at.fired(), 1);
+  });
+
+  it("pull-stalls goes on when it is lifted", async () => {
+    const at = faulty({ kind: "pull-stalls", node: worker });
+    const pulled = pull(at, worker);
+    at.clock.advance(pullTimeout / 2);
+    assert.equal(at.fired(), 1);
+    assert.equal(nodeOf(at.world, worker).images.system.size, 0);
+    at.lift();
+    await at.play(pulled);
+    assert.equal(nodeOf(at.world, worker).images.system.size, 1);
+  });
+
+  it("pull-stalls is given up after Talos' own time", async () => {
+    const at = faulty({ kind: "pull-stalls", node: worker });
+    await assert.rejects(at.play(pull(at, worker)), worldError("unknown", /deadline/));
+    assert.ok(at.world.clock.now() >= pullTimeout);
+  });
+});

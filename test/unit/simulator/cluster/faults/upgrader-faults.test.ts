@@ -1,0 +1,136 @@
+import assert from "node:assert/strict";
+import type { CommandResult } from "../../../../../provider/ports";
+import { worldClockPort } from "../../../../../simulator/in-process";
+import { createLifeline } from "../../../../../simulator/in-process/lifeline";
+import type { Fault } from "../../../../../simulator/cluster/fault";
+import { armFault } from "../../../../../simulator/cluster/faults";
+import {
+  clockOffset,
+  isDiskFull,
+  talosctlFault,
+} from "../../../../../simulator/cluster/faults/upgrader-faults";
+import { startWorld, upgradeWorker } from "../../in-process/start-world";
+import { faulty } from "./fixture";
+
+describe("disk-full", () => {
+  it("counts each write that meets it", () => {
+    const { world, fired, lift } = faulty({ kind: "disk-full" });
+    assert.equal(fired(), 0);
+    assert.equal(isDiskFull(world), true);
+    assert.equal(fired(), 1);
+    lift();
+    assert.equal(isDiskFull(world), false);
+    assert.equal(fired(), 1);
+  });
+});
+
+describe("clock-jumps", () => {
+  it("moves the clock of an engine that begins now, not the world's, nor that of one that goes on", () => {
+    const { world, ports } = startWorld();
+    const before = ports.clock.now();
+    const lift = armFault(world, { kind: "clock-jumps", ms: -60_000 });
+    assert.equal(ports.clock.now(), before);
+    const later = worldClockPort(world, createLifeline(world));
+    assert.equal(later.now(), before - 60_000);
+    assert.equal(world.fired.get("clock-jumps"), 1);
+    assert.equal(world.clock.now(), 0);
+    lift();
+    assert.equal(later.now(), before - 60_000);
+    assert.equal(worldClockPort(world, createLifeline(world)).now(), before);
+  });
+
+  it("adds up", () => {
+    const at = faulty({ kind: "clock-jumps", ms: 5 });
+    armFault(at.world, { kind: "clock-jumps", ms: 7 });
+    assert.equal(clockOffset(at.world), 12);
+  });
+});
+
+describe("talosctlFault", () => {
+  it("strikes its own command only", () => {
+    const { world } = faulty({ kind: "talosctl-killed", command: "upgrade", afterMs: 1 });
+    assert.equal(talosctlFault(world, "talosctl-killed", "upgrade")?.afterMs, 1);
+    assert.equal(talosctlFault(world, "talosctl-killed", "health"), undefined);
+  });
+});
+
+describe("talosctl-damages-file", () => {
+  it("writes a file whose sum is wrong, and says nothing", async () => {
+    const { world, ports, settle } = startWorld();
+    armFault(world, { kind: "talosctl-damages-file" });
+    const result = await settle(
+      ports.talosctl.etcdSnapshot("demo-control-plane-1", "/a", { deadlineMs: 60_000 }),
+    );
+    assert.equal(result.exitCode, 0);
+    const bytes = ports.files.contents.get("/a");
+    assert.ok(bytes);
+    const sum = await ports.files.sha256("/a", bytes.length - 32);
+    assert.notEqual(sum, Buffer.from(bytes.subarray(-32)).toString("hex"));
+    assert.equal(world.fired.get("talosctl-damages-file"), 1);
+  });
+});
+
+describe("what talosctl says wrongly of an upgrade", () => {
+  interface Case {
+    readonly fault: Fault;
+    readonly talosVersion?: string;
+    readonly says: Partial<CommandResult>;
+    readonly error?: RegExp;
+    /** At the end of talosctl, and when all has come of it. */
+    readonly runs: readonly [atOnce: string, later: string];
+  }
+  const command = "upgrade";
+  const cases: readonly Case[] = [
+    {
+      fault: { kind: "talosctl-exits-without-doing", command },
+      says: { exitCode: 0 },
+      runs: ["1.13.0", "1.13.0"],
+    },
+    {
+      fault: { kind: "talosctl-fails-after-success", command },
+      says: { exitCode: 1 },
+      runs: ["1.13.9", "1.13.9"],
+    },
+    {
+      fault: { kind: "talosctl-hangs-after-success", command },
+      says: { exitCode: undefined, timedOut: true },
+      runs: ["1.13.9", "1.13.9"],
+    },
+    {
+      fault: { kind: "talosctl-killed", command, afterMs: 30_000 },
+      talosVersion: "1.12.0",
+      says: { exitCode: undefined, signal: "SIGKILL", timedOut: false, durationMs: 30_000 },
+      runs: ["1.12.0", "1.13.9"],
+    },
+    {
+      fault: { kind: "talosctl-stream-dies", command, afterMs: 30_000 },
+      talosVersion: "1.12.0",
+      says: { exitCode: 1 },
+      error: /Unavailable desc = error reading from server: EOF$/m,
+      runs: ["1.12.0", "1.13.9"],
+    },
+  ];
+  for (const { fault, talosVersion = "1.13.0", says, error = /(?:)/, runs } of cases)
+    it(fault.kind, async () => {
+      const started = startWorld({ talosVersion });
+      const { world, clock } = started;
+      const running = () => world.nodes.get("demo-worker-1")?.running.talosVersion;
+      const lift = armFault(world, fault);
+      const result = await upgradeWorker(started);
+      assert.deepEqual({ ...result, ...says }, result);
+      assert.match(result.stderr, error);
+      const atOnce = running();
+      while (clock.advanceToNext());
+      assert.deepEqual([atOnce, running()], runs);
+      assert.equal(world.fired.get(fault.kind), 1);
+      lift();
+      assert.equal((await upgradeWorker(started)).exitCode, 0);
+    });
+
+  it("leaves other commands alone", async () => {
+    const started = startWorld({ talosVersion: "1.13.0" });
+    const kind = "talosctl-fails-after-success";
+    armFault(started.world, { kind, command: "image-pull" });
+    assert.equal((await upgradeWorker(started)).exitCode, 0);
+  });
+});

@@ -1,0 +1,220 @@
+import assert from "node:assert/strict";
+import { memberOf } from "../../../../../simulator/cluster/etcd/membership";
+import { etcdDataOf } from "../../../../../simulator/cluster/internals";
+import { reboot, resetNode, rollback } from "../../../../../simulator/cluster/operations/power";
+import { findNode } from "../../../../../simulator/cluster/nodes";
+import { upgradeLegacy } from "../../../../../simulator/cluster/operations/upgrade";
+import { emptyEveryEtcd, wipeEphemeral } from "../fixtures/recovery";
+import { collectEvents, imageOf, podsOn, smallWorld, worldError } from "../fixtures/small-world";
+
+describe("reboot", () => {
+  it("takes the node through down and up to a new boot", () => {
+    const at = smallWorld();
+    const node = at.controlPlane(2);
+    const { bootId } = node;
+    reboot(at.world, node, "default");
+    at.rest();
+    assert.notEqual(node.bootId, bootId);
+    assert.deepEqual(
+      [node.isUp, node.stage, node.ready, node.bootCount],
+      [true, "running", true, 2],
+    );
+    assert.deepEqual(
+      at.world.log.map(({ action }) => action),
+      ["reboot", "down", "up", "ready"],
+    );
+    assert.equal(memberOf(at.world, node.name)?.isStarted, true);
+  });
+
+  it("takes as long as the durations say", () => {
+    const at = smallWorld();
+    const { stopServices, boot } = at.world.options.durations;
+    reboot(at.world, at.worker(1), "default");
+    at.clock.advance(stopServices - 1);
+    assert.equal(at.worker(1).isUp, true);
+    at.clock.advance(1);
+    assert.equal(at.worker(1).isUp, false);
+    at.clock.advance(boot - 1);
+    assert.equal(at.worker(1).isUp, false);
+    at.clock.advance(1);
+    assert.equal(at.worker(1).isUp, true);
+    assert.deepEqual(
+      [at.worker(1).lastDownAt, at.worker(1).lastUpAt],
+      [stopServices, stopServices + boot],
+    );
+  });
+
+  it("drains nothing: pods stay and come back", () => {
+    const at = smallWorld();
+    const names = () => podsOn(at.world, at.worker(1)).map(({ metadata }) => metadata.uid);
+    const before = names();
+    reboot(at.world, at.worker(1), "default");
+    at.rest();
+    assert.deepEqual(names(), before);
+  });
+
+  it("by force skips the orderly stop, from 1.12 on", () => {
+    const at = smallWorld();
+    const events = collectEvents(at.world, at.worker(1));
+    reboot(at.world, at.worker(1), "force");
+    at.clock.advance(1);
+    assert.equal(at.worker(1).isUp, false);
+    assert.equal(
+      events.some((event) => event.kind === "task" && event.task === "stopAllServices"),
+      false,
+    );
+    const old = smallWorld({ talosVersion: "1.11.0" });
+    assert.throws(() => reboot(old.world, old.worker(1), "force"), worldError("invalid-argument"));
+  });
+
+  it("is not started beside another sequence, which only an event tells", () => {
+    const at = smallWorld();
+    const events = collectEvents(at.world, at.worker(1));
+    reboot(at.world, at.worker(1), "default");
+    const second = reboot(at.world, at.worker(1), "default");
+    const locked = events.find(({ actorId }) => actorId === second.actorId);
+    assert.deepEqual(locked?.kind === "sequence" && [locked.action, locked.error], [
+      "NOOP",
+      "sequence not started: locked",
+    ]);
+    at.rest();
+    assert.equal(at.worker(1).bootCount, 2);
+  });
+
+  it("is refused by a node that is down", () => {
+    const at = smallWorld();
+    reboot(at.world, at.worker(1), "force");
+    at.clock.advance(1);
+    assert.throws(() => reboot(at.world, at.worker(1), "default"), worldError("unavailable"));
+  });
+});
+
+describe("resetNode", () => {
+  it("wipes EPHEMERAL and boots with the configuration that the machine had", () => {
+    const at = smallWorld();
+    const node = at.controlPlane(1);
+    const { machineConfig, bootId } = node;
+    const member = at.world.etcd.members.find((one) => one.node === node.name);
+    wipeEphemeral(at.world, node);
+    at.rest();
+    assert.notEqual(node.bootId, bootId);
+    assert.equal(node.machineConfig, machineConfig);
+    // The others have quorum, so it joins them again: as another member.
+    const members = at.world.etcd.members.filter((one) => one.node === node.name);
+    assert.equal(members.length, 1);
+    assert.notEqual(members[0]?.id, member?.id);
+    assert.deepEqual([node.stage, node.ready, members[0]?.isLearner], ["running", true, false]);
+  });
+
+  it("leaves etcd's data where they have a volume of their own, unless that is named", () => {
+    for (const [hasEtcdVolume, systemPartitions, left] of [
+      [true, ["EPHEMERAL"], "sound"],
+      [true, ["EPHEMERAL", "ETCD"], "empty"],
+      [false, ["EPHEMERAL", "ETCD"], "empty"],
+    ] as const) {
+      const at = smallWorld({ controlPlanes: 1, talosVersion: "1.14.0", hasEtcdVolume });
+      const node = at.controlPlane(1);
+      resetNode(at.world, node, { graceful: false, reboot: true, systemPartitions });
+      at.rest();
+      assert.equal(etcdDataOf(at.world, node), left);
+    }
+    const older = smallWorld({ talosVersion: "1.13.9" });
+    const request = { graceful: false, reboot: true, systemPartitions: ["EPHEMERAL", "ETCD"] };
+    assert.throws(
+      () => resetNode(older.world, older.controlPlane(1), request),
+      /volume "ETCD" is not located/,
+    );
+  });
+
+  it("tells the phases of Talos, and leaves etcd where it is asked to be graceful", () => {
+    const at = smallWorld();
+    const events = collectEvents(at.world, at.controlPlane(1));
+    wipeEphemeral(at.world, at.controlPlane(1), true);
+    at.rest();
+    const phases = events.flatMap((event) =>
+      event.kind === "phase" && event.action === "START" ? [event.phase] : [],
+    );
+    const ours = ["drain", "leave", "preReset", "stopEverything", "resetSpec", "reboot"];
+    assert.deepEqual(
+      phases.filter((phase) => ours.includes(phase)),
+      ours,
+    );
+    assert.equal(at.world.etcd.members.length, 3);
+  });
+
+  it("leaves etcd in its preparations where there is no cluster to join", () => {
+    const at = smallWorld();
+    emptyEveryEtcd(at);
+    for (const number of [1, 2, 3]) {
+      const node = at.controlPlane(number);
+      assert.equal(node.services.get("etcd")?.state, "Preparing");
+      assert.equal(etcdDataOf(at.world, node), "empty");
+      assert.equal(node.ready, false);
+    }
+  });
+
+  it("cannot leave an etcd without quorum: the machine boots again as it was", () => {
+    const at = smallWorld();
+    emptyEveryEtcd(at);
+    const node = at.controlPlane(1);
+    const events = collectEvents(at.world, node);
+    wipeEphemeral(at.world, node, true);
+    at.rest();
+    const errors = events.flatMap((event) => (event.kind === "sequence" ? [event.error] : []));
+    assert.match(errors.join(" "), /failed to leave cluster/);
+    assert.equal(node.isUp, true);
+  });
+
+  it("refuses what would leave a machine without configuration, or off", () => {
+    const { world, controlPlane } = smallWorld();
+    const request = { graceful: false, reboot: true, systemPartitions: ["EPHEMERAL"] };
+    for (const wrong of [
+      { reboot: false },
+      { systemPartitions: [] },
+      { systemPartitions: ["STATE"] },
+    ])
+      assert.throws(
+        () => resetNode(world, controlPlane(1), { ...request, ...wrong }),
+        worldError("unimplemented"),
+      );
+  });
+});
+
+describe("findNode", () => {
+  it("finds by name and by address, and knows strangers", () => {
+    const { world, worker } = smallWorld();
+    assert.equal(findNode(world, "demo-worker-1"), worker(1));
+    assert.equal(findNode(world, worker(1).address), worker(1));
+    assert.equal(findNode(world, "10.5.0.99"), undefined);
+  });
+});
+
+describe("rollback", () => {
+  it("boots the other slot, once there is one (talos.md §2.4)", async () => {
+    const at = smallWorld();
+    const node = at.worker(1);
+    assert.throws(() => rollback(at.world, node), worldError("unknown"));
+    const request = { preserve: false, stage: false, force: false, powercycle: false };
+    await at.play(
+      upgradeLegacy(at.world, node, { image: imageOf(at.world, "1.13.0"), ...request }),
+    );
+    at.rest();
+    rollback(at.world, node);
+    at.rest();
+    assert.equal(node.running.talosVersion, "1.12.0");
+    assert.equal(node.fallback?.talosVersion, "1.13.0");
+    assert.equal(node.ready, true);
+  });
+
+  it("takes over from a sequence that runs: the node goes down once", () => {
+    const at = smallWorld();
+    const node = at.worker(1);
+    node.fallback = { ...node.running, talosVersion: "1.11.0" };
+    reboot(at.world, node, "default");
+    at.clock.advance(7_000);
+    rollback(at.world, node);
+    at.rest();
+    assert.equal(node.running.talosVersion, "1.11.0");
+    assert.equal(at.world.log.filter(({ action }) => action === "down").length, 1);
+  });
+});

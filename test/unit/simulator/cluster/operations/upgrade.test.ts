@@ -1,0 +1,353 @@
+import assert from "node:assert/strict";
+import fc from "fast-check";
+import { appointReferee, invariants, watchInvariants } from "../../../../../simulator/invariants";
+import type { CreateWorldOptions } from "../../../../../simulator/cluster/create-world";
+import type { NodeFaultKind } from "../../../../../simulator/cluster/fault";
+import { stopMember } from "../../../../../simulator/cluster/etcd/membership";
+import { emptySchematic } from "../../../../../simulator/cluster/factory/registry";
+import { armFault } from "../../../../../simulator/cluster/faults";
+import { pullImage, type PullRequest } from "../../../../../simulator/cluster/node/install";
+import { snapshotEtcd } from "../../../../../simulator/cluster/operations/etcd";
+import { reboot } from "../../../../../simulator/cluster/operations/power";
+import {
+  type LegacyUpgradeRequest,
+  upgradeLegacy,
+  upgradeLifecycle,
+  upgradeOutOfBand,
+} from "../../../../../simulator/cluster/operations/upgrade";
+import { goDown } from "../../../../../simulator/cluster/sequences/shutdown";
+import type { WorldNode } from "../../../../../simulator/cluster/types";
+import {
+  collectEvents,
+  imageOf,
+  objectOf,
+  type SmallWorld,
+  smallWorld,
+  worldError,
+} from "../fixtures/small-world";
+
+function upgrade(
+  at: SmallWorld,
+  node: WorldNode,
+  options: Partial<LegacyUpgradeRequest> = {},
+): Promise<{ actorId: string }> {
+  return upgradeLegacy(at.world, node, {
+    image: imageOf(at.world, "1.13.0"),
+    preserve: false,
+    stage: false,
+    force: false,
+    powercycle: false,
+    ...options,
+  });
+}
+
+describe("upgradeLegacy", () => {
+  it("brings the node to the image, extensions kept, and commits", async () => {
+    const at = smallWorld();
+    const node = at.controlPlane(1);
+    const { bootId } = node;
+    await at.play(upgrade(at, node));
+    at.rest();
+    assert.equal(node.running.talosVersion, "1.13.0");
+    assert.deepEqual(node.running.extensions, at.world.options.schematic?.extensions);
+    assert.equal(node.fallback?.talosVersion, "1.12.0");
+    assert.notEqual(node.bootId, bootId);
+    assert.equal(node.upgradeTag, false);
+    assert.equal(node.ready, true);
+  });
+
+  it("tells the tracker what it waits for: no ready RUNNING before the reboot (talos.md §7.3)", async () => {
+    const at = smallWorld();
+    const node = at.controlPlane(1);
+    const events = collectEvents(at.world, node);
+    const { actorId } = await at.play(upgrade(at, node));
+    at.rest();
+    const boot = events.findIndex(
+      (event) => event.kind === "sequence" && event.sequence === "boot",
+    );
+    const before = events.slice(0, boot);
+    assert.equal(
+      before.some((event) => event.kind === "machine-status" && event.stage === "running"),
+      false,
+    );
+    assert.ok(before.some((event) => event.kind === "task" && event.task === "stopAllServices"));
+    const phases = before.flatMap((event) =>
+      event.kind === "phase" && event.action === "START" ? [event] : [],
+    );
+    assert.ok(phases.every((event) => event.actorId === actorId));
+    const last = events.findLast((event) => event.kind === "machine-status");
+    assert.deepEqual(last?.kind === "machine-status" && [last.stage, last.ready], [
+      "running",
+      true,
+    ]);
+    // A new boot has forgotten the events of the old one (talos.md §12.12).
+    assert.equal(node.events.includes(events[0] as never), false);
+  });
+
+  it("validates the image before anything else", async () => {
+    const at = smallWorld();
+    for (const image of [imageOf(at.world, "1.13.99"), "registry.k8s.io/pause:3.10"])
+      await assert.rejects(
+        at.play(upgrade(at, at.worker(1), { image })),
+        worldError("unknown", /error validating installer image/),
+      );
+    assert.equal(
+      at.world.log.some(({ isMutation }) => isMutation),
+      false,
+    );
+  });
+
+  it("refuses a control-plane node while another member is away, a worker not", async () => {
+    const at = smallWorld();
+    stopMember(at.world, at.controlPlane(2));
+    await assert.rejects(
+      at.play(upgrade(at, at.controlPlane(1))),
+      worldError("unknown", /error validating etcd for upgrade/),
+    );
+    assert.equal(at.world.etcd.upgradeMutex, undefined);
+    await at.play(upgrade(at, at.worker(1)));
+    await at.play(upgrade(at, at.controlPlane(1), { force: true }));
+  });
+
+  it("counts the state of etcd for which it refuses as seen", async () => {
+    const at = smallWorld();
+    armFault(at.world, { kind: "etcd-learner", node: at.controlPlane(2).name });
+    await assert.rejects(
+      at.play(upgrade(at, at.controlPlane(1))),
+      worldError("unknown", /rpc not supported for learner/),
+    );
+    assert.equal(at.world.fired.get("etcd-learner"), 1);
+  });
+
+  it("refuses a second control-plane node while the mutex is held, not after it (talos.md §2.1)", async () => {
+    const at = smallWorld();
+    const outcomes = Promise.allSettled([
+      upgrade(at, at.controlPlane(1)),
+      upgrade(at, at.controlPlane(2)),
+    ]);
+    const states = (await at.play(outcomes)).map(({ status }) => status);
+    assert.deepEqual(states, ["fulfilled", "rejected"]);
+    assert.match(
+      at.world.log.map(({ detail }) => detail).join("\n"),
+      /failed to acquire upgrade mutex/,
+    );
+  });
+
+  const preserve: [string, boolean][] = [
+    ["1.12.8", false],
+    ["1.12.9", true],
+    ["1.13.3", false],
+    ["1.13.4", true],
+  ];
+  for (const [talosVersion, skips] of preserve)
+    it(`preserve ${skips ? "skips" : "does not skip"} the etcd check on ${talosVersion}`, async () => {
+      const at = smallWorld({ talosVersion });
+      stopMember(at.world, at.controlPlane(2));
+      const accepted = at.play(upgrade(at, at.controlPlane(1), { preserve: true }));
+      if (skips) await accepted;
+      if (!skips) await assert.rejects(accepted, worldError("unknown", /etcd/));
+    });
+
+  it("costs a drain and a reboot when the installer refuses (talos.md §2.1)", async () => {
+    const at = smallWorld({ talosVersion: "1.10.0", kubernetesVersion: "1.33.0" });
+    const node = at.worker(1);
+    const events = collectEvents(at.world, node);
+    const { bootId } = node;
+    await at.play(upgrade(at, node));
+    at.rest();
+    assert.equal(node.running.talosVersion, "1.10.0");
+    assert.notEqual(node.bootId, bootId);
+    assert.equal(node.ready, true);
+    const failure = events.find((event) => event.kind === "sequence" && event.error !== undefined);
+    assert.match(
+      failure?.kind === "sequence" ? (failure.error ?? "") : "",
+      /^sequence failed: error running phase \d+ in upgrade sequence: .*exit code 1$/,
+    );
+    assert.ok(at.world.log.some(({ action }) => action === "evict"));
+  });
+
+  const outcomes: readonly (readonly [
+    string,
+    { world?: CreateWorldOptions; fault?: NodeFaultKind; request?: Partial<LegacyUpgradeRequest> },
+    string,
+  ])[] = [
+    ["installs a staged image with the next boot", { request: { stage: true } }, "1.13.0"],
+    [
+      "comes back on the old slot when the new system does not boot",
+      { fault: "boot-fallback" },
+      "1.12.0",
+    ],
+    [
+      "does not boot an unsigned system with Secure Boot",
+      { world: { secureBoot: true } },
+      "1.12.0",
+    ],
+  ];
+  for (const [name, { world, fault, request }, version] of outcomes)
+    it(`${name}, and all looks well`, async () => {
+      const at = smallWorld(world);
+      const node = at.worker(1);
+      const { bootId } = node;
+      if (fault !== undefined) armFault(at.world, { kind: fault, node: node.name });
+      await at.play(upgrade(at, node, request));
+      at.rest();
+      assert.equal(node.running.talosVersion, version);
+      assert.notEqual(node.bootId, bootId);
+      const { ready, upgradeTag, stage, stagedImage } = node;
+      assert.deepEqual(
+        [ready, upgradeTag, stage, stagedImage],
+        [true, false, "running", undefined],
+      );
+    });
+
+  it("really loses the extensions with another schematic, and the referee sees it", async () => {
+    const at = smallWorld();
+    const referee = watchInvariants(at.world);
+    const image = `factory.talos.dev/metal-installer/${emptySchematic}:v1.13.0`;
+    await at.play(upgrade(at, at.worker(1), { image }));
+    at.rest();
+    assert.deepEqual(at.worker(1).running.extensions, []);
+    assert.ok(referee.finish().some(({ invariant }) => invariant === "no-extension-lost"));
+  });
+
+  it("keeps every invariant one by one, in any order of the nodes", async () => {
+    const names = [...smallWorld().world.nodes.keys()];
+    await fc.assert(
+      fc.asyncProperty(
+        fc.shuffledSubarray(names, { minLength: names.length }),
+        fc.nat(),
+        async (order, seed) => {
+          const at = smallWorld({ seed });
+          // No image is pulled beforehand here.
+          const watched = invariants.filter(({ name }) => name !== "images-before-first-node");
+          const referee = appointReferee(at.world, watched, {});
+          snapshotEtcd(at.world, at.controlPlane(1));
+          for (const name of order) {
+            await at.play(upgrade(at, at.world.nodes.get(name) as WorldNode));
+            at.rest();
+          }
+          assert.deepEqual(referee.finish(), []);
+          for (const { running } of at.world.nodes.values())
+            assert.equal(running.talosVersion, "1.13.0");
+        },
+      ),
+      { numRuns: 15 },
+    );
+  });
+
+  it("of two control-plane nodes at once is caught by the referee, whichever two and when", async () => {
+    await fc.assert(
+      fc.asyncProperty(
+        fc.shuffledSubarray([1, 2, 3], { minLength: 2, maxLength: 2 }),
+        fc.nat(70_000),
+        async ([first = 1, second = 2], between) => {
+          const at = smallWorld();
+          const referee = watchInvariants(at.world);
+          snapshotEtcd(at.world, at.controlPlane(1));
+          await at.play(upgrade(at, at.controlPlane(first)));
+          at.clock.advance(between);
+          await at.play(upgrade(at, at.controlPlane(second), { force: true }));
+          at.rest();
+          const found = new Set(referee.finish().map(({ invariant }) => invariant));
+          assert.ok(found.has("at-most-one-control-plane-node-down"), [...found].join());
+        },
+      ),
+      { numRuns: 15 },
+    );
+  });
+});
+
+const young = { talosVersion: "1.13.0" };
+
+async function pulled({ world, play }: SmallWorld, version: string, node: WorldNode) {
+  const request = { namespace: "system", image: imageOf(world, version) } as const;
+  await play(pullImage(world, node, request, () => undefined));
+  return request;
+}
+
+// v1.13.0 internal/app/lifecycle/lifecycle.go; talos.md §2.2.
+describe("upgradeLifecycle", () => {
+  /** A worker that has pulled an image, and its installation. */
+  async function setUp({ world = young as CreateWorldOptions, version = "1.13.2" } = {}) {
+    const at = smallWorld(world);
+    const node = at.worker(1);
+    const request = await pulled(at, version, node);
+    const lines: string[] = [];
+    const install = (changed: Partial<PullRequest> = {}) =>
+      upgradeLifecycle(at.world, node, { ...request, ...changed }, (line) => lines.push(line));
+    return { ...at, node, install, lines };
+  }
+
+  it("installs on the live node and leaves the reboot to the caller", async () => {
+    const { world, node, play, rest, install } = await setUp();
+    const { bootId } = node;
+    assert.deepEqual(await play(install()), { exitCode: 0 });
+    const { ready, running } = node;
+    assert.deepEqual([ready, node.bootId, running.talosVersion], [true, bootId, "1.13.0"]);
+    reboot(world, node, "default");
+    rest();
+    assert.deepEqual([node.running.talosVersion, node.upgradeTag], ["1.13.2", false]);
+  });
+
+  it("does not ask about etcd", async () => {
+    const at = smallWorld(young);
+    for (const number of [1, 2]) stopMember(at.world, at.controlPlane(number));
+    const node = at.controlPlane(3);
+    const request = await pulled(at, "1.13.2", node);
+    const installing = upgradeLifecycle(at.world, node, request, () => undefined);
+    assert.deepEqual(await at.play(installing), { exitCode: 0 });
+  });
+
+  const refusals = [
+    ["before 1.13", { world: { talosVersion: "1.12.11" } }, {}, "unimplemented"],
+    ["without an image", {}, { image: "" }, "invalid-argument"],
+    ["of an image that was pulled into another namespace", {}, { namespace: "cri" }, "internal"],
+  ] as const;
+  for (const [name, options, changed, code] of refusals)
+    it(`refuses an installation ${name}`, async () => {
+      const { play, install } = await setUp(options);
+      await assert.rejects(play(install(changed)), worldError(code));
+    });
+
+  it("refuses while another install runs, and not after it", async () => {
+    const { play, install } = await setUp();
+    const first = install();
+    const busy = worldError("failed-precondition", /already in progress/);
+    await assert.rejects(play(install()), busy);
+    await play(first);
+    assert.deepEqual(await play(install()), { exitCode: 0 });
+  });
+
+  it("reports the exit code of a refusal and changes nothing", async () => {
+    const { play, install, lines, node } = await setUp({ version: "1.11.0" });
+    assert.deepEqual(await play(install()), { exitCode: 1 });
+    assert.match(lines.join("\n"), /too new to downgrade/);
+    assert.equal(node.bootTarget, node.running);
+  });
+
+  it("breaks off when the node goes down, and can run again after the boot", async () => {
+    const { world, node, play, rest, install } = await setUp();
+    const broken = install();
+    goDown(world, node, "test");
+    await assert.rejects(play(broken), worldError("unavailable"));
+    rest();
+    assert.deepEqual(await play(install()), { exitCode: 0 });
+  });
+});
+
+describe("upgradeOutOfBand", () => {
+  it("moves one node at once, as another tool would, with a new boot", () => {
+    const { world, worker } = smallWorld();
+    const { bootId } = worker(1);
+    upgradeOutOfBand(world, worker(1), "1.12.5");
+    assert.equal(worker(1).running.talosVersion, "1.12.5");
+    assert.match(worker(1).running.image, /:v1\.12\.5$/);
+    assert.equal(worker(1).fallback?.talosVersion, "1.12.0");
+    assert.notEqual(worker(1).bootId, bootId);
+    assert.equal(worker(1).ready, true);
+    assert.match(
+      JSON.stringify(objectOf(world, "Node", worker(1).name).status),
+      /Talos \(v1\.12\.5\)/,
+    );
+  });
+});

@@ -1,0 +1,77 @@
+import assert from "node:assert/strict";
+import {
+  inProcessPorts,
+  recordingReporter,
+  runInVirtualTime,
+  worldClockPort,
+} from "../../../simulator/in-process";
+import { createLifeline } from "../../../simulator/in-process/lifeline";
+import { settle, timestampOf, virtualClock } from "../../../simulator/cluster/clocks";
+import { createWorld } from "../../../simulator/cluster/create-world";
+
+describe("inProcessPorts", () => {
+  it("shows the world without taking real time", async () => {
+    const clock = virtualClock();
+    const world = createWorld({}, clock);
+    const { talos, clock: time } = inProcessPorts(world, { talosctlVersion: "1.13.0" });
+    const started = time.now();
+    const story = async (): Promise<number> => {
+      await time.sleep(86_400_000);
+      return (await talos.members()).length;
+    };
+    assert.equal(await runInVirtualTime({ clock }, story()), 5);
+    assert.ok(time.now() - started >= 86_400_000);
+  });
+
+  it("stops for ever where it stands when it is killed", async () => {
+    const clock = virtualClock();
+    const world = createWorld({}, clock);
+    const engine = inProcessPorts(world, { talosctlVersion: "1.13.0" });
+    let answers = 0;
+    const count = async (): Promise<void> => {
+      for (;;) {
+        await engine.talos.bootId("10.5.0.2");
+        answers += 1;
+        if (answers === 3) engine.kill();
+      }
+    };
+    void count();
+    await runInVirtualTime({ clock }, new Promise<void>((end) => void clock.after(60_000, end)));
+    assert.equal(answers, 3);
+  });
+});
+
+describe("runInVirtualTime", () => {
+  it("says so when nothing is left to wait for", async () => {
+    const clock = virtualClock();
+    const never = new Promise(() => undefined);
+    await assert.rejects(runInVirtualTime({ clock }, never), /Nothing is left/);
+  });
+});
+
+describe("recordingReporter", () => {
+  it("keeps each line with its kind and the world's time, and passes it on", () => {
+    const clock = virtualClock();
+    const passedOn: string[] = [];
+    const reporter = recordingReporter(createWorld({}, clock), ({ text }) => passedOn.push(text));
+    reporter.status("a");
+    clock.advance(500);
+    reporter.info("b");
+    reporter.warn("c");
+    assert.deepEqual(
+      reporter.lines.map(({ at, kind, text }) => `${at} ${kind} ${text}`),
+      ["0 status a", "500 info b", "500 warn c"],
+    );
+    assert.deepEqual(passedOn, ["a", "b", "c"]);
+  });
+});
+
+describe("worldClockPort", () => {
+  it("tells the date that the world's objects tell", async () => {
+    const clock = virtualClock();
+    const world = createWorld({}, clock);
+    const port = worldClockPort(world, createLifeline(world));
+    await settle(clock, port.sleep(90_000));
+    assert.equal(new Date(port.now()).toISOString(), timestampOf(world).replace("Z", ".000Z"));
+  });
+});

@@ -1,0 +1,121 @@
+import assert from "node:assert/strict";
+import type { PortError, PortFailure } from "../../../../provider/ports";
+import {
+  createLifeline,
+  inPortWords,
+  reachNode,
+  requireKubernetesApi,
+} from "../../../../simulator/in-process/lifeline";
+import { settle, virtualClock } from "../../../../simulator/cluster/clocks";
+import { createWorld } from "../../../../simulator/cluster/create-world";
+import type { World } from "../../../../simulator/cluster/types";
+import { WorldError, type WorldErrorCode } from "../../../../simulator/cluster/world-error";
+
+describe("createLifeline", () => {
+  it("lets time pass until it is cut, and nothing after", async () => {
+    const clock = virtualClock();
+    const lifeline = createLifeline(createWorld({}, clock));
+    await settle(clock, lifeline.wait(1_000));
+    assert.equal(clock.now(), 1_000);
+    const reached: string[] = [];
+    void lifeline.wait(10).then(() => reached.push("begun before"));
+    lifeline.cut();
+    void lifeline.wait(10).then(() => reached.push("begun after"));
+    await settle(clock, new Promise<void>((resolve) => void clock.after(100, resolve)));
+    assert.deepEqual(reached, []);
+    assert.equal(lifeline.isCut, true);
+  });
+
+  it("repeats a look until it is over or fails, and never more once it is cut", async () => {
+    const clock = virtualClock();
+    const lifeline = createLifeline(createWorld({}, clock));
+    let looks = 0;
+    await settle(
+      clock,
+      lifeline.repeat(10, () => (++looks < 3 ? 10 : undefined)),
+    );
+    assert.deepEqual([looks, clock.now()], [3, 30]);
+    const failing = lifeline.repeat(10, () => {
+      throw new Error("no");
+    });
+    await assert.rejects(settle(clock, failing), /^Error: no$/);
+    void lifeline.repeat(10, () => (looks += 1));
+    lifeline.cut();
+    void lifeline.repeat(10, () => (looks += 1));
+    clock.advance(100);
+    assert.equal(looks, 3);
+  });
+});
+
+const unreachable = { name: "PortError", kind: "unreachable" };
+
+function build(): World {
+  return createWorld({}, virtualClock());
+}
+
+describe("reachNode", () => {
+  it("finds a node by name and by address", () => {
+    const world = build();
+    assert.equal(reachNode(world, "10.5.0.2").name, "demo-control-plane-1");
+    assert.equal(reachNode(world, "demo-control-plane-1").address, "10.5.0.2");
+  });
+
+  it("does not get through to a node that is down or unknown", () => {
+    const world = build();
+    const node = reachNode(world, "demo-worker-1");
+    node.isUp = false;
+    assert.throws(() => reachNode(world, "demo-worker-1"), unreachable);
+    assert.throws(() => reachNode(world, "10.9.9.9"), unreachable);
+  });
+
+  it("meets a strange certificate at a node in maintenance", () => {
+    const world = build();
+    Object.assign(reachNode(world, "demo-worker-1"), { isUp: false, stage: "maintenance" });
+    assert.throws(() => reachNode(world, "demo-worker-1"), { ...unreachable, message: /x509/ });
+  });
+
+  it("needs a control-plane node as an endpoint", () => {
+    const world = build();
+    for (const node of world.nodes.values()) node.isUp = node.role === "worker";
+    assert.throws(() => reachNode(world, "demo-worker-1"), unreachable);
+  });
+});
+
+describe("requireKubernetesApi", () => {
+  it("needs a ready API server and quorum of etcd", () => {
+    const world = build();
+    requireKubernetesApi(world);
+    for (const member of world.etcd.members.slice(1)) member.isStarted = false;
+    assert.throws(() => requireKubernetesApi(world), unreachable);
+  });
+});
+
+describe("inPortWords", () => {
+  it("says each refusal of the world in the words of the ports", () => {
+    const words: readonly [WorldErrorCode, PortFailure["kind"]][] = [
+      ["unavailable", "unreachable"],
+      ["not-found", "not-found"],
+      ["permission-denied", "not-permitted"],
+      ["unimplemented", "unsupported"],
+      ["conflict", "conflict"],
+      ["internal", "other"],
+    ];
+    for (const [code, kind] of words) {
+      const call = (): never =>
+        inPortWords(() => {
+          throw new WorldError(code, "no");
+        });
+      assert.throws(call, (error: PortError) => error.kind === kind);
+    }
+  });
+
+  it("lets mistakes through as they are", () => {
+    assert.throws(
+      () =>
+        inPortWords(() => {
+          throw new TypeError("x");
+        }),
+      TypeError,
+    );
+  });
+});

@@ -1,0 +1,78 @@
+import assert from "node:assert/strict";
+import {
+  disruptiveActions,
+  entryOf,
+  followOurDoing,
+  isLocked,
+  isOutOfService,
+  ourActOf,
+  ourEntryOf,
+} from "../../../../simulator/invariants/invariant";
+import { reboot } from "../../../../simulator/cluster/operations/power";
+import { actAs } from "../../../../simulator/cluster/record";
+import { smallWorld } from "../cluster/fixtures/small-world";
+import { lock } from "./fixture";
+
+describe("what invariants share", () => {
+  it("takes the entry out of a change", () => {
+    const entry = { at: 0, node: "a", action: "reboot", detail: "", isMutation: true };
+    assert.equal(entryOf({ kind: "log", entry }), entry);
+    assert.equal(entryOf({ kind: "etcd" }), undefined);
+    assert.equal(disruptiveActions.has("etcd-snapshot"), false);
+  });
+
+  it("tells our acts from what a machine does by itself", () => {
+    const entry = { at: 0, node: "a", action: "cordon", detail: "", isMutation: true };
+    assert.equal(ourActOf({ kind: "log", entry }), entry);
+    const byTalos = { ...entry, isMutation: false };
+    assert.equal(ourEntryOf({ kind: "log", entry: byTalos }), byTalos);
+    for (const other of [byTalos, { ...entry, by: "operator" }])
+      assert.equal(ourActOf({ kind: "log", entry: other }), undefined);
+  });
+
+  it("calls a node out of service from its fall to its first readiness", () => {
+    const { world, clock, rest, worker } = smallWorld();
+    reboot(world, worker(1), "force");
+    clock.advance(1);
+    assert.equal(isOutOfService(worker(1)), true);
+    clock.advance(world.options.durations.boot);
+    assert.deepEqual([worker(1).isUp, isOutOfService(worker(1))], [true, true]);
+    rest();
+    assert.equal(isOutOfService(worker(1)), false);
+  });
+});
+
+describe("followOurDoing", () => {
+  it("holds a node from our act until it is ready, or others act on it", () => {
+    const at = smallWorld();
+    const doing = followOurDoing(at.world);
+    at.world.listeners.add(doing.hear);
+    const { name } = at.worker(1);
+    assert.equal(doing.isOurs(name), false);
+    reboot(at.world, at.worker(1), "default");
+    assert.equal(doing.isOurs(name), true);
+    at.rest();
+    assert.equal(doing.isOurs(name), false);
+    actAs(at.world, "operator", () => reboot(at.world, at.worker(1), "default"));
+    assert.equal(doing.isOurs(name), false);
+    assert.equal(doing.isUnderOurUpgrade(name), false);
+  });
+});
+
+const node = "demo-worker-1";
+
+describe("isLocked", () => {
+  it("holds from the lock until it is taken off, for that node alone", () => {
+    const { world } = smallWorld();
+    assert.equal(isLocked(world, node), false);
+    const unlock = lock({ world }, node);
+    assert.equal(isLocked(world, node), true);
+    assert.equal(isLocked(world, "demo-worker-2"), false);
+    unlock();
+    assert.equal(isLocked(world, node), false);
+  });
+
+  it("does not hold for a node that is not there", () => {
+    assert.equal(isLocked(smallWorld().world, "demo-worker-9"), false);
+  });
+});

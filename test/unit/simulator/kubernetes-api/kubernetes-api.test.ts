@@ -1,0 +1,183 @@
+import assert from "node:assert/strict";
+import { Agent, request } from "node:https";
+import { once } from "node:events";
+import type { IncomingMessage } from "node:http";
+import { connect, createServer } from "node:net";
+import { text } from "node:stream/consumers";
+import { createCertificateAuthority } from "../../../../simulator/pki/certificate-authority";
+import {
+  isKubernetesUp,
+  liveApiServers,
+  openGate,
+  openKubernetesApi,
+} from "../../../../simulator/kubernetes-api/kubernetes-api";
+import { operations } from "../../../../simulator/cluster/operations";
+import { armFault } from "../../../../simulator/cluster/faults";
+import { announce } from "../../../../simulator/cluster/record";
+import { scaledClock } from "../../../../simulator/cluster/clocks";
+import type { World } from "../../../../simulator/cluster/types";
+import { waitUntil } from "../../../integration/wire/wait-until";
+import { testWorld } from "../talos-api/fixtures/test-call";
+
+const hour = 3_600_000;
+const validity = {
+  notBefore: new Date(Date.now() - hour),
+  notAfter: new Date(Date.now() + hour),
+};
+
+interface Answer {
+  readonly code: number;
+  readonly body: string;
+}
+
+interface Client {
+  readonly certificate?: string;
+  readonly privateKey?: string;
+}
+
+/** What the case under way has opened. */
+const opened: (() => void)[] = [];
+afterEach(() => opened.splice(0).forEach((close) => close()));
+
+async function setUp() {
+  const { world, clock } = testWorld();
+  const authority = await createCertificateAuthority("kubernetes", validity);
+  const names = { dnsNames: [], addresses: ["127.0.0.1"] };
+  const server = await authority.issueServer(names, validity);
+  const realClock = scaledClock(1);
+  const identity = { authority: authority.certificate, ...server };
+  const api = await openKubernetesApi(
+    { world, operations, realClock, calendar: (ms) => new Date(ms) },
+    identity,
+  );
+  opened.push(api.close, realClock.close);
+  const clientOf = (commonName: string, group: string) =>
+    authority.issueClient({ commonName, organizations: [group] }, validity);
+  const get = async (path: string, client: Client = {}): Promise<Answer> => {
+    const { certificate: cert, privateKey: key } = client;
+    const options = { agent: new Agent(), ca: authority.certificate, cert, key };
+    const call = request(`${api.address}${path}`, options).end();
+    const [response] = (await once(call, "response")) as [IncomingMessage];
+    return { code: response.statusCode ?? 0, body: await text(response) };
+  };
+  return { world, clock, get, clientOf };
+}
+
+function setApiServers(world: World, isReady: boolean): void {
+  for (const node of world.nodes.values()) {
+    const pod = node.staticPods.get("kube-apiserver");
+    if (pod) pod.isReady = isReady;
+    announce(world, { kind: "node", node: node.name });
+  }
+}
+
+describe("openKubernetesApi", () => {
+  it("lets administrators in, others not, and shows its health to all", async () => {
+    const { get, clientOf } = await setUp();
+    const admin = await clientOf("admin", "system:masters");
+    assert.equal((await get("/api/v1/nodes", admin)).code, 200);
+    assert.equal((await get("/api/v1/nodes", await clientOf("eve", "people"))).code, 403);
+    assert.equal((await get("/api/v1/nodes")).code, 401);
+    assert.equal((await get("/readyz")).body, "ok");
+    assert.match((await get("/version")).body, /"gitVersion":"v1\.34\.1"/);
+  });
+
+  it("refuses connections while no API server runs and comes back on its port", async () => {
+    const { world, get } = await setUp();
+    setApiServers(world, false);
+    await assert.rejects(get("/readyz"), { code: "ECONNREFUSED" });
+    setApiServers(world, true);
+    const retried = async (): Promise<Answer> => {
+      for (;;) {
+        const answer = await get("/readyz").catch(() => undefined);
+        if (answer) return answer;
+      }
+    };
+    assert.equal((await retried()).code, 200);
+  });
+
+  it("answers late while a fault delays it", async () => {
+    const { world, clock, get } = await setUp();
+    armFault(world, { kind: "kubernetes-api-slow", ms: 5_000 });
+    let isAnswered = false;
+    const answer = get("/readyz").finally(() => (isAnswered = true));
+    await waitUntil("the request has come", () => world.fired.has("kubernetes-api-slow"));
+    assert.equal(isAnswered, false);
+    clock.advance(5_000);
+    assert.equal((await answer).code, 200);
+  });
+
+  it("answers 503 while etcd has no quorum", async () => {
+    const { world, get, clientOf } = await setUp();
+    const admin = await clientOf("admin", "system:masters");
+    for (const member of world.etcd.members) member.isStarted = false;
+    assert.equal((await get("/api/v1/nodes", admin)).code, 503);
+  });
+});
+
+async function canConnect(port: number): Promise<boolean> {
+  const socket = connect(port, "127.0.0.1");
+  try {
+    await once(socket, "connect");
+    return true;
+  } catch {
+    return false;
+  } finally {
+    socket.destroy();
+  }
+}
+
+describe("openGate", () => {
+  async function openAndShut() {
+    const server = createServer((socket) => socket.destroy());
+    const clock = scaledClock(1);
+    const gate = await openGate(server, clock);
+    opened.push(gate.shut, clock.close);
+    assert.ok(await canConnect(gate.port));
+    gate.shut();
+    return { server, gate };
+  }
+
+  it("opens and shuts on one port", async () => {
+    const { server, gate } = await openAndShut();
+    assert.ok(!(await canConnect(gate.port)));
+    gate.open();
+    gate.open();
+    await once(server, "listening");
+    assert.ok(await canConnect(gate.port));
+  });
+
+  it("waits for a port that another server holds", async () => {
+    const { server, gate } = await openAndShut();
+    const squatter = createServer().listen(gate.port, "127.0.0.1");
+    await once(squatter, "listening");
+    gate.open();
+    squatter.close();
+    await once(server, "listening");
+    assert.ok(await canConnect(gate.port));
+  });
+});
+
+describe("liveApiServers", () => {
+  it("are those of nodes that are up and whose pod is ready", () => {
+    const { world, controlPlane } = testWorld();
+    assert.equal(liveApiServers(world).length, 3);
+    controlPlane.isUp = false;
+    assert.equal(liveApiServers(world).length, 2);
+    for (const node of world.nodes.values()) {
+      const pod = node.staticPods.get("kube-apiserver");
+      if (pod) pod.isReady = false;
+    }
+    assert.equal(liveApiServers(world).length, 0);
+    assert.ok(!isKubernetesUp(world));
+  });
+});
+
+describe("isKubernetesUp", () => {
+  it("wants etcd behind the API server", () => {
+    const { world } = testWorld();
+    assert.ok(isKubernetesUp(world));
+    world.etcd.leader = undefined;
+    assert.ok(!isKubernetesUp(world));
+  });
+});

@@ -1,0 +1,207 @@
+import assert from "node:assert/strict";
+import {
+  listObjects,
+  type PastEvent,
+  recordEvents,
+  type WatchLine,
+  watchObjects,
+} from "../../../../../simulator/kubernetes-api/verbs/read-objects";
+import { testWorld } from "../../talos-api/fixtures/test-call";
+import { named } from "../fixtures/requests";
+
+interface List {
+  readonly kind: string;
+  readonly metadata: {
+    readonly resourceVersion: string;
+    readonly continue?: string;
+    readonly remainingItemCount?: number;
+  };
+  readonly items: readonly { readonly metadata: { readonly name: string } }[];
+}
+
+describe("listObjects", () => {
+  const list = (namespace: string | undefined, query: Record<string, string>) => {
+    const { world } = testWorld();
+    const request = { ...named("Pod", "", namespace), name: undefined };
+    const found = listObjects(world.kubernetes, request, new URLSearchParams(query)) as List;
+    return { found, world };
+  };
+
+  it("lists a namespace, chosen by labels, without the kind of each", () => {
+    const { found, world } = list("kube-system", { labelSelector: "k8s-app=kube-proxy" });
+    assert.equal(found.kind, "PodList");
+    assert.equal(found.items.length, world.nodes.size);
+    assert.ok(found.items.every((item) => !("kind" in item) && !("apiVersion" in item)));
+    assert.equal(found.metadata.resourceVersion, String(world.kubernetes.resourceVersion));
+  });
+
+  it("lists in pages, and tells how many objects remain where no selector takes part", () => {
+    const whole = list(undefined, {}).found.items.map(({ metadata }) => metadata.name);
+    const names: string[] = [];
+    let query: Record<string, string> = { limit: "4" };
+    for (;;) {
+      const { items, metadata } = list(undefined, query).found;
+      names.push(...items.map((item) => item.metadata.name));
+      assert.equal(metadata.remainingItemCount ?? 0, whole.length - names.length);
+      if (metadata.continue === undefined) break;
+      assert.equal(items.length, 4);
+      query = { limit: "4", continue: metadata.continue };
+    }
+    assert.deepEqual(names.toSorted(), whole.toSorted());
+    const selected = list(undefined, { limit: "1", labelSelector: "k8s-app=kube-proxy" }).found;
+    assert.equal(selected.metadata.remainingItemCount, undefined);
+    assert.notEqual(selected.metadata.continue, undefined);
+  });
+
+  it("lists all namespaces", () => {
+    const everywhere = list(undefined, {}).found.items.length;
+    assert.ok(everywhere > list("kube-system", {}).found.items.length);
+  });
+});
+
+describe("watchObjects", () => {
+  const config = (name: string, labels: Record<string, string>) => ({
+    ...{ apiVersion: "v1", kind: "ConfigMap", metadata: { name, namespace: "default", labels } },
+  });
+
+  function watching(query: Record<string, string>) {
+    const store = testWorld().world.kubernetes;
+    const history = recordEvents(store);
+    const lines: WatchLine[] = [];
+    const request = { ...named("ConfigMap", "", "default"), name: undefined };
+    const start = (further: Record<string, string> = {}) =>
+      watchObjects(
+        { store, history },
+        { ...request, query: new URLSearchParams({ ...query, ...further }) },
+        (line) => lines.push(line),
+      );
+    const told = () => lines.map(({ type, object }) => [type, object.metadata.name]);
+    return { store, start, told };
+  }
+
+  it("begins with what is there", () => {
+    const { store, start, told } = watching({});
+    store.create(config("a", {}));
+    const stop = start();
+    store.create(config("b", {}));
+    stop();
+    store.create(config("c", {}));
+    assert.deepEqual(told(), [
+      ["ADDED", "a"],
+      ["ADDED", "b"],
+    ]);
+  });
+
+  it("goes on from a revision", () => {
+    const { store, start, told } = watching({});
+    const { metadata } = store.create(config("a", {}));
+    store.create(config("b", {}));
+    start({ resourceVersion: metadata.resourceVersion ?? "" })();
+    assert.deepEqual(told(), [["ADDED", "b"]]);
+  });
+
+  it("shows an object that leaves the selection as deleted", () => {
+    const { store, start, told } = watching({ labelSelector: "x=1" });
+    const stop = start();
+    store.create(config("a", {}));
+    store.update(config("a", { x: "1" }));
+    store.update(config("a", { x: "1", y: "1" }));
+    store.update(config("a", {}));
+    stop();
+    assert.deepEqual(told(), [
+      ["ADDED", "a"],
+      ["MODIFIED", "a"],
+      ["DELETED", "a"],
+    ]);
+  });
+
+  it("ends with a deletion", () => {
+    const { store, start, told } = watching({});
+    store.create(config("a", {}));
+    const stop = start();
+    store.delete("ConfigMap", "default", "a");
+    stop();
+    assert.deepEqual(told(), [
+      ["ADDED", "a"],
+      ["DELETED", "a"],
+    ]);
+  });
+
+  it("refuses a streaming list and a revision that is too old", () => {
+    const { start } = watching({});
+    assert.throws(() => start({ sendInitialEvents: "true" }), /sendInitialEvents/);
+    assert.throws(() => start({ resourceVersion: "1" }), /too old resource version/);
+  });
+});
+
+describe("recordEvents", () => {
+  const config = (name: string, value: string) => ({
+    ...{ apiVersion: "v1", kind: "ConfigMap", metadata: { name, namespace: "default" } },
+    data: { value },
+  });
+
+  it("gives the changes after a revision, with what was before", () => {
+    const store = testWorld().world.kubernetes;
+    const history = recordEvents(store);
+    const { metadata } = store.create(config("a", "1"));
+    store.update(config("a", "2"));
+    const [event, ...others] = history.since(Number(metadata.resourceVersion)) ?? [];
+    assert.equal(event?.type, "MODIFIED");
+    assert.deepEqual(event.before?.data, { value: "1" });
+    assert.deepEqual(others, []);
+    history.close();
+  });
+
+  it("has no past beyond a database that was restored", () => {
+    const { world } = testWorld();
+    const store = world.kubernetes;
+    const history = recordEvents(store);
+    const { metadata } = store.create(config("a", "1"));
+    const later = store.resourceVersion;
+    world.etcd.revision -= 100;
+    const seen: PastEvent[] = [];
+    history.follow((event) => seen.push(event));
+    store.update({ ...config("a", "2"), metadata });
+    assert.equal(history.since(later - 100), undefined);
+    assert.deepEqual(history.since(store.resourceVersion), []);
+    assert.deepEqual(
+      seen.map(({ before }) => before?.data),
+      [{ value: "1" }],
+    );
+    history.close();
+  });
+
+  it("knows objects from before its time", () => {
+    const store = testWorld().world.kubernetes;
+    store.create(config("a", "1"));
+    const history = recordEvents(store);
+    const seen: PastEvent[] = [];
+    const stop = history.follow((event) => seen.push(event));
+    store.update(config("a", "2"));
+    stop();
+    store.update(config("a", "3"));
+    assert.deepEqual(
+      seen.map(({ before }) => before?.data),
+      [{ value: "1" }],
+    );
+    history.close();
+  });
+
+  it("forgets when it is told to", () => {
+    const store = testWorld().world.kubernetes;
+    const history = recordEvents(store);
+    const { metadata } = store.create(config("a", "1"));
+    history.forget();
+    assert.equal(history.since(Number(metadata.resourceVersion) - 1), undefined);
+    assert.deepEqual(history.since(store.resourceVersion), []);
+    history.close();
+  });
+
+  it("no longer knows what was before it began", () => {
+    const store = testWorld().world.kubernetes;
+    const history = recordEvents(store);
+    assert.equal(history.since(store.resourceVersion - 1), undefined);
+    assert.deepEqual(history.since(store.resourceVersion), []);
+    history.close();
+  });
+});

@@ -1,0 +1,44 @@
+import assert from "node:assert/strict";
+import { untilItLeads } from "../../../../simulator/processes/real-etcd";
+import { untilAccepted } from "./fixtures/join-as-learner";
+import { openRealWorld, type RealWorld } from "./fixtures/real-world";
+
+describe("startRealEtcd", () => {
+  let real: RealWorld;
+
+  before(async () => {
+    real = await openRealWorld(3);
+  });
+
+  after(() => real.close());
+
+  it("starts members of one cluster, each of which finds its data again after a SIGKILL", async () => {
+    const { etcd, clock } = real;
+    const [first, second] = etcd.members.values();
+    assert.ok(first && second);
+    const { memberId, clusterId } = await first.gateway.status();
+    assert.equal((await second.gateway.status()).clusterId, clusterId);
+    await second.gateway.put("kept", "yes");
+    await first.process.kill();
+    // Where the killed one led, the others elect first.
+    await untilAccepted(() => second.gateway.put("meanwhile", "yes"));
+    first.process.start();
+    await untilItLeads(clock, first.gateway);
+    assert.equal((await first.gateway.status()).memberId, memberId);
+    assert.deepEqual(
+      [await first.gateway.get("kept"), await first.gateway.get("meanwhile")],
+      ["yes", "yes"],
+    );
+  });
+
+  it("lets a further member join as a learner", async () => {
+    const { etcd, clock } = real;
+    const [voter] = etcd.members.values();
+    assert.ok(voter);
+    const member = await etcd.join("late");
+    await untilAccepted(() => voter.gateway.addLearner(member.peerUrl));
+    member.process.start();
+    await untilItLeads(clock, member.gateway);
+    assert.equal((await member.gateway.status()).isLearner, true);
+  });
+});
