@@ -1,4 +1,4 @@
-import { describeDuration } from "../provider/model/texts";
+import { describeDuration } from "../provider/model/text";
 import type { LeaseFacts } from "../provider/ports/leases";
 import {
   holderOf,

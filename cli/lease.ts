@@ -8,7 +8,7 @@ import {
   withoutHolder,
   withStopRequest,
 } from "../provider/lease/lease";
-import { describeDuration } from "../provider/model/texts";
+import { describeDuration } from "../provider/model/text";
 import type { LeaseRequest } from "../provider/model/request";
 import { systemFiles } from "../provider/adapters/system/files";
 import type { Answer, Flag, Given, Prepared } from "./command-line/command";

@@ -6,13 +6,13 @@ import {
   indentContinuation,
   listed,
   printable,
-} from "../provider/model/texts";
+} from "../provider/model/text";
 import { describeFailures } from "./backup/list-backups";
 import { storesOf } from "../provider/backup/settings";
 import { type EarlierRuns, observeAfterRuns } from "../provider/lease/earlier-runs";
 import { choosePatches, type PatchDependencies } from "../provider/lifecycle/engine/choose-patches";
 import { planFor } from "../provider/lifecycle/engine/preview";
-import type { Joints } from "../provider/lifecycle/joints";
+import type { Joints } from "../provider/lifecycle/dependencies";
 import type { Planned } from "../provider/model/plan";
 import type { Request } from "../provider/model/request";
 import type { LeaseFacts } from "../provider/ports/leases";

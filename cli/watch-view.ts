@@ -1,4 +1,4 @@
-import { counted, describeDuration, printable } from "../provider/model/texts";
+import { counted, describeDuration, printable } from "../provider/model/text";
 import type { LeaseFacts } from "../provider/ports/leases";
 import { heldSince, holderOf, progressOn, recordMark, renewedWhen } from "../provider/lease/lease";
 import { describeUnfinishedRun, parseRecord } from "../provider/lease/lease-record";

@@ -5,7 +5,7 @@ import type { LeaseFacts } from "../provider/ports/leases";
 import { createLeaseWatch } from "../provider/lease/await-turn";
 import { hasHolderEnded, recordMark } from "../provider/lease/lease";
 import { parseRecord } from "../provider/lease/lease-record";
-import type { Joints, OpenCluster } from "../provider/lifecycle/joints";
+import type { Joints, OpenCluster } from "../provider/lifecycle/dependencies";
 import { reasonOf } from "../provider/verify/wait-for";
 import { isHeld } from "./lease";
 import type { HolderState } from "./run-status";

@@ -32,9 +32,9 @@ export { defaultLease } from "./inputs/defaults";
 // For the components. Types of zod must stay out of the declarations: older compilers do not understand them.
 /** @internal */
 export { backupArguments } from "./backup/arguments";
-export { mistakesError } from "./inputs/mistake";
+export { mistakesError } from "./inputs/validation-error";
 /** @internal */
-export { propertyPath } from "./inputs/schema-mistakes";
+export { propertyPath } from "./inputs/schema-errors";
 /** @internal */
 export { programError } from "./errors/program-error";
 export { journalKey } from "./ports/leases";

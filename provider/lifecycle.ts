@@ -2,14 +2,14 @@ import { existsSync, realpathSync } from "node:fs";
 import { readFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { delimiter, dirname, join } from "node:path";
-import { type InputContext, temporaryFolders } from "./backup/directory/folder-mistakes";
+import { type InputContext, temporaryFolders } from "./backup/directory/validate-directory";
 import { imageFactory, imageRegistry } from "./adapters/image-factory/image-factory";
-import { assertCanHoldBackups } from "./backup/directory/backup-folder";
+import { assertCanHoldBackups } from "./backup/directory/backup-directory";
 import { backupStores } from "./backup/stores/open-stores";
 import { openRestorations } from "./backup/verify/open-restorations";
 import { createLifecycle } from "./lifecycle/engine/create-lifecycle";
-import type { Joints } from "./lifecycle/joints";
-import { missingMount } from "./backup/directory/lasting-folder";
+import type { Joints } from "./lifecycle/dependencies";
+import { missingMount } from "./backup/directory/persistent-directory";
 import { openCluster } from "./lifecycle/connect/open-cluster";
 import {
   beforeProcessEnd,
@@ -23,9 +23,9 @@ import { placeOf } from "./lifecycle/connect/profile-file";
 import { expandHome } from "./model/home-directory";
 import type { Files } from "./ports";
 import { FileError } from "./ports/file-error";
-import { publishSchematic } from "./adapters/image-factory/ask-schematic-changes";
+import { publishSchematic } from "./adapters/image-factory/check-schematic-changes";
 import { readOwnPod } from "./lifecycle/connect/read-access";
-import { rehearseUpgrade } from "./lifecycle/engine/rehearse-upgrade";
+import { rehearseUpgrade } from "./lifecycle/engine/preflight-upgrade";
 import { prepareTalosctl, withTalosctl } from "./lifecycle/connect/with-talosctl";
 import { countingSuspension, pacedClock, systemClock } from "./adapters/system/clock";
 import { withDetailedDiff } from "./adapters/system/detailed-diff";
@@ -37,7 +37,7 @@ import {
   readPace,
 } from "./adapters/system/environment";
 import { systemFiles } from "./adapters/system/files";
-import { outside } from "./adapters/system/outside";
+import { outside } from "./adapters/system/external";
 import { openRunLog } from "./adapters/system/run-log";
 
 const clock = systemClock;
@@ -100,7 +100,7 @@ export const joints: Joints = {
   assertCanHoldBackups,
   placeOf,
   commitFile: async (path, message) =>
-    (await import("./adapters/system/outside.js")).commitFile(path, message, variables),
+    (await import("./adapters/system/external.js")).commitFile(path, message, variables),
   missingMount: findMissingMount,
   // A user who lists the folders that are lost has judged all others.
   ...(variables[temporaryFoldersVariable] === undefined ? { readMounts } : {}),

@@ -6,7 +6,7 @@ import type { RebootMode } from "./model/request";
 import type { Beginning } from "./model/timeline";
 import type { Version } from "./model/version";
 import type { ObjectCount } from "./ports/object-counts";
-import type { Outside } from "./ports/outside";
+import type { Outside } from "./ports/external";
 import type { BackupStores, Restorations } from "./backup/ports";
 
 /** Thrown by reads of the Talos and Kubernetes ports. Adapters map their wire's codes to these. */

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from "node:util";
 import * as pulumi from "@pulumi/pulumi";
-import { meantArgument } from "./inputs/schema-mistakes";
+import { meantArgument } from "./inputs/schema-errors";
 import { passAllOn, readProgramSources, readSetting } from "./settings/program-sources";
 
 /** Warns of settings that are meant for a cluster and that the program never reads. */

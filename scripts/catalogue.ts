@@ -1,6 +1,6 @@
 import { satisfies } from "semver";
 import { officialTalosReleases } from "../provider/adapters/system/environment";
-import { goProcessor } from "./surroundings";
+import { goProcessor } from "./environment";
 import type { GoBuild, Release, Tool } from "./tool";
 
 const engineVersion = "3.259.0";

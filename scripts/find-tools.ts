@@ -1,6 +1,6 @@
-import { downloadWay, goBuildWay } from "./bring-tool";
+import { downloadWay, goBuildWay } from "./install-tool";
 import { cacheWay, environmentWay, pathWay } from "./look-up";
-import { currentSurroundings, type Progress, type Surroundings } from "./surroundings";
+import { currentSurroundings, type Progress, type Surroundings } from "./environment";
 import {
   type Attempt,
   type Installation,

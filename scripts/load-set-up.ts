@@ -1,7 +1,7 @@
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { projectRoot } from "./project-root";
-import type { Progress } from "./surroundings";
+import type { Progress } from "./environment";
 
 /** The modules of the set-up. They are plain JavaScript, because they run before anything is compiled. */
 interface Modules {

@@ -3,7 +3,7 @@ import { delimiter, dirname, join, resolve } from "node:path";
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { execa } from "execa";
-import { type Surroundings, toolFolder } from "./surroundings";
+import { type Surroundings, toolFolder } from "./environment";
 import {
   found,
   type Installation,

@@ -1,4 +1,4 @@
-import type { Platform, Surroundings } from "./surroundings";
+import type { Platform, Surroundings } from "./environment";
 
 /** A program that tests and demo need, as data. */
 export interface Tool {

@@ -2,9 +2,9 @@ import { mkdtemp } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { openControlServer } from "./control/control-server";
-import { parseSandboxArguments, type SandboxArguments, usage } from "./control/sandbox-arguments";
-import { describeEntry, describeSandbox, describeViolation } from "./control/sandbox-state";
-import { type Sandbox, startSandbox } from "./start-sandbox";
+import { parseSandboxArguments, type SandboxArguments, usage } from "./control/simulator-arguments";
+import { describeEntry, describeSandbox, describeViolation } from "./control/simulator-state";
+import { type Sandbox, startSandbox } from "./start-simulator";
 import { plantDefect } from "./cluster/defects/plant-defect";
 
 /** Starts a sandbox from the command line and keeps it until Ctrl-C. */

@@ -13,7 +13,7 @@ import {
 } from "./cluster/factory/schematics";
 import { isFactoryUnreachable } from "./cluster/faults/install-faults";
 import type { World } from "./cluster/types";
-import { WorldError } from "./cluster/world-error";
+import { WorldError } from "./cluster/cluster-error";
 
 /** The world's image factory and registries over plain HTTP on loopback. */
 interface ImageFactoryServer {

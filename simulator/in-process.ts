@@ -8,7 +8,7 @@ import { readWithRetries } from "../provider/adapters/kubernetes/lazy-client";
 import type { Clock, Ports, Reporter } from "../provider/ports";
 import type { KubernetesInspection, TalosInspection } from "../provider/ports/inspection";
 import type { Journals, Leases } from "../provider/ports/leases";
-import { announceActs } from "./in-process/announce-acts";
+import { announceActs } from "./in-process/record-calls";
 import { createLifeline, type Lifeline, requireKubernetesApi } from "./in-process/lifeline";
 import {
   backupStoresPort,
@@ -17,7 +17,7 @@ import {
   memoryFiles,
   restorationsPort,
 } from "./in-process/memory-files";
-import { outsidePort, type OutsideWorld } from "./in-process/outside-port";
+import { outsidePort, type OutsideWorld } from "./in-process/external-port";
 import { talosApiPort, talosInspectionPort } from "./in-process/talos-api-port";
 import { type TalosctlFault, talosctlPort } from "./in-process/talosctl-port";
 import { answer } from "./kubernetes-api/answer-request";

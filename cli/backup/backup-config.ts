@@ -1,6 +1,6 @@
 import { dirname } from "node:path";
 import type { Request } from "../../provider/model/request";
-import type { Mistake } from "../../provider/inputs/mistake";
+import type { Mistake } from "../../provider/inputs/validation-error";
 import type { Files } from "../../provider/ports";
 import { readInCluster } from "../../provider/lifecycle/connect/read-access";
 import { parseRequest } from "../../provider/inputs/parse-request";

@@ -1,7 +1,7 @@
-import type { Mistake } from "../../provider/inputs/mistake";
+import type { Mistake } from "../../provider/inputs/validation-error";
 import type { Request } from "../../provider/model/request";
 import type { BackupState } from "../../provider/model/state";
-import { indentContinuation } from "../../provider/model/texts";
+import { indentContinuation } from "../../provider/model/text";
 import { readEnvironment } from "../../provider/adapters/system/environment";
 import { systemFiles } from "../../provider/adapters/system/files";
 import type { Answer, Command, Failure, Given, Prepared } from "../command-line/command";
@@ -88,7 +88,7 @@ async function folderMistakes(
   { texts }: Given,
   { directory }: Terminal,
 ): Promise<readonly Mistake[]> {
-  const { findBackupMistakes } = await import("../../provider/backup/directory/folder-mistakes.js");
+  const { findBackupMistakes } = await import("../../provider/backup/directory/validate-directory.js");
   const { findProject } = await import("../plan/stack-file.js");
   const stackFile = texts.get("stack-file");
   const program =

@@ -4,7 +4,7 @@ import type { Terminal } from "../command-line/terminal";
 import { bucketAccess, bucketFlags, parseStore } from "./restore/location";
 import { readStackStores } from "./stack-stores";
 import type { StoreSetting } from "../../provider/backup/settings";
-import { printable } from "../../provider/model/texts";
+import { printable } from "../../provider/model/text";
 import type { Listing, PlacedBackup } from "../../provider/backup/archive/read-backups";
 
 export const listBackupsCommand: Command = {

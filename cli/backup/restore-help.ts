@@ -1,6 +1,6 @@
 import { systemFiles } from "../../provider/adapters/system/files";
 import { UpgradeError } from "../../provider/errors/upgrade-error";
-import type { Mistake } from "../../provider/inputs/mistake";
+import type { Mistake } from "../../provider/inputs/validation-error";
 import type { Request } from "../../provider/model/request";
 import type { Answer, Command, Given, Prepared } from "../command-line/command";
 import type { Terminal } from "../command-line/terminal";

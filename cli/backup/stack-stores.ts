@@ -1,7 +1,7 @@
 import type { Given } from "../command-line/command";
 import type { Terminal } from "../command-line/terminal";
 import { anyVersions } from "../lease";
-import type { Mistake } from "../../provider/inputs/mistake";
+import type { Mistake } from "../../provider/inputs/validation-error";
 import { systemFiles } from "../../provider/adapters/system/files";
 import { type StoreSetting, storesOf } from "../../provider/backup/settings";
 

@@ -1,7 +1,7 @@
 import type { BackupState } from "../../provider/model/state";
-import type { Joints } from "../../provider/lifecycle/joints";
+import type { Joints } from "../../provider/lifecycle/dependencies";
 import type { Request } from "../../provider/model/request";
-import type { Telling } from "../command-line/telling";
+import type { Telling } from "../command-line/progress";
 import type { Reporter } from "../../provider/ports";
 import { neededBackups, readEarlierRuns } from "../../provider/lease/earlier-runs";
 import type { BackupSubject } from "../../provider/backup/subject";

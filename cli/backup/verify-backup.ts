@@ -8,8 +8,8 @@ import type {
 } from "../command-line/command";
 import type { Terminal } from "../command-line/terminal";
 import { stackFlags } from "../plan/stack-flags";
-import type { Mistake } from "../../provider/inputs/mistake";
-import { printable } from "../../provider/model/texts";
+import type { Mistake } from "../../provider/inputs/validation-error";
+import { printable } from "../../provider/model/text";
 import type { Files } from "../../provider/ports";
 import { UpgradeError } from "../../provider/errors/upgrade-error";
 import { type ProofLevel, proofLevels } from "../../provider/backup/settings";
@@ -116,7 +116,7 @@ async function answer(
 ): Promise<Answer> {
   // Loaded only here, so that other commands start faster.
   const { joints } = await import("../../provider/lifecycle.js");
-  const { withScratchFolder } = await import("../../provider/adapters/system/scratch-folder.js");
+  const { withScratchFolder } = await import("../../provider/adapters/system/temporary-directory.js");
   const { verifySnapshot } = await import("./restore/verify-snapshot.js");
   const { UpgradeError } = await import("../../provider/errors/upgrade-error.js");
   const identities = await readIdentities(given, { directory, files: joints.files });

@@ -1,4 +1,4 @@
-import type { Mistake } from "../../provider/inputs/mistake";
+import type { Mistake } from "../../provider/inputs/validation-error";
 import type { Terminal } from "./terminal";
 
 /** 0: nothing to do. 2: something is pending. 1: refused, or an error. */

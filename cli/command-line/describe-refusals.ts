@@ -1,7 +1,7 @@
 import { type Hazard, hazards } from "../../provider/model/request";
 import type { Refusal, VersionPair } from "../../provider/model/plan";
-import { closestName, type Mistake } from "../../provider/inputs/mistake";
-import { indentContinuation } from "../../provider/model/texts";
+import { closestName, type Mistake } from "../../provider/inputs/validation-error";
+import { indentContinuation } from "../../provider/model/text";
 import type { Paint } from "./terminal";
 
 /** What the command line adds to refusals, which speak of the stack's configuration. */

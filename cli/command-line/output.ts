@@ -1,5 +1,5 @@
 import { randomInt } from "node:crypto";
-import { printable } from "../../provider/model/texts";
+import { printable } from "../../provider/model/text";
 
 /**
  * Extra parameters that mark a colour sequence as ours. They are random, so text from a cluster or a file cannot

@@ -1,5 +1,5 @@
 import { parseArgs } from "node:util";
-import { closestName, type Mistake } from "../../provider/inputs/mistake";
+import { closestName, type Mistake } from "../../provider/inputs/validation-error";
 import type { Command, Flag, Given } from "./command";
 import { wrapLine } from "./wrap";
 

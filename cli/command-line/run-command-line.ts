@@ -4,14 +4,14 @@ import { catalogue } from "../../provider/errors/catalogue";
 import type { ErrorEntry } from "../../provider/errors/error-entry";
 import { redact, redactJson, rememberSecrets } from "../../provider/errors/redact";
 import { adviceOf, UpgradeError } from "../../provider/errors/upgrade-error";
-import type { Mistake } from "../../provider/inputs/mistake";
-import { indentContinuation } from "../../provider/model/texts";
+import type { Mistake } from "../../provider/inputs/validation-error";
+import { indentContinuation } from "../../provider/model/text";
 import { FileError } from "../../provider/ports/file-error";
 import { askPerson, openTerminal, type Terminal } from "./terminal";
 import type { Answer, Command, Given } from "./command";
 import { forTerminal } from "./output";
 import { wrapText } from "./wrap";
-import { tellingInLog, tellingOnTerminal } from "./telling";
+import { tellingInLog, tellingOnTerminal } from "./progress";
 import { parseCommandLine, type Program, programName } from "./parse-command-line";
 
 /** Answers the command line of this process and ends it with the answer's code. */

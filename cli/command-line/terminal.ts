@@ -1,7 +1,7 @@
 import { createInterface } from "node:readline/promises";
 import { redact, redactJson } from "../../provider/errors/redact";
 import { forTerminal, withColour } from "./output";
-import { type Telling, untold } from "./telling";
+import { type Telling, untold } from "./progress";
 import { wrapText } from "./wrap";
 
 /** Where a command is run. */

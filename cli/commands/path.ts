@@ -1,4 +1,4 @@
-import type { Mistake } from "../../provider/inputs/mistake";
+import type { Mistake } from "../../provider/inputs/validation-error";
 import { hazards, type Hazard } from "../../provider/model/request";
 import type { VersionPair } from "../../provider/model/plan";
 import { readMatrix } from "../../provider/lifecycle/connect/matrix-file";
@@ -18,8 +18,8 @@ import {
   pathFailureAsJson,
   readPair,
   readSize,
-} from "../path/journey";
-import { imaginedCluster, imaginedRequest } from "../path/imagined-cluster";
+} from "../path/path-summary";
+import { imaginedCluster, imaginedRequest } from "../path/synthetic-cluster";
 import { pathAdvisories } from "../path/path-advisories";
 import { resolvePath } from "../../provider/model/home-directory";
 

@@ -1,4 +1,4 @@
-import type { Mistake } from "../../provider/inputs/mistake";
+import type { Mistake } from "../../provider/inputs/validation-error";
 import { systemFiles } from "../../provider/adapters/system/files";
 import type { Command, Given, Prepared } from "../command-line/command";
 import type { Terminal } from "../command-line/terminal";

@@ -1,7 +1,7 @@
 import { isAbsolute, relative } from "node:path";
 import { parseJson } from "../../provider/model/fields";
 import { resolvePath } from "../../provider/model/home-directory";
-import { printable } from "../../provider/model/texts";
+import { printable } from "../../provider/model/text";
 import { FileError } from "../../provider/ports/file-error";
 import { describeLimit, fileLimits } from "../../provider/ports/file-limits";
 import { systemFiles } from "../../provider/adapters/system/files";

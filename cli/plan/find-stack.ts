@@ -4,8 +4,8 @@ import { UpgradeError } from "../../provider/errors/upgrade-error";
 import { resolvePath } from "../../provider/model/home-directory";
 import type { Files } from "../../provider/ports";
 import type { Given } from "../command-line/command";
-import type { Telling } from "../command-line/telling";
-import { askPulumi, selectedStackName } from "./ask-pulumi";
+import type { Telling } from "../command-line/progress";
+import { askPulumi, selectedStackName } from "./run-pulumi";
 import { type Arguments, nearestProjectFile } from "./stack-file";
 
 /** Where a command looks for its stack. */

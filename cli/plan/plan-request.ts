@@ -1,6 +1,6 @@
 import { join } from "node:path";
 import { UpgradeError } from "../../provider/errors/upgrade-error";
-import type { Mistake } from "../../provider/inputs/mistake";
+import type { Mistake } from "../../provider/inputs/validation-error";
 import { parseRequest } from "../../provider/inputs/parse-request";
 import { completedByProfile } from "../../provider/lifecycle/connect/profile-file";
 import type { Request } from "../../provider/model/request";

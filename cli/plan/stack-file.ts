@@ -1,7 +1,7 @@
 import { dirname, isAbsolute, join, resolve } from "node:path";
 import { z } from "zod";
 import { argumentNames } from "../../provider/inputs/arguments-schema";
-import { argumentsOfComponent, meantArgument } from "../../provider/inputs/schema-mistakes";
+import { argumentsOfComponent, meantArgument } from "../../provider/inputs/schema-errors";
 import { type ProgramSources, readSetting } from "../../provider/settings/program-sources";
 import {
   fromYaml,
@@ -13,7 +13,7 @@ import {
 } from "../../provider/model/parse-yaml";
 import { UpgradeError } from "../../provider/errors/upgrade-error";
 import type { Files } from "../../provider/ports";
-import type { Mistake } from "../../provider/inputs/mistake";
+import type { Mistake } from "../../provider/inputs/validation-error";
 import { resolvePath } from "../../provider/model/home-directory";
 import { invisibleInYamlSyntax, trimInvisible } from "../../provider/model/invisible-characters";
 

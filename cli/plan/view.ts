@@ -1,6 +1,6 @@
 import type { Finding, Hop, Plan, Refusal, Severity } from "../../provider/model/plan";
 import type { Request } from "../../provider/model/request";
-import { isUnderWay } from "../../provider/lifecycle/engine/explain-unrest";
+import { isUnderWay } from "../../provider/lifecycle/engine/explain-concurrent-run";
 import type { Preview } from "../../provider/lifecycle/engine/preview";
 import { type Drift, findDrift } from "../../provider/plan/lines/drift";
 import { describeFinding, findingsOnce } from "../../provider/lifecycle/engine/failures";
@@ -8,8 +8,8 @@ import { describeFinding, findingsOnce } from "../../provider/lifecycle/engine/f
 import { nodeLabel } from "../../provider/plan/lines/fit-line";
 import type { Paint } from "../command-line/terminal";
 import type { Failure } from "../command-line/command";
-import type { RefusalAsJson } from "../path/journey";
-import { counted, indentContinuation } from "../../provider/model/texts";
+import type { RefusalAsJson } from "../path/path-summary";
+import { counted, indentContinuation } from "../../provider/model/text";
 
 /** What is seen of a live cluster and of the ask for it. */
 export interface View {

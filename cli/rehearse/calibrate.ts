@@ -1,10 +1,10 @@
 import type { StepDurations, UpgradeReport } from "../../provider/model/state";
 import { lengthOf, type Track } from "../../provider/model/timeline";
-import { defaultDurations } from "../../simulator/cluster/create-world";
+import { defaultDurations } from "../../simulator/cluster/create-cluster";
 import type { Durations } from "../../simulator/cluster/types";
 import type { ClusterCopy } from "./cluster-copy";
 import { sampleWorkloads } from "./sample-workloads";
-import { tellStory } from "./tell-story";
+import { tellStory } from "./run-scenario";
 
 /** The simulator's durations that make up each phase of a node's upgrade. */
 const nodePhases: Readonly<Record<string, readonly (keyof Durations)[]>> = {

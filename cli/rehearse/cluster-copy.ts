@@ -1,13 +1,13 @@
-import type { OpenCluster } from "../../provider/lifecycle/joints";
+import type { OpenCluster } from "../../provider/lifecycle/dependencies";
 import { type Fields, fieldsOf, listOf } from "../../provider/model/fields";
 import type { Node } from "../../provider/model/node";
 import type { PendingChange, Plan } from "../../provider/model/plan";
 import type { SupportMatrix } from "../../provider/model/releases";
 import type { Request } from "../../provider/model/request";
 import type { ClusterSnapshot } from "../../provider/model/snapshot";
-import { nameOf } from "../../provider/model/texts";
+import { nameOf } from "../../provider/model/text";
 import type { Arguments } from "../plan/stack-file";
-import { saveReleases } from "../saved-releases";
+import { saveReleases } from "./saved-releases";
 import {
   copyWorkloads,
   isTainted,

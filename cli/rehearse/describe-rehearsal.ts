@@ -1,4 +1,4 @@
-import { counted, describeDuration, groupBy, listed } from "../../provider/model/texts";
+import { counted, describeDuration, groupBy, listed } from "../../provider/model/text";
 import { approximately } from "../../provider/plan/lines/estimate";
 import type { Paint, Terminal } from "../command-line/terminal";
 import { wrapLine } from "../command-line/wrap";

@@ -1,6 +1,6 @@
 import { readDurations } from "../../provider/lifecycle/connect/durations-file";
 import { type Preview, previewUpgrade } from "../../provider/lifecycle/engine/preview";
-import type { Joints } from "../../provider/lifecycle/joints";
+import type { Joints } from "../../provider/lifecycle/dependencies";
 import { firstWindow } from "../../provider/model/maintenance-window";
 import type { Request } from "../../provider/model/request";
 import { voterCount } from "../../provider/plan/etcd-refusals";
@@ -10,7 +10,7 @@ import { newestReport } from "../../provider/report/report";
 import type { Arguments } from "../plan/stack-file";
 import { calibrate } from "./calibrate";
 import { type ClusterCopy, readCopy } from "./cluster-copy";
-import { tryOutside } from "./try-outside";
+import { tryOutside } from "./probe-external";
 import type { Preflight } from "./verdict";
 
 /** The settings of the upgrade, parsed and as the user wrote them. */

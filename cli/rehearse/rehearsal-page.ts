@@ -1,4 +1,4 @@
-import { counted } from "../../provider/model/texts";
+import { counted } from "../../provider/model/text";
 import { titleOf } from "../report/describe-report";
 import { type Html, html } from "../report/html";
 import { pictureOf } from "../report/picture";

@@ -1,5 +1,5 @@
 import { resolvePath } from "../../provider/model/home-directory";
-import { printable, printableData } from "../../provider/model/texts";
+import { printable, printableData } from "../../provider/model/text";
 import { FileError } from "../../provider/ports/file-error";
 import { fileLimits } from "../../provider/ports/file-limits";
 import { systemFiles } from "../../provider/adapters/system/files";
@@ -8,7 +8,7 @@ import type { Terminal } from "../command-line/terminal";
 import { anonymized } from "./copy/anonymize";
 import { type ClusterCopy, parseSavedCluster, type SavedCluster } from "./copy/schema";
 import { describeRehearsal } from "./describe-rehearsal";
-import { keepRehearsal } from "./keep-rehearsal";
+import { keepRehearsal } from "./store-rehearsal";
 import type { Settings } from "./read-cluster";
 import { rehearsalAsJson, rehearsalFailureAsJson } from "./rehearsal-json";
 import { rehearsalPage } from "./rehearsal-page";

@@ -1,7 +1,7 @@
 import type { NodeFaultKind } from "../../simulator/cluster/fault";
 import type { ClusterCopy } from "./cluster-copy";
 import type { CopiedNode } from "./copy/schema";
-import type { Story } from "./tell-story";
+import type { Story } from "./run-scenario";
 
 /** The failures that are simulated, each as a predicate of the affected node. */
 export const failures = {

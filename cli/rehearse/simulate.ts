@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { Worker } from "node:worker_threads";
 import type { ClusterCopy } from "./cluster-copy";
 import { sampleWorkloads } from "./sample-workloads";
-import { differenceInPlan, type Story, type Told } from "./tell-story";
+import { differenceInPlan, type Story, type Told } from "./run-scenario";
 
 /** The results of the runs that finished, and why others did not. */
 export interface Simulation {

@@ -1,7 +1,7 @@
 import { parentPort, workerData } from "node:worker_threads";
 import { sampleWorkloads } from "./sample-workloads";
 import type { WorkerInput, WorkerMessage } from "./simulate";
-import { tellStory } from "./tell-story";
+import { tellStory } from "./run-scenario";
 
 /** Takes the next run from the queue that all threads share, until none is left. */
 async function work({ copy, runs, next }: WorkerInput): Promise<void> {

@@ -1,10 +1,10 @@
 import type { UpgradeReport } from "../../provider/model/state";
-import { groupBy, nameOf } from "../../provider/model/texts";
+import { groupBy, nameOf } from "../../provider/model/text";
 import { type Picture, pictureOf, timeSpent } from "../report/picture";
 import type { ClusterCopy } from "./cluster-copy";
 import type { CopiedNode, CopiedWorkload } from "./copy/schema";
 import type { FailureKind } from "./scenarios";
-import type { Told } from "./tell-story";
+import type { Told } from "./run-scenario";
 
 /** What the simulation runs showed. */
 export interface Summary {

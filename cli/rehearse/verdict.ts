@@ -1,6 +1,6 @@
 import { findingsOnce } from "../../provider/lifecycle/engine/failures";
 import type { Finding, Refusal, Severity } from "../../provider/model/plan";
-import { counted, describeDuration, listed } from "../../provider/model/texts";
+import { counted, describeDuration, listed } from "../../provider/model/text";
 import { programName } from "../command-line/parse-command-line";
 import type { ClusterCopy } from "./cluster-copy";
 import { distinctScenarios, failures } from "./scenarios";
@@ -13,7 +13,7 @@ import {
   type Summary,
   toleratesNodeLoss,
 } from "./summary";
-import type { Tried } from "./try-outside";
+import type { Tried } from "./probe-external";
 
 export type Verdict = "ready" | "ready-with-warnings" | "blocked";
 

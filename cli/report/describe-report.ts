@@ -4,7 +4,7 @@ import type {
   UpgradeBackup,
   UpgradeReport,
 } from "../../provider/model/state";
-import { counted, describeDuration, printable, printableData } from "../../provider/model/texts";
+import { counted, describeDuration, printable, printableData } from "../../provider/model/text";
 import { phaseName } from "../../provider/model/timeline";
 import { isDone } from "../../provider/report/report";
 import type { Terminal } from "../command-line/terminal";

@@ -1,4 +1,4 @@
-import { printable } from "../../provider/model/texts";
+import { printable } from "../../provider/model/text";
 
 /** Markup that this file has made. Everything else is text. */
 export class Html {

@@ -4,7 +4,7 @@ import { parseJson } from "../../provider/model/fields";
 import { systemFiles } from "../../provider/adapters/system/files";
 import type { Given } from "../command-line/command";
 import type { Terminal } from "../command-line/terminal";
-import { runPulumi } from "../plan/ask-pulumi";
+import { runPulumi } from "../plan/run-pulumi";
 import type { StackSource } from "../plan/find-stack";
 import { findProject } from "../plan/stack-file";
 import { stackInState, type StackIdentity } from "./find-report";

@@ -1,4 +1,4 @@
-import { describeDuration } from "../../provider/model/texts";
+import { describeDuration } from "../../provider/model/text";
 import type { UpgradeReport } from "../../provider/model/state";
 import { phaseName, phaseNames } from "../../provider/model/timeline";
 import { isDone } from "../../provider/report/report";

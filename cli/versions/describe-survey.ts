@@ -1,5 +1,5 @@
 import { allowCommand } from "../../provider/errors/config-command";
-import { counted, groupBy, listed } from "../../provider/model/texts";
+import { counted, groupBy, listed } from "../../provider/model/text";
 import type { Version } from "../../provider/model/version";
 import { approximately } from "../../provider/plan/lines/estimate";
 import { hazardMeanings } from "../../provider/plan/refusal";

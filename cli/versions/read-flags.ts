@@ -1,4 +1,4 @@
-import { closestName, type Mistake } from "../../provider/inputs/mistake";
+import { closestName, type Mistake } from "../../provider/inputs/validation-error";
 import { parseRequest } from "../../provider/inputs/parse-request";
 import { resolvePath } from "../../provider/model/home-directory";
 import type { Request } from "../../provider/model/request";
@@ -6,7 +6,7 @@ import { systemFiles } from "../../provider/adapters/system/files";
 import type { Given } from "../command-line/command";
 import { readHazards } from "../command-line/describe-refusals";
 import type { Terminal } from "../command-line/terminal";
-import { defaultSize, readPair, readSize } from "../path/journey";
+import { defaultSize, readPair, readSize } from "../path/path-summary";
 import { findStack } from "../plan/find-stack";
 import { flagOf } from "../plan/flag-arguments";
 import { readRequestFrom } from "../plan/plan-request";

@@ -1,5 +1,5 @@
 import { UpgradeError } from "../../provider/errors/upgrade-error";
-import type { Joints } from "../../provider/lifecycle/joints";
+import type { Joints } from "../../provider/lifecycle/dependencies";
 import type { Request } from "../../provider/model/request";
 import { systemFiles } from "../../provider/adapters/system/files";
 import type { Answer } from "../command-line/command";

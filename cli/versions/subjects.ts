@@ -1,4 +1,4 @@
-import type { ImagePorts } from "../../provider/adapters/image-factory/ask";
+import type { ImagePorts } from "../../provider/adapters/image-factory/http";
 import { readDurations } from "../../provider/lifecycle/connect/durations-file";
 import { factoryMatrix } from "../../provider/lifecycle/connect/factory-matrix";
 import { readReleaseData } from "../../provider/lifecycle/connect/matrix-file";
@@ -8,8 +8,8 @@ import {
   type PatchDependencies,
 } from "../../provider/lifecycle/engine/choose-patches";
 import { clusterAdvisories } from "../../provider/lifecycle/engine/cluster-advisories";
-import { explainUnrest } from "../../provider/lifecycle/engine/explain-unrest";
-import type { Joints } from "../../provider/lifecycle/joints";
+import { explainUnrest } from "../../provider/lifecycle/engine/explain-concurrent-run";
+import type { Joints } from "../../provider/lifecycle/dependencies";
 import type { Finding, VersionPair } from "../../provider/model/plan";
 import type { SupportMatrix } from "../../provider/model/releases";
 import type { Hazard, Request } from "../../provider/model/request";
@@ -18,8 +18,8 @@ import type { Files } from "../../provider/ports";
 import { observeAfterRuns } from "../../provider/lease/earlier-runs";
 import { standingFallbacks } from "../../provider/lease/fallbacks";
 import { matchAdvisories, withAllowedHazards } from "../../provider/releases/advisories";
-import { imaginedCluster, imaginedRequest } from "../path/imagined-cluster";
-import type { ClusterSize } from "../path/journey";
+import { imaginedCluster, imaginedRequest } from "../path/synthetic-cluster";
+import type { ClusterSize } from "../path/path-summary";
 import { type Subject, type Survey, surveyVersions } from "./survey";
 
 interface ReleaseSources {

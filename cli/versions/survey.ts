@@ -2,7 +2,7 @@ import type { Planned, Refusal, Severity, VersionPair } from "../../provider/mod
 import type { Hazard, Request } from "../../provider/model/request";
 import { kubernetesVersionsOf, talosVersionsOf } from "../../provider/model/snapshot";
 import type { StepDurations } from "../../provider/model/state";
-import { groupBy, listed } from "../../provider/model/texts";
+import { groupBy, listed } from "../../provider/model/text";
 import {
   compareVersions,
   highestVersion,

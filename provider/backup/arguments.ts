@@ -8,7 +8,7 @@ import {
   type ServerSideEncryption,
   type StoreSetting,
 } from "./settings";
-import type { InputContext } from "./directory/folder-mistakes";
+import type { InputContext } from "./directory/validate-directory";
 import { resolvePath } from "../model/home-directory";
 
 const secondsOfADay = 86_400;

@@ -7,7 +7,7 @@ import { readBackups, type StoredBackup, warnOfUnread } from "./archive/read-bac
 import { retainBackups } from "./archive/retain-backups";
 import type { BackupManifest } from "./manifest";
 import { type BackupStore, withStore } from "./ports";
-import { sealedTo } from "./encryption/seal";
+import { sealedTo } from "./encryption/encrypt";
 import {
   type BackupEncryption,
   type BackupKeeping,

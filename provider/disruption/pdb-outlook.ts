@@ -1,7 +1,7 @@
 import { allowCommand } from "../errors/config-command";
 import { isSelected } from "../model/kubernetes-objects";
 import type { Request } from "../model/request";
-import { counted, listed, nameOf } from "../model/texts";
+import { counted, listed, nameOf } from "../model/text";
 import type { BudgetFacts, PodFacts } from "../ports";
 import { isHeldBy, operatorOf } from "../ports/inspection";
 

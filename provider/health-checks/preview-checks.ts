@@ -1,9 +1,9 @@
 import type { Finding } from "../model/plan";
 import type { HealthCheck, Request } from "../model/request";
 import type { KubernetesApi } from "../ports";
-import type { Outside } from "../ports/outside";
-import { describeDuration } from "../model/texts";
-import { askHealthChecks, nameOfCheck } from "./ask-health-checks";
+import type { Outside } from "../ports/external";
+import { describeDuration } from "../model/text";
+import { askHealthChecks, nameOfCheck } from "./run-health-checks";
 
 /** What the user's own checks say now. Commands are not run, since they may change something. */
 export async function previewChecks(

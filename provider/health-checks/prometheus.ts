@@ -1,9 +1,9 @@
 import { redact } from "../errors/redact";
 import { type Fields, fieldsOf, isFields, parseJson, textIn } from "../model/fields";
 import type { Expectation, PrometheusCheck } from "../model/request";
-import { describeDuration } from "../model/texts";
+import { describeDuration } from "../model/text";
 import { PortError } from "../ports";
-import type { OutsideResponse } from "../ports/outside";
+import type { OutsideResponse } from "../ports/external";
 import type { HttpClients } from "../ports/services";
 
 export interface CheckFailure {

@@ -8,12 +8,12 @@ import {
   argumentsSchema,
   coerceArguments,
 } from "./arguments-schema";
-import { schemaMistakes } from "./schema-mistakes";
+import { schemaMistakes } from "./schema-errors";
 import {
   backupDirectory,
   findBackupMistakes,
   type InputContext,
-} from "../backup/directory/folder-mistakes";
+} from "../backup/directory/validate-directory";
 import { backupKeeping } from "../backup/arguments";
 import {
   defaultBackupProof,
@@ -27,7 +27,7 @@ import {
   defaultWorkersParallel,
 } from "./defaults";
 import { withoutGaps } from "./health-checks";
-import { type Mistake, withInvisibleCharacter } from "./mistake";
+import { type Mistake, withInvisibleCharacter } from "./validation-error";
 import type { Allowance } from "./run-arguments";
 import { holdsUnknown, isObject, type Known, knownPart, mayBeUnknown } from "./unknown-values";
 import { isNeeded, versionMistakes } from "./requested-versions";

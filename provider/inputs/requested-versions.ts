@@ -2,7 +2,7 @@ import { configSetCommand } from "../errors/config-command";
 import type { UpgradeType } from "../model/request";
 import { isOlder, minorOf, parseBuildVersion, parseVersion, type Version } from "../model/version";
 import releases from "../releases/releases.json";
-import type { Mistake } from "./mistake";
+import type { Mistake } from "./validation-error";
 import type { Known } from "./unknown-values";
 import { defaultUpgradeType } from "./defaults";
 

@@ -1,7 +1,7 @@
 import { z } from "zod";
 import { type Hazard, hazards, type MaintenanceWindow, weekdays } from "../model/request";
 import { wholeNumber } from "./fields";
-import { closestName } from "./mistake";
+import { closestName } from "./validation-error";
 
 const day = z.enum(weekdays, { error: `must be one of ${weekdays.join(", ")}` });
 

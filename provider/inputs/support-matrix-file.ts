@@ -3,8 +3,8 @@ import type { z } from "zod";
 import { fromYaml, longestFile, unreadableYaml, yamlDocument } from "../model/parse-yaml";
 import type { MatrixAdditions } from "../model/releases";
 import { parseReleaseData } from "../releases/schema";
-import { closestName, type Mistake, nameOfKey } from "./mistake";
-import { propertyPath } from "./schema-mistakes";
+import { closestName, type Mistake, nameOfKey } from "./validation-error";
+import { propertyPath } from "./schema-errors";
 import { invisibleInYaml } from "../model/invisible-characters";
 
 const property = "supportMatrix";

@@ -3,7 +3,7 @@ import type { LeaseRequest } from "../model/request";
 import type { ClusterSnapshot } from "../model/snapshot";
 import { type Clock, PortError, type Reporter } from "../ports";
 import type { LeaseFacts, Leases } from "../ports/leases";
-import { describeDuration } from "../model/texts";
+import { describeDuration } from "../model/text";
 import { type Look, waitFor } from "../verify/wait-for";
 import { hasHolderEnded, heldError, holderOf, renewalOf } from "./lease";
 

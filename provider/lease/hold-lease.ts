@@ -1,5 +1,5 @@
 import { UpgradeError } from "../errors/upgrade-error";
-import { describeDuration } from "../model/texts";
+import { describeDuration } from "../model/text";
 import { PortError } from "../ports";
 import type { LeaseFacts, Leases } from "../ports/leases";
 import type { LeasePorts } from "./await-turn";

@@ -2,7 +2,7 @@ import { UpgradeError } from "../errors/upgrade-error";
 import { redact } from "../errors/redact";
 import { fieldsOf, parseJson, textIn } from "../model/fields";
 import type { LeaseFacts, LeaseKey } from "../ports/leases";
-import { describeDuration } from "../model/texts";
+import { describeDuration } from "../model/text";
 
 /** Who upgrades. The run id makes it unique: the same process on the same machine is another holder in its next run. */
 export interface Holder {

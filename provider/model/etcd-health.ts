@@ -1,7 +1,7 @@
 import type { Severity } from "./plan";
 import { hasLeader, membersOf, nodeOfMember, quorumOf, type SeenEtcd, survivesLoss } from "./etcd";
 import { applyLagOf, type EtcdMember, type EtcdView } from "./snapshot";
-import { groupBy } from "./texts";
+import { groupBy } from "./text";
 
 /** What can be wrong with etcd. Plan, preview and checks take what concerns them; the guard takes all. */
 export type EtcdFact =

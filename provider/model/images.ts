@@ -1,7 +1,7 @@
 import { type ConfiguredComponent, disables, type KubernetesImages, type Node } from "./node";
-import { remembered } from "./remembered";
+import { remembered } from "./memoize";
 import { parseBuildVersion, type Version } from "./version";
-import { groupBy } from "./texts";
+import { groupBy } from "./text";
 
 /** The parts of a container image reference, as written. */
 export interface ImageReference {

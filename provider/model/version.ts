@@ -1,5 +1,5 @@
 import semver, { SemVer } from "semver";
-import { remembered } from "./remembered";
+import { remembered } from "./memoize";
 
 /** A version without a leading `v`, such as `1.13.0` or `1.14.0-rc.1`. Only `parseVersion` makes one. */
 export type Version = string;

@@ -7,7 +7,7 @@ import type {
   OptionalComponent,
   Role,
 } from "../model/node";
-import { remembered } from "../model/remembered";
+import { remembered } from "../model/memoize";
 import type { TalosApi } from "../ports";
 import { type Fields, isFields } from "../model/fields";
 import { documentReader, type ReadDocuments } from "./read-documents";

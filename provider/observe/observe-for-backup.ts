@@ -1,6 +1,6 @@
 import type { Clock, KubernetesApi, KubernetesNodeFacts, TalosApi } from "../ports";
 import { type BackupSubject, versionRange } from "../backup/subject";
-import { reachable } from "./whole-cluster";
+import { reachable } from "./read-cluster";
 import { readEtcdViews } from "./read-etcd-views";
 
 interface BackupObservationPorts {

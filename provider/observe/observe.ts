@@ -6,7 +6,7 @@ import { type KubernetesNodeFacts, type PodFacts, PortError, type Ports } from "
 import { requestLimiter } from "../ports/requests";
 import { allMembers, presentMembers } from "./discovered-members";
 import { type EtcdViewAt, readEtcdViews } from "./read-etcd-views";
-import { askWholeCluster, type WholeCluster, type WholeClusterPorts } from "./whole-cluster";
+import { askWholeCluster, type WholeCluster, type WholeClusterPorts } from "./read-cluster";
 import {
   type NodeIdentity,
   readIdentity,

@@ -1,5 +1,5 @@
 import { type Fields, isFields } from "../model/fields";
-import { remembered } from "../model/remembered";
+import { remembered } from "../model/memoize";
 import { PortError } from "../ports";
 import { fromYaml, longestAnswer, withoutCircles, yamlDocuments } from "../model/parse-yaml";
 

@@ -3,7 +3,7 @@ import { lockMark } from "../model/node";
 import type { Hop, Refusal } from "../model/plan";
 import type { Request } from "../model/request";
 import type { ClusterSnapshot } from "../model/snapshot";
-import { listed } from "../model/texts";
+import { listed } from "../model/text";
 import { refuse } from "./refusal";
 import { requestedNodes } from "./requested";
 

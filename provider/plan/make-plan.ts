@@ -18,7 +18,7 @@ import type { StepDurations } from "../model/state";
 import type { Version } from "../model/version";
 import type { SupportMatrix } from "../model/releases";
 import { builtInMatrix } from "../releases/matrix";
-import { toldOnce } from "../model/texts";
+import { toldOnce } from "../model/text";
 import { etcdRefusals, voterCount } from "./etcd-refusals";
 import { type StandingFallback, standingFallbacks } from "../lease/fallbacks";
 import {

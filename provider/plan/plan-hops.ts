@@ -15,7 +15,7 @@ import {
   lostExtensions,
   readImage,
 } from "./images/lost-extensions";
-import type { PathHop } from "./path/ground";
+import type { PathHop } from "./path/search-space";
 import { type HopUp, takesMinor } from "./path/moves";
 import { needsLegacyPath, requestedNodes, waitsForImage } from "./requested";
 

@@ -7,7 +7,7 @@ import type { Version } from "../model/version";
 import { owedExtensions, owedSchematic } from "./fallbacks";
 import { requestedSchematic } from "./images/installer-image";
 import type { NodeTrait } from "../model/releases";
-import type { PathNode, PathRequest } from "./path/ground";
+import type { PathNode, PathRequest } from "./path/search-space";
 
 /** Where the way begins, where it shall end, and what is allowed on it. */
 export function pathRequest(snapshot: ClusterSnapshot, request: Request): PathRequest {

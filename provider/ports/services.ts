@@ -1,5 +1,5 @@
 import { type KubernetesApi, PortError } from "../ports";
-import type { Outside, OutsideRequest, OutsideResponse } from "./outside";
+import type { Outside, OutsideRequest, OutsideResponse } from "./external";
 
 /** The API server's proxy to Services, whose names resolve only inside the cluster. */
 export interface ServiceProxy {

@@ -31,7 +31,7 @@ import {
 } from "../ports/inspection";
 import { isSelected } from "../model/kubernetes-objects";
 import type { Node } from "../model/node";
-import { groupBy, nameOf } from "../model/texts";
+import { groupBy, nameOf } from "../model/text";
 import { isAtLeastMinor } from "../model/version";
 import { minorNumber } from "../releases/matrix";
 

@@ -1,6 +1,6 @@
 import { allowCommand, configSetCommand, shellQuote } from "../errors/config-command";
 import type { Finding } from "../model/plan";
-import { groupBy, listed, nameOf } from "../model/texts";
+import { groupBy, listed, nameOf } from "../model/text";
 import type { ObjectReference } from "../ports/inspection";
 import { type Facts, kubernetesMoves, nodeMoves } from "./facts";
 import { hasVersions, type VersionChange } from "./version-changes";

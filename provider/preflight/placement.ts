@@ -1,6 +1,6 @@
 import { takesPods } from "../model/node";
-import { remembered } from "../model/remembered";
-import { groupBy, nameOf } from "../model/texts";
+import { remembered } from "../model/memoize";
+import { groupBy, nameOf } from "../model/text";
 import {
   type Capacity,
   hasFinished,

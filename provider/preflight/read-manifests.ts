@@ -6,7 +6,7 @@ import {
   type RehearsalInput,
   type StaleObject,
 } from "./facts";
-import { nameOf } from "../model/texts";
+import { nameOf } from "../model/text";
 import type { Fields } from "../model/fields";
 import { differencesOf } from "./rules/changed-objects";
 import { allManifests, describeObject } from "./manifest-downgrades";

@@ -4,7 +4,7 @@ import type {
   RejectedConfiguration,
   ValidateConfiguration,
 } from "./facts";
-import { groupBy } from "../model/texts";
+import { groupBy } from "../model/text";
 import { requestLimiter } from "../ports/requests";
 import type { Node } from "../model/node";
 import type { ValidationMode } from "../ports";

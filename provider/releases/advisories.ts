@@ -1,7 +1,7 @@
 import type { Finding, Hop } from "../model/plan";
 import type { Advisory } from "../model/releases";
 import type { Hazard } from "../model/request";
-import { listed } from "../model/texts";
+import { listed } from "../model/text";
 import { conditionEvaluator, type ConditionSubject, type Evidence, evidenceOf } from "./conditions";
 import { isBetween } from "./matrix";
 

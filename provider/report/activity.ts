@@ -1,6 +1,6 @@
 import { redact } from "../errors/redact";
 import type { Plan } from "../model/plan";
-import { describeDuration } from "../model/texts";
+import { describeDuration } from "../model/text";
 import { type Beginning, phaseName } from "../model/timeline";
 import type { Clock, Reporter } from "../ports";
 

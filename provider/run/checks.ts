@@ -12,7 +12,7 @@ import {
   runChecks,
 } from "../verify/check";
 import { waitFor } from "../verify/wait-for";
-import { askHealthChecks, type Closed, nameOfCheck } from "../health-checks/ask-health-checks";
+import { askHealthChecks, type Closed, nameOfCheck } from "../health-checks/run-health-checks";
 import { warmUpMs } from "../health-checks/prometheus";
 import type { HealthCheck } from "../model/request";
 import type { RunState } from "./run-state";

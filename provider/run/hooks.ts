@@ -4,7 +4,7 @@ import { redact } from "../errors/redact";
 import { UpgradeError, withSingleStops } from "../errors/upgrade-error";
 import type { Hook, HookMoment } from "../model/request";
 import type { UpgradeNode } from "../model/plan";
-import { programIn } from "../model/texts";
+import { programIn } from "../model/text";
 import { lowestVersions } from "../observe/summary";
 import { sendRequest } from "../ports/services";
 import type { RunState } from "./run-state";

@@ -3,7 +3,7 @@ import type { Fallback } from "../model/fallback";
 import { isSameMachine, type Node } from "../model/node";
 import type { ClusterSnapshot } from "../model/snapshot";
 import type { BackupState, ReportedCheck, StepDurations, TalosctlState } from "../model/state";
-import { listed } from "../model/texts";
+import { listed } from "../model/text";
 import { PortError } from "../ports";
 import { FileError, unusableFile } from "../ports/file-error";
 import type { Timing } from "./run-state";

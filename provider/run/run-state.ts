@@ -5,7 +5,7 @@ import type { ClusterSnapshot } from "../model/snapshot";
 import type { BackupState, ReportedCheck, StepDurations, TalosctlState } from "../model/state";
 import type { Version } from "../model/version";
 import type { Ports } from "../ports";
-import type { Stopping } from "../ports/outside";
+import type { Stopping } from "../ports/external";
 import { UpgradeError, whyUnreadable } from "../errors/upgrade-error";
 import type { Node } from "../model/node";
 

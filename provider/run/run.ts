@@ -9,7 +9,7 @@ import {
 } from "./run-result";
 import { withoutLeftPods } from "./drain/pods";
 import { factsOfEnd, flushWebhooks, runHooks, tellWebhooks } from "./hooks";
-import { planAnew } from "./plan-anew";
+import { planAnew } from "./replan";
 import {
   changeKey,
   hasClusterChanges,

@@ -1,7 +1,7 @@
 import { fieldsOf, parseJson, textIn } from "../model/fields";
 import type { Request } from "../model/request";
 import { timeOfDay } from "../ports";
-import type { OutsideRequest, OutsideResponse } from "../ports/outside";
+import type { OutsideRequest, OutsideResponse } from "../ports/external";
 import { isRefusedByApiServer, sendRequest } from "../ports/services";
 import type { RunState } from "./run-state";
 

@@ -2,8 +2,8 @@ import { UpgradeError } from "../errors/upgrade-error";
 import { type MaintenanceWindow } from "../model/request";
 import { closedUntil } from "../model/maintenance-window";
 import { type Clock, timeOfDay } from "../ports";
-import type { Stopping, StopReason } from "../ports/outside";
-import { describeDuration } from "../model/texts";
+import type { Stopping, StopReason } from "../ports/external";
+import { describeDuration } from "../model/text";
 import type { UpgradeRun } from "./run-state";
 
 interface StoppingOptions {

@@ -1,6 +1,6 @@
 import type { Clock, CommandOptions, CommandResult } from "../ports";
 import { ownWords } from "../ports/file-error";
-import { describeDuration } from "../model/texts";
+import { describeDuration } from "../model/text";
 
 /** A talosctl that runs while we look at the node. `result` and `failure` stay undefined until it has ended. */
 export interface StartedCommand {

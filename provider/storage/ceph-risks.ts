@@ -1,4 +1,4 @@
-import { describeDuration, groupBy } from "../model/texts";
+import { describeDuration, groupBy } from "../model/text";
 import { type Fields, fieldsOf, isReady, listOf, textIn } from "../model/fields";
 import {
   type Leaving,

@@ -1,6 +1,6 @@
 import { type Fields, fieldsOf, isReady, textIn } from "../model/fields";
 import { cordonMark } from "../model/node";
-import { groupBy } from "../model/texts";
+import { groupBy } from "../model/text";
 import {
   type Leaving,
   type StorageReads,

@@ -1,4 +1,4 @@
-import { groupBy, listed } from "../model/texts";
+import { groupBy, listed } from "../model/text";
 import { configSetCommand } from "../errors/config-command";
 import { type Fields, fieldsOf, listOf } from "../model/fields";
 import { isSelected } from "../model/kubernetes-objects";

@@ -2,7 +2,7 @@ import type { ErrorCode } from "../errors/catalogue";
 import { redact } from "../errors/redact";
 import { UpgradeError } from "../errors/upgrade-error";
 import { type Clock, PortError, type Ports, type Reporter } from "../ports";
-import { describeDuration } from "../model/texts";
+import { describeDuration } from "../model/text";
 
 const heartbeatMs = 30_000;
 const longestAnswer = 200;

@@ -1,10 +1,10 @@
-import { currentSurroundings, type Progress } from "../surroundings";
+import { currentSurroundings, type Progress } from "../environment";
 import { findRealTools, getRealTools } from "./real-tools";
-import { parseStory, usage } from "./story";
-import { tellRehearsal } from "./tell-rehearsal";
-import { tellStorage } from "./tell-storage";
-import { tellInMemory } from "./tell-in-memory";
-import { tellWithRealTools } from "./tell-with-real-tools";
+import { parseStory, usage } from "./scenario";
+import { tellRehearsal } from "./run-rehearsal";
+import { tellStorage } from "./run-storage";
+import { tellInMemory } from "./run-in-memory";
+import { tellWithRealTools } from "./run-with-real-tools";
 
 /** `npm run demo`: returns the exit code, 0 only if the sandbox itself confirms the result. */
 export async function main(

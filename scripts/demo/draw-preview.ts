@@ -1,11 +1,11 @@
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { projectRoot } from "../project-root";
-import { currentSurroundings } from "../surroundings";
+import { currentSurroundings } from "../environment";
 import { drawTerminal, withoutColours } from "./draw-terminal";
 import { getRealTools } from "./real-tools";
-import { parseStory } from "./story";
-import { openSandbox, openStack } from "./tell-with-real-tools";
+import { parseStory } from "./scenario";
+import { openSandbox, openStack } from "./run-with-real-tools";
 
 const columns = 100;
 

@@ -1,7 +1,7 @@
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import type { ClusterCopy } from "../../cli/rehearse/cluster-copy";
-import { tellStory } from "../../cli/rehearse/tell-story";
+import { tellStory } from "../../cli/rehearse/run-scenario";
 import { titleOf } from "../../cli/report/describe-report";
 import { html } from "../../cli/report/html";
 import { pictureOf } from "../../cli/report/picture";

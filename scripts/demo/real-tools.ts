@@ -1,9 +1,9 @@
 import { etcd, etcdutl, pulumi, talosctl } from "../catalogue";
 import { allWays, getTool, lookUps } from "../find-tools";
-import type { Surroundings } from "../surroundings";
+import type { Surroundings } from "../environment";
 import { isToolMissing, type Way } from "../tool";
 import { minorOf } from "../../provider/model/version";
-import type { Story } from "./story";
+import type { Story } from "./scenario";
 
 /** Paths of the real programs, or why they are missing. */
 export type RealTools =

@@ -1,5 +1,5 @@
 import semver from "semver";
-import { remembered } from "../../provider/model/remembered";
+import { remembered } from "../../provider/model/memoize";
 import type { AddedReleases, WorldOptions } from "./types";
 
 /**

@@ -7,7 +7,7 @@ import { operatorFaults } from "./faults/operator-faults";
 import { talosApiFaults } from "./faults/talos-api-faults";
 import { upgraderFaults } from "./faults/upgrader-faults";
 import type { World } from "./types";
-import { WorldError } from "./world-error";
+import { WorldError } from "./cluster-error";
 
 /** Every fault: what can go wrong, from the installer to our own disk. */
 export const faultCatalogue: readonly FaultEntry[] = [

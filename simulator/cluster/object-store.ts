@@ -1,5 +1,5 @@
 import { copyJson, copyOver } from "./json";
-import { WorldError } from "./world-error";
+import { WorldError } from "./cluster-error";
 
 export interface MemoryObjectStore extends ObjectStore {
   /** Not copied: only to read. */

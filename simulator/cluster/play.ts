@@ -1,6 +1,6 @@
 import { actAs, actorOf } from "./record";
 import type { World, WorldNode } from "./types";
-import { WorldError } from "./world-error";
+import { WorldError } from "./cluster-error";
 
 /** What happens over time: each yielded number is a wait in milliseconds. */
 export type Story<T = void> = Generator<number, T, undefined>;

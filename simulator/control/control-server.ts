@@ -1,16 +1,16 @@
 import { writeFile } from "node:fs/promises";
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
 import { join } from "node:path";
-import type { Sandbox } from "../start-sandbox";
+import type { Sandbox } from "../start-simulator";
 import { plantDefect } from "../cluster/defects/plant-defect";
 import { armFault } from "../cluster/faults";
 import { findNode } from "../cluster/nodes";
 import { loseEtcd } from "../cluster/operations/etcd";
 import { upgradeOutOfBand } from "../cluster/operations/upgrade";
 import type { World, WorldNode } from "../cluster/types";
-import { WorldError } from "../cluster/world-error";
-import { checkedDefect, checkedFault } from "./sandbox-arguments";
-import { sandboxState } from "./sandbox-state";
+import { WorldError } from "../cluster/cluster-error";
+import { checkedDefect, checkedFault } from "./simulator-arguments";
+import { sandboxState } from "./simulator-state";
 
 /** A way for other processes to ask a sandbox for its truth and to let things go wrong in it. */
 interface ControlServer {

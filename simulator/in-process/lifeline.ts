@@ -4,7 +4,7 @@ import { strangeCertificateOf } from "../cluster/faults/install-faults";
 import { isUsableEndpoint, noteFormerAddress } from "../cluster/faults/talos-api-faults";
 import { findNode } from "../cluster/nodes";
 import type { World, WorldNode } from "../cluster/types";
-import { WorldError, type WorldErrorCode } from "../cluster/world-error";
+import { WorldError, type WorldErrorCode } from "../cluster/cluster-error";
 
 /** The life of the engine on the world. Once it is cut, the engine stops where it is, as a killed process does. */
 export interface Lifeline {

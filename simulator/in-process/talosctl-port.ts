@@ -8,7 +8,7 @@ import { pullImage as pull } from "../cluster/node/install";
 import { forfeitLeadership as forfeit, snapshotEtcd } from "../cluster/operations/etcd";
 import { recordFact } from "../cluster/record";
 import type { World } from "../cluster/types";
-import { WorldError } from "../cluster/world-error";
+import { WorldError } from "../cluster/cluster-error";
 import type { Lifeline } from "./lifeline";
 import type { MemoryFiles } from "./memory-files";
 import {

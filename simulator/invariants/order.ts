@@ -1,6 +1,6 @@
 import { findImage, type RegistryImage, withoutDigest } from "../cluster/factory/registry";
 import type { InstalledSystem, LogEntry, World, WorldNode } from "../cluster/types";
-import { followIlls, followSickness } from "./ills";
+import { followIlls, followSickness } from "./degradations";
 import {
   entryOf,
   followOurDoing,

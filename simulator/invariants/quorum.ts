@@ -1,5 +1,5 @@
 import type { World, WorldEtcdMember } from "../cluster/types";
-import { etcdIlls, followSickness } from "./ills";
+import { etcdIlls, followSickness } from "./degradations";
 import {
   disruptiveActions,
   followOurDoing,

@@ -1,5 +1,5 @@
 import semver from "semver";
-import { remembered } from "../../provider/model/remembered";
+import { remembered } from "../../provider/model/memoize";
 import { imageVersion } from "../cluster/compatibility";
 import { findImage } from "../cluster/factory/registry";
 import { presentName } from "../cluster/factory/schematics";

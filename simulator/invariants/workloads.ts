@@ -13,7 +13,7 @@ import {
 } from "../cluster/kubernetes/read-objects";
 import type { KubernetesObject } from "../cluster/object-store";
 import type { LogEntry, World, WorldChange } from "../cluster/types";
-import { followSickness } from "./ills";
+import { followSickness } from "./degradations";
 import {
   entryOf,
   followOurDoing,

@@ -1,4 +1,4 @@
-import { WorldError, type WorldErrorCode } from "../cluster/world-error";
+import { WorldError, type WorldErrorCode } from "../cluster/cluster-error";
 
 interface StatusCause {
   readonly reason: string;

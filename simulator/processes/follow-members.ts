@@ -4,7 +4,7 @@ import type { Operations } from "../cluster/operations";
 import { demandUp } from "../cluster/play";
 import { announce, recordFact, recordMutation } from "../cluster/record";
 import type { World, WorldEtcd, WorldEtcdMember, WorldNode } from "../cluster/types";
-import { WorldError } from "../cluster/world-error";
+import { WorldError } from "../cluster/cluster-error";
 import {
   etcdGateway,
   type EtcdGateway,

@@ -3,7 +3,7 @@ import { randomInt } from "node:crypto";
 import { once } from "node:events";
 import { createWriteStream } from "node:fs";
 import { createServer, type Server } from "node:net";
-import { endWithUs } from "./end-with-us";
+import { endWithUs } from "./exit-with-parent";
 
 /** A real server process that can die and come back, as the machine that it stands for does. */
 export interface RealProcess {

@@ -1,6 +1,6 @@
 import { parseArgs } from "node:util";
 import { measureBackups } from "./measure-backups";
-import { measureChecks, measureLooks } from "./measure-looks";
+import { measureChecks, measureLooks } from "./measure-observations";
 import { measureLoading } from "./measure-loading";
 import { measurePlanning } from "./measure-planning";
 import { measurePreviews } from "./measure-previews";

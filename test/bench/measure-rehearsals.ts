@@ -1,7 +1,7 @@
 import { mkdtemp, rm } from "node:fs/promises";
 import { availableParallelism, tmpdir } from "node:os";
 import { join } from "node:path";
-import { startSandbox } from "../../simulator/start-sandbox";
+import { startSandbox } from "../../simulator/start-simulator";
 import { findTalosctl } from "../../scripts/find-tools";
 import { runProgram } from "./programs";
 import type { MeasuredRehearsal } from "./rehearse-process";

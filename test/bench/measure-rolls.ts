@@ -3,7 +3,7 @@ import { findTalosctl } from "../../scripts/find-tools";
 import { checkIntervalMs, checkPasses } from "../../provider/run/checks";
 import { pullsAtOnce } from "../../provider/run/steps/images";
 import { guardIntervalMs, guardPasses } from "../../provider/run/etcd/quorum";
-import { defaultDurations } from "../../simulator/cluster/create-world";
+import { defaultDurations } from "../../simulator/cluster/create-cluster";
 import type { LoopRequest, MeasuredLoop } from "./polling-loop";
 import {
   runProgram,

@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import type { CallCounts } from "../../simulator/admission";
-import type { SandboxState } from "../../simulator/control/sandbox-state";
+import type { SandboxState } from "../../simulator/control/simulator-state";
 
 interface ProgramRun {
   readonly milliseconds: number;

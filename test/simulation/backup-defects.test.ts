@@ -13,7 +13,7 @@ import { snapshotEtcd } from "../../simulator/cluster/operations/etcd";
 import type { World } from "../../simulator/cluster/types";
 import { projectRoot } from "../../scripts/project-root";
 import { brokenLease } from "../support/bbolt-builder";
-import { assertNoViolation } from "./judge";
+import { assertNoViolation } from "./assertions";
 import { simulate, type Simulation } from "./simulate";
 
 /** The table in docs/safety.md: which level of proof notices which defect. */

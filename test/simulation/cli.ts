@@ -1,16 +1,16 @@
 import { parseArgs } from "node:util";
 import { tallySeeds } from "./reference-clusters/tally";
-import { commandFor, shrink } from "./hunt/shrink";
-import { type Found, hunt } from "./hunt/hunt";
-import { histogram, tallyOf } from "./hunt/tally";
+import { commandFor, shrink } from "./search/shrink";
+import { type Found, hunt } from "./search/search";
+import { histogram, tallyOf } from "./search/tally";
 import { playCell } from "./interrupts/cell";
 import { interruptionNamed } from "./interrupts/interruptions";
 import { rowNamed } from "./interrupts/rows";
 import { playRow, tableLines } from "./interrupts/table";
-import { playStory, tryStory } from "./play/play-story";
-import { timelineOf, type Told } from "./play/timeline";
-import { drawStory } from "./story/draw-story";
-import type { Story } from "./story/story";
+import { playStory, tryStory } from "./runner/run-scenario";
+import { timelineOf, type Told } from "./runner/timeline";
+import { drawStory } from "./scenario/generate-scenario";
+import type { Story } from "./scenario/scenario";
 
 const usage = `Upgrades of simulated clusters, told from seeds.
 

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { attemptMark, fallbackMark } from "../../provider/model/fallback";
 import { armFault } from "../../simulator/cluster/faults";
-import { assertDone, assertNoViolation, assertRuns, assertSettled, watchOneRun } from "./judge";
+import { assertDone, assertNoViolation, assertRuns, assertSettled, watchOneRun } from "./assertions";
 import { nodeAnnotations } from "./node-objects";
 import { simulate, type Simulation } from "./simulate";
 

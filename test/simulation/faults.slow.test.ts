@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import type { ErrorCode } from "../../provider/errors/catalogue";
 import { armFault } from "../../simulator/cluster/faults";
 import type { Fault, NodeFaultKind } from "../../simulator/cluster/fault";
-import { assertDone, assertNoViolation, assertRuns, assertSettled, watchOneRun } from "./judge";
+import { assertDone, assertNoViolation, assertRuns, assertSettled, watchOneRun } from "./assertions";
 import { cordonedNodes } from "./node-objects";
 import { simulate, type Simulation } from "./simulate";
 

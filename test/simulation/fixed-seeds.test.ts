@@ -1,7 +1,7 @@
 import type { Properties } from "../../provider/lifecycle/engine/outputs";
-import { defaultDurations } from "../../simulator/cluster/create-world";
-import { playStory } from "./play/play-story";
-import { storyOf, type Occasion, type PlannedFault, type Story } from "./story/story";
+import { defaultDurations } from "../../simulator/cluster/create-cluster";
+import { playStory } from "./runner/run-scenario";
+import { storyOf, type Occasion, type PlannedFault, type Story } from "./scenario/scenario";
 
 /** What a story has in addition to its nodes and versions. */
 interface Details extends Partial<Pick<Story, "defects" | "faults" | "deeds" | "kills">> {

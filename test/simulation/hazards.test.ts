@@ -3,7 +3,7 @@ import type { Hazard } from "../../provider/model/request";
 import { watchInvariants } from "../../simulator/invariants";
 import type { TalosctlFault } from "../../simulator/in-process/talosctl-port";
 import type { TalosctlCommand } from "../../simulator/cluster/fault";
-import { assertDone, assertNoViolation, assertRuns, assertSettled } from "./judge";
+import { assertDone, assertNoViolation, assertRuns, assertSettled } from "./assertions";
 import { simulate } from "./simulate";
 
 describe("upgrades that need a hazard", () => {

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
-import { newStack, type StackState } from "./play/pulumi";
-import { drive, startUp } from "./play/runs";
-import { openStage, type Stage } from "./play/stage";
-import { storyOf } from "./story/story";
+import { newStack, type StackState } from "./runner/pulumi";
+import { drive, startUp } from "./runner/runs";
+import { openStage, type Stage } from "./runner/stage";
+import { storyOf } from "./scenario/scenario";
 
 const command = (name: string) => [{ command: [name] }];
 const story = storyOf({

@@ -4,10 +4,10 @@ import { memoryFiles } from "../../simulator/in-process/memory-files";
 import { internalsOf } from "../../simulator/cluster/internals";
 import { podToken } from "../../simulator/cluster/kubernetes/pods";
 import type { KubernetesObject } from "../../simulator/cluster/object-store";
-import { drive, startUp, type Running } from "./play/runs";
-import { openStage, type Stage } from "./play/stage";
-import { storyOf } from "./story/story";
-import { assertReached } from "./truth/judge-success";
+import { drive, startUp, type Running } from "./runner/runs";
+import { openStage, type Stage } from "./runner/stage";
+import { storyOf } from "./scenario/scenario";
+import { assertReached } from "./oracle/check-success";
 
 /** A cluster with a workspace as the Pulumi Kubernetes Operator creates it: a StatefulSet of one pod. */
 const story = storyOf({

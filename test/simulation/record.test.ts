@@ -8,17 +8,17 @@ import { appointReferee } from "../../simulator/invariants";
 import { armFault } from "../../simulator/cluster/faults";
 import type { World } from "../../simulator/cluster/types";
 import { buildMarkedNode, buildRecord } from "../unit/provider/lease/build-record";
-import { programDirectory } from "./play/engine-process";
-import { drive, reasonsOf, startUp, type Running } from "./play/runs";
-import { openStage, type Stage } from "./play/stage";
+import { programDirectory } from "./runner/engine-process";
+import { drive, reasonsOf, startUp, type Running } from "./runner/runs";
+import { openStage, type Stage } from "./runner/stage";
 import { cordonByHuman, nodeAnnotations } from "./node-objects";
-import { storyOf, type Story } from "./story/story";
+import { storyOf, type Story } from "./scenario/scenario";
 import {
   assertReached,
   assertWhole,
   invariantsOfOneRun,
   refereeOptions,
-} from "./truth/judge-success";
+} from "./oracle/check-success";
 
 const node = "demo-worker-1";
 const requested = "1.13.0";

@@ -4,18 +4,18 @@ import { isFields } from "../../provider/model/fields";
 import type { Properties } from "../../provider/lifecycle/engine/outputs";
 import { watchInvariants } from "../../simulator/invariants";
 import { addExtensionService } from "../../simulator/cluster/add-ons/boards";
-import type { CreateWorldOptions } from "../../simulator/cluster/create-world";
+import type { CreateWorldOptions } from "../../simulator/cluster/create-cluster";
 import { setConfigurationValue } from "../../simulator/cluster/machine-configuration/set-value";
 import { platformOf } from "../../simulator/cluster/node/hardware";
 import { controlPlanesOf } from "../../simulator/cluster/nodes";
 import { applyConfiguration } from "../../simulator/cluster/operations/apply-configuration";
 import { actAs } from "../../simulator/cluster/record";
 import type { World, WorldNode } from "../../simulator/cluster/types";
-import { WorldError } from "../../simulator/cluster/world-error";
+import { WorldError } from "../../simulator/cluster/cluster-error";
 import { caseCluster, type CaseCluster } from "./cases/case-cluster";
 import { hasChanged } from "./reference-clusters/upgrade-cluster";
-import { withConfigCommands } from "./play/config-commands";
-import type { Outcome } from "./play/pulumi";
+import { withConfigCommands } from "./runner/config-commands";
+import type { Outcome } from "./runner/pulumi";
 
 const on113 = { talosVersion: "1.13.9", kubernetesVersion: "1.36.3", workers: 1, workloads: [] };
 

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { watchInvariants } from "../../simulator/invariants";
 import { cordonMark } from "../../provider/model/node";
 import { cordonByHuman, cordonedNodes } from "./node-objects";
-import { assertDone, assertNoViolation, assertSettled, mutations } from "./judge";
+import { assertDone, assertNoViolation, assertSettled, mutations } from "./assertions";
 import { simulate } from "./simulate";
 
 describe("adoption and resumption", () => {

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { hazards } from "../../provider/model/request";
 import { faultCatalogue } from "../../simulator/cluster/faults";
-import { hunt, type Found } from "./hunt/hunt";
-import { truths } from "./truth/true-reasons";
-import { everything, rare, unreached } from "./play/coverage";
-import { histogram, tallyOf, type Tally } from "./hunt/tally";
+import { hunt, type Found } from "./search/search";
+import { truths } from "./oracle/true-reasons";
+import { everything, rare, unreached } from "./runner/coverage";
+import { histogram, tallyOf, type Tally } from "./search/tally";
 
 /** For `npm run test:all`. `npm run simulate -- --help` tells how to play more. */
 const stories = 600;

@@ -1,5 +1,5 @@
-import { playStory } from "./play/play-story";
-import { drawStory } from "./story/draw-story";
+import { playStory } from "./runner/run-scenario";
+import { drawStory } from "./scenario/generate-scenario";
 
 /** Each of them found a missing rule of the engine that few other seeds find. */
 const telling = [

@@ -1,16 +1,16 @@
 import assert from "node:assert/strict";
 import { cordonMark } from "../../provider/model/node";
 import { inProcessPorts } from "../../simulator/in-process";
-import { imageFactoryPort, imageRegistryPort } from "../../simulator/in-process/outside-port";
+import { imageFactoryPort, imageRegistryPort } from "../../simulator/in-process/external-port";
 import { createLifeline } from "../../simulator/in-process/lifeline";
-import { createWorld } from "../../simulator/cluster/create-world";
+import { createWorld } from "../../simulator/cluster/create-cluster";
 import { virtualClock } from "../../simulator/cluster/clocks";
-import { leaseHolders } from "./interrupts/judge-cell";
-import type { IsSilent } from "./play/failing-ports";
-import { drive, startUp } from "./play/runs";
-import { newStack, type Outcome, type StackState } from "./play/pulumi";
-import { openStage, type Stage } from "./play/stage";
-import { storyOf } from "./story/story";
+import { leaseHolders } from "./interrupts/check-cell";
+import type { IsSilent } from "./runner/failing-ports";
+import { drive, startUp } from "./runner/runs";
+import { newStack, type Outcome, type StackState } from "./runner/pulumi";
+import { openStage, type Stage } from "./runner/stage";
+import { storyOf } from "./scenario/scenario";
 
 const minute = 60_000;
 /** The longest run: a Kubernetes upgrade whose talosctl hangs. */

@@ -14,7 +14,7 @@ import {
   type InProcessOptions,
 } from "../../simulator/in-process";
 import { memoryFiles } from "../../simulator/in-process/memory-files";
-import { createWorld, type CreateWorldOptions } from "../../simulator/cluster/create-world";
+import { createWorld, type CreateWorldOptions } from "../../simulator/cluster/create-cluster";
 import type { World } from "../../simulator/cluster/types";
 import { virtualClock, type VirtualClock } from "../../simulator/cluster/clocks";
 import { fixedMatrix } from "../support/releases";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { attemptMark } from "../../provider/model/fallback";
 import { cordonMark } from "../../provider/model/node";
-import type { StopCause } from "../../provider/ports/outside";
+import type { StopCause } from "../../provider/ports/external";
 import type { RunResult } from "../../provider/run/run-result";
 import type { World } from "../../simulator/cluster/types";
 import {
@@ -11,7 +11,7 @@ import {
   refereeOptionsOf,
   resume,
   watchOneRun,
-} from "./judge";
+} from "./assertions";
 import { cordonedNodes } from "./node-objects";
 import { simulate, type Simulation, type SimulationOptions } from "./simulate";
 

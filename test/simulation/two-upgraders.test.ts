@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import type { Properties } from "../../provider/lifecycle/engine/outputs";
 import { appointReferee, type Referee } from "../../simulator/invariants";
-import { leaseHolders } from "./interrupts/judge-cell";
-import { drive, codesOf, pass, type Running, startUp } from "./play/runs";
-import { openStage, type Stage } from "./play/stage";
-import type { Story } from "./story/story";
-import { assertReached, invariantsOfOneRun, refereeOptions } from "./truth/judge-success";
+import { leaseHolders } from "./interrupts/check-cell";
+import { drive, codesOf, pass, type Running, startUp } from "./runner/runs";
+import { openStage, type Stage } from "./runner/stage";
+import type { Story } from "./scenario/scenario";
+import { assertReached, invariantsOfOneRun, refereeOptions } from "./oracle/check-success";
 
 const minute = 60_000;
 

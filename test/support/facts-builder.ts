@@ -1,5 +1,5 @@
 import type { Facts } from "../../provider/preflight/facts";
-import { healthyCluster, now, type RehearsalCluster } from "./rehearsal-cluster";
+import { healthyCluster, now, type RehearsalCluster } from "./preflight-cluster";
 import { fixedMatrix } from "./releases";
 
 /** The facts of a healthy cluster, with changes. */

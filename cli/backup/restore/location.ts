@@ -1,6 +1,6 @@
 import { basename, dirname } from "node:path";
 import type { Flag, Given, Positional } from "../../command-line/command";
-import type { Mistake } from "../../../provider/inputs/mistake";
+import type { Mistake } from "../../../provider/inputs/validation-error";
 import type { StoreSetting } from "../../../provider/backup/settings";
 import { resolvePath } from "../../../provider/model/home-directory";
 

@@ -12,7 +12,7 @@ import {
 import type { ProofLevel } from "../../../provider/backup/settings";
 import { manifestIfAny } from "../../../provider/backup/archive/read-backups";
 import { isSealed, manifestBeside } from "../../../provider/backup/file-names";
-import { proveSnapshot } from "../../../provider/backup/verify/prove-snapshot";
+import { proveSnapshot } from "../../../provider/backup/verify/verify-snapshot";
 import { tallied, type Tally } from "../../../provider/backup/content";
 import type { BackupManifest } from "../../../provider/backup/manifest";
 import { type BackupLocation, type BucketAccess, nameAt, textOf } from "./location";

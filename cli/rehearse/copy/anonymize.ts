@@ -1,10 +1,10 @@
 import type { Request } from "../../../provider/model/request";
-import { nameOf } from "../../../provider/model/texts";
+import { nameOf } from "../../../provider/model/text";
 import { parseBuildVersion } from "../../../provider/model/version";
 import { groupReader } from "../../../provider/plan/requested";
-import { defaultDurations } from "../../../simulator/cluster/create-world";
+import { defaultDurations } from "../../../simulator/cluster/create-cluster";
 import { platforms } from "../../../simulator/cluster/factory/registry";
-import type { SavedReleases } from "../../saved-releases";
+import type { SavedReleases } from "../saved-releases";
 import { publicFactory } from "./build-world";
 import { requestOf } from "./copy-request";
 import { isCoreDns } from "./install-workloads";

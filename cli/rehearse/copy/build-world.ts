@@ -2,7 +2,7 @@ import { lockMark } from "../../../provider/model/node";
 import type { Request } from "../../../provider/model/request";
 import { disableComponent } from "../../../simulator/cluster/add-ons/disabled-components";
 import type { VirtualClock } from "../../../simulator/cluster/clocks";
-import { createWorld, defaultDurations } from "../../../simulator/cluster/create-world";
+import { createWorld, defaultDurations } from "../../../simulator/cluster/create-cluster";
 import { platforms } from "../../../simulator/cluster/factory/registry";
 import { internalsOf } from "../../../simulator/cluster/internals";
 import { changeAtOnce } from "../../../simulator/cluster/reconcile";

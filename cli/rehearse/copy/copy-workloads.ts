@@ -1,7 +1,7 @@
 import { blockingPdbs, isRook, isStalled } from "../../../provider/disruption/pdb-outlook";
 import { isSelected } from "../../../provider/model/kubernetes-objects";
 import type { Request } from "../../../provider/model/request";
-import { groupBy, nameOf } from "../../../provider/model/texts";
+import { groupBy, nameOf } from "../../../provider/model/text";
 import type { BudgetFacts } from "../../../provider/ports";
 import {
   mustLeave,

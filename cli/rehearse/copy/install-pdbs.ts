@@ -1,4 +1,4 @@
-import { groupBy, nameOf } from "../../../provider/model/texts";
+import { groupBy, nameOf } from "../../../provider/model/text";
 import {
   addController,
   applyObject,

@@ -1,4 +1,4 @@
-import { listed } from "../../../provider/model/texts";
+import { listed } from "../../../provider/model/text";
 
 /** Everything that a copy can lack. The texts hold no name, so that an anonymous copy can keep them. */
 const gaps = {

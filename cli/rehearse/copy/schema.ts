@@ -1,8 +1,8 @@
 import { z } from "zod";
 import { parseJson } from "../../../provider/model/fields";
-import { nameOf } from "../../../provider/model/texts";
+import { nameOf } from "../../../provider/model/text";
 import { parseVersion } from "../../../provider/model/version";
-import { savedReleasesSchema } from "../../saved-releases";
+import { savedReleasesSchema } from "../saved-releases";
 import { invalidArgument } from "./copy-request";
 import { describeGaps } from "./not-simulated";
 

@@ -1,5 +1,5 @@
 import type { Version } from "../../model/version";
-import type { FactoryVersions, Outcome, Questions } from "./ask";
+import type { FactoryVersions, Outcome, Questions } from "./http";
 
 /** Where some nodes get their Talos installer. */
 export interface InstallerSource {

@@ -11,7 +11,7 @@ import {
   resolveAddress,
   statusError,
   type WebOptions,
-} from "./ask";
+} from "./http";
 
 /**
  * Asks image factories over HTTPS (image-factory docs/api.md). Throws PortError: `unreachable`, `not-permitted`,

@@ -4,7 +4,7 @@ import { Agent, type AgentOptions } from "node:https";
 import { createSecureContext, type SecureContext } from "node:tls";
 import type { KubeConfig, User } from "@kubernetes/client-node";
 import { redact, rememberSecrets } from "../../errors/redact";
-import { programIn } from "../../model/texts";
+import { programIn } from "../../model/text";
 import { answerWithin } from "../../ports/waiting";
 import { codeOf, FileError } from "../../ports/file-error";
 import { fileLimits, readUpTo } from "../../ports/file-limits";

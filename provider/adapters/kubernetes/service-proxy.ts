@@ -1,5 +1,5 @@
 import { fieldsOf, parseJson, textIn } from "../../model/fields";
-import type { OutsideResponse } from "../../ports/outside";
+import type { OutsideResponse } from "../../ports/external";
 import { isRefusedByApiServer, type ServiceProxy, type ServiceRequest } from "../../ports/services";
 import { toPortError } from "./api-failure";
 import { HttpFailure } from "./http-exchange";

@@ -4,7 +4,7 @@ import type * as grpc from "@grpc/grpc-js";
 import type * as engineClient from "@pulumi/pulumi/proto/engine_grpc_pb";
 import type * as engineMessages from "@pulumi/pulumi/proto/engine_pb";
 import { redact } from "../../errors/redact";
-import { printable } from "../../model/texts";
+import { printable } from "../../model/text";
 import type { Reporter } from "../../ports";
 import { systemClock } from "./clock";
 

@@ -1,5 +1,5 @@
 import { createHash, createPrivateKey, type KeyObject, X509Certificate } from "node:crypto";
-import { remembered } from "../../model/remembered";
+import { remembered } from "../../model/memoize";
 
 /** PEM texts of a talosconfig's context. Secret: `key`. */
 export interface TalosCredentials {

@@ -3,7 +3,7 @@ import { once, readBack, tallied, type Tally, tallyOfBytes, tellPassing } from "
 import { sealedEnding } from "../file-names";
 import type { LocalFile } from "../manifest";
 import type { BackupStore, SizedContent } from "../ports";
-import { provenContent, type Seal } from "../encryption/seal";
+import { provenContent, type Seal } from "../encryption/encrypt";
 
 /** What one store is to hold. */
 interface Delivery {

@@ -3,15 +3,15 @@ import { type BackupPorts, timeOfDay } from "../../ports";
 import type { BackupState } from "../../model/state";
 import { reasonOf } from "../../errors/upgrade-error";
 import type { BackupKeeping } from "../settings";
-import { inFolder, prepareFolder } from "../directory/backup-folder";
-import { type Seal, sealedTo, sealFile, sealFor } from "../encryption/seal";
-import { keepBackup, requireStores } from "../archive/keep-backup";
+import { inFolder, prepareFolder } from "../directory/backup-directory";
+import { type Seal, sealedTo, sealFile, sealFor } from "../encryption/encrypt";
+import { keepBackup, requireStores } from "../archive/store-backup";
 import { backupName, safeName, unprovenPath, workName } from "../file-names";
 import type { BackupFiles, BackupManifest, LocalFile } from "../manifest";
 import { type BackupSubject, factsOfCluster } from "../subject";
 import { once, tallyOfBytes } from "../content";
-import { type Proven, type ProvingOptions, takeProven } from "./take-proven";
-import { setAsideOnFailure } from "./set-aside";
+import { type Proven, type ProvingOptions, takeProven } from "./take-verified";
+import { setAsideOnFailure } from "./quarantine";
 
 export interface BackupOptions extends Omit<ProvingOptions, "base" | "seal"> {
   /** Begins the names of the files: the talosconfig's context or the cluster's name. */

@@ -3,11 +3,11 @@ import { UpgradeError } from "../../errors/upgrade-error";
 import { applyLagOf, type EtcdView } from "../../model/snapshot";
 import { ownWords } from "../../ports/file-error";
 import type { BackupSubject } from "../subject";
-import type { Seal } from "../encryption/seal";
+import type { Seal } from "../encryption/encrypt";
 import { badPath, unprovenPath } from "../file-names";
 import { tellGrowing } from "../content";
-import { folderError } from "../directory/backup-folder";
-import { setAside } from "./set-aside";
+import { folderError } from "../directory/backup-directory";
+import { setAside } from "./quarantine";
 
 type SnapshotPorts = Pick<BackupPorts, "talosctl" | "files" | "reporter" | "clock">;
 

@@ -9,7 +9,7 @@ import {
   isStoredName,
   leftoverMs,
 } from "../file-names";
-import { makeFolder } from "../directory/backup-folder";
+import { makeFolder } from "../directory/backup-directory";
 import { type BackupStore, StoreError } from "../ports";
 import type { FolderSetting } from "../settings";
 import { throwIfAborted, watchContent } from "./watch-content";

@@ -2,7 +2,7 @@ import { dirname, join } from "node:path";
 import { readdir } from "node:fs/promises";
 import type { Clock } from "../../ports";
 import type { Environment } from "../../adapters/system/environment";
-import { makeScratchFolder, withScratchFolder } from "../../adapters/system/scratch-folder";
+import { makeScratchFolder, withScratchFolder } from "../../adapters/system/temporary-directory";
 import {
   compareVersions,
   minorDistance,

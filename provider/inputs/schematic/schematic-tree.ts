@@ -1,7 +1,7 @@
 import { isAlias, isMap, isScalar, isSeq, Scalar, type Node } from "yaml";
 import { fromYaml, longestFile, unreadableYaml, yamlDocuments } from "../../model/parse-yaml";
 import { hasUnwritableCharacters, plainMeaning } from "./go-yaml";
-import { closestName, nameOfKey } from "../mistake";
+import { closestName, nameOfKey } from "../validation-error";
 
 /** A schematic as given, before anything is known of its fields. */
 export type Tree =

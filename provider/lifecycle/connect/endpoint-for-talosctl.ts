@@ -1,7 +1,7 @@
 import { parseKubeconfig } from "../../adapters/kubernetes/kubeconfig";
 import { kubernetesApi, type KubernetesApiOptions } from "../../adapters/kubernetes/kubernetes-api";
 import { PortError, type Talosctl } from "../../ports";
-import type { OpenCluster } from "../joints";
+import type { OpenCluster } from "../dependencies";
 
 /** What a port of the API server is where an address names none. */
 const webPort = "443";

@@ -1,4 +1,4 @@
-import { type ImagePorts, questionsTo } from "../../adapters/image-factory/ask";
+import { type ImagePorts, questionsTo } from "../../adapters/image-factory/http";
 import type { SupportMatrix } from "../../model/releases";
 import type { Version } from "../../model/version";
 import { isGoodPatch, patchesOf, withPatches } from "../../plan/path/patches";

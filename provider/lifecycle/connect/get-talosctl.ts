@@ -1,7 +1,7 @@
 import { chmod, mkdir, rename, rm } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { UpgradeError } from "../../errors/upgrade-error";
-import { isAllowed } from "../../adapters/image-factory/ask";
+import { isAllowed } from "../../adapters/image-factory/http";
 import { highestVersion, minorOf, type Version } from "../../model/version";
 import { withFileError } from "../../ports/file-error";
 import { downloadChecked } from "../../adapters/system/download";

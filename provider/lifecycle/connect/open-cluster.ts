@@ -12,7 +12,7 @@ import {
   askWholeKubernetes,
   contactError,
   type WholeCluster,
-} from "../../observe/whole-cluster";
+} from "../../observe/read-cluster";
 import { observe } from "../../observe/observe";
 import { type Clock, type Files, type KubernetesApi, PortError, type TalosApi } from "../../ports";
 import type { KubernetesInspection } from "../../ports/inspection";
@@ -24,9 +24,9 @@ import { authorityOf } from "../../adapters/talos/credentials";
 import { lazyTalosClient } from "../../adapters/talos/lazy-client";
 import { talosApi, talosInspection } from "../../adapters/talos/talos-api";
 import { type TalosAccess, wrongPortRemedy } from "../../adapters/talos/talosconfig";
-import type { OpenCluster } from "../joints";
+import type { OpenCluster } from "../dependencies";
 import { endpointForTalosctl } from "./endpoint-for-talosctl";
-import { explainSilence } from "./explain-silence";
+import { explainSilence } from "./explain-unreachable";
 import { readKubeconfig, readTalosconfig } from "./read-access";
 
 /** Requests in flight for the whole cluster. */

@@ -1,10 +1,10 @@
 import { rememberSecrets } from "../../errors/redact";
 import { UpgradeError } from "../../errors/upgrade-error";
 import { yamlDocument } from "../../model/parse-yaml";
-import type { Outside } from "../../ports/outside";
-import { withScratchFolder } from "../../adapters/system/scratch-folder";
+import type { Outside } from "../../ports/external";
+import { withScratchFolder } from "../../adapters/system/temporary-directory";
 import { reasonOf } from "../../verify/wait-for";
-import type { ClusterAccess } from "../joints";
+import type { ClusterAccess } from "../dependencies";
 
 /**
  * Gives programs a KUBECONFIG and a TALOSCONFIG that lead to the cluster of the run. The files, mode 0600, exist

@@ -1,6 +1,6 @@
 import type { RowName } from "../../plan/lines/row-names";
 import { type Activity, withNode } from "../../report/activity";
-import { beforeSignalEnd } from "../../adapters/system/before-signal-end";
+import { beforeSignalEnd } from "../../adapters/system/shutdown-handler";
 import { repeatEvery, systemClock } from "../../adapters/system/clock";
 import { providerScript } from "../../adapters/system/engine";
 import {
@@ -10,7 +10,7 @@ import {
   printLine,
 } from "../../adapters/system/engine-log";
 import { liveTableWidth } from "../../adapters/system/terminal";
-import type { Progress } from "../joints";
+import type { Progress } from "../dependencies";
 
 interface ProgressOptions extends EngineLogOptions {
   /** See `liveTableWidth`. Called at most once, and only if there is progress to show. */

@@ -1,11 +1,11 @@
 import type { Request } from "../../model/request";
 import type { Clock, Reporter } from "../../ports";
-import type { StopReason } from "../../ports/outside";
+import type { StopReason } from "../../ports/external";
 import { createStopping } from "../../run/stopping";
-import { beforeSignalEnd } from "../../adapters/system/before-signal-end";
+import { beforeSignalEnd } from "../../adapters/system/shutdown-handler";
 import { onEngineCancel, providerScript, watchEngine } from "../../adapters/system/engine";
 import { engineLog, printLine } from "../../adapters/system/engine-log";
-import type { LastWords, OpenStopping } from "../joints";
+import type { LastWords, OpenStopping } from "../dependencies";
 
 /** What the process of our provider learns of its engine, and how it ends. */
 interface ProcessEvents {

@@ -1,4 +1,4 @@
-import { type ImagePorts, type Questions, questionsTo } from "../../adapters/image-factory/ask";
+import { type ImagePorts, type Questions, questionsTo } from "../../adapters/image-factory/http";
 import {
   type Availability,
   availabilityOf,
@@ -19,7 +19,7 @@ import { isGoodPatch, patchesOf, withEarlierPatches, withPatches } from "../../p
 import { pathRequest, requestedNodes } from "../../plan/requested";
 import { readReleaseData } from "../connect/matrix-file";
 import type { CachedPatches, PatchKey } from "../connect/patch-cache";
-import type { Joints } from "../joints";
+import type { Joints } from "../dependencies";
 import { patchDropped, patchesFromData, patchKept, patchOlder } from "./patch-findings";
 
 /** An upgrade whose intermediate hops need a Talos patch each. */

@@ -9,7 +9,7 @@ import {
   matchAdvisories,
   withAllowedHazards,
 } from "../../releases/advisories";
-import type { Rehearsal } from "../joints";
+import type { Rehearsal } from "../dependencies";
 
 type Input = Pick<Rehearsal, "cluster" | "snapshot" | "plan" | "matrix"> &
   Partial<Pick<Rehearsal, "request">>;

@@ -1,8 +1,8 @@
-import { takingNoBackup } from "../../backup/directory/folder-mistakes";
-import { tellLastingBackup } from "../../backup/directory/lasting-folder";
+import { takingNoBackup } from "../../backup/directory/validate-directory";
+import { tellLastingBackup } from "../../backup/directory/persistent-directory";
 import { rememberSecrets } from "../../errors/redact";
 import { UpgradeError } from "../../errors/upgrade-error";
-import { mistakesError } from "../../inputs/mistake";
+import { mistakesError } from "../../inputs/validation-error";
 import { parseRequest } from "../../inputs/parse-request";
 import { unknownValue } from "../../inputs/unknown-values";
 import { textIn } from "../../model/fields";
@@ -10,7 +10,7 @@ import type { Request } from "../../model/request";
 import { assertKnownCluster } from "../../observe/identity";
 import { toLiveState } from "../../observe/summary";
 import { timeOfDay } from "../../ports";
-import { rehearseAccess } from "../../preflight/rehearse";
+import { rehearseAccess } from "../../preflight/preflight";
 import { hasClusterChanges } from "../../run/progress";
 import { engineText } from "../../adapters/system/engine-log";
 import { toWire } from "../../adapters/system/to-wire";
@@ -18,10 +18,10 @@ import { authorityOf } from "../../adapters/talos/credentials";
 import { accessFacts } from "../../adapters/talos/facts";
 import { completedByProfile } from "../connect/profile-file";
 import { readTalosconfig } from "../connect/read-access";
-import type { Joints } from "../joints";
+import type { Joints } from "../dependencies";
 import { changedInputs } from "./changed-inputs";
-import { withLastBackup } from "./explain-silence";
-import { isUnderWay } from "./explain-unrest";
+import { withLastBackup } from "./add-last-backup";
+import { isUnderWay } from "./explain-concurrent-run";
 import {
   type Failure,
   failureOfError,
@@ -43,7 +43,7 @@ import {
   type StoredState,
   withoutComputed,
 } from "./outputs";
-import { tellBackup, tellFallbacks, tellPending, tellUnknown, warnOfSilence } from "./tell";
+import { tellBackup, tellFallbacks, tellPending, tellUnknown, warnOfSilence } from "./log-preview";
 import { upgrade } from "./upgrade";
 
 /** What the engine may ask; the shape is that of Pulumi's dynamic.ResourceProvider. */

@@ -2,9 +2,9 @@ import { catalogue } from "../../errors/catalogue";
 import type { ErrorEntry } from "../../errors/error-entry";
 import { redact } from "../../errors/redact";
 import { adviceOf, type UpgradeError } from "../../errors/upgrade-error";
-import type { Mistake } from "../../inputs/mistake";
+import type { Mistake } from "../../inputs/validation-error";
 import type { Finding, Refusal } from "../../model/plan";
-import { toldOnce } from "../../model/texts";
+import { toldOnce } from "../../model/text";
 import { PortError, type Reporter } from "../../ports";
 import { engineText } from "../../adapters/system/engine-log";
 

@@ -13,9 +13,9 @@ import { judgeProfileSchematic, readProfileVersions } from "../connect/profile-f
 import { observeAfterRuns } from "../../lease/earlier-runs";
 import { type FallbackSources, standingFallbacks } from "../../lease/fallbacks";
 import type { MarkedNode } from "../../lease/lease-record";
-import type { Joints, OpenCluster } from "../joints";
+import type { Joints, OpenCluster } from "../dependencies";
 import { previewPatches } from "./choose-patches";
-import { explainUnrest } from "./explain-unrest";
+import { explainUnrest } from "./explain-concurrent-run";
 
 /** The live cluster, what is pending on it, and what a rehearsal of that found. */
 export interface Preview {

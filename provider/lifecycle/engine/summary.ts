@@ -1,6 +1,6 @@
 import { kubernetesVersionsOf } from "../../model/snapshot";
 import type { UpgradeReport } from "../../model/state";
-import { counted, describeDuration, groupBy } from "../../model/texts";
+import { counted, describeDuration, groupBy } from "../../model/text";
 import type { RunFacts } from "../../run/run-result";
 
 interface Succeeded extends Pick<RunFacts, "snapshot" | "started" | "finished"> {

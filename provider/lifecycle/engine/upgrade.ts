@@ -1,5 +1,5 @@
 import { UpgradeError } from "../../errors/upgrade-error";
-import { mistakesError } from "../../inputs/mistake";
+import { mistakesError } from "../../inputs/validation-error";
 import { parseRequest } from "../../inputs/parse-request";
 import type { Plan, ProfileVersions } from "../../model/plan";
 import type { Request } from "../../model/request";
@@ -15,13 +15,13 @@ import { idleRetries } from "../../plan/fallbacks";
 import { refusalError } from "../../plan/refusal";
 import { rowNames } from "../../plan/lines/row-names";
 import { PortError, type Reporter } from "../../ports";
-import type { Stopping } from "../../ports/outside";
+import type { Stopping } from "../../ports/external";
 import { hasClusterChanges } from "../../run/progress";
 import { type RunResult, toUpgradeError } from "../../run/run-result";
 import { requireGoingOn, withinWindows } from "../../run/stopping";
 import { engineText } from "../../adapters/system/engine-log";
 import { goingByEndpoint } from "../connect/endpoint-for-talosctl";
-import { requireLastingBackup } from "../../backup/directory/lasting-folder";
+import { requireLastingBackup } from "../../backup/directory/persistent-directory";
 import { withAccess } from "../connect/program-access";
 import { readDurations, writeDurations } from "../connect/durations-file";
 import { writeProfileVersions } from "../connect/profile-file";
@@ -30,9 +30,9 @@ import { type ClusterDirectory, talosctlLogPath } from "../../report/cluster-fil
 import { neededBackups } from "../../lease/earlier-runs";
 import { standingFallbacks } from "../../lease/fallbacks";
 import { nodeIdReader } from "../../observe/node-ids";
-import { withLastBackup } from "./explain-silence";
+import { withLastBackup } from "./add-last-backup";
 import { withLease } from "./with-lease";
-import type { Joints, OpenCluster, Progress } from "../joints";
+import type { Joints, OpenCluster, Progress } from "../dependencies";
 import type { PatchChoice } from "./choose-patches";
 import { planFor } from "./preview";
 import {
@@ -43,9 +43,9 @@ import {
   type StoredState,
   withoutComputed,
 } from "./outputs";
-import { keepReport } from "./keep-report";
+import { keepReport } from "./record-report";
 import { describeSuccess } from "./summary";
-import { type Bystander, outwaitOthers, planAtRest } from "./plan-at-rest";
+import { type Bystander, outwaitOthers, planAtRest } from "./plan-when-idle";
 
 interface UpgradeCall {
   readonly inputs: Properties;

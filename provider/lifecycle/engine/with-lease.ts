@@ -2,7 +2,7 @@ import type { Request } from "../../model/request";
 import type { ClusterSnapshot } from "../../model/snapshot";
 import type { Version } from "../../model/version";
 import type { Clock, Ports, Reporter } from "../../ports";
-import type { Stopping } from "../../ports/outside";
+import type { Stopping } from "../../ports/external";
 import type { LeasePorts } from "../../lease/await-turn";
 import { claimLease } from "../../lease/claim-lease";
 import { type EarlierRuns, readEarlierRuns, toldBackups } from "../../lease/earlier-runs";
@@ -20,7 +20,7 @@ import {
 import { type RunResult, toUpgradeError } from "../../run/run-result";
 import type { UpgradeRun } from "../../run/run-state";
 import { stopError } from "../../run/stopping";
-import type { Joints, OpenCluster } from "../joints";
+import type { Joints, OpenCluster } from "../dependencies";
 
 /** A run that is to be the only one on its cluster. */
 interface LoneRun {

@@ -6,7 +6,7 @@ import type { PlanSetting } from "../plan-hops";
 import { approximately, hopDuration, nodesDuration, type Pace } from "./estimate";
 import { fitClauses, fitLine, type FittedClauses, namesOrCount, nodeLabel } from "./fit-line";
 import type { ImageChange } from "./image-changes";
-import { counted } from "../../model/texts";
+import { counted } from "../../model/text";
 
 /** How much of a plan its lines tell: each node, equal moves as counts, or hops alone. */
 export type Detail = "nodes" | "counts" | "hops";

@@ -7,7 +7,7 @@ import { describeDrift, describeLocks } from "./drift";
 import { approximately, hopDuration, type Pace, paceOf } from "./estimate";
 import { fitClauses, fitLine } from "./fit-line";
 import { extensionChanges, imageChanges } from "./image-changes";
-import { counted } from "../../model/texts";
+import { counted } from "../../model/text";
 
 /** At most this many lines describe a plan; above it, equal moves become counts. */
 const mostLines = 40;

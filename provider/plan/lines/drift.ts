@@ -10,7 +10,7 @@ import { lockedNodes, waitsForImage } from "../requested";
 import type { Detail } from "./describe-hop";
 
 import { fitLine, fitReason, nodeLabel, roleNoun, shortSchematic } from "./fit-line";
-import { counted } from "../../model/texts";
+import { counted } from "../../model/text";
 
 /** A line for each node that drifts; with less detail a count of nodes that drift alike, then of all. */
 export function describeDrift(setting: DriftSetting, detail: Detail): readonly string[] {

@@ -1,5 +1,5 @@
 import { type Role } from "../../model/node";
-import { counted } from "../../model/texts";
+import { counted } from "../../model/text";
 
 /** The engine cuts a longer text in its previews (in bytes or characters: the narrower counts). */
 const longestLine = 150;

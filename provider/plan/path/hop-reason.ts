@@ -9,7 +9,7 @@ import {
   type PathHop,
   type TalosPoint,
   violationOf,
-} from "./ground";
+} from "./search-space";
 import type { KubernetesMove, TalosMove } from "./moves";
 import { type Stage } from "./search";
 

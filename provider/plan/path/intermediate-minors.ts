@@ -2,7 +2,7 @@ import type { SupportMatrix, TalosMinor } from "../../model/releases";
 import { minorDistance, minorOf } from "../../model/version";
 import { passingVersion } from "../../releases/matrix";
 import { findPath } from "./find-path";
-import type { PathRequest } from "./ground";
+import type { PathRequest } from "./search-space";
 
 /**
  * The Talos minors in which a hop ends on the way to the requested one. Includes minors in between of which the

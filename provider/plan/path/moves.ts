@@ -13,7 +13,7 @@ import {
   violationOf,
   withKubernetes,
   withTalos,
-} from "./ground";
+} from "./search-space";
 
 /**
  * The next move of Kubernetes, at most one: one minor up from the lowest version, or to the end of a begun move. A

@@ -1,5 +1,5 @@
 import { configSetCommand } from "../../errors/config-command";
-import { layGround, type PathNode, type PathRequest, stateOf } from "./ground";
+import { layGround, type PathNode, type PathRequest, stateOf } from "./search-space";
 import { highestVersion, isOlder, minorDistance, minorOf, type Version } from "../../model/version";
 import type { SupportMatrix } from "../../model/releases";
 import {

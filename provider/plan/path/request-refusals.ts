@@ -8,7 +8,7 @@ import {
   type PathRequest,
   stateOf,
   type TalosPoint,
-} from "./ground";
+} from "./search-space";
 import { isOlder, type Version } from "../../model/version";
 import type { SupportMatrix, TalosMinor } from "../../model/releases";
 import { acceptsKubernetes, passingVersion } from "../../releases/matrix";
@@ -16,7 +16,7 @@ import type { Refusal, VersionPair } from "../../model/plan";
 import { search } from "./search";
 import { allowLine } from "../refusal";
 import { adviceFor, nearestPair, refuseWith, writePair } from "./nearest-pair";
-import { counted } from "../../model/texts";
+import { counted } from "../../model/text";
 
 /** A request, and what was read of it and of the cluster. */
 export interface RequestSetting {

@@ -1,4 +1,4 @@
-import { type ClusterState, type Ground, violationOf } from "./ground";
+import { type ClusterState, type Ground, violationOf } from "./search-space";
 import {
   addCosts,
   compareCosts,

@@ -1,7 +1,7 @@
 import type { Finding } from "../../model/plan";
 import type { ApiCall } from "../../ports/inspection";
 import { type Facts, rebootedNodes } from "../facts";
-import { groupBy, nameOf } from "../../model/texts";
+import { groupBy, nameOf } from "../../model/text";
 
 const dayMs = 24 * 3_600_000;
 const soonMs = 7 * dayMs;

@@ -1,6 +1,6 @@
 import { type Fields, fieldsOf, isFields } from "../../model/fields";
 import type { Finding } from "../../model/plan";
-import { counted, listed, nameOf } from "../../model/texts";
+import { counted, listed, nameOf } from "../../model/text";
 import { parseImageReference } from "../../model/images";
 import type { Facts, ManifestPair } from "../facts";
 import { versionChanges } from "../version-changes";

@@ -3,7 +3,7 @@ import { stockRepositories } from "../../model/images";
 import type { ControlPlaneComponent, Node } from "../../model/node";
 import type { Finding, UpgradeNode } from "../../model/plan";
 import type { SupportMatrix } from "../../model/releases";
-import { groupBy, listed } from "../../model/texts";
+import { groupBy, listed } from "../../model/text";
 import { isInRange, type Version } from "../../model/version";
 import { talosMinorOf } from "../../releases/matrix";
 import type { Facts } from "../facts";

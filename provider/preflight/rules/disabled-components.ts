@@ -1,7 +1,7 @@
 import { configSetCommand, shellQuote } from "../../errors/config-command";
 import { disables, type Node } from "../../model/node";
 import type { Finding } from "../../model/plan";
-import { groupBy } from "../../model/texts";
+import { groupBy } from "../../model/text";
 import { lowestVersion } from "../../model/version";
 import { type Facts, kubernetesMoves } from "../facts";
 

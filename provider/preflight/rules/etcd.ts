@@ -4,7 +4,7 @@ import { parseImageReference } from "../../model/images";
 import type { Node } from "../../model/node";
 import { isAtLeastMinor, parseVersion, type Version } from "../../model/version";
 import { type Facts, nodeMoves } from "../facts";
-import { listed } from "../../model/texts";
+import { listed } from "../../model/text";
 
 /**
  * What a preview tells of etcd, with the code of the finding. All else passes within seconds, or refuses the

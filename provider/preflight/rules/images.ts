@@ -10,7 +10,7 @@ import type { Node } from "../../model/node";
 import { talosVersionsOf } from "../../model/snapshot";
 import { isAtLeastMinor, type Version } from "../../model/version";
 import { type Facts, kubernetesMoves, nodeMoves, rebootedNodes } from "../facts";
-import { groupBy, listed } from "../../model/texts";
+import { groupBy, listed } from "../../model/text";
 
 /**
  * What `upgrade-k8s` would not keep of the images that machine configurations name. It writes one repository

@@ -5,7 +5,7 @@ import type { Node } from "../../model/node";
 import { isOlder } from "../../model/version";
 import { bootRemedy, describeStage, isExtensionService } from "../../ports/pending-services";
 import type { Facts, LeaseFacts, Unread } from "../facts";
-import { groupBy, listed } from "../../model/texts";
+import { groupBy, listed } from "../../model/text";
 
 /**
  * A lease is renewed every quarter of its 40 s (Kubernetes: pkg/kubelet/apis/config/v1beta1/defaults.go,

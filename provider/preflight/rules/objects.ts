@@ -5,7 +5,7 @@ import { highestVersion, isAtLeastMinor, type Version } from "../../model/versio
 import type { DeprecatedCalls } from "../../ports/inspection";
 import { minorNumber } from "../../releases/matrix";
 import { drainedNodes, type Facts, kubernetesMoves, reachesKubernetesMinor } from "../facts";
-import { listed, nameOf } from "../../model/texts";
+import { listed, nameOf } from "../../model/text";
 
 /**
  * API versions that are in use and that a Kubernetes of the plan no longer serves. The API server counts such

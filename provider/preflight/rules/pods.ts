@@ -19,7 +19,7 @@ import {
   rebootedNodes,
 } from "../facts";
 import { placeFinder, roomFinder, volumesOnlyOn } from "../placement";
-import { counted, groupBy, listed, nameOf } from "../../model/texts";
+import { counted, groupBy, listed, nameOf } from "../../model/text";
 
 /**
  * Pods that stay Pending until the drained node is back, because no other node matches their node selector and

@@ -3,7 +3,7 @@ import type { ComponentSettings, Node } from "../../model/node";
 import type { KubernetesMinor } from "../../model/releases";
 import { minorNumber } from "../../releases/matrix";
 import { type Facts, reachesKubernetesMinor } from "../facts";
-import { listed } from "../../model/texts";
+import { listed } from "../../model/text";
 
 /**
  * Flags, feature gates and admission plugins in a machine configuration that a Kubernetes of the plan no

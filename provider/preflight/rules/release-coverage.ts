@@ -1,6 +1,6 @@
 import type { Finding, Hop } from "../../model/plan";
 import type { SupportMatrix } from "../../model/releases";
-import { listed } from "../../model/texts";
+import { listed } from "../../model/text";
 import { isOlder, type Version } from "../../model/version";
 import { kubernetesMinorOf, minorNumber, talosMinorOf } from "../../releases/matrix";
 import { type Facts, minorsWithUnknownGates, reachesKubernetesMinor } from "../facts";

@@ -2,7 +2,7 @@ import { type FailClosedWebhook, failOpenCommand, servesWebhook } from "../../di
 import type { Node } from "../../model/node";
 import { type Finding, takesLegacyPath } from "../../model/plan";
 import { hasPreparingHook } from "../../model/request";
-import { listed, nameOf } from "../../model/texts";
+import { listed, nameOf } from "../../model/text";
 import { mustLeave, type PlacedPodFacts } from "../../ports/inspection";
 import { type Facts, isSingleNode, nodeMoves, rebootedNodes } from "../facts";
 import { placeFinder } from "../placement";

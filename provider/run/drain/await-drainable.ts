@@ -8,7 +8,7 @@ import {
 import { configSetCommand } from "../../errors/config-command";
 import { UpgradeError } from "../../errors/upgrade-error";
 import { hasPreparingHook } from "../../model/request";
-import { describeDuration, listed, nameOf } from "../../model/texts";
+import { describeDuration, listed, nameOf } from "../../model/text";
 import type { BudgetFacts, PodFacts } from "../../ports";
 import { patiently, waitFor } from "../../verify/wait-for";
 import type { RunState } from "../run-state";

@@ -10,7 +10,7 @@ import {
   overruling,
   policyObstacle,
 } from "./obstacles";
-import { nameOf } from "../../model/texts";
+import { nameOf } from "../../model/text";
 import { patiently } from "../../verify/wait-for";
 import { type DrainTask, isForced, othersInFlight, overlapMs } from "./drain";
 

@@ -8,7 +8,7 @@ import {
   PortError,
   type Ports,
 } from "../../ports";
-import { describeDuration, listed, nameOf } from "../../model/texts";
+import { describeDuration, listed, nameOf } from "../../model/text";
 import { type Look, patiently, waitFor } from "../../verify/wait-for";
 import { evictablePods, isReplacement, noteReplaced, podsToGo, type ReplacedPods } from "./pods";
 import {

@@ -1,7 +1,7 @@
 import { UpgradeError } from "../../errors/upgrade-error";
 import { cordonMark, lockMark } from "../../model/node";
 import type { DrainRequest } from "../../model/request";
-import { counted, listed, nameOf } from "../../model/texts";
+import { counted, listed, nameOf } from "../../model/text";
 import type { BudgetFacts, KubernetesNodeFacts, PodFacts } from "../../ports";
 import { isGuardedBy, isHeldBy, operatorOf } from "../../ports/inspection";
 

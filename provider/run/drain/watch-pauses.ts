@@ -1,5 +1,5 @@
 import type { Ports } from "../../ports";
-import { nameOf } from "../../model/texts";
+import { nameOf } from "../../model/text";
 import type { Workload } from "./last-replicas";
 
 const intervalMs = 2_000;

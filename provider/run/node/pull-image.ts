@@ -4,7 +4,7 @@ import { UpgradeError } from "../../errors/upgrade-error";
 import { PortError, type TalosApi } from "../../ports";
 import type { RunState } from "../run-state";
 import { describeOutcome, endWhenStalled } from "../talosctl-command";
-import { describeDuration } from "../../model/texts";
+import { describeDuration } from "../../model/text";
 import { requireGoingOn } from "../stopping";
 import { patiently } from "../../verify/wait-for";
 import { readNode } from "../drain/cordon";

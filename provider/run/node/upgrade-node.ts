@@ -19,12 +19,12 @@ import { factsOfNode, runHooks } from "../hooks";
 import { requireOwnChecks } from "../checks";
 import type { RunState } from "../run-state";
 import { requireGoingOn, stopError } from "../stopping";
-import { noteBelongings, requireBelongings } from "./belongings";
+import { noteBelongings, requireBelongings } from "./workload-baseline";
 import { bootImage } from "./boot-image";
 import { requireImage } from "./pull-image";
 import { liftAfterUpgrade, recordingFallback, withAttempt } from "./fallback";
 import { expectedSystem } from "./follow-node";
-import { awaitDetached, spareLastCopies } from "./spare-storage";
+import { awaitDetached, spareLastCopies } from "./protect-storage";
 import { requireSafety, requireWhole } from "./require-safety";
 
 /**

@@ -1,5 +1,5 @@
 import { type Fields, fieldsOf, isReady, listOf, textIn } from "../../model/fields";
-import { remembered } from "../../model/remembered";
+import { remembered } from "../../model/memoize";
 import { type KubernetesApi, type ObjectSelection, PortError } from "../../ports";
 
 /** What a pod is counted under: its controller, or the pod itself if it is static or bare. */

@@ -1,6 +1,6 @@
 import { type Fields, fieldsOf, listOf, textIn } from "../../model/fields";
 import { isSelected, type LabelSelector } from "../../model/kubernetes-objects";
-import { listed } from "../../model/texts";
+import { listed } from "../../model/text";
 import type { KubernetesApi, WorkloadKind } from "../../ports";
 import {
   describeOwner,

@@ -1,8 +1,8 @@
 import { fieldsOf, isReady } from "../../model/fields";
-import { nameOf } from "../../model/texts";
+import { nameOf } from "../../model/text";
 import { patiently } from "../../verify/wait-for";
 import { awaitDrainable } from "../drain/await-drainable";
-import { awaitRebuilds } from "../node/spare-storage";
+import { awaitRebuilds } from "../node/protect-storage";
 import { requireNothing, type RunState, type Step } from "../run-state";
 
 /** Before the backup, so that a cluster that cannot be drained is refused unchanged and the backup is recent. */

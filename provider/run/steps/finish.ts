@@ -12,7 +12,7 @@ import {
 } from "../../verify/checks";
 import type { Plan, ProfileVersions, UpdateProfile } from "../../model/plan";
 import { waitForChecks, waitForResults } from "../checks";
-import { requireBelongings } from "../node/belongings";
+import { requireBelongings } from "../node/workload-baseline";
 import { hasClusterChanges, pendingHop } from "../progress";
 import { requireBackup, type RunState, type Step } from "../run-state";
 import { requireGoingOn } from "../stopping";

@@ -3,7 +3,7 @@ import type { UpgradeNode } from "../../model/plan";
 import { pendingNodes } from "../progress";
 import { requireGoingOn } from "../stopping";
 import { notPulled, pullImage } from "../node/pull-image";
-import { listed } from "../../model/texts";
+import { listed } from "../../model/text";
 import { schematicIn } from "../../model/images";
 import { UpgradeError } from "../../errors/upgrade-error";
 

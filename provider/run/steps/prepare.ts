@@ -12,7 +12,7 @@ import {
   type RunState,
   type Step,
 } from "../run-state";
-import { noteBelongings } from "../node/belongings";
+import { noteBelongings } from "../node/workload-baseline";
 import { hasClusterChanges } from "../progress";
 import { factsOfRun, runHooks } from "../hooks";
 import { patiently } from "../../verify/wait-for";

@@ -2,7 +2,7 @@ import { UpgradeError } from "../../errors/upgrade-error";
 import { imageFlags, ownRepositories } from "../../model/images";
 import type { UpgradeKubernetes } from "../../model/plan";
 import type { ClusterSnapshot } from "../../model/snapshot";
-import { describeDuration } from "../../model/texts";
+import { describeDuration } from "../../model/text";
 import { lowestVersion, type Version } from "../../model/version";
 import type { CommandResult, Reporter } from "../../ports";
 import { failuresOf, runChecks } from "../../verify/check";

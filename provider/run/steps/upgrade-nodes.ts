@@ -7,7 +7,7 @@ import { upgradeInTurn } from "../node/upgrade-node";
 import { soak } from "../workers/worker-turns";
 import { isStop } from "../stopping";
 import { type RollFailure, rollWorkers } from "../workers/roll-workers";
-import { requireBelongings } from "../node/belongings";
+import { requireBelongings } from "../node/workload-baseline";
 
 /** One node a time; the loop observes and plans again before the next. */
 export const upgradeControlPlaneNodes: Step = {

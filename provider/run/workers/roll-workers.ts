@@ -1,7 +1,7 @@
 import { UpgradeError } from "../../errors/upgrade-error";
 import { isSameMachine } from "../../model/node";
 import type { UpgradeNode } from "../../model/plan";
-import { noteAdded, planAnew } from "../plan-anew";
+import { noteAdded, planAnew } from "../replan";
 import { upgradeWithLast } from "../node/upgrade-node";
 import { pendingNodes, requireAllowed } from "../progress";
 import type { RunState } from "../run-state";

@@ -4,17 +4,17 @@ import type { UpgradeNode } from "../../model/plan";
 import type { Parallelism } from "../../model/request";
 import type { ClusterSnapshot } from "../../model/snapshot";
 import { groupReader } from "../../plan/requested";
-import { describeDuration, listed, nameOf } from "../../model/texts";
+import { describeDuration, listed, nameOf } from "../../model/text";
 import type { BudgetFacts, KubernetesApi, PodFacts } from "../../ports";
 import { type Fields, fieldsOf, listOf } from "../../model/fields";
 import { evictablePods } from "../drain/pods";
 import { lastReplicas, lastReplicasAlone, namesOf, type Workload } from "../drain/last-replicas";
 import { budgetsOf } from "../drain/obstacles";
-import { lastCopiesBeside } from "../node/spare-storage";
+import { lastCopiesBeside } from "../node/protect-storage";
 import { patiently } from "../../verify/wait-for";
 import { requireOwnChecks } from "../checks";
 import type { RunState } from "../run-state";
-import { noteBelongings, requireBelongings } from "../node/belongings";
+import { noteBelongings, requireBelongings } from "../node/workload-baseline";
 import { requireGoingOn } from "../stopping";
 
 /** What decides whose turn it is. */

@@ -1,5 +1,5 @@
 import { stringify } from "yaml";
-import type { CreateWorldOptions } from "../create-world";
+import type { CreateWorldOptions } from "../create-cluster";
 import { findImage, publishCustomBuild } from "../factory/registry";
 import { createSchematic, officialName } from "../factory/schematics";
 import { setConfigurationValue } from "../machine-configuration/set-value";

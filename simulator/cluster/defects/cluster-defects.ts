@@ -1,4 +1,4 @@
-import { type CreateWorldOptions, defaultWorldOptions } from "../create-world";
+import { type CreateWorldOptions, defaultWorldOptions } from "../create-cluster";
 import { internalsOf } from "../internals";
 import {
   bootstrapManifests,

@@ -5,7 +5,7 @@ import type { KubernetesObject } from "../object-store";
 import { changeAtOnce } from "../reconcile";
 import { announce } from "../record";
 import type { World, WorldEtcdMember } from "../types";
-import { WorldError } from "../world-error";
+import { WorldError } from "../cluster-error";
 import { plantConfiguration, withField } from "./configuration-defects";
 import type { DefectOf } from "./defect";
 import { type Lift, memberOn, nodeOf, plantObjects } from "./workload-defects";

@@ -1,6 +1,6 @@
 import { listToldBy, noteEtcdSeen } from "../faults/etcd-faults";
 import type { World, WorldEtcdMember, WorldNode } from "../types";
-import { WorldError } from "../world-error";
+import { WorldError } from "../cluster-error";
 import type { Defect, DefectOf, DeprecatedApi } from "./defect";
 
 /** How far a node's clock is ahead, in milliseconds. */

@@ -5,7 +5,7 @@ import { isSchedulable } from "../kubernetes/read-objects";
 import type { KubernetesObject } from "../object-store";
 import { changeAtOnce } from "../reconcile";
 import type { World, WorldEtcdMember, WorldNode } from "../types";
-import { WorldError } from "../world-error";
+import { WorldError } from "../cluster-error";
 import type { DefectOf } from "./defect";
 import { crashingPlugin } from "./seen-defects";
 

@@ -1,4 +1,4 @@
-import { WorldError } from "../world-error";
+import { WorldError } from "../cluster-error";
 
 /** The entries of each top-level bucket, found by the meta page. @throws WorldError `internal`. */
 export function readDatabase(file: Uint8Array): Map<string, { key: Buffer; value: Buffer }[]> {

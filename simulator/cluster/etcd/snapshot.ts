@@ -3,7 +3,7 @@ import { etcdVersion } from "../compatibility";
 import { internalsOf } from "../internals";
 import type { KubernetesObject } from "../object-store";
 import type { World, WorldNode } from "../types";
-import { WorldError } from "../world-error";
+import { WorldError } from "../cluster-error";
 import { type Bucket, readDatabase } from "./bbolt";
 import { newMember } from "./membership";
 

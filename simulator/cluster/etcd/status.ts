@@ -1,5 +1,5 @@
 import type { World, WorldEtcd, WorldEtcdMember, WorldNode } from "../types";
-import { WorldError } from "../world-error";
+import { WorldError } from "../cluster-error";
 import { advanceRaft, hasQuorum, hexOf, memberOf } from "./membership";
 
 /** How far a member says that it is. Where clients write all the time, it is always a little behind. */

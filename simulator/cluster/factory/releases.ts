@@ -1,5 +1,5 @@
 import semver from "semver";
-import { remembered } from "../../../provider/model/remembered";
+import { remembered } from "../../../provider/model/memoize";
 import type { World } from "../types";
 
 /** How the image factory differs from one that offers every release. */

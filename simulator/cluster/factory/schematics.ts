@@ -4,7 +4,7 @@ import { Document, isScalar, parseDocument, Scalar, stringify, visit } from "yam
 import { isExtensionMissing } from "../defects/seen-defects";
 import { recordFact } from "../record";
 import type { World, WorldExtension } from "../types";
-import { WorldError } from "../world-error";
+import { WorldError } from "../cluster-error";
 
 const always = [7, 99] as const;
 

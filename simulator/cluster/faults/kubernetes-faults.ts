@@ -6,7 +6,7 @@ import { configurationOf } from "../machine-configuration/read";
 import type { KubernetesObject } from "../object-store";
 import { announce } from "../record";
 import type { World, WorldNode } from "../types";
-import { WorldError } from "../world-error";
+import { WorldError } from "../cluster-error";
 import {
   armedAnywhere,
   armedOn,

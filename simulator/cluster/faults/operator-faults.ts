@@ -6,7 +6,7 @@ import { reboot } from "../operations/power";
 import { upgradeLegacy } from "../operations/upgrade";
 import { actAs } from "../record";
 import type { World, WorldNode } from "../types";
-import { WorldError } from "../world-error";
+import { WorldError } from "../cluster-error";
 import { drawNode, drawWorker, type FaultEntry, nodeFault, noteFired } from "./armed";
 
 /** What others do to the cluster meanwhile. It stays done when the fault is lifted. */

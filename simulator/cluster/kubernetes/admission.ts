@@ -1,7 +1,7 @@
 import { internalsOf } from "../internals";
 import type { KubernetesObject } from "../object-store";
 import type { World } from "../types";
-import { WorldError } from "../world-error";
+import { WorldError } from "../cluster-error";
 import { isPodReady, isShuttingDown, isTerminating, nodeNameOf } from "./read-objects";
 import { type LabelSelector, matchesSelector } from "./selectors";
 

@@ -4,7 +4,7 @@ import { isJsonObject } from "../json";
 import type { KubernetesObject } from "../object-store";
 import { recordMutation } from "../record";
 import type { World } from "../types";
-import { WorldError } from "../world-error";
+import { WorldError } from "../cluster-error";
 import { demandAdmission } from "./admission";
 import { replicasOf, scaledValue, unlessSettled } from "./deployments";
 import { terminatePod } from "./pods";

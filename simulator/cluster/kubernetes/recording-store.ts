@@ -4,7 +4,7 @@ import { demandApiServer, demandNoConflict } from "../faults/kubernetes-faults";
 import type { KubernetesObject, MemoryObjectStore, ObjectStore } from "../object-store";
 import { recordMutation } from "../record";
 import type { World } from "../types";
-import { WorldError } from "../world-error";
+import { WorldError } from "../cluster-error";
 import { demandAdmission } from "./admission";
 import { terminatePod } from "./pods";
 import { isCordoned } from "./read-objects";

@@ -1,5 +1,5 @@
 import { createHash } from "node:crypto";
-import { remembered } from "../../../provider/model/remembered";
+import { remembered } from "../../../provider/model/memoize";
 import { imageVersion } from "../compatibility";
 import { internalsOf } from "../internals";
 import { configurationOf } from "../machine-configuration/read";

@@ -2,7 +2,7 @@ import { parseAllDocuments } from "yaml";
 import { imageVersion, judgesKubernetesInConfiguration, kubernetesProblem } from "../compatibility";
 import { isJsonObject, isSameJson, type JsonObject } from "../json";
 import type { ControlPlaneComponentName, WorldNode, AddedReleases } from "../types";
-import { WorldError } from "../world-error";
+import { WorldError } from "../cluster-error";
 
 /** The setting that disables each component (v1.13.0 …/controllers/k8s/control_plane.go). */
 export const disablingSettings = {

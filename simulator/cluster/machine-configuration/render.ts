@@ -1,6 +1,6 @@
 import { stringify } from "yaml";
 import type { Role } from "../../../provider/model/node";
-import { remembered } from "../../../provider/model/remembered";
+import { remembered } from "../../../provider/model/memoize";
 import { isAtLeastMinor } from "../../../provider/model/version";
 import type { Random } from "../seeded-random";
 import type { WorldOptions } from "../types";

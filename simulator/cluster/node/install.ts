@@ -13,7 +13,7 @@ import { answer, demandUp, type Story } from "../play";
 import { announce, recordFact, recordMutation } from "../record";
 import type { InstalledSystem, World, WorldNode } from "../types";
 import { versionTagOf } from "./version-tag";
-import { WorldError } from "../world-error";
+import { WorldError } from "../cluster-error";
 
 interface InstallRequest {
   readonly image: string;

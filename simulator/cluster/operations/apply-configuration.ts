@@ -20,7 +20,7 @@ import {
 } from "../sequences/configuration-work";
 import { startSequence } from "../sequences/shutdown";
 import type { World, WorldNode } from "../types";
-import { WorldError } from "../world-error";
+import { WorldError } from "../cluster-error";
 import { rebootSequence } from "./power";
 
 export interface ApplyRequest {

@@ -8,7 +8,7 @@ import { setService } from "../node/services";
 import { demandUp, playOn, type Story } from "../play";
 import { announce, recordFact, recordMutation } from "../record";
 import type { World, WorldNode } from "../types";
-import { WorldError } from "../world-error";
+import { WorldError } from "../cluster-error";
 
 interface BootstrapRequest {
   readonly recoverEtcd: boolean;

@@ -6,7 +6,7 @@ import { announce, recordMutation } from "../record";
 import { rebootPhases, resetPhases, type Sequence, SequenceError } from "../sequences/run-sequence";
 import { drain, shutdownWork, startSequence } from "../sequences/shutdown";
 import type { World, WorldNode } from "../types";
-import { WorldError } from "../world-error";
+import { WorldError } from "../cluster-error";
 
 type RebootMode = "default" | "powercycle" | "force";
 

@@ -16,7 +16,7 @@ import {
 } from "../sequences/run-sequence";
 import { drain, shutdownWork, startSequence } from "../sequences/shutdown";
 import type { World, WorldNode } from "../types";
-import { WorldError } from "../world-error";
+import { WorldError } from "../cluster-error";
 
 export interface LegacyUpgradeRequest {
   readonly image: string;

@@ -5,7 +5,7 @@ import { demandQuorum } from "../../cluster/kubernetes/recording-store";
 import { findNode } from "../../cluster/nodes";
 import type { MemoryObjectStore } from "../../cluster/object-store";
 import type { World, WorldNode } from "../../cluster/types";
-import { WorldError } from "../../cluster/world-error";
+import { WorldError } from "../../cluster/cluster-error";
 import type { Lifeline } from "../lifeline";
 
 /** A pause of a command: its length in milliseconds, and the error with which the command ends after it. */

@@ -40,7 +40,7 @@ import { configurationOf } from "../../cluster/machine-configuration/read";
 import { platformOf } from "../../cluster/node/hardware";
 import { versionTagOf } from "../../cluster/node/version-tag";
 import type { WorldNode } from "../../cluster/types";
-import { WorldError } from "../../cluster/world-error";
+import { WorldError } from "../../cluster/cluster-error";
 import { type NodeCall, StatusError } from "../router/node-call";
 
 /** Legacy upgrade; the sequence goes on after the answer. */

@@ -20,7 +20,7 @@ import {
   type World,
   type WorldNode,
 } from "../../cluster/types";
-import { WorldError } from "../../cluster/world-error";
+import { WorldError } from "../../cluster/cluster-error";
 import { type NodeResource, resourceKind, type ResourceKind } from "./resource-kind";
 
 export const kubeletSpecs = resourceKind({

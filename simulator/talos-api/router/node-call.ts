@@ -18,7 +18,7 @@ import { encode } from "../../proto/grpc";
 import type { WorldClock } from "../../cluster/clocks";
 import type { Operations } from "../../cluster/operations";
 import type { World, WorldEtcd, WorldNode } from "../../cluster/types";
-import { WorldError, type WorldErrorCode } from "../../cluster/world-error";
+import { WorldError, type WorldErrorCode } from "../../cluster/cluster-error";
 
 /** There are few versions, and each of several hundred nodes is asked for some of its resources. */
 const answers = new Map<string, boolean>();

@@ -6,10 +6,10 @@ import { parseArgs } from "node:util";
 import { pulumiStack, type PulumiStack } from "../../../scripts/demo/pulumi-stack";
 import { getPulumi, getTalosctl } from "../../../scripts/find-tools";
 import { projectRoot } from "../../../scripts/project-root";
-import { askTalos, endpointsOf, type Access } from "./ask";
+import { askTalos, endpointsOf, type Access } from "./commands";
 import { createCluster, stayAlive, type CreatedCluster } from "./create";
-import { judge, type Ended, type Evidence, type Upgrade, type Versions } from "./judge";
-import { look, type ClusterFacts } from "./look";
+import { judge, type Ended, type Evidence, type Upgrade, type Versions } from "./evaluate";
+import { look, type ClusterFacts } from "./observe";
 import { describeFindings, describeForOthers, describeNodes } from "./report";
 import { startWatching } from "./watch";
 

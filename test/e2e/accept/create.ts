@@ -2,7 +2,7 @@ import { spawn } from "node:child_process";
 import { constants, existsSync } from "node:fs";
 import { access, mkdir, rm } from "node:fs/promises";
 import { join } from "node:path";
-import type { Versions } from "./judge";
+import type { Versions } from "./evaluate";
 
 /** A cluster of virtual machines, made only to be upgraded. */
 export interface CreatedCluster {

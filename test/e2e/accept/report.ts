@@ -1,5 +1,5 @@
-import { judge, type Evidence } from "./judge";
-import type { ClusterFacts, NodeFacts } from "./look";
+import { judge, type Evidence } from "./evaluate";
+import type { ClusterFacts, NodeFacts } from "./observe";
 
 /** The nodes of a cluster, one per line. */
 export function describeNodes({ nodes }: ClusterFacts): string {

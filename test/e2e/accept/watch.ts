@@ -1,7 +1,7 @@
 import { randomBytes } from "node:crypto";
 import { setTimeout } from "node:timers/promises";
-import { askKubernetes, askTalos, endpointsOf, type Access } from "./ask";
-import type { NodeFacts } from "./look";
+import { askKubernetes, askTalos, endpointsOf, type Access } from "./commands";
+import type { NodeFacts } from "./observe";
 
 /** What was observed from outside during the upgrade. */
 export interface Seen {

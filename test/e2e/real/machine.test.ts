@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { findTalosctl } from "../../../scripts/find-tools";
 import { askAll, requireRecorded } from "../../integration/contract/talos-answers";
 import { fail, succeed } from "../../integration/engine/support/engine";
-import { type JudgedUpgrades, openUpgrades, tellOutcome } from "./judged-upgrades";
+import { type JudgedUpgrades, openUpgrades, tellOutcome } from "./checked-upgrades";
 import { longestMs, type RealCluster, startRealMachine } from "./real-cluster";
 
 const kubernetes = "1.35.0";

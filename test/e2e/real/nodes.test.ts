@@ -4,15 +4,15 @@ import { dirname, join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import { execSync, spawnSync } from "node:child_process";
 import { setTimeout } from "node:timers/promises";
-import type { Versions } from "../accept/judge";
-import { type Access, type Answer, askKubernetes, askTalos } from "../accept/ask";
+import type { Versions } from "../accept/evaluate";
+import { type Access, type Answer, askKubernetes, askTalos } from "../accept/commands";
 import { pdbScenarios, pdbStatusOf } from "../../integration/contract/pdb-scenarios";
 import { askAll, requireRecorded, unknown } from "../../integration/contract/talos-answers";
 import { fail, succeed } from "../../integration/engine/support/engine";
 import { findTalosctl } from "../../../scripts/find-tools";
 import { endLanguageHostsOf, signalProvider, whenNobodyWorks } from "../../integration/engine/support/traces";
 import { program } from "../../unit/cli/run-program";
-import { type JudgedUpgrades, openUpgrades, tellOutcome } from "./judged-upgrades";
+import { type JudgedUpgrades, openUpgrades, tellOutcome } from "./checked-upgrades";
 import { longestMs, type RealCluster, startRealNodes } from "./real-cluster";
 import { failClosedWebhook, shop } from "./workloads";
 

@@ -18,8 +18,8 @@ interface PackageJson {
 const scriptFiles = [
   ["accept", "test/e2e/accept/accept.ts"],
   ["bench", "test/bench/bench.ts"],
-  ["demo", "scripts/demo/story.ts"],
-  ["sandbox", "simulator/control/sandbox-arguments.ts"],
+  ["demo", "scripts/demo/scenario.ts"],
+  ["sandbox", "simulator/control/simulator-arguments.ts"],
   ["simulate", "test/simulation/cli.ts"],
 ] as const;
 

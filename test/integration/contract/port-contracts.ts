@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
-import { askHealthChecks } from "../../../provider/health-checks/ask-health-checks";
+import { askHealthChecks } from "../../../provider/health-checks/run-health-checks";
 import type { HealthCheck } from "../../../provider/model/request";
 import type { LeaseContent, LeaseKey, Leases } from "../../../provider/ports/leases";
 import type { ObjectCount } from "../../../provider/ports/object-counts";

@@ -1,7 +1,7 @@
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { startSandbox } from "../../../simulator/start-sandbox";
+import { startSandbox } from "../../../simulator/start-simulator";
 import { kubernetesSuite } from "./kubernetes-suite";
 import { openAccess } from "./kubernetes-under-test";
 

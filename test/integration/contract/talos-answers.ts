@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { askTalos, type Answer } from "../../e2e/accept/ask";
+import { askTalos, type Answer } from "../../e2e/accept/commands";
 import { projectRoot } from "../../../scripts/project-root";
 import { rowsOf } from "../../support/rows-of";
 

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { startSandbox } from "../../../simulator/start-sandbox";
+import { startSandbox } from "../../../simulator/start-simulator";
 import { findTalosctl } from "../../../scripts/find-tools";
 import { askAll, readRecordedAnswers, unknown, type Answers } from "./talos-answers";
 

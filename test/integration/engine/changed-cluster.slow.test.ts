@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import { createServer, type Server } from "node:net";
 import { changeOutOfBand } from "../../../simulator/control/control-server";
-import { type Sandbox, startSandbox } from "../../../simulator/start-sandbox";
+import { type Sandbox, startSandbox } from "../../../simulator/start-simulator";
 import { storedCluster } from "./support/engine";
 import { mutationsOf, openStage, type Stage } from "./support/stage";
 

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { describeJudgement, type Judgement } from "./support/judge";
+import { describeJudgement, type Judgement } from "./support/evaluate";
 import { killAtStep } from "./support/interrupt";
 import { describeScenario, type Scenario } from "./support/scene";
 import { requireProcesses } from "./support/traces";

@@ -5,7 +5,7 @@ import { createServer, type Server } from "node:http";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { parse, stringify } from "yaml";
-import { startSandbox, type Sandbox } from "../../../simulator/start-sandbox";
+import { startSandbox, type Sandbox } from "../../../simulator/start-simulator";
 import { projectRoot } from "../../../scripts/project-root";
 import { makeProgram, succeed } from "./support/engine";
 import { openStage, secretsOf, type Stage } from "./support/stage";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { killAtStep, stepsOf } from "../engine/support/interrupt";
-import { describeJudgement } from "../engine/support/judge";
+import { describeJudgement } from "../engine/support/evaluate";
 import { describeScenario, type Scenario } from "../engine/support/scene";
 import { requireProcesses } from "../engine/support/traces";
 

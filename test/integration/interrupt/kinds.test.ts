@@ -17,7 +17,7 @@ import {
   type StartedCommand,
   succeed,
 } from "../engine/support/engine";
-import { describeJudgement, type Judgement } from "../engine/support/judge";
+import { describeJudgement, type Judgement } from "../engine/support/evaluate";
 import { interruptAtStep, type Interruption } from "../engine/support/interrupt";
 import { describeScenario, type Scenario, type Scene } from "../engine/support/scene";
 import { requireProcesses } from "../engine/support/traces";

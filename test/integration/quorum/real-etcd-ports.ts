@@ -11,7 +11,7 @@ import { EtcdFailure, type EtcdGateway } from "../../../simulator/processes/etcd
 import { etcdOperations } from "../../../simulator/processes/follow-members";
 import { type RealEtcd, type RealMember } from "../../../simulator/processes/real-etcd";
 import type { World, WorldNode } from "../../../simulator/cluster/types";
-import { WorldError } from "../../../simulator/cluster/world-error";
+import { WorldError } from "../../../simulator/cluster/cluster-error";
 
 /** How long the engine waits for a silent member, in real milliseconds. The real adapter waits 10 s. */
 const silenceMs = 500;

@@ -1,6 +1,6 @@
 import { v1 } from "../../../provider/lifecycle";
 import type { Properties } from "../../../provider/lifecycle/engine/outputs";
-import { newStack, type Outcome, up } from "../../simulation/play/pulumi";
+import { newStack, type Outcome, up } from "../../simulation/runner/pulumi";
 
 /** Result and output of the run. */
 export interface RollAnswer {

@@ -16,7 +16,7 @@ import {
   startRealEtcd,
 } from "../../../simulator/processes/real-etcd";
 import { followMembers } from "../../../simulator/processes/follow-members";
-import { createWorld, type CreateWorldOptions } from "../../../simulator/cluster/create-world";
+import { createWorld, type CreateWorldOptions } from "../../../simulator/cluster/create-cluster";
 import { scaledClock, type WorldClock } from "../../../simulator/cluster/clocks";
 import type { World } from "../../../simulator/cluster/types";
 import { findEtcd } from "../../../scripts/find-tools";

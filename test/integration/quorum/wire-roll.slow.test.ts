@@ -4,7 +4,7 @@ import { once } from "node:events";
 import { mkdtemp, readdir, rm, stat } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { type Sandbox, startSandbox } from "../../../simulator/start-sandbox";
+import { type Sandbox, startSandbox } from "../../../simulator/start-simulator";
 import { imageVersion } from "../../../simulator/cluster/compatibility";
 import { findEtcd, findKubeApiserver, findTalosctl } from "../../../scripts/find-tools";
 import {

@@ -11,7 +11,7 @@ import {
 import { tmpdir } from "node:os";
 import { delimiter, dirname, join } from "node:path";
 import { execa } from "execa";
-import { startSandbox, type Sandbox } from "../../../simulator/start-sandbox";
+import { startSandbox, type Sandbox } from "../../../simulator/start-simulator";
 import { findPulumi, findTalosctl } from "../../../scripts/find-tools";
 import { projectRoot } from "../../../scripts/project-root";
 import { steady } from "./steady";

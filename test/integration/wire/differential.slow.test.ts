@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { seededRandom } from "../../../simulator/cluster/seeded-random";
 import { armFault } from "../../../simulator/cluster/faults";
-import type { CreateWorldOptions } from "../../../simulator/cluster/create-world";
+import type { CreateWorldOptions } from "../../../simulator/cluster/create-cluster";
 import type { Fault, NodeFaultKind } from "../../../simulator/cluster/fault";
 import type { World } from "../../../simulator/cluster/types";
 import { skipBecause } from "../../support/skip-because";

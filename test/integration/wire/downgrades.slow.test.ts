@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import type { World } from "../../../simulator/cluster/types";
-import { watchOneRun } from "../../simulation/judge";
+import { watchOneRun } from "../../simulation/assertions";
 import { skipBecause } from "../../support/skip-because";
 import { mutations, talosctlBinary } from "./wire-cluster";
 import { openWireRoll, type WireRoll } from "./wire-roll";

@@ -1,5 +1,5 @@
 import type { ErrorCode } from "../../../provider/errors/catalogue";
-import { type CreateWorldOptions, defaultWorldOptions } from "../../../simulator/cluster/create-world";
+import { type CreateWorldOptions, defaultWorldOptions } from "../../../simulator/cluster/create-cluster";
 import type { Fault } from "../../../simulator/cluster/fault";
 
 /** A fault, and the expected result of a run. */

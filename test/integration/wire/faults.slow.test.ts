@@ -3,7 +3,7 @@ import { armFault } from "../../../simulator/cluster/faults";
 import { announce } from "../../../simulator/cluster/record";
 import type { World } from "../../../simulator/cluster/types";
 import { skipBecause } from "../../support/skip-because";
-import { watchOneRun } from "../../simulation/judge";
+import { watchOneRun } from "../../simulation/assertions";
 import { talosctlBinary } from "./wire-cluster";
 import { ahead, atMost, waitUntil } from "./wait-until";
 import { openWireRoll, type RollEnd, type WireRoll, type WireRollOptions } from "./wire-roll";

@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { scheduleObjects, type ScheduleObjects } from "../../../components/backup-schedule/schedule-objects";
 import { inClusterKubeconfig, parseKubeconfig } from "../../../provider/adapters/kubernetes/kubeconfig";
-import { startSandbox, type Sandbox } from "../../../simulator/start-sandbox";
+import { startSandbox, type Sandbox } from "../../../simulator/start-simulator";
 import { findEtcd, findKubeApiserver } from "../../../scripts/find-tools";
 import type { Json } from "../contract/kubernetes-under-test";
 import { rawRequests } from "../contract/kubernetes-under-test";

@@ -3,7 +3,7 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { tmpdir } from "node:os";
 import { execa } from "execa";
-import { type Sandbox, type SandboxOptions, startSandbox } from "../../../simulator/start-sandbox";
+import { type Sandbox, type SandboxOptions, startSandbox } from "../../../simulator/start-simulator";
 import type { World, WorldNode } from "../../../simulator/cluster/types";
 import { findTalosctl, joiningVersion } from "../../../scripts/find-tools";
 import { isToolMissing } from "../../../scripts/tool";

@@ -10,8 +10,8 @@ import { withTalosctl } from "../../../provider/lifecycle/connect/with-talosctl"
 import { joints } from "../../../provider/lifecycle";
 import type { Clock, Reporter } from "../../../provider/ports";
 import { readEnvironment } from "../../../provider/adapters/system/environment";
-import { type Sandbox, startSandbox } from "../../../simulator/start-sandbox";
-import type { CreateWorldOptions } from "../../../simulator/cluster/create-world";
+import { type Sandbox, startSandbox } from "../../../simulator/start-simulator";
+import type { CreateWorldOptions } from "../../../simulator/cluster/create-cluster";
 import type { World } from "../../../simulator/cluster/types";
 import { makeScratch } from "./wire-cluster";
 

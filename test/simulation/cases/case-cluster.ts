@@ -1,13 +1,13 @@
 import type { Properties } from "../../../provider/lifecycle/engine/outputs";
 import { runInVirtualTime, type ToldLine } from "../../../simulator/in-process";
 import { type MemoryFiles, memoryFiles } from "../../../simulator/in-process/memory-files";
-import { createWorld, type CreateWorldOptions } from "../../../simulator/cluster/create-world";
+import { createWorld, type CreateWorldOptions } from "../../../simulator/cluster/create-cluster";
 import type { World } from "../../../simulator/cluster/types";
 import { virtualClock, type VirtualClock } from "../../../simulator/cluster/clocks";
 import type { Failure } from "../../../provider/lifecycle/engine/failures";
-import { startProcess } from "../play/engine-process";
-import { newStack, type Outcome, preview, up } from "../play/pulumi";
-import { talosconfig } from "../play/stage";
+import { startProcess } from "../runner/engine-process";
+import { newStack, type Outcome, preview, up } from "../runner/pulumi";
+import { talosconfig } from "../runner/stage";
 
 /** A simulated cluster that a user wants to upgrade. */
 export interface CaseCluster {

@@ -9,7 +9,7 @@ import { installLonghorn } from "../../../simulator/cluster/add-ons/longhorn";
 import { installRollout } from "../../../simulator/cluster/add-ons/rollout";
 import { installRook } from "../../../simulator/cluster/add-ons/rook";
 import { harmOf, pdbObject, workloadObject } from "../../../simulator/cluster/add-ons/stateful-operators";
-import type { CreateWorldOptions } from "../../../simulator/cluster/create-world";
+import type { CreateWorldOptions } from "../../../simulator/cluster/create-cluster";
 import { internalsOf } from "../../../simulator/cluster/internals";
 import type { World } from "../../../simulator/cluster/types";
 import { hasChanged, upgradeUnattended } from "../reference-clusters/upgrade-cluster";

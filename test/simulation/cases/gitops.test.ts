@@ -6,7 +6,7 @@ import {
 } from "../../../simulator/cluster/add-ons/cilium";
 import { installFlux } from "../../../simulator/cluster/add-ons/flux";
 import type { World } from "../../../simulator/cluster/types";
-import type { Outcome } from "../play/pulumi";
+import type { Outcome } from "../runner/pulumi";
 import { caseCluster, type CaseCluster } from "./case-cluster";
 
 function gitOpsCluster(cilium: CiliumOptions): CaseCluster {

@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { readCopy } from "../../../cli/rehearse/cluster-copy";
 import { parseSavedCluster } from "../../../cli/rehearse/copy/schema";
-import { differenceInPlan, tellStory } from "../../../cli/rehearse/tell-story";
+import { differenceInPlan, tellStory } from "../../../cli/rehearse/run-scenario";
 import { parseRequest } from "../../../provider/inputs/parse-request";
 import { previewUpgrade } from "../../../provider/lifecycle/engine/preview";
 import { builtInMatrix, minorNumber } from "../../../provider/releases/matrix";
 import { runInVirtualTime } from "../../../simulator/in-process";
-import { startProcess } from "../play/engine-process";
-import { assertRuns } from "../judge";
+import { startProcess } from "../runner/engine-process";
+import { assertRuns } from "../assertions";
 import { newestPair } from "../../support/releases";
 import { caseCluster } from "./case-cluster";
 

@@ -6,10 +6,10 @@ import { armFault } from "../../../simulator/cluster/faults";
 import { plantDefect } from "../../../simulator/cluster/defects/plant-defect";
 import { openCluster } from "../../../provider/lifecycle/connect/open-cluster";
 import { systemFiles } from "../../../provider/adapters/system/files";
-import { type Sandbox, startSandbox } from "../../../simulator/start-sandbox";
+import { type Sandbox, startSandbox } from "../../../simulator/start-simulator";
 import { buildRequest } from "../../support/request-builder";
 import { patientClock } from "../../unit/provider/lifecycle/support/patient-clock";
-import { assertRuns } from "../judge";
+import { assertRuns } from "../assertions";
 import { simulate } from "../simulate";
 import { caseCluster, type CaseCluster } from "./case-cluster";
 

@@ -5,14 +5,14 @@ import { builtInMatrix } from "../../../provider/releases/matrix";
 import { inProcessPorts, runInVirtualTime } from "../../../simulator/in-process";
 import { memoryFiles } from "../../../simulator/in-process/memory-files";
 import { virtualClock } from "../../../simulator/cluster/clocks";
-import { createWorld, defaultWorldOptions } from "../../../simulator/cluster/create-world";
+import { createWorld, defaultWorldOptions } from "../../../simulator/cluster/create-cluster";
 import { publishCustomBuild } from "../../../simulator/cluster/factory/registry";
 import { changeFactory } from "../../../simulator/cluster/factory/releases";
 import { armFault } from "../../../simulator/cluster/faults";
 import { bundledPatch } from "../../support/releases";
-import { type Place, startProcess } from "../play/engine-process";
-import { newStack, preview, up } from "../play/pulumi";
-import { talosconfig } from "../play/stage";
+import { type Place, startProcess } from "../runner/engine-process";
+import { newStack, preview, up } from "../runner/pulumi";
+import { talosconfig } from "../runner/stage";
 
 /** The patch of 1.12 that is so many after the one in the bundled data. */
 const patch = (offset: number): string =>

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
-import { drive, codesOf, pass, type Running } from "../play/runs";
-import { type Network, openNetwork } from "../play/failing-ports";
-import { newStack } from "../play/pulumi";
-import { openStage, type Stage } from "../play/stage";
-import type { Told } from "../play/timeline";
-import { StoryFailed } from "../truth/judge-success";
-import { judgeRun, leaseHolders, watchStory, type StoryWatch } from "./judge-cell";
+import { drive, codesOf, pass, type Running } from "../runner/runs";
+import { type Network, openNetwork } from "../runner/failing-ports";
+import { newStack } from "../runner/pulumi";
+import { openStage, type Stage } from "../runner/stage";
+import type { Told } from "../runner/timeline";
+import { StoryFailed } from "../oracle/check-success";
+import { judgeRun, leaseHolders, watchStory, type StoryWatch } from "./check-cell";
 import { recordEvents, type RecordedEvent } from "./record-events";
 import { storyOfRow, type Row } from "./rows";
 

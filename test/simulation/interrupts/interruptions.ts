@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { memoryFiles, type MemoryFiles } from "../../../simulator/in-process/memory-files";
 import { armFault } from "../../../simulator/cluster/faults";
-import type { StopReason } from "../../../provider/ports/outside";
-import { drive, codesOf, pass } from "../play/runs";
-import type { Stage } from "../play/stage";
+import type { StopReason } from "../../../provider/ports/external";
+import { drive, codesOf, pass } from "../runner/runs";
+import type { Stage } from "../runner/stage";
 import type { Consequence, Interrupted, Interruption } from "./cell";
-import { assertNothingLeft, assertSchedulable, judgeRun, leaseHolders } from "./judge-cell";
+import { assertNothingLeft, assertSchedulable, judgeRun, leaseHolders } from "./check-cell";
 
 /** `kill -9` of the provider. */
 export const killed: Interruption = {

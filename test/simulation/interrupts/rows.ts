@@ -1,6 +1,6 @@
 import type { Properties } from "../../../provider/lifecycle/engine/outputs";
-import type { CreateWorldOptions } from "../../../simulator/cluster/create-world";
-import { storyOf, type Story } from "../story/story";
+import type { CreateWorldOptions } from "../../../simulator/cluster/create-cluster";
+import { storyOf, type Story } from "../scenario/scenario";
 
 /** A cluster and its request: one row of the tables. */
 export interface Row {

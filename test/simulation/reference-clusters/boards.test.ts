@@ -9,13 +9,13 @@ import {
   communityInstaller,
   useCommunityBuild,
 } from "../../../simulator/cluster/add-ons/boards";
-import type { CreateWorldOptions } from "../../../simulator/cluster/create-world";
+import type { CreateWorldOptions } from "../../../simulator/cluster/create-cluster";
 import { armFault } from "../../../simulator/cluster/faults";
 import { isCordoned } from "../../../simulator/cluster/kubernetes/read-objects";
 import { setConfigurationValue } from "../../../simulator/cluster/machine-configuration/set-value";
 import type { World, WorldNode } from "../../../simulator/cluster/types";
 import { caseCluster, type CaseCluster } from "../cases/case-cluster";
-import type { Outcome } from "../play/pulumi";
+import type { Outcome } from "../runner/pulumi";
 
 const talosOnly = { upgradeType: "os", kubernetesVersion: undefined };
 

@@ -16,9 +16,9 @@ import { installLonghorn } from "../../../simulator/cluster/add-ons/longhorn";
 import { installPostgresOperator } from "../../../simulator/cluster/add-ons/postgres-operator";
 import { installRollout } from "../../../simulator/cluster/add-ons/rollout";
 import { installRook } from "../../../simulator/cluster/add-ons/rook";
-import type { CreateWorldOptions } from "../../../simulator/cluster/create-world";
+import type { CreateWorldOptions } from "../../../simulator/cluster/create-cluster";
 import type { World } from "../../../simulator/cluster/types";
-import type { Weighted } from "../story/choose";
+import type { Weighted } from "../scenario/choose";
 
 /** Picks a value by weight. Without a seed it picks the first, which is the cluster in its usual form. */
 export type Pick = <T>(...choices: readonly Weighted<T>[]) => T;

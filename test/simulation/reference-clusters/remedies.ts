@@ -5,8 +5,8 @@ import { setConfigurationValue } from "../../../simulator/cluster/machine-config
 import { setCiliumManifest } from "../../../simulator/cluster/add-ons/cilium";
 import { actAs } from "../../../simulator/cluster/record";
 import type { World } from "../../../simulator/cluster/types";
-import { withConfigCommands } from "../play/config-commands";
-import type { Reason } from "../play/pulumi";
+import { withConfigCommands } from "../runner/config-commands";
+import type { Reason } from "../runner/pulumi";
 
 const kinds: Readonly<Record<string, string>> = {
   "clusters.postgresql.cnpg.io": "Cluster",

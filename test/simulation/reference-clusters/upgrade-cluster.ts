@@ -7,9 +7,9 @@ import { seededRandom } from "../../../simulator/cluster/seeded-random";
 import type { World } from "../../../simulator/cluster/types";
 import { caseCluster, type CaseCluster } from "../cases/case-cluster";
 import { cordonedNodes } from "../node-objects";
-import type { Reason } from "../play/pulumi";
-import { choose } from "../story/choose";
-import { refereeOptions } from "../truth/judge-success";
+import type { Reason } from "../runner/pulumi";
+import { choose } from "../scenario/choose";
+import { refereeOptions } from "../oracle/check-success";
 import { type Pick, type ReferenceCluster, referenceClusters } from "./clusters";
 import { applyRemedy } from "./remedies";
 

@@ -7,7 +7,7 @@ import { allCommands } from "../../../cli/all-commands";
 import { kubernetesLeases } from "../../../provider/adapters/kubernetes/kubernetes-leases";
 import { endedMark } from "../../../provider/lease/lease";
 import { systemClock } from "../../../provider/adapters/system/clock";
-import { type Sandbox, startSandbox } from "../../../simulator/start-sandbox";
+import { type Sandbox, startSandbox } from "../../../simulator/start-simulator";
 import { findTalosctl } from "../../../scripts/find-tools";
 import { type StoredSnapshot, storeSnapshot } from "./backup/restore/stored-snapshot";
 import { buildCopy } from "./rehearse/build-copy";

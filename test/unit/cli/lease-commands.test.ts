@@ -7,7 +7,7 @@ import { kubernetesLeases } from "../../../provider/adapters/kubernetes/kubernet
 import type { Leases } from "../../../provider/ports/leases";
 import { stopRequestedOn } from "../../../provider/lease/lease";
 import { systemClock } from "../../../provider/adapters/system/clock";
-import { startSandbox, type Sandbox } from "../../../simulator/start-sandbox";
+import { startSandbox, type Sandbox } from "../../../simulator/start-simulator";
 
 const program = resolve(__dirname, "../../../cli/pulumi-talos-upgrade.js");
 const key = { namespace: "kube-system", name: "pulumi-talos-upgrade" };

@@ -6,7 +6,7 @@ import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { z } from "zod";
-import { startSandbox, type Sandbox } from "../../../simulator/start-sandbox";
+import { startSandbox, type Sandbox } from "../../../simulator/start-simulator";
 import { refusal, runProgram, version } from "./run-program";
 
 const folder = mkdtempSync(join(tmpdir(), "plan-on-a-cluster-"));

@@ -11,7 +11,7 @@ import {
   versitygw,
 } from "../../../scripts/catalogue";
 import { projectRoot } from "../../../scripts/project-root";
-import type { Platform } from "../../../scripts/surroundings";
+import type { Platform } from "../../../scripts/environment";
 import type { Tool } from "../../../scripts/tool";
 
 const linux: Platform = { system: "linux", processor: "x64" };

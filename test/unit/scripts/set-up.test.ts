@@ -7,7 +7,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { execa } from "execa";
 import { loadSetUp, setUpFile } from "../../../scripts/load-set-up";
 import { projectRoot } from "../../../scripts/project-root";
-import { quietProgress } from "../../../scripts/surroundings";
+import { quietProgress } from "../../../scripts/environment";
 import { scratchFolder, writeScript, writeText } from "./fixtures/scratch-folder";
 
 describe("set-up", () => {

@@ -7,7 +7,7 @@ import {
 } from "../../../simulator/in-process";
 import { createLifeline } from "../../../simulator/in-process/lifeline";
 import { settle, timestampOf, virtualClock } from "../../../simulator/cluster/clocks";
-import { createWorld } from "../../../simulator/cluster/create-world";
+import { createWorld } from "../../../simulator/cluster/create-cluster";
 
 describe("inProcessPorts", () => {
   it("shows the world without taking real time", async () => {

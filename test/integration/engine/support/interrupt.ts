@@ -1,7 +1,7 @@
 import type { WorldChange } from "../../../../simulator/cluster/types";
 import { type CommandOutcome, type StartedCommand, succeed } from "./engine";
 import { assertNothingLeft, endLanguageHostsOf, signalProvider, whenNobodyWorks } from "./traces";
-import { judge, stepsIn, type Judgement } from "./judge";
+import { judge, stepsIn, type Judgement } from "./evaluate";
 import { openScene, type Scenario, type Scene } from "./scene";
 
 /** Something that interrupts a run. */

@@ -1,7 +1,7 @@
 import { join } from "node:path";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { type Sandbox, type SandboxOptions, startSandbox } from "../../../../simulator/start-sandbox";
+import { type Sandbox, type SandboxOptions, startSandbox } from "../../../../simulator/start-simulator";
 import type { LogEntry } from "../../../../simulator/cluster/types";
 import { findTalosctl } from "../../../../scripts/find-tools";
 import {

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { proveSnapshot, type SnapshotProof } from "../../../../provider/backup/verify/prove-snapshot";
+import { proveSnapshot, type SnapshotProof } from "../../../../provider/backup/verify/verify-snapshot";
 import { openRestorations } from "../../../../provider/backup/verify/open-restorations";
 import { type ProofLevel, proofLevels } from "../../../../provider/backup/settings";
 import {

@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { tmpdir } from "node:os";
 import assert from "node:assert/strict";
 import { systemFiles } from "../../../../provider/adapters/system/files";
-import { type Sandbox, startSandbox } from "../../../../simulator/start-sandbox";
+import { type Sandbox, startSandbox } from "../../../../simulator/start-simulator";
 import { openForBackup, openTalos } from "../../../../cli/backup/open-cluster";
 import { loseEtcd } from "../../../../simulator/cluster/operations/etcd";
 import { patientClock } from "../../provider/lifecycle/support/patient-clock";

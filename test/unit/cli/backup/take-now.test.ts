@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import type { Request } from "../../../../provider/model/request";
 import { virtualClock } from "../../../../simulator/cluster/clocks";
-import { createWorld } from "../../../../simulator/cluster/create-world";
+import { createWorld } from "../../../../simulator/cluster/create-cluster";
 import { inProcessPorts, runInVirtualTime } from "../../../../simulator/in-process";
 import { takeAndRetain, takeOne, type TakingJoints } from "../../../../cli/backup/take-now";
 import { backupSubjectOf } from "../../../../provider/backup/subject";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { stripVTControlCharacters } from "node:util";
 import { forTerminal, withColour } from "../../../../cli/command-line/output";
-import { printable, printableData } from "../../../../provider/model/texts";
+import { printable, printableData } from "../../../../provider/model/text";
 
 describe("printable", () => {
   const cases: readonly (readonly [string, string, string])[] = [

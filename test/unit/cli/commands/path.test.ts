@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { answerTo } from "../../../../cli/command-line/run-command-line";
 import { plainTerminal } from "../../../../cli/command-line/terminal";
 import { pathCommand } from "../../../../cli/commands/path";
-import type { JourneyAsJson } from "../../../../cli/path/journey";
+import type { JourneyAsJson } from "../../../../cli/path/path-summary";
 
 const folder = mkdtempSync(join(tmpdir(), "path-command-"));
 

@@ -1,6 +1,6 @@
 import type { View } from "../../../../cli/plan/view";
 import type { Finding } from "../../../../provider/model/plan";
-import { journey } from "../path/example-journey";
+import { journey } from "../path/example-summary";
 
 export const blocker: Finding = {
   code: "drain-blocked-by-budget",

@@ -12,7 +12,7 @@ import type { Finding } from "../../../../provider/model/plan";
 import { makePlan } from "../../../../provider/plan/make-plan";
 import { buildRequest } from "../../../support/request-builder";
 import { buildSnapshot, withNode } from "../../../support/snapshot-builder";
-import { refusal } from "../path/example-journey";
+import { refusal } from "../path/example-summary";
 import { colouredPaint, plainPaint } from "../command-line/paint";
 import { blocker, idle, note, view } from "./example-view";
 

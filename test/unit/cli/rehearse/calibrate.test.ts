@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { calibrate } from "../../../../cli/rehearse/calibrate";
-import { tellStory } from "../../../../cli/rehearse/tell-story";
+import { tellStory } from "../../../../cli/rehearse/run-scenario";
 import { pictureOf } from "../../../../cli/report/picture";
 import { defaultDurations } from "../../../../provider/plan/lines/estimate";
 import { buildCopy } from "./build-copy";

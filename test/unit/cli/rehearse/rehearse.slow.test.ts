@@ -7,7 +7,7 @@ import type { RehearsalAsJson } from "../../../../cli/rehearse/rehearsal-json";
 import { planRuns } from "../../../../cli/rehearse/scenarios";
 import { simulate } from "../../../../cli/rehearse/simulate";
 import { fileLimits } from "../../../../provider/ports/file-limits";
-import { type Sandbox, startSandbox } from "../../../../simulator/start-sandbox";
+import { type Sandbox, startSandbox } from "../../../../simulator/start-simulator";
 import { findTalosctl } from "../../../../scripts/find-tools";
 import { runProgram } from "../run-program";
 import { buildCopy } from "./build-copy";

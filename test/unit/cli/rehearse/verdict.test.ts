@@ -5,7 +5,7 @@ import { describeRehearsal } from "../../../../cli/rehearse/describe-rehearsal";
 import { rehearsalPage } from "../../../../cli/rehearse/rehearsal-page";
 import { planRuns } from "../../../../cli/rehearse/scenarios";
 import type { Simulation } from "../../../../cli/rehearse/simulate";
-import { tellStory, type Told } from "../../../../cli/rehearse/tell-story";
+import { tellStory, type Told } from "../../../../cli/rehearse/run-scenario";
 import { assess, type Preflight, type Rehearsal } from "../../../../cli/rehearse/verdict";
 import type { Finding } from "../../../../provider/model/plan";
 import { buildCopy } from "./build-copy";

@@ -5,7 +5,7 @@ import { delimiter, join } from "node:path";
 import { answerTo } from "../../../../cli/command-line/run-command-line";
 import { plainTerminal } from "../../../../cli/command-line/terminal";
 import { reportCommand } from "../../../../cli/commands/report";
-import { keepRehearsal } from "../../../../cli/rehearse/keep-rehearsal";
+import { keepRehearsal } from "../../../../cli/rehearse/store-rehearsal";
 import type { UpgradeReport } from "../../../../provider/model/state";
 import { fileLimits } from "../../../../provider/ports/file-limits";
 import { reportPath } from "../../../../provider/report/cluster-files";

@@ -3,7 +3,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { changeFactory } from "../../../../simulator/cluster/factory/releases";
-import { type Sandbox, startSandbox } from "../../../../simulator/start-sandbox";
+import { type Sandbox, startSandbox } from "../../../../simulator/start-simulator";
 import type { SurveyAsJson } from "../../../../cli/versions/survey-json";
 import { levels } from "../../../../cli/versions/targets";
 import { approximately } from "../../../../provider/plan/lines/estimate";

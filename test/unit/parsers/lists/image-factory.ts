@@ -4,8 +4,8 @@ import {
   imageRegistry,
   registryQuestion,
 } from "../../../../provider/adapters/image-factory/image-factory";
-import { ask, statusError } from "../../../../provider/adapters/image-factory/ask";
-import { schematicExtensions } from "../../../../provider/adapters/image-factory/ask-schematic-changes";
+import { ask, statusError } from "../../../../provider/adapters/image-factory/http";
+import { schematicExtensions } from "../../../../provider/adapters/image-factory/check-schematic-changes";
 import { type Parser, readsJson, readsText, readsYaml } from "../parser";
 
 const options = { clock: { sleep: () => Promise.resolve() }, mirrors: {} };

@@ -5,7 +5,7 @@ import { parseSchematic } from "../../../../provider/inputs/schematic/canonical-
 import { readParallelism } from "../../../../provider/inputs/fields";
 import { parseMatrixAdditions } from "../../../../provider/inputs/support-matrix-file";
 import { inputsOf, withoutComputed } from "../../../../provider/lifecycle/engine/outputs";
-import { readPair, readSize } from "../../../../cli/path/journey";
+import { readPair, readSize } from "../../../../cli/path/path-summary";
 import { readHazards } from "../../../../cli/command-line/describe-refusals";
 import { parseCommandLine } from "../../../../cli/command-line/parse-command-line";
 import { findProject, readStackSettings, stackArguments } from "../../../../cli/plan/stack-file";

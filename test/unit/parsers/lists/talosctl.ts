@@ -1,5 +1,5 @@
 import { createHash } from "node:crypto";
-import { proveSnapshot } from "../../../../provider/backup/verify/prove-snapshot";
+import { proveSnapshot } from "../../../../provider/backup/verify/verify-snapshot";
 import { describeOutcome } from "../../../../provider/run/talosctl-command";
 import { failingHealthCheck } from "../../../../provider/run/steps/check-health";
 import { withoutValues } from "../../../../provider/preflight/read-rejected";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { backupArguments, backupKeeping } from "../../../../provider/backup/arguments";
-import { schemaMistakes } from "../../../../provider/inputs/schema-mistakes";
+import { schemaMistakes } from "../../../../provider/inputs/schema-errors";
 import { defaultBackupKeeping } from "../../../../provider/inputs/defaults";
 import { inputContext } from "../inputs/least-inputs";
 

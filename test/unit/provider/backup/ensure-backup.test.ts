@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { ensureBackup, findYoung, type GateOptions } from "../../../../provider/backup/ensure-backup";
 import { type BackupStore, StoreError } from "../../../../provider/backup/ports";
-import { sealedTo } from "../../../../provider/backup/encryption/seal";
+import { sealedTo } from "../../../../provider/backup/encryption/encrypt";
 import type { BackupEncryption } from "../../../../provider/backup/settings";
 import { backupSubjectOf, type BackupSubject, factsOfCluster } from "../../../../provider/backup/subject";
 import type { Talosctl } from "../../../../provider/ports";

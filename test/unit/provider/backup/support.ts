@@ -5,7 +5,7 @@ import { createHash } from "node:crypto";
 import { systemFiles } from "../../../../provider/adapters/system/files";
 import { systemClock } from "../../../../provider/adapters/system/clock";
 import type { Reporter } from "../../../../provider/ports";
-import type { Seal } from "../../../../provider/backup/encryption/seal";
+import type { Seal } from "../../../../provider/backup/encryption/encrypt";
 
 /** Runs the test with a folder of its own. */
 export async function withFolder(test: (folder: string) => Promise<void>): Promise<void> {

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
-import { askHealthChecks } from "../../../../provider/health-checks/ask-health-checks";
+import { askHealthChecks } from "../../../../provider/health-checks/run-health-checks";
 import { healthChecks } from "../../../../provider/inputs/health-checks";
 import { PortError } from "../../../../provider/ports";
-import type { OutsideRequest, OutsideResponse } from "../../../../provider/ports/outside";
+import type { OutsideRequest, OutsideResponse } from "../../../../provider/ports/external";
 import { requireOwnChecks } from "../../../../provider/run/checks";
 import { simulate } from "../../../simulation/simulate";
 import { world } from "../run/programs";

@@ -1,4 +1,4 @@
-import type { InputContext } from "../../../../provider/backup/directory/folder-mistakes";
+import type { InputContext } from "../../../../provider/backup/directory/validate-directory";
 
 /** A program in a lasting folder, on a machine that is no CI. */
 export const inputContext: InputContext = {

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { argumentsSchema } from "../../../../provider/inputs/arguments-schema";
-import { schemaMistakes } from "../../../../provider/inputs/schema-mistakes";
+import { schemaMistakes } from "../../../../provider/inputs/schema-errors";
 import {
   leaseName,
   leaseNamespace,

@@ -3,11 +3,11 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { openCluster } from "../../../../provider/lifecycle/connect/open-cluster";
-import type { OpenCluster } from "../../../../provider/lifecycle/joints";
+import type { OpenCluster } from "../../../../provider/lifecycle/dependencies";
 import type { Clock } from "../../../../provider/ports";
 import { systemFiles } from "../../../../provider/adapters/system/files";
 import { leaveCluster } from "../../../../simulator/cluster/node/join-and-leave";
-import { startSandbox, type Sandbox } from "../../../../simulator/start-sandbox";
+import { startSandbox, type Sandbox } from "../../../../simulator/start-simulator";
 import { buildRequest } from "../../../support/request-builder";
 import { patientClock } from "./support/patient-clock";
 

@@ -3,7 +3,7 @@ import { setImmediate } from "node:timers/promises";
 import { UpgradeError } from "../../../../provider/errors/upgrade-error";
 import type { ClusterSnapshot } from "../../../../provider/model/snapshot";
 import { observe } from "../../../../provider/observe/observe";
-import { askWholeCluster } from "../../../../provider/observe/whole-cluster";
+import { askWholeCluster } from "../../../../provider/observe/read-cluster";
 import type { DiscoveredMember, TalosApi } from "../../../../provider/ports";
 import { clusterPorts, type ClusterPorts, unreachable } from "../../../support/cluster-ports";
 import { buildComponents, buildSnapshot, withNode } from "../../../support/snapshot-builder";

@@ -8,7 +8,7 @@ import type { ClusterSnapshot } from "../../../../provider/model/snapshot";
 import { isOlder, minorDistance } from "../../../../provider/model/version";
 import { makePlan, planCordons, planProfile } from "../../../../provider/plan/make-plan";
 import { applyChanges } from "../../../support/apply-changes";
-import { farRequest, farStart } from "../../../support/journey";
+import { farRequest, farStart } from "../../../support/multi-hop-plan";
 import { buildRequest } from "../../../support/request-builder";
 import { rowsOf } from "../../../support/rows-of";
 import { requestedKubernetes, requestedTalos, snapshots } from "../../../support/snapshot-arbitrary";

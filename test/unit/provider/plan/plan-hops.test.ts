@@ -3,7 +3,7 @@ import type { Node } from "../../../../provider/model/node";
 import type { Hop } from "../../../../provider/model/plan";
 import type { Hazard, Request } from "../../../../provider/model/request";
 import type { ClusterSnapshot } from "../../../../provider/model/snapshot";
-import type { PathHop } from "../../../../provider/plan/path/ground";
+import type { PathHop } from "../../../../provider/plan/path/search-space";
 import { planHops } from "../../../../provider/plan/plan-hops";
 import { buildRequest } from "../../../support/request-builder";
 import { rowsOf } from "../../../support/rows-of";

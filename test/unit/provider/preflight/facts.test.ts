@@ -12,7 +12,7 @@ import {
 } from "../../../../provider/preflight/facts";
 import { hasFinished } from "../../../../provider/ports/inspection";
 import { buildFacts } from "../../../support/facts-builder";
-import { buildPlacedPod, buildPlan } from "../../../support/rehearsal-cluster";
+import { buildPlacedPod, buildPlan } from "../../../support/preflight-cluster";
 import { buildSnapshot } from "../../../support/snapshot-builder";
 
 describe("an attempt to read", () => {

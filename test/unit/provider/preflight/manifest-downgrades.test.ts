@@ -2,10 +2,10 @@ import assert from "node:assert/strict";
 import type { Hazard } from "../../../../provider/model/request";
 import { PortError } from "../../../../provider/ports";
 import type { Facts, ManifestPair } from "../../../../provider/preflight/facts";
-import { rehearse } from "../../../../provider/preflight/rehearse";
+import { rehearse } from "../../../../provider/preflight/preflight";
 import { changedObjects } from "../../../../provider/preflight/rules/changed-objects";
 import { buildFacts } from "../../../support/facts-builder";
-import { healthyCluster, inputOf } from "../../../support/rehearsal-cluster";
+import { healthyCluster, inputOf } from "../../../support/preflight-cluster";
 import { buildRequest } from "../../../support/request-builder";
 
 function pairOf(name: string, live: string, wanted: string, manager = "helm"): ManifestPair {

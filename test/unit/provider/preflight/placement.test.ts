@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { placeFinder } from "../../../../provider/preflight/placement";
 import { buildFacts } from "../../../support/facts-builder";
-import { buildCapacity, buildPlacedPod } from "../../../support/rehearsal-cluster";
+import { buildCapacity, buildPlacedPod } from "../../../support/preflight-cluster";
 import { buildSnapshot, withNode } from "../../../support/snapshot-builder";
 
 describe("placeFinder", () => {

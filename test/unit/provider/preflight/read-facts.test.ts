@@ -3,7 +3,7 @@ import { PortError } from "../../../../provider/ports";
 import type { RehearsalPorts } from "../../../../provider/preflight/facts";
 import type { ApiCall } from "../../../../provider/ports/inspection";
 import { neededCalls, readFacts } from "../../../../provider/preflight/read-facts";
-import { healthyCluster, inputOf, now, portsOf } from "../../../support/rehearsal-cluster";
+import { healthyCluster, inputOf, now, portsOf } from "../../../support/preflight-cluster";
 import { buildRequest } from "../../../support/request-builder";
 import { buildSnapshot } from "../../../support/snapshot-builder";
 

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { coreDns, healthyCluster, inputOf } from "../../../support/rehearsal-cluster";
+import { coreDns, healthyCluster, inputOf } from "../../../support/preflight-cluster";
 import { parseInventoryKey, readManifests } from "../../../../provider/preflight/read-manifests";
 import { attemptsNotedIn } from "../../../../provider/preflight/facts";
 

@@ -6,7 +6,7 @@ import {
   type RehearsalInput,
   type Unread,
 } from "../../../../provider/preflight/facts";
-import { healthyCluster, inputOf, portsOf } from "../../../support/rehearsal-cluster";
+import { healthyCluster, inputOf, portsOf } from "../../../support/preflight-cluster";
 import { buildSnapshot } from "../../../support/snapshot-builder";
 import { readRejected, withoutValues } from "../../../../provider/preflight/read-rejected";
 import { UpgradeError } from "../../../../provider/errors/upgrade-error";

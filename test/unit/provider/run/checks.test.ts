@@ -5,7 +5,7 @@ import type { RunState } from "../../../../provider/run/run-state";
 import { failuresOf } from "../../../../provider/verify/check";
 import { checks, cordonsRestored, nodesReady } from "../../../../provider/verify/checks";
 import { armFault } from "../../../../simulator/cluster/faults";
-import type { OutsideProgram } from "../../../../provider/ports/outside";
+import type { OutsideProgram } from "../../../../provider/ports/external";
 import { buildNode, withNode } from "../../../support/snapshot-builder";
 import { simulate, type Simulation } from "../../../simulation/simulate";
 import { check, failed, hook, world } from "./programs";

@@ -4,15 +4,15 @@ import { runHooks } from "../../../../provider/run/hooks";
 import { keepSilence } from "../../../../provider/run/silence";
 import type { RunState } from "../../../../provider/run/run-state";
 import { systemClock } from "../../../../provider/adapters/system/clock";
-import { outside } from "../../../../provider/adapters/system/outside";
+import { outside } from "../../../../provider/adapters/system/external";
 import { type Alertmanager, startAlertmanager } from "./alertmanager";
 import type { Hook, HookMoment, Hooks } from "../../../../provider/model/request";
 import { check, failed, hook, world } from "./programs";
 import { simulate } from "../../../simulation/simulate";
-import type { OutsideProgram } from "../../../../provider/ports/outside";
+import type { OutsideProgram } from "../../../../provider/ports/external";
 import { PortError } from "../../../../provider/ports";
 import type { ServiceProxy } from "../../../../provider/ports/services";
-import { mutations } from "../../../simulation/judge";
+import { mutations } from "../../../simulation/assertions";
 
 const matchers = [{ name: "node", value: "w.*", isRegex: true, isEqual: true }];
 

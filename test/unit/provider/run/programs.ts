@@ -1,5 +1,5 @@
 import type { HealthCheck, Hook } from "../../../../provider/model/request";
-import type { ProgramEnd } from "../../../../provider/ports/outside";
+import type { ProgramEnd } from "../../../../provider/ports/external";
 
 const minute = 60_000;
 

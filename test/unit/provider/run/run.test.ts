@@ -5,14 +5,14 @@ import type { Planned } from "../../../../provider/model/plan";
 import type { Request } from "../../../../provider/model/request";
 import type { ClusterSnapshot } from "../../../../provider/model/snapshot";
 import { PortError } from "../../../../provider/ports";
-import type { OutsideProgram, OutsideRequest } from "../../../../provider/ports/outside";
+import type { OutsideProgram, OutsideRequest } from "../../../../provider/ports/external";
 import { runUpgrade } from "../../../../provider/run/run";
 import type { RunResult } from "../../../../provider/run/run-result";
 import type { UpgradeRun } from "../../../../provider/run/run-state";
 import { armFault } from "../../../../simulator/cluster/faults";
 import type { WorldNode } from "../../../../simulator/cluster/types";
 import { buildCommandResult } from "../../../support/command-result-builder";
-import { assertDone, mutations } from "../../../simulation/judge";
+import { assertDone, mutations } from "../../../simulation/assertions";
 import { simulate, type Simulation, type SimulationOptions } from "../../../simulation/simulate";
 
 type Change = (upgrade: UpgradeRun) => Partial<UpgradeRun>;

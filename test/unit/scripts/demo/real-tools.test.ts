@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { findRealTools } from "../../../../scripts/demo/real-tools";
-import { parseStory } from "../../../../scripts/demo/story";
+import { parseStory } from "../../../../scripts/demo/scenario";
 import { bareSurroundings } from "../fixtures/fake-tool";
 import { scratchFolder, writeScript } from "../fixtures/scratch-folder";
 

@@ -9,8 +9,8 @@ import {
   loseEtcdOf,
   openControlServer,
 } from "../../../../simulator/control/control-server";
-import type { SandboxState } from "../../../../simulator/control/sandbox-state";
-import { startSandbox } from "../../../../simulator/start-sandbox";
+import type { SandboxState } from "../../../../simulator/control/simulator-state";
+import { startSandbox } from "../../../../simulator/start-simulator";
 import { testWorld } from "../talos-api/fixtures/test-call";
 
 function call(

@@ -1,5 +1,5 @@
 import { startImageFactory } from "../../../../simulator/image-factory";
-import type { CreateWorldOptions } from "../../../../simulator/cluster/create-world";
+import type { CreateWorldOptions } from "../../../../simulator/cluster/create-cluster";
 import type { World } from "../../../../simulator/cluster/types";
 import { smallWorld } from "../cluster/fixtures/small-world";
 

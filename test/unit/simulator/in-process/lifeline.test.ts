@@ -7,9 +7,9 @@ import {
   requireKubernetesApi,
 } from "../../../../simulator/in-process/lifeline";
 import { settle, virtualClock } from "../../../../simulator/cluster/clocks";
-import { createWorld } from "../../../../simulator/cluster/create-world";
+import { createWorld } from "../../../../simulator/cluster/create-cluster";
 import type { World } from "../../../../simulator/cluster/types";
-import { WorldError, type WorldErrorCode } from "../../../../simulator/cluster/world-error";
+import { WorldError, type WorldErrorCode } from "../../../../simulator/cluster/cluster-error";
 
 describe("createLifeline", () => {
   it("lets time pass until it is cut, and nothing after", async () => {

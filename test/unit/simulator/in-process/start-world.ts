@@ -1,6 +1,6 @@
 import type { CommandResult, Talosctl } from "../../../../provider/ports";
 import { inProcessPorts, type InProcess, type InProcessOptions } from "../../../../simulator/in-process";
-import { createWorld, type CreateWorldOptions } from "../../../../simulator/cluster/create-world";
+import { createWorld, type CreateWorldOptions } from "../../../../simulator/cluster/create-cluster";
 import type { World } from "../../../../simulator/cluster/types";
 import { virtualClock, type VirtualClock, settle } from "../../../../simulator/cluster/clocks";
 import { imageOf } from "../cluster/fixtures/small-world";

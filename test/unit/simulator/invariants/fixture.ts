@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { appointReferee } from "../../../../simulator/invariants";
 import type { Invariant, RefereeOptions } from "../../../../simulator/invariants/invariant";
-import type { CreateWorldOptions } from "../../../../simulator/cluster/create-world";
+import type { CreateWorldOptions } from "../../../../simulator/cluster/create-cluster";
 import type { Violation, World } from "../../../../simulator/cluster/types";
-import { doDeed } from "../../../simulation/play/deeds";
+import { doDeed } from "../../../simulation/runner/actions";
 import { type SmallWorld, smallWorld } from "../cluster/fixtures/small-world";
 
 /** What one invariant says of what happens in `act`, its end included. */

@@ -5,7 +5,7 @@ import {
   oneReplicaStays,
   workersDownLimit,
 } from "../../../../simulator/invariants/workloads";
-import type { CreateWorldOptions } from "../../../../simulator/cluster/create-world";
+import type { CreateWorldOptions } from "../../../../simulator/cluster/create-cluster";
 import { armFault } from "../../../../simulator/cluster/faults";
 import { evictPod } from "../../../../simulator/cluster/kubernetes/budgets";
 import { installLonghorn } from "../../../../simulator/cluster/kubernetes/longhorn";

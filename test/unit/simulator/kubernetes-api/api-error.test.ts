@@ -6,7 +6,7 @@ import {
   statusOf,
   toApiError,
 } from "../../../../simulator/kubernetes-api/api-error";
-import { WorldError } from "../../../../simulator/cluster/world-error";
+import { WorldError } from "../../../../simulator/cluster/cluster-error";
 
 describe("toApiError", () => {
   it("translates the world's refusals", () => {

@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { kubernetesApi } from "../../../../provider/adapters/kubernetes/kubernetes-api";
 import { systemClock } from "../../../../provider/adapters/system/clock";
-import { type Sandbox, startSandbox } from "../../../../simulator/start-sandbox";
+import { type Sandbox, startSandbox } from "../../../../simulator/start-simulator";
 import type { KubernetesObject } from "../../../../simulator/cluster/object-store";
 import { findEtcd, findKubeApiserver } from "../../../../scripts/find-tools";
 import { waitUntil } from "../../../integration/wire/wait-until";

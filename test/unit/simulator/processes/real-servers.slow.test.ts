@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { kubernetesApi } from "../../../../provider/adapters/kubernetes/kubernetes-api";
 import { systemClock } from "../../../../provider/adapters/system/clock";
-import { startSandbox, type Sandbox } from "../../../../simulator/start-sandbox";
+import { startSandbox, type Sandbox } from "../../../../simulator/start-simulator";
 import { reboot } from "../../../../simulator/cluster/operations/power";
 import { findEtcd, findKubeApiserver } from "../../../../scripts/find-tools";
 import { waitUntil } from "../../../integration/wire/wait-until";

@@ -3,8 +3,8 @@ import fc from "fast-check";
 import { anonymized } from "../../../../../cli/rehearse/copy/anonymize";
 import { describeGaps } from "../../../../../cli/rehearse/copy/not-simulated";
 import { type ClusterCopy, parseSavedCluster } from "../../../../../cli/rehearse/copy/schema";
-import { differenceInPlan } from "../../../../../cli/rehearse/tell-story";
-import { saveReleases } from "../../../../../cli/saved-releases";
+import { differenceInPlan } from "../../../../../cli/rehearse/run-scenario";
+import { saveReleases } from "../../../../../cli/rehearse/saved-releases";
 import { builtInMatrix } from "../../../../../provider/releases/matrix";
 import { buildCopy } from "../build-copy";
 

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { comparedPrefixes } from "../../../../../provider/backup/verify/compare-content";
 import { readContent } from "../../../../../provider/backup/verify/read-content";
-import { proveSnapshot } from "../../../../../provider/backup/verify/prove-snapshot";
+import { proveSnapshot } from "../../../../../provider/backup/verify/verify-snapshot";
 import { type ProofLevel, proofLevels } from "../../../../../provider/backup/settings";
 import type { Files } from "../../../../../provider/ports";
 import { type RestoreResult } from "../../../../../provider/backup/ports";

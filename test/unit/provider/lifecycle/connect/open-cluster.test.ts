@@ -6,7 +6,7 @@ import { mock } from "node:test";
 import * as kubernetes from "../../../../../provider/adapters/kubernetes/http-exchange";
 import { openCluster } from "../../../../../provider/lifecycle/connect/open-cluster";
 import { systemFiles } from "../../../../../provider/adapters/system/files";
-import { type Sandbox, startSandbox } from "../../../../../simulator/start-sandbox";
+import { type Sandbox, startSandbox } from "../../../../../simulator/start-simulator";
 import { UpgradeError } from "../../../../../provider/errors/upgrade-error";
 import { isUnreachable } from "../../../../../provider/lifecycle/engine/failures";
 import * as talosConnections from "../../../../../provider/adapters/talos/connections";

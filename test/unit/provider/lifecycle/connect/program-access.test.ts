@@ -3,7 +3,7 @@ import { existsSync, readFileSync, statSync } from "node:fs";
 import { dirname } from "node:path";
 import { parse } from "yaml";
 import { withAccess } from "../../../../../provider/lifecycle/connect/program-access";
-import type { Outside, OutsideProgram } from "../../../../../provider/ports/outside";
+import type { Outside, OutsideProgram } from "../../../../../provider/ports/external";
 
 const access = {
   kubeconfig: "of the run",

@@ -4,7 +4,7 @@ import {
   openStopping,
   stopsOfProcess,
 } from "../../../../../provider/lifecycle/connect/provider-process";
-import type { StopReason } from "../../../../../provider/ports/outside";
+import type { StopReason } from "../../../../../provider/ports/external";
 import { buildRequest } from "../../../../support/request-builder";
 
 describe("stopsOfProcess", () => {

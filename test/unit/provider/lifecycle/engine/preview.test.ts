@@ -13,7 +13,7 @@ import {
   previewUpgrade,
   volumesAhead,
 } from "../../../../../provider/lifecycle/engine/preview";
-import type { Joints } from "../../../../../provider/lifecycle/joints";
+import type { Joints } from "../../../../../provider/lifecycle/dependencies";
 import type { Candidate } from "../../../../../provider/observe/find-candidates";
 import { builtInMatrix } from "../../../../../provider/releases/matrix";
 import { makePlan } from "../../../../../provider/plan/make-plan";

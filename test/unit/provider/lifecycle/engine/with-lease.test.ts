@@ -5,7 +5,7 @@ import { withLease } from "../../../../../provider/lifecycle/engine/with-lease";
 import { createLifecycle } from "../../../../../provider/lifecycle/engine/create-lifecycle";
 import { upgrade } from "../../../../../provider/lifecycle/engine/upgrade";
 import { UpgradeError } from "../../../../../provider/errors/upgrade-error";
-import type { Joints, LastWords } from "../../../../../provider/lifecycle/joints";
+import type { Joints, LastWords } from "../../../../../provider/lifecycle/dependencies";
 import { recordMark, withStopRequest } from "../../../../../provider/lease/lease";
 import { parseRecord, recordText } from "../../../../../provider/lease/lease-record";
 import { newRecord, type UpgradeRun } from "../../../../../provider/run/run-state";

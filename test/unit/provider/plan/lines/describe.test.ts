@@ -6,7 +6,7 @@ import type { ClusterSnapshot } from "../../../../../provider/model/snapshot";
 import { describePlan, describeSummary } from "../../../../../provider/plan/lines/describe";
 import { makePlan, type PlanContext } from "../../../../../provider/plan/make-plan";
 import { defaultDurations } from "../../../../../provider/plan/lines/estimate";
-import { farRequest, farStart, hopsFor } from "../../../../support/journey";
+import { farRequest, farStart, hopsFor } from "../../../../support/multi-hop-plan";
 import { buildRequest } from "../../../../support/request-builder";
 import {
   requestedKubernetes,

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { fixedMatrix } from "../../../../support/releases";
 import { findPath } from "../../../../../provider/plan/path/find-path";
-import type { PathHop, PathNode } from "../../../../../provider/plan/path/ground";
+import type { PathHop, PathNode } from "../../../../../provider/plan/path/search-space";
 import { buildNode, shorten } from "./path-builder";
 
 // This file shares nothing with the planner. It has its own tables (from pkg/machinery v1.14.1 compatibility/talos1X) and

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import type { NodeTrait } from "../../../../../provider/model/releases";
-import type { PathNode, PathRequest } from "../../../../../provider/plan/path/ground";
+import type { PathNode, PathRequest } from "../../../../../provider/plan/path/search-space";
 import { hopsOf } from "../../../../../provider/plan/path/hop-reason";
 import { search } from "../../../../../provider/plan/path/search";
 import { rowsOf } from "../../../../support/rows-of";

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import type { PathNode } from "../../../../../provider/plan/path/ground";
+import type { PathNode } from "../../../../../provider/plan/path/search-space";
 import {
   addCosts,
   compareCosts,

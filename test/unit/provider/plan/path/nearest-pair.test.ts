@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { fixedMatrix } from "../../../../support/releases";
-import type { PathNode } from "../../../../../provider/plan/path/ground";
+import type { PathNode } from "../../../../../provider/plan/path/search-space";
 import { adviceFor } from "../../../../../provider/plan/path/nearest-pair";
 import { rowsOf } from "../../../../support/rows-of";
 import { buildNode, buildNodes, readRequest } from "./path-builder";

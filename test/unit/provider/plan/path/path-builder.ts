@@ -8,7 +8,7 @@ import {
   type PathNode,
   type PathRequest,
   stateOf,
-} from "../../../../../provider/plan/path/ground";
+} from "../../../../../provider/plan/path/search-space";
 import type { RequestSetting } from "../../../../../provider/plan/path/request-refusals";
 
 /** A requested control-plane node with Talos 1.12.0 and Kubernetes 1.34.1, or what is given. */

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import type { PathNode } from "../../../../../provider/plan/path/ground";
+import type { PathNode } from "../../../../../provider/plan/path/search-space";
 import { requestRefusals } from "../../../../../provider/plan/path/request-refusals";
 import { rowsOf } from "../../../../support/rows-of";
 import { buildNodes, readRequest, settingOf } from "./path-builder";

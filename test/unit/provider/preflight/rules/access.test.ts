@@ -8,7 +8,7 @@ import {
   weakRole,
 } from "../../../../../provider/preflight/rules/access";
 import { buildFacts } from "../../../../support/facts-builder";
-import { now } from "../../../../support/rehearsal-cluster";
+import { now } from "../../../../support/preflight-cluster";
 
 const hourMs = 3_600_000;
 const dayMs = 24 * hourMs;

@@ -9,7 +9,7 @@ import {
   wasWrittenByTalos,
 } from "../../../../../provider/preflight/rules/changed-objects";
 import { buildFacts } from "../../../../support/facts-builder";
-import { buildCapacity, buildPlacedPod, coreDns } from "../../../../support/rehearsal-cluster";
+import { buildCapacity, buildPlacedPod, coreDns } from "../../../../support/preflight-cluster";
 import { buildSnapshot, withNode } from "../../../../support/snapshot-builder";
 
 describe("changed objects", () => {

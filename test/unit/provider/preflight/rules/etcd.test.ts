@@ -3,7 +3,7 @@ import type { Plan } from "../../../../../provider/model/plan";
 import type { ClusterSnapshot } from "../../../../../provider/model/snapshot";
 import { etcdHealth, pinnedEtcd } from "../../../../../provider/preflight/rules/etcd";
 import { buildFacts } from "../../../../support/facts-builder";
-import { buildPlan } from "../../../../support/rehearsal-cluster";
+import { buildPlan } from "../../../../support/preflight-cluster";
 import {
   buildSnapshot,
   memberId,

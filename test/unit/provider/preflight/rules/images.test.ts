@@ -9,7 +9,7 @@ import {
   unsignedImage,
 } from "../../../../../provider/preflight/rules/images";
 import { buildFacts } from "../../../../support/facts-builder";
-import { buildPlan, mebibyte } from "../../../../support/rehearsal-cluster";
+import { buildPlan, mebibyte } from "../../../../support/preflight-cluster";
 import { buildRequest } from "../../../../support/request-builder";
 import { buildSnapshot, withNode } from "../../../../support/snapshot-builder";
 

@@ -12,7 +12,7 @@ import {
   unreadFacts,
 } from "../../../../../provider/preflight/rules/nodes";
 import { buildFacts } from "../../../../support/facts-builder";
-import { now } from "../../../../support/rehearsal-cluster";
+import { now } from "../../../../support/preflight-cluster";
 import { buildRequest } from "../../../../support/request-builder";
 import { buildSnapshot, withNode } from "../../../../support/snapshot-builder";
 

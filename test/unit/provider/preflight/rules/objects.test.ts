@@ -7,7 +7,7 @@ import {
   staleObjects,
 } from "../../../../../provider/preflight/rules/objects";
 import { buildFacts } from "../../../../support/facts-builder";
-import { buildPlacedPod, buildPlan } from "../../../../support/rehearsal-cluster";
+import { buildPlacedPod, buildPlan } from "../../../../support/preflight-cluster";
 import { buildRequest } from "../../../../support/request-builder";
 import { buildSnapshot } from "../../../../support/snapshot-builder";
 

@@ -16,7 +16,7 @@ import {
   buildPlacedPod,
   buildPlan,
   mebibyte,
-} from "../../../../support/rehearsal-cluster";
+} from "../../../../support/preflight-cluster";
 import { buildRequest } from "../../../../support/request-builder";
 import { buildSnapshot, withNode } from "../../../../support/snapshot-builder";
 import { buildBudgetFacts } from "../../run/pods";

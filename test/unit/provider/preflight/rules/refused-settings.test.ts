@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import type { ComponentSettings } from "../../../../../provider/model/node";
 import { refusedSettings } from "../../../../../provider/preflight/rules/refused-settings";
 import { buildFacts } from "../../../../support/facts-builder";
-import { buildPlan } from "../../../../support/rehearsal-cluster";
+import { buildPlan } from "../../../../support/preflight-cluster";
 import { buildSnapshot, withNode } from "../../../../support/snapshot-builder";
 
 const worker = "demo-worker-1";

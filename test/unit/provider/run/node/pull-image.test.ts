@@ -6,7 +6,7 @@ import { pendingNodes } from "../../../../../provider/run/progress";
 import { PortError } from "../../../../../provider/ports";
 import { armFault } from "../../../../../simulator/cluster/faults";
 import { namesImage, pullImage, requireImage } from "../../../../../provider/run/node/pull-image";
-import { mutations } from "../../../../simulation/judge";
+import { mutations } from "../../../../simulation/assertions";
 
 const deadlineMs = 1_800_000;
 

@@ -6,7 +6,7 @@ import type { RunState } from "../../../../../provider/run/run-state";
 import { armFault } from "../../../../../simulator/cluster/faults";
 import { withoutDigest } from "../../../../../simulator/cluster/factory/registry";
 import { simulate, type Simulation } from "../../../../simulation/simulate";
-import { mutations } from "../../../../simulation/judge";
+import { mutations } from "../../../../simulation/assertions";
 import { cordonedNodes } from "../../../../simulation/node-objects";
 import { buildPodFacts } from "../pods";
 import { backup } from "../steps/perform";

@@ -8,7 +8,7 @@ import {
   runPool,
 } from "../../../../../provider/run/steps/images";
 import { armFault } from "../../../../../simulator/cluster/faults";
-import { mutations } from "../../../../simulation/judge";
+import { mutations } from "../../../../simulation/assertions";
 import { buildCommandResult } from "../../../../support/command-result-builder";
 import { settle, virtualClock } from "../../../../../simulator/cluster/clocks";
 import type { UpgradeNode } from "../../../../../provider/model/plan";

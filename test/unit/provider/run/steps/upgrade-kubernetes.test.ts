@@ -14,7 +14,7 @@ import {
 import { armFault } from "../../../../../simulator/cluster/faults";
 import { buildCommandResult } from "../../../../support/command-result-builder";
 import { rowsOf } from "../../../../support/rows-of";
-import { assertRuns, mutations } from "../../../../simulation/judge";
+import { assertRuns, mutations } from "../../../../simulation/assertions";
 import { simulate, type Simulation } from "../../../../simulation/simulate";
 import { backup, perform } from "./perform";
 

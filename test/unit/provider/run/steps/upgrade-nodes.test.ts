@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { planAnew } from "../../../../../provider/run/plan-anew";
+import { planAnew } from "../../../../../provider/run/replan";
 import {
   upgradeControlPlaneNodes,
   upgradeWorkers,

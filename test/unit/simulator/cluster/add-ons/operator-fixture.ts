@@ -2,7 +2,7 @@ import { evictPod } from "../../../../../simulator/cluster/kubernetes/budgets";
 import { mayMove } from "../../../../../simulator/cluster/kubernetes/read-objects";
 import { reboot } from "../../../../../simulator/cluster/operations/power";
 import type { WorldNode } from "../../../../../simulator/cluster/types";
-import { WorldError } from "../../../../../simulator/cluster/world-error";
+import { WorldError } from "../../../../../simulator/cluster/cluster-error";
 import { cordon, podsOn, type SmallWorld } from "../fixtures/small-world";
 
 export function pass({ clock }: SmallWorld, seconds: number): void {

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import fc from "fast-check";
 import { readDatabase, writeDatabase } from "../../../../../simulator/cluster/etcd/bbolt";
-import { WorldError } from "../../../../../simulator/cluster/world-error";
+import { WorldError } from "../../../../../simulator/cluster/cluster-error";
 import { worldError } from "../fixtures/small-world";
 
 describe("readDatabase", () => {

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { defaultWorldOptions } from "../../../../../simulator/cluster/create-world";
+import { defaultWorldOptions } from "../../../../../simulator/cluster/create-cluster";
 import { emptySchematic } from "../../../../../simulator/cluster/factory/registry";
 import type { Fault } from "../../../../../simulator/cluster/fault";
 import {

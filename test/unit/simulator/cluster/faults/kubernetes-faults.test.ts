@@ -11,7 +11,7 @@ import {
   startedKubeletImage,
 } from "../../../../../simulator/cluster/faults/kubernetes-faults";
 import { evictPod } from "../../../../../simulator/cluster/kubernetes/budgets";
-import { WorldError } from "../../../../../simulator/cluster/world-error";
+import { WorldError } from "../../../../../simulator/cluster/cluster-error";
 import { startWorld } from "../../in-process/start-world";
 import { objectOf, podsOn, smallWorld, worldError } from "../fixtures/small-world";
 import { controlPlane, faulty, nodeOf, rebootAndRest, worker } from "./fixture";

@@ -3,7 +3,7 @@ import { terminatePod } from "../../../../../simulator/cluster/kubernetes/pods";
 import { isPodReady } from "../../../../../simulator/cluster/kubernetes/read-objects";
 import type { KubernetesObject } from "../../../../../simulator/cluster/object-store";
 import { ownedBy, unlessSettled } from "../../../../../simulator/cluster/kubernetes/deployments";
-import { createWorld } from "../../../../../simulator/cluster/create-world";
+import { createWorld } from "../../../../../simulator/cluster/create-cluster";
 import { internalsOf } from "../../../../../simulator/cluster/internals";
 import { virtualClock } from "../../../../../simulator/cluster/clocks";
 import { cordon, objectOf, smallWorld, type SmallWorld } from "../fixtures/small-world";

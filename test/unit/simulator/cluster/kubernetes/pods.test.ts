@@ -20,7 +20,7 @@ import {
 import { goDown } from "../../../../../simulator/cluster/sequences/shutdown";
 import { armFault } from "../../../../../simulator/cluster/faults";
 import type { KubernetesObject } from "../../../../../simulator/cluster/object-store";
-import { createWorld } from "../../../../../simulator/cluster/create-world";
+import { createWorld } from "../../../../../simulator/cluster/create-cluster";
 import { virtualClock } from "../../../../../simulator/cluster/clocks";
 import { objectOf, podsOn, smallWorld, type SmallWorld } from "../fixtures/small-world";
 

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import type { CreateWorldOptions } from "../../../../../simulator/cluster/create-world";
+import type { CreateWorldOptions } from "../../../../../simulator/cluster/create-cluster";
 import {
   appliesImmediately,
   configurationOf,

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { parse } from "yaml";
-import type { CreateWorldOptions } from "../../../../../simulator/cluster/create-world";
+import type { CreateWorldOptions } from "../../../../../simulator/cluster/create-cluster";
 import { createSecrets } from "../../../../../simulator/cluster/machine-configuration/render";
 import { seededRandom } from "../../../../../simulator/cluster/seeded-random";
 import { smallWorld } from "../fixtures/small-world";

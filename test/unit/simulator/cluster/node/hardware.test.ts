@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import type { CreateWorldOptions } from "../../../../../simulator/cluster/create-world";
+import type { CreateWorldOptions } from "../../../../../simulator/cluster/create-cluster";
 import { plantDefect } from "../../../../../simulator/cluster/defects/plant-defect";
 import { partitionsOf, platformOf } from "../../../../../simulator/cluster/node/hardware";
 import type { WorldOptions } from "../../../../../simulator/cluster/types";

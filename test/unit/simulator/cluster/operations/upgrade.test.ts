@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import fc from "fast-check";
 import { appointReferee, invariants, watchInvariants } from "../../../../../simulator/invariants";
-import type { CreateWorldOptions } from "../../../../../simulator/cluster/create-world";
+import type { CreateWorldOptions } from "../../../../../simulator/cluster/create-cluster";
 import type { NodeFaultKind } from "../../../../../simulator/cluster/fault";
 import { stopMember } from "../../../../../simulator/cluster/etcd/membership";
 import { emptySchematic } from "../../../../../simulator/cluster/factory/registry";

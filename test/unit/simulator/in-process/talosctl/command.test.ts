@@ -7,7 +7,7 @@ import {
   nodeAt,
   poll,
 } from "../../../../../simulator/in-process/talosctl/command";
-import { WorldError } from "../../../../../simulator/cluster/world-error";
+import { WorldError } from "../../../../../simulator/cluster/cluster-error";
 import { buildCommandResult } from "../../../../support/command-result-builder";
 import { startWorld } from "../start-world";
 import { runIn } from "./start-command";

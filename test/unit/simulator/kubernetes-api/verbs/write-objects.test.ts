@@ -10,7 +10,7 @@ import {
   updateObject,
 } from "../../../../../simulator/kubernetes-api/verbs/write-objects";
 import type { KubernetesObject } from "../../../../../simulator/cluster/object-store";
-import { WorldError } from "../../../../../simulator/cluster/world-error";
+import { WorldError } from "../../../../../simulator/cluster/cluster-error";
 import { testWorld } from "../../talos-api/fixtures/test-call";
 import { named } from "../fixtures/requests";
 

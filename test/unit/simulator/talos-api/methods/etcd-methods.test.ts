@@ -14,7 +14,7 @@ import {
   seeingEtcd,
 } from "../../../../../simulator/talos-api/methods/etcd-methods";
 import { armFault } from "../../../../../simulator/cluster/faults";
-import { WorldError } from "../../../../../simulator/cluster/world-error";
+import { WorldError } from "../../../../../simulator/cluster/cluster-error";
 import { ResetRequestSchema } from "../../../../../simulator/proto/generated/machine_pb";
 import { internalsOf } from "../../../../../simulator/cluster/internals";
 import { snapshotEtcd } from "../../../../../simulator/cluster/operations/etcd";

@@ -10,7 +10,7 @@ import {
   StatusError,
   toStatusError,
 } from "../../../../../simulator/talos-api/router/node-call";
-import { WorldError } from "../../../../../simulator/cluster/world-error";
+import { WorldError } from "../../../../../simulator/cluster/cluster-error";
 import { testWorld } from "../fixtures/test-call";
 
 describe("runsSince", () => {

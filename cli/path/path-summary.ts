@@ -1,0 +1,208 @@
+import type { Hop, Planned, Refusal, VersionPair } from "../../provider/model/plan";
+import type { Hazard } from "../../provider/model/request";
+import { defaultDurations } from "../../provider/plan/lines/estimate";
+import { describeSummary } from "../../provider/plan/lines/describe";
+import { hazardMeanings } from "../../provider/plan/refusal";
+import type { Mistake } from "../../provider/inputs/validation-error";
+import { findVersionMistake } from "../../provider/inputs/requested-versions";
+import { parseVersion } from "../../provider/model/version";
+import type { Paint } from "../command-line/terminal";
+import type { Failure } from "../command-line/command";
+import { describeAdvisory, type PathAdvisory } from "./path-advisories";
+import { counted } from "../../provider/model/text";
+
+/** The way from one pair of versions to another, for a cluster of some size. */
+export interface Journey {
+  readonly from: VersionPair;
+  readonly to: VersionPair;
+  readonly size: ClusterSize;
+  /** As far as a way is known when it is refused. */
+  readonly hops: readonly Hop[];
+  readonly hazards: readonly Hazard[];
+  readonly refusals: readonly Refusal[];
+  readonly advisories: readonly PathAdvisory[];
+}
+
+export function journeyOf(
+  planned: Planned,
+  {
+    from,
+    to,
+    size,
+    advisories = [],
+  }: Pick<Journey, "from" | "to" | "size"> & Partial<Pick<Journey, "advisories">>,
+): Journey {
+  const { hops, hazards } = planned.plan;
+  const refusals = planned.kind === "refused" ? planned.refusals : [];
+  return { from, to, size, hops, hazards, refusals, advisories };
+}
+
+/** What the cluster runs after each hop. */
+export function pairsAfter({ from, hops }: Pick<Journey, "from" | "hops">): readonly VersionPair[] {
+  const pairs: VersionPair[] = [];
+  for (const { kind, to } of hops) {
+    const before = pairs.at(-1) ?? from;
+    pairs.push(kind === "talos" ? { ...before, talos: to } : { ...before, kubernetes: to });
+  }
+  return pairs;
+}
+
+/** The way for people: from where to where, each hop with its reason, hazards and advisories, and the sum. */
+export function describeJourney(journey: Journey, paint: Paint): string {
+  const { from, to, size, hops, refusals, advisories } = journey;
+  if (hops.length === 0) return refusals.length > 0 ? "" : nothing(journey, paint);
+  const width = String(hops.length).length;
+  const lines = [
+    paint.strong(
+      `Talos ${from.talos} with Kubernetes ${from.kubernetes} → Talos ${to.talos} with Kubernetes ${to.kubernetes}`,
+    ),
+    `on ${describeSize(size)}`,
+    "",
+    ...hops.flatMap((hop, index) => [
+      ...describeHop(hop, String(index + 1).padStart(width), paint),
+      ...advisories
+        .filter((advisory) => advisory.hop === index + 1)
+        .flatMap((advisory) => describeAdvisory(advisory, paint))
+        .map((line) => `${" ".repeat(width + 2)}${line}`),
+    ]),
+    "",
+    describeSummary(hops, { durations: defaultDurations, workersAtOnce: 1 }),
+    ...(advisories.some(({ conditional }) => conditional)
+      ? ["To see which advisories apply to your cluster: npx pulumi-talos-upgrade plan"]
+      : []),
+  ];
+  return `${lines.join("\n")}\n`;
+}
+
+function nothing({ to }: Journey, { good }: Paint): string {
+  const text = `Nothing to do: the cluster already runs Talos ${to.talos} with Kubernetes ${to.kubernetes}.`;
+  return `${good(text)}\n`;
+}
+
+function describeHop(hop: Hop, number: string, paint: Paint): string[] {
+  const name = hop.kind === "talos" ? "Talos" : "Kubernetes";
+  const indent = " ".repeat(number.length + 2);
+  return [
+    `${number}. ${paint.strong(`${name} ${hop.from} → ${hop.to}`)}`,
+    ...hop.reason.split("; ").map((clause) => `${indent}${paint.faint(clause)}`),
+    ...hop.hazards.map(
+      (hazard) => `${indent}${paint.doubtful(`hazard ${hazard}`)}: ${hazardMeanings[hazard].means}`,
+    ),
+  ];
+}
+
+function describeSize({ controlPlaneNodes, workers }: ClusterSize): string {
+  const parts = [
+    counted(controlPlaneNodes, "control-plane node"),
+    ...(workers === 0 ? [] : [counted(workers, "worker")]),
+  ];
+  return parts.join(" and ");
+}
+
+/** What `path --json` prints. */
+export interface JourneyAsJson {
+  /** What runs: first at the start, then after each hop, which moves one component. */
+  readonly hops: readonly (VersionPair & { readonly reason: string })[];
+  readonly hazards: readonly string[];
+  readonly refusals: readonly RefusalAsJson[];
+  readonly advisories: readonly PathAdvisory[];
+}
+
+export interface RefusalAsJson {
+  readonly code: string;
+  readonly message: string;
+  /** Null where none is known. */
+  readonly nearest: VersionPair | null;
+}
+
+export function journeyAsJson(journey: Journey): JourneyAsJson {
+  const { from, hops, hazards, refusals, advisories } = journey;
+  const pairs = pairsAfter(journey);
+  return {
+    hops: [
+      { talos: from.talos, kubernetes: from.kubernetes, reason: "the start" },
+      ...hops.map(({ reason }, index) => ({ ...(pairs[index] ?? from), reason })),
+    ],
+    hazards,
+    refusals: refusals.map(({ code, message, nearest }) => ({
+      code,
+      message,
+      nearest: nearest ?? null,
+    })),
+    advisories,
+  };
+}
+
+/** A command line that is wrong gives the same shape, without a way. */
+export function pathFailureAsJson({ code, message }: Failure): JourneyAsJson {
+  return { hops: [], hazards: [], refusals: [{ code, message, nearest: null }], advisories: [] };
+}
+
+/** A pair, or everything that is wrong with its text. */
+type ReadPair =
+  | { readonly kind: "pair"; readonly pair: VersionPair }
+  | { readonly kind: "mistakes"; readonly mistakes: readonly Mistake[] };
+
+/**
+ * `--from` is what runs, pre-releases and very old versions too; `--to` is held to what a stack's request is held
+ * to.
+ */
+type PairFlag = "--from" | "--to";
+
+const examples = { "--from": "1.9.5/1.30.4", "--to": "1.13.14/1.36.8" } as const;
+
+/** Reads `1.9.5/1.30.4`: Talos, then Kubernetes, each with or without `v`. */
+export function readPair(flag: PairFlag, text: string | undefined): ReadPair {
+  const example = `${flag} ${examples[flag]}`;
+  if (text === undefined) {
+    return mistake(flag, `is required: write Talos/Kubernetes, such as ${example}`);
+  }
+  const [talos = "", kubernetes = "", ...rest] = text.split("/").map((part) => part.trim());
+  if (talos === "" || kubernetes === "" || rest.length > 0) {
+    const reason = `${JSON.stringify(text)} is not a pair of versions: write Talos/Kubernetes, such as ${example}`;
+    return mistake(flag, reason);
+  }
+  const mistakes = [
+    ...versionMistakes(flag, "talosVersion", talos),
+    ...versionMistakes(flag, "kubernetesVersion", kubernetes),
+  ];
+  if (mistakes.length > 0) return { kind: "mistakes", mistakes };
+  return {
+    kind: "pair",
+    pair: {
+      talos: parseVersion(talos) ?? talos,
+      kubernetes: parseVersion(kubernetes) ?? kubernetes,
+    },
+  };
+}
+
+function versionMistakes(
+  flag: PairFlag,
+  name: "talosVersion" | "kubernetesVersion",
+  text: string,
+): Mistake[] {
+  if (flag === "--from" && parseVersion(text) !== undefined) return [];
+  const found = findVersionMistake(name, text);
+  const product = name === "talosVersion" ? "Talos" : "Kubernetes";
+  return found === undefined ? [] : [{ property: flag, reason: `${product} ${found.reason}` }];
+}
+
+function mistake(property: PairFlag, reason: string): ReadPair {
+  return { kind: "mistakes", mistakes: [{ property, reason }] };
+}
+
+/** How many nodes of each role a cluster has. */
+export interface ClusterSize {
+  readonly controlPlaneNodes: number;
+  readonly workers: number;
+}
+
+/** Three control-plane nodes can spare one, so that nothing but the versions makes a hazard. */
+export const defaultSize: ClusterSize = { controlPlaneNodes: 3, workers: 0 };
+
+/** Reads `3+2` or `3`: control-plane nodes, then workers; undefined when it is neither. */
+export function readSize(text: string): ClusterSize | undefined {
+  const match = /^([1-9]\d?)(?:\+(\d{1,4}))?$/.exec(text);
+  if (match === null) return undefined;
+  return { controlPlaneNodes: Number(match[1]), workers: Number(match[2] ?? 0) };
+}

@@ -1,0 +1,82 @@
+import { fieldsOf, parseJson, textIn } from "../../provider/model/fields";
+import type { Request } from "../../provider/model/request";
+import { PortError } from "../../provider/ports";
+import type { OutsideRequest } from "../../provider/ports/external";
+import { type HttpClients, sendRequest } from "../../provider/ports/services";
+
+/** Something that an upgrade will want of others, tried by day. */
+export interface Tried {
+  readonly isGood: boolean;
+  /** What was tried and what came of it. */
+  readonly text: string;
+  /** What to do about it; empty where all is well. */
+  readonly remedy: string;
+}
+
+const deadlineMs = 10_000;
+const silenceMs = 60_000;
+
+/** Sends each webhook a test message, and takes a silence of Alertmanager that ends at once. */
+export async function tryOutside(
+  { hooks, silences }: Pick<Request, "hooks" | "silences">,
+  { cluster, now, ...clients }: { cluster: string; now: number } & HttpClients,
+): Promise<readonly Tried[]> {
+  const urls = new Map(
+    Object.entries(hooks).flatMap(([moment, all]) =>
+      all.flatMap((hook, index) =>
+        hook.kind === "webhook" ? [[hook.url, `hooks.${moment}[${String(index)}]`] as const] : [],
+      ),
+    ),
+  );
+  const text = `${cluster}: this is a test message. An upgrade is being rehearsed, nothing is changed.`;
+  const webhooks = [...urls].map(async ([url, property]): Promise<Tried> => {
+    const { status, problem } = await answerOf(clients, {
+      ...{ method: "POST", url, deadlineMs },
+      body: { text, cluster, moment: "rehearsal" },
+    });
+    const host = new URL(url).host;
+    if (status !== undefined && status < 400)
+      return { isGood: true, text: `webhook ${host} has a test message`, remedy: "" };
+    return { isGood: false, text: `webhook ${host} ${problem}`, remedy: `correct ${property}` };
+  });
+  const silence = silences === undefined ? [] : [trySilence(silences, now, clients)];
+  return Promise.all([...webhooks, ...silence]);
+}
+
+async function trySilence(
+  { alertmanager, matchers }: NonNullable<Request["silences"]>,
+  now: number,
+  clients: HttpClients,
+): Promise<Tried> {
+  const address = `${alertmanager.replace(/\/+$/, "")}/api/v2/silence`;
+  const host = new URL(address).host;
+  const { status, problem, body } = await answerOf(clients, {
+    ...{ method: "POST", url: `${address}s`, deadlineMs },
+    body: {
+      matchers,
+      startsAt: new Date(now).toISOString(),
+      endsAt: new Date(now + silenceMs).toISOString(),
+      createdBy: "pulumi-talos-upgrade",
+      comment: "rehearsal of an upgrade",
+    },
+  });
+  const id = textIn(fieldsOf(parseJson(body))["silenceID"]);
+  if (status !== 200 || id === undefined) {
+    const remedy = "correct silences, or alerts will go off during the upgrade";
+    return { isGood: false, text: `Alertmanager ${host} ${problem}`, remedy };
+  }
+  await answerOf(clients, {
+    ...{ method: "DELETE", url: `${address}/${encodeURIComponent(id)}`, deadlineMs },
+  });
+  return { isGood: true, text: `Alertmanager ${host} takes silences`, remedy: "" };
+}
+
+async function answerOf(clients: HttpClients, request: OutsideRequest) {
+  try {
+    const { status, text } = await sendRequest(clients, request);
+    return { status, problem: `answers ${String(status)}`, body: text };
+  } catch (error) {
+    if (!(error instanceof PortError)) throw error;
+    return { status: undefined, problem: `does not answer: ${error.message}`, body: "" };
+  }
+}

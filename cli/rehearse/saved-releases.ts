@@ -1,0 +1,106 @@
+import { z } from "zod";
+import { nodeTraits, type SupportMatrix } from "../../provider/model/releases";
+import { hazards } from "../../provider/model/request";
+import { parseVersion, type Version } from "../../provider/model/version";
+import { withPatches } from "../../provider/plan/path/patches";
+import { builtInMatrix, extendMatrix } from "../../provider/releases/matrix";
+import type { AddedReleases } from "../../simulator/cluster/types";
+
+const minor = z.string().regex(/^1\.\d{1,3}$/);
+const latest = z.string().refine((text) => parseVersion(text) === text);
+const range = z.object({ from: z.int(), to: z.int() });
+
+/** The part of the release data that decides a path. It has no free text, so an anonymized copy can keep it. */
+export const savedReleasesSchema = z.object({
+  talos: z.array(
+    z.object({
+      minor,
+      latest,
+      hosts: range,
+      kubernetes: range,
+      etcd: z.string().regex(/^\d{1,3}\.\d{1,3}$/),
+      upgradeApi: z.enum(["legacy", "lifecycle"]),
+      installers: z.array(z.enum(["ghcr", "factory"])),
+    }),
+  ),
+  kubernetes: z.array(z.object({ minor, latest, kubeletSkew: z.int() })),
+  badReleases: z.array(
+    z.object({
+      from: z.string(),
+      to: z.string(),
+      kubernetes: z.string().optional(),
+      cluster: z.enum(["any", "etcd-members", ...nodeTraits]),
+      effect: z.enum(["forbid", "avoid", "note"]),
+      hazard: z.enum(hazards).optional(),
+    }),
+  ),
+});
+
+export type SavedReleases = z.infer<typeof savedReleasesSchema>;
+
+/** What a saved cluster keeps of the matrix that its plan was made with. */
+export function saveReleases(matrix: SupportMatrix): SavedReleases {
+  const badReleases = matrix.badReleases.filter(({ effect }) => effect !== "note");
+  return savedReleasesSchema.parse({ ...matrix, badReleases });
+}
+
+interface SavedCluster {
+  /** Absent in clusters that earlier releases saved. */
+  readonly releases?: SavedReleases | undefined;
+  /** Lines such as `worker-1: 1.12.4 → 1.13.14` and `Kubernetes: 1.34.1 → 1.35.12`. */
+  readonly plan: readonly string[];
+  readonly nodes: readonly { readonly talosVersion: string; readonly kubernetesVersion: string }[];
+}
+
+/** The matrix that reproduces a saved cluster's plan, and the releases that the simulator needs to run it. */
+export function restoreReleases({ releases, plan, nodes }: SavedCluster): {
+  readonly matrix: SupportMatrix;
+  readonly releases: AddedReleases;
+} {
+  const isKubernetes = (line: string): boolean => line.startsWith("Kubernetes: ");
+  const targets = {
+    talos: plan.filter((line) => !isKubernetes(line)).flatMap(targetOf),
+    kubernetes: plan.filter(isKubernetes).flatMap(targetOf),
+  };
+  const matrix = withPatches(releases === undefined ? builtInMatrix : matrixOf(releases), targets);
+  const talos = [...targets.talos, ...nodes.flatMap((node) => releaseOf(node.talosVersion))];
+  const kubernetes = [
+    ...targets.kubernetes,
+    ...nodes.flatMap((node) => releaseOf(node.kubernetesVersion)),
+  ];
+  return {
+    matrix,
+    releases: {
+      talos: [...new Set(talos)],
+      kubernetes: [...new Set(kubernetes)],
+      talosMinors: matrix.talos,
+    },
+  };
+}
+
+function targetOf(line: string): readonly Version[] {
+  return releaseOf(line.split(" → ").at(-1) ?? "");
+}
+
+/** The simulator lists every earlier patch too, so the numbers are bounded. */
+function releaseOf(text: string): readonly Version[] {
+  const version = /^1\.\d{1,3}\.\d{1,3}(?:-|$)/.test(text) ? parseVersion(text) : undefined;
+  return version === undefined ? [] : [version];
+}
+
+function matrixOf({ talos, kubernetes, badReleases }: SavedReleases): SupportMatrix {
+  const source = "the saved cluster";
+  const texts = { source, problem: "the release has a known problem", remedy: "another patch" };
+  return extendMatrix(
+    { ...builtInMatrix, badReleases: [] },
+    {
+      talos: talos.map((entry) => ({ ...entry, source })),
+      kubernetes: kubernetes.map((entry) => ({ ...entry, source })),
+      badReleases: badReleases.map((entry, index) => ({
+        ...entry,
+        ...texts,
+        code: `saved-${index}`,
+      })),
+    },
+  );
+}

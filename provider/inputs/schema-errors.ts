@@ -1,0 +1,76 @@
+import type { z } from "zod";
+import { describeInvisible } from "../model/invisible-characters";
+import { closestName, type Mistake, nameOfKey } from "./validation-error";
+import { argumentNames } from "./arguments-schema";
+
+/** The mistakes that the schema found, by property path. */
+export function schemaMistakes(issues: readonly z.core.$ZodIssue[]): Mistake[] {
+  return issues.flatMap((issue) =>
+    issue.code === "unrecognized_keys"
+      ? issue.keys.map((key) => unknownName(issue.path, key))
+      : [{ property: propertyPath(issue.path), reason: issue.message }],
+  );
+}
+
+function unknownName(path: readonly PropertyKey[], key: string): Mistake {
+  const group = propertyPath(path.filter((part) => typeof part !== "number"));
+  const name = nameOfKey(key);
+  const invisible = describeInvisible(key);
+  return {
+    property: propertyPath([...path, name]),
+    reason: `is no argument${invisible === undefined ? hintFor(group, name) : `: its name contains ${invisible}`}`,
+  };
+}
+
+/** Arguments of the component ClusterUpgrade, which makes access of them. */
+export const argumentsOfComponent: readonly string[] = ["clusterStack", "clusterStackOutputs"];
+
+function hintFor(group: string, name: string): string {
+  const names = argumentNames[group] ?? [];
+  if (group === "" && argumentsOfComponent.includes(name))
+    return " of this resource, but of ClusterUpgrade from pulumi-talos-upgrade/components";
+  const [first = ""] = name.split(".");
+  if (name !== first && names.includes(first))
+    return `, because of the dot in its name: set it with \`pulumi config set --path\`, so that it becomes a part of ${first}`;
+  const meant = meantArgument(name, group);
+  if (meant !== undefined) return `: did you mean "${meant}"?`;
+  // What a store takes depends on its kind.
+  if (names.length === 0) return "";
+  const own = `if it is a setting of your own program, write stackSettings({ own: ["${name}"] }); `;
+  return `: ${group === "" ? own : ""}the arguments here are ${names.join(", ")}`;
+}
+
+/** The argument that was probably meant, of the same group or with the path of another one. */
+export function meantArgument(name: string, group = ""): string | undefined {
+  const elsewhere = Object.entries(argumentNames).flatMap(([holder, names]) =>
+    names.map((each) => ({
+      name: each,
+      path: propertyPath(holder === "" ? [each] : [holder, each]),
+    })),
+  );
+  const words = wordsOf(`${group}.${name}`);
+  const reordered = elsewhere.find(({ path }) => wordsOf(path) === words);
+  const [alike, another] = elsewhere.filter((each) => each.name === name);
+  return (
+    reordered?.path ??
+    closestName(name, argumentNames[group] ?? []) ??
+    (another === undefined ? alike?.path : undefined)
+  );
+}
+
+/** `timeouts.drainSeconds` has the words of `drain.timeoutSeconds`. */
+function wordsOf(path: string): string {
+  const words = path.split(/\W+|(?=[A-Z])/).map((word) => word.toLowerCase().replace(/s$/, ""));
+  return words
+    .filter((word) => word !== "")
+    .toSorted()
+    .join(" ");
+}
+
+/** `workers.parallel`, `nodes[0]`. */
+export function propertyPath(path: readonly PropertyKey[]): string {
+  return path.reduce<string>((written, part) => {
+    if (typeof part === "number") return `${written}[${String(part)}]`;
+    return written === "" ? String(part) : `${written}.${String(part)}`;
+  }, "");
+}

@@ -1,0 +1,171 @@
+import { findYoung } from "../../backup/ensure-backup";
+import { nameOf, storesOf } from "../../backup/settings";
+import { sealFor } from "../../backup/encryption/encrypt";
+import { backupSubjectOf } from "../../backup/subject";
+import type { UpgradeError } from "../../errors/upgrade-error";
+import { holdsUnknown } from "../../inputs/unknown-values";
+import { textIn } from "../../model/fields";
+import type { Refusal } from "../../model/plan";
+import type { Request } from "../../model/request";
+import { kubernetesVersionsOf, talosVersionsOf } from "../../model/snapshot";
+import { idleRetries } from "../../plan/fallbacks";
+import { rowNames } from "../../plan/lines/row-names";
+import { standingFallbacks } from "../../lease/fallbacks";
+import { windowsClosed } from "../../preflight/rules/nodes";
+import { hasClusterChanges } from "../../run/progress";
+import type { Joints, Progress } from "../dependencies";
+import { isSomebodyAtWork } from "./explain-concurrent-run";
+import { failureOfError } from "./failures";
+import { planFor, type Preview } from "./preview";
+import type { Properties, StoredState } from "./outputs";
+
+/**
+ * In words, since most terminals show only the beginning of a difference; as a warning where a new resource would
+ * upgrade a cluster that already runs.
+ */
+export function tellPending(
+  progress: Pick<Progress, "info" | "warn" | "addRows">,
+  { snapshot, planned, findings }: Pick<Preview, "snapshot" | "planned" | "findings">,
+  { storedUid }: { readonly storedUid: string | undefined },
+): void {
+  const areHooksLeft = planned.plan.changes.some(({ kind }) => kind === "finish-hooks");
+  if (planned.kind === "refused" && areHooksLeft && !isSomebodyAtWork(findings))
+    progress.warn(
+      "An interrupted run did not run your afterRun hooks, and pulumi up cannot run them while the plan is refused. What beforeRun set, such as noout, is still set. Undo it yourself if this takes long.",
+    );
+  const isBlocked = findings.some(({ severity }) => severity === "blocker");
+  if (planned.kind === "refused" || isBlocked || planned.plan.hops.length === 0) return;
+  progress.addRows?.(rowNames(planned.plan));
+  const [summary = ""] = planned.plan.lines;
+  const all = "Every step: pulumi preview --diff";
+  // The engine shows these again when the run is over, so they must still be true then.
+  if (storedUid !== undefined || findings.some(({ code }) => code === windowsClosed)) {
+    progress.info(`Plan: ${summary}. ${all}`);
+    return;
+  }
+  progress.warn(
+    `The first pulumi up UPGRADES A CLUSTER THAT ALREADY RUNS: ${summary}. ${all}.${adoptionOf(snapshot)}`,
+  );
+}
+
+/** A cluster of several versions cannot be named by one. */
+function adoptionOf(snapshot: Preview["snapshot"]): string {
+  const [talos, otherTalos] = new Set(talosVersionsOf(snapshot));
+  const [kubernetes, otherKubernetes] = new Set(kubernetesVersionsOf(snapshot));
+  if (talos === undefined || otherTalos !== undefined) return "";
+  if (kubernetes === undefined || otherKubernetes !== undefined) return "";
+  return ` To only adopt the cluster, set the versions from before the upgrade: talosVersion: ${talos} and kubernetesVersion: ${kubernetes}.`;
+}
+
+/** Else an unseen plan would come as a surprise. */
+export async function tellUnknown(
+  given: Properties,
+  { openProgress }: Pick<Joints, "openProgress">,
+) {
+  const names = Object.keys(given).filter((name) => holdsUnknown(given[name]));
+  const progress = openProgress(textIn(given["__urn"]));
+  progress.info(
+    `What is pending is not known yet, because ${names.join(", ")} will come from a resource that is still to be created. pulumi up finds it out then, and does it at once.`,
+  );
+  await progress.end();
+}
+
+export function warnOfSilence(progress: Progress, error: UpgradeError): void {
+  const { reason, reasons, run } = error.values;
+  if (error.code === "ETCD_WITHOUT_LEADER") {
+    const { reason: told } = failureOfError(error);
+    progress.warn(`${told} This preview plans nothing and keeps the old values.`);
+    return;
+  }
+  const why = String(reason ?? reasons ?? "it does not answer");
+  const known = run === undefined ? "" : ` ${run}`;
+  progress.warn(
+    `THE CLUSTER CANNOT BE REACHED (${why}), so this preview plans nothing and keeps the old values.${known} What is pending is unknown. ` +
+      "If someone is upgrading the only control-plane node, wait until it has booted. " +
+      "If the requested versions differ from the state, pulumi up will fail before it changes anything. To make this an error, set onUnreachable: fail.",
+  );
+}
+
+interface BackupTelling {
+  readonly joints: Joints;
+  readonly progress: Progress;
+  readonly talosAuthority?: string | undefined;
+}
+
+/**
+ * Tells where the run's backup will lie, or which one it would use again. Writes nothing. Throws BACKUP_NOT_SEALED
+ * where it could not be encrypted.
+ */
+export async function tellBackup(
+  { backupDirectory: directory, backupProof: proof, backupKeeping: keeping }: Request,
+  { snapshot, planned }: Pick<Preview, "snapshot" | "planned">,
+  { joints, progress, talosAuthority }: BackupTelling,
+): Promise<void> {
+  await sealFor(joints, keeping.encryption);
+  if (planned.kind === "refused" || !hasClusterChanges(planned.plan)) return;
+  const { backupStores, clock } = joints;
+  const ports = { backupStores, clock, reporter: progress };
+  const young = await findYoung(ports, {
+    subject: backupSubjectOf(snapshot),
+    talosAuthority,
+    directory,
+    proof,
+    keeping,
+  });
+  if (young === undefined) {
+    const places = storesOf({ directory, keeping }).map(nameOf).join(" and ");
+    const how = keeping.encryption === undefined ? "without" : "encrypted by";
+    progress.info(
+      `Before it changes anything, pulumi up backs up etcd to ${places}, ${how} backup.encryption.`,
+    );
+    return;
+  }
+  const { base, manifest } = young;
+  progress.info(
+    `The etcd backup ${base} of ${new Date(manifest.takenAt).toISOString()} is younger than backup.maxAgeSeconds, so pulumi up would use it again.`,
+  );
+}
+
+type Told = Pick<Joints, "files" | "openProgress">;
+
+/**
+ * Tells what `check` cannot know, as it does not see the state: that an update will be refused because of a node
+ * that fell back and has lost its annotation, and which `retry-fallback` in `allow` lifts nothing.
+ */
+export async function tellFallbacks(
+  preview: Pick<Preview, "snapshot" | "planned" | "recorded" | "matrix">,
+  { request, stored, joints }: { request: Request; stored: StoredState; joints: Told },
+): Promise<void> {
+  const hidden = await hiddenRefusals(preview, { request, stored, joints });
+  const { snapshot, recorded } = preview;
+  const standing = standingFallbacks(snapshot, { stored: stored.fallbacks, recorded });
+  const idle = idleRetries(snapshot, standing, request);
+  if (hidden.length + idle.length === 0) return;
+  const progress = joints.openProgress(request.urn);
+  for (const { message } of hidden) progress.warn(`pulumi up will be refused. ${message}`);
+  for (const line of idle) progress.info(line);
+  await progress.end();
+}
+
+async function hiddenRefusals(
+  {
+    snapshot,
+    planned,
+    recorded,
+    matrix,
+  }: Pick<Preview, "snapshot" | "planned" | "recorded" | "matrix">,
+  { request, stored, joints }: { request: Request; stored: StoredState; joints: Told },
+): Promise<readonly Refusal[]> {
+  if (stored.fallbacks.length === 0) return [];
+  const known = new Set(planned.kind === "refused" ? planned.refusals.map(textOf) : []);
+  const left = { stored: stored.fallbacks, recorded };
+  const whole = await planFor(snapshot, request, { files: joints.files, matrix, ...left });
+  if (whole.kind === "plan") return [];
+  return whole.refusals.filter(
+    (refusal) => refusal.code === "NODE_FELL_BACK_BEFORE" && !known.has(textOf(refusal)),
+  );
+}
+
+function textOf({ message }: Refusal): string {
+  return message;
+}

@@ -1,0 +1,171 @@
+import { basename, dirname, join } from "node:path";
+import { redact } from "../../errors/redact";
+import type { Request } from "../../model/request";
+import type { ClusterSnapshot } from "../../model/snapshot";
+import type {
+  BackupState,
+  NodeSystem,
+  ReportedNode,
+  ReportedRun,
+  UpgradeReport,
+} from "../../model/state";
+import { toLiveState } from "../../observe/summary";
+import type { Reporter } from "../../ports";
+import { reportPath } from "../../report/cluster-files";
+import { holderOf } from "../../lease/lease";
+import { isDone, newestFirst, newestReportFile, withoutStaleAdvice } from "../../report/report";
+import { followRun, type Timeline, timeText } from "../../report/timeline";
+import { earlierBackups, type UnfinishedRun, withBackup } from "../../report/upgrade-backups";
+import type { RunResult } from "../../run/run-result";
+import type { Joints } from "../dependencies";
+
+interface ReportedUpgrade {
+  readonly request: Request;
+  /** Name of the cluster. */
+  readonly cluster: string;
+  readonly snapshot: ClusterSnapshot;
+  /** Holder of the lease. */
+  readonly holder: string;
+  readonly reporter: Reporter;
+  /** It goes on with an upgrade that did not end well. */
+  readonly isResumed: boolean;
+  /** What the Lease records of the runs that did not finish. */
+  readonly unfinished?: readonly UnfinishedRun[];
+  /** What state tells of the upgrade before. */
+  readonly stored: UpgradeReport | undefined;
+}
+
+export interface ReportKeeping extends Pick<Timeline, "reporter"> {
+  /** As the first run of the upgrade found them. */
+  readonly nodes: readonly ReportedNode[];
+  /** Records the backup as soon as it exists, so that the report of a killed run names it. */
+  noteBackup(backup: BackupState | undefined): void;
+  /** Notes how the run ended, and gives the whole. Never throws. */
+  end(result: RunResult): Promise<UpgradeReport>;
+}
+
+/**
+ * Keeps the report of an upgrade in the folder of its backups, from the first step on, so that a killed run leaves one,
+ * too. A run that goes on with an upgrade goes on with its report.
+ */
+export async function keepReport(
+  upgrade: ReportedUpgrade,
+  { files, clock }: Pick<Joints, "files" | "clock">,
+): Promise<ReportKeeping> {
+  const { request, snapshot, reporter } = upgrade;
+  const location = { directory: request.backupDirectory, clusterUid: snapshot.clusterUid };
+  const resumed = upgrade.isResumed ? await unfinishedReport(upgrade, files) : undefined;
+  const earlier = resumed?.report;
+  // urn:pulumi:<stack>::<project>::…
+  const project = request.urn?.split("::")[1];
+  const run: ReportedRun = {
+    began: timeText(clock.now()),
+    by: holderOf(upgrade).replace(/, process \d+$/, ""),
+  };
+  const runs = withoutStaleAdvice([...(earlier?.runs ?? []), run]);
+  const path = resumed?.path ?? reportPath(location, runs[0]?.began ?? run.began);
+  if (earlier !== undefined) await removeHalves(path, files).catch(() => undefined);
+  let isToBeWritten = false;
+  let written = Promise.resolve();
+  const save = (): void => {
+    if (isToBeWritten) return;
+    isToBeWritten = true;
+    written = written.then(async () => {
+      isToBeWritten = false;
+      // The folder may be made later, with the first backup. Outputs have the report as well.
+      await files.writeText(path, `${JSON.stringify(report)}\n`, 0o600).catch(() => undefined);
+    });
+  };
+  const begins: Reporter["begins"] = (beginning) => {
+    save();
+    reporter.begins?.(beginning);
+  };
+  const timeline = followRun({ ...reporter, begins }, clock, earlier?.tracks);
+  const report: UpgradeReport = {
+    version: 1,
+    cluster: upgrade.cluster,
+    clusterUid: snapshot.clusterUid,
+    ...(project !== undefined && { project }),
+    runs,
+    to: {
+      talosVersion: request.talosVersion ?? null,
+      kubernetesVersion: request.kubernetesVersion ?? null,
+    },
+    nodes: nodesOf(snapshot, earlier?.nodes),
+    tracks: timeline.tracks,
+    checks: [],
+    backup: earlier?.backup ?? null,
+    backups: earlierBackups(earlier, upgrade.unfinished ?? []),
+    warnings: timeline.warnings,
+  };
+  const noteBackup = (backup: BackupState | undefined): void => {
+    if (backup === undefined || backup === report.backup) return;
+    report.backup = backup;
+    report.backups = withBackup(report.backups ?? [], backup);
+    save();
+  };
+  timeline.warnings.unshift(...(earlier?.warnings ?? []));
+  return {
+    reporter: timeline.reporter,
+    nodes: report.nodes,
+    noteBackup,
+    end: async (result) => {
+      run.ended = timeText(clock.now());
+      if (result.kind === "failed") run.problem = redact(result.error.message);
+      const after = new Map(toLiveState(result.snapshot).nodes.map((node) => [node.name, node]));
+      for (const node of report.nodes) {
+        const now = after.get(node.name);
+        node.after = now === undefined ? null : systemOf(now);
+      }
+      report.checks = [...result.checks];
+      noteBackup(result.backup);
+      save();
+      await written;
+      return report;
+    },
+  };
+}
+
+interface ResumedReport {
+  readonly report: UpgradeReport;
+  /** Undefined if this machine has no file of it. */
+  readonly path: string | undefined;
+}
+
+/** The cluster's latest report, from the backup directory or from state, if its upgrade is unfinished. */
+async function unfinishedReport(
+  { request, snapshot: { clusterUid }, stored }: ReportedUpgrade,
+  files: Joints["files"],
+): Promise<ResumedReport | undefined> {
+  const onDisk = await newestReportFile(request.backupDirectory, files, clusterUid).catch(
+    () => undefined,
+  );
+  const inState = stored?.clusterUid === clusterUid ? { report: stored } : [];
+  const report = newestFirst([onDisk ?? [], inState].flat())[0]?.report;
+  if (report === undefined || isDone(report)) return undefined;
+  const isSameUpgrade = onDisk?.report.runs[0]?.began === report.runs[0]?.began;
+  return { report, path: isSameUpgrade ? onDisk?.path : undefined };
+}
+
+/** What a killed run was writing: nobody else writes this report while we hold the lease. */
+async function removeHalves(path: string, files: Joints["files"]): Promise<void> {
+  const folder = dirname(path);
+  const halves = (await files.list(folder)).filter(({ name }) =>
+    name.startsWith(`.${basename(path)}.`),
+  );
+  for (const { name } of halves) await files.remove(join(folder, name));
+}
+
+/** Those of the upgrade's beginning count; others have come since. */
+function nodesOf(snapshot: ClusterSnapshot, earlier: readonly ReportedNode[] = []): ReportedNode[] {
+  const known = new Set(earlier.map(({ name }) => name));
+  const live = toLiveState(snapshot).nodes.map((node) => {
+    const { name, role } = node;
+    return { name, role, before: systemOf(node), after: null };
+  });
+  return [...earlier, ...live.filter(({ name }) => !known.has(name))];
+}
+
+function systemOf({ talosVersion, kubeletVersion, schematic }: NodeSystem): NodeSystem {
+  return { talosVersion, kubeletVersion, schematic };
+}

@@ -1,0 +1,131 @@
+import { withAddresses } from "../errors/upgrade-error";
+import type { Finding, Severity } from "../model/plan";
+import type { AccessFacts } from "../ports/inspection";
+import { type Facts, kubernetesMoves, nodeMoves, type RehearsalInput } from "./facts";
+import { readFacts } from "./read-facts";
+import {
+  expiringCertificates,
+  missingPermissions,
+  ownNode,
+  wayOfTalosctl,
+  weakRole,
+} from "./rules/access";
+import { blockingBudgets, manyBudgets } from "./rules/pdbs";
+import { changedObjects, otherManagers } from "./rules/changed-objects";
+import { defaultImages } from "./rules/default-images";
+import { disabledStaticPods, unmanagedKubeProxy } from "./rules/disabled-components";
+import { etcdHealth, pinnedEtcd } from "./rules/etcd";
+import { bootPartition, otherPlatform, overriddenImages, unsignedImage } from "./rules/images";
+import {
+  bootingNodes,
+  clockSkew,
+  closedWindows,
+  humanCordons,
+  nodesAhead,
+  sparedNodes,
+  stagedConfigurations,
+  unreadFacts,
+} from "./rules/nodes";
+import { refusedPods, rejectedConfigurations, removedApis, staleObjects } from "./rules/objects";
+import {
+  evictedLeftPods,
+  lastReplicas,
+  localVolumes,
+  longGracePeriods,
+  roomElsewhere,
+  runningJobs,
+} from "./rules/pods";
+import { refusedSettings } from "./rules/refused-settings";
+import { obsoleteFeatureGates, uncoveredReleases } from "./rules/release-coverage";
+import { failClosedWebhooks } from "./rules/webhooks";
+
+/**
+ * Finds everything that would get in the plan's way, and changes nothing. What could not be read is a finding
+ * of its own. The same cluster gives the same findings in the same order; none is secret.
+ */
+export async function rehearse(input: RehearsalInput): Promise<readonly Finding[]> {
+  const { plan } = input;
+  if (kubernetesMoves(plan).length === 0 && nodeMoves(plan).length === 0) return [];
+  return findingsOf(await readFacts(input));
+}
+
+/**
+ * What is wrong with the access itself, told without any call: a cluster that lets us read nothing cannot be
+ * rehearsed. `now` in milliseconds since 1970.
+ */
+export function rehearseAccess(access: AccessFacts, now: number): readonly Finding[] {
+  const facts = { access, now, estimatedMs: undefined, kubeconfigExpiresAt: undefined };
+  return sortFindings([...expiringCertificates(facts), ...weakRole(facts)]);
+}
+
+/** All that is rehearsed. */
+export const rules: readonly Rule[] = [
+  closedWindows,
+  weakRole,
+  missingPermissions,
+  wayOfTalosctl,
+  expiringCertificates,
+  otherManagers,
+  ownNode,
+  etcdHealth,
+  pinnedEtcd,
+  clockSkew,
+  nodesAhead,
+  bootingNodes,
+  disabledStaticPods,
+  unmanagedKubeProxy,
+  humanCordons,
+  sparedNodes,
+  stagedConfigurations,
+  blockingBudgets,
+  manyBudgets,
+  failClosedWebhooks,
+  refusedPods,
+  localVolumes,
+  longGracePeriods,
+  roomElsewhere,
+  lastReplicas,
+  evictedLeftPods,
+  runningJobs,
+  bootPartition,
+  otherPlatform,
+  unsignedImage,
+  rejectedConfigurations,
+  removedApis,
+  refusedSettings,
+  obsoleteFeatureGates,
+  uncoveredReleases,
+  overriddenImages,
+  defaultImages,
+  changedObjects,
+  staleObjects,
+  unreadFacts,
+];
+
+/** What all rules find, in order. */
+export function findingsOf(facts: Facts): readonly Finding[] {
+  const findings = rules.flatMap((rule) => rule(facts));
+  const { nodes } = facts.snapshot;
+  return sortFindings(
+    findings.map((each) => ({ ...each, remedy: withAddresses(each.remedy, nodes) })),
+  );
+}
+
+/** Blockers first, then warnings, then notes; in each those of the cluster before those of nodes by name. */
+export function sortFindings(findings: readonly Finding[]): readonly Finding[] {
+  return findings.toSorted(compareFindings);
+}
+
+const ranks: Readonly<Record<Severity, string>> = { blocker: "0", warning: "1", note: "2" };
+
+function compareFindings(left: Finding, right: Finding): number {
+  const [a, b] = [keyOf(left), keyOf(right)];
+  return a < b ? -1 : a > b ? 1 : 0;
+}
+
+function keyOf({ severity, node, code, message }: Finding): string {
+  return [ranks[severity], node ?? "", code, message].join("\u0000");
+}
+
+/** Judges the facts of one matter. Pure: the same facts give the same findings. */
+type Rule = (facts: Facts) => readonly Finding[];

@@ -1,0 +1,156 @@
+import { attachedVolumes, type StorageRisk, unlessForbidden } from "../../storage/attached-volumes";
+import type { RunState } from "../run-state";
+import {
+  describeRisks,
+  isRebuilding,
+  listingOnce,
+  outcomeOf,
+  storageRisks,
+} from "../../storage/storage-risks";
+import { PortError, timeOfDay } from "../../ports";
+import { UpgradeError } from "../../errors/upgrade-error";
+import { patiently, reasonOf, waitFor } from "../../verify/wait-for";
+import { stopError } from "../stopping";
+import { configSetCommand } from "../../errors/config-command";
+import { describeDuration, groupBy } from "../../model/text";
+
+const storageIntervalMs = 10_000;
+// Kubernetes itself detaches by force after 6 min (kube-controller-manager: maxWaitForUnmountDuration).
+const detachMs = 120_000;
+
+/**
+ * Checks whether a volume would lose its last good copy with the node, or Ceph a monitor that it needs. The node waits
+ * for a rebuild that would block its drain anyway, and with `storage: wait` for every risk that may pass. All other
+ * risks are reported.
+ *
+ * @throws UpgradeError STORAGE_NOT_READY, RUN_STOPPED, CLUSTER_CALL_FAILED where nobody may read what is to
+ * be waited for.
+ */
+export async function spareLastCopies(run: RunState, node: string): Promise<void> {
+  if (run.request.storage === "off") return;
+  // A rebuild gets a long wait, a request that is refused does not.
+  const found = await askForRisks(run, node, [...run.record.inFlight]);
+  const risks = await awaitStorage(run, { node, found, where: `before ${node} went down` });
+  for (const [outcome, alike] of groupBy(risks, outcomeOf))
+    run.ports.reporter.warn(`${node}: ${describeRisks(alike)}: ${outcome}`);
+}
+
+/**
+ * Before the run's first change: waits for the rebuilds that would block the drain of any of the nodes.
+ *
+ * @throws UpgradeError as `spareLastCopies`.
+ */
+export async function awaitRebuilds(run: RunState, nodes: readonly string[]): Promise<void> {
+  if (run.request.storage === "off") return;
+  const once = listingOnce(run.ports.kubernetes);
+  const now = timeOfDay(run.ports.clock);
+  for (const node of nodes) {
+    // What cannot be read is reported, or waited for, when it is the node's turn.
+    const found = await storageRisks(once, { node, away: [], now }).catch((error: unknown) => {
+      if (error instanceof PortError) return [];
+      throw error;
+    });
+    if (found.some(isRebuilding))
+      await awaitStorage(run, { node, found, where: "before it changed anything" });
+  }
+}
+
+/** Returns the risks that are left. */
+async function awaitStorage(
+  run: RunState,
+  { node, found, where }: { node: string; found: readonly StorageRisk[]; where: string },
+): Promise<readonly StorageRisk[]> {
+  const { ports, request, record } = run;
+  const { waitMs } = request.drain;
+  const isAwaited = request.storage === "wait" ? isPassing : isRebuilding;
+  let risks = found;
+  if (!risks.some(isAwaited)) return risks;
+  const reason = describeRisks(risks.filter(isAwaited));
+  ports.reporter.info(
+    `${node}: waiting up to ${describeDuration(waitMs)} for storage: ${reason}`,
+    "progress",
+  );
+  const result = await waitFor(ports, {
+    node,
+    what: "the storage to recover",
+    deadlineMs: waitMs,
+    intervalMs: storageIntervalMs,
+    interruption: () => stopError(run, where),
+    look: async () => {
+      risks = await lookForRisks(run, node, [...record.inFlight]);
+      // A rebuild is not over just because its status has become unclear.
+      const passing = risks.filter((risk) => isAwaited(risk) || risk.kind === "unclear");
+      return passing.length === 0
+        ? { kind: "passed", value: undefined }
+        : { kind: "waiting", reason: describeRisks(passing) };
+    },
+  });
+  if (result.kind === "passed") return risks;
+  const command = risks.find(isPassing)?.command ?? "kubectl get pods -A";
+  const longer = configSetCommand("drain.waitSeconds", waitMs / 500);
+  const values = { node, reason: result.lastAnswer, command, longer };
+  throw new UpgradeError("STORAGE_NOT_READY", { values });
+}
+
+/** What the storage would lack, or does not tell, while these nodes are away; undefined for nothing. */
+export async function lastCopiesBeside(
+  run: RunState,
+  node: string,
+  running: readonly string[],
+): Promise<string | undefined> {
+  if (run.request.storage === "off") return undefined;
+  const risks = (await askForRisks(run, node, running)).filter(isPassing);
+  return risks.length === 0 ? undefined : describeRisks(risks);
+}
+
+/** What cannot be read is a risk of its own, unless the nodes wait for the storage. */
+async function askForRisks(
+  run: RunState,
+  node: string,
+  away: readonly string[],
+): Promise<readonly StorageRisk[]> {
+  const unread = (error: unknown): readonly StorageRisk[] => {
+    const isCall =
+      (error instanceof PortError && error.kind === "not-permitted") ||
+      (error instanceof UpgradeError && error.code === "CLUSTER_CALL_FAILED");
+    if (!isCall || run.request.storage === "wait") throw error;
+    const reason = `its volumes cannot be read (${reasonOf(error)})`;
+    return [{ kind: "unclear", reason, command: "kubectl auth can-i --list" }];
+  };
+  return patiently(run.ports, {
+    node,
+    what: "an answer about its volumes",
+    ask: () => lookForRisks(run, node, away).catch(unread),
+  }).catch(unread);
+}
+
+function lookForRisks({ ports }: RunState, node: string, away: readonly string[]) {
+  return storageRisks(ports.kubernetes, { node, away, now: timeOfDay(ports.clock) });
+}
+
+/** It may be over if one waits. */
+function isPassing({ kind }: StorageRisk): boolean {
+  return kind !== "only-copy";
+}
+
+/**
+ * Waits a while for the volumes of a drained node to be detached: one that is still attached goes down with
+ * it, and no other node can use it.
+ */
+export async function awaitDetached({ ports, request }: RunState, node: string): Promise<void> {
+  if (request.storage === "off") return;
+  const result = await waitFor(ports, {
+    node,
+    what: "its volumes to be detached",
+    deadlineMs: detachMs,
+    intervalMs: storageIntervalMs,
+    look: async () => {
+      const attached = (await attachedVolumes(ports.kubernetes, node).catch(unlessForbidden)) ?? [];
+      return attached.length === 0
+        ? { kind: "passed", value: undefined }
+        : { kind: "waiting", reason: attached.join(", ") };
+    },
+  });
+  if (result.kind === "passed") return;
+  ports.reporter.warn(`${node}: goes down with volumes still attached: ${result.lastAnswer}`);
+}

@@ -1,0 +1,283 @@
+import { configSetCommand } from "../../errors/config-command";
+import type { ErrorValues } from "../../errors/error-entry";
+import { UpgradeError } from "../../errors/upgrade-error";
+import { describeDuration, groupBy, listed } from "../../model/text";
+import { type Amounts, type Belongings, belongingsMark } from "../../model/fallback";
+import { type Fields, fieldsOf, parseJson, textIn } from "../../model/fields";
+import { parseQuantity } from "../../model/kubernetes-objects";
+import type { Request } from "../../model/request";
+import type { KubernetesApi } from "../../ports";
+import { patiently, waitFor } from "../../verify/wait-for";
+import type { RunState } from "../run-state";
+import { directOwnerOf, isServing, ownerKey, ownerLookup, parseOwnerKey } from "./workload-owners";
+import {
+  daemonSetShortfall,
+  isBroken,
+  isNodeBound,
+  isReplicated,
+  labelsOf,
+  podShortfall,
+  type Poll,
+  readyReplicas,
+  replicaShortfall,
+  type Shortfall,
+} from "./workload-recovery";
+
+const intervalMs = 5_000;
+// A container that dies soon after each start is ready until then.
+const steadyMs = 10_000;
+
+/**
+ * Records the baseline of the nodes: their ready pods and resources, and on request the replicas of their workloads.
+ * What an earlier upgrade did not bring back stays in it.
+ *
+ * @throws UpgradeError CLUSTER_CALL_FAILED.
+ */
+export async function noteBelongings(
+  run: RunState,
+  nodes: readonly string[],
+  { withReplicas = false, isRetry = false } = {},
+): Promise<void> {
+  const noted = await patiently(run.ports, {
+    node: nodes.length === 1 ? listed(nodes) : "cluster",
+    what: "Kubernetes to report what is ready",
+    ask: async () => {
+      const found = await readNodes(run.ports.kubernetes, nodes);
+      const poll = newPoll(run);
+      return Promise.all(
+        found.map(async (node) => ({ ...node, ready: await readyOn(poll, node, withReplicas) })),
+      );
+    },
+  });
+  const fallen = run.snapshot.nodes.filter(({ fallback }) => fallback !== undefined);
+  for (const { name, ready, resources, earlier: stored } of noted) {
+    // What a fallback took away comes back with the next upgrade of that node, and not before.
+    const earlier = isRetry || fallen.every((node) => node.name !== name) ? stored : nothing;
+    run.record.belongings.set(name, {
+      ready: { ...ready, ...earlier.ready },
+      resources: { ...resources, ...earlier.resources },
+    });
+  }
+}
+
+function newPoll({ ports: { kubernetes }, request: { brokenPods } }: RunState): Poll {
+  return { kubernetes, brokenPods, owners: ownerLookup(kubernetes) };
+}
+
+async function readyOn(poll: Poll, { pods }: LiveNode, withReplicas: boolean): Promise<Amounts> {
+  const owners = await Promise.all(
+    pods
+      .filter((pod) => isServing(pod) && !isBroken(poll, pod))
+      .flatMap((pod) => directOwnerOf(pod) ?? [])
+      .filter((owner) => withReplicas || !isReplicated(owner))
+      .map(poll.owners.topOwner),
+  );
+  const counts = [...new Map(owners.map((owner) => [ownerKey(owner), owner]))].map(
+    async ([key, owner]): Promise<[string, number]> => [
+      key,
+      isNodeBound(owner) ? 1 : await readyReplicas(poll, owner),
+    ],
+  );
+  return Object.fromEntries(await Promise.all(counts));
+}
+
+/**
+ * Waits until the nodes are back at their baseline, twice in a row.
+ *
+ * @throws UpgradeError of that code, or LAST_REPLICA_NOT_BACK, with all that is missing at the deadline.
+ */
+export async function requireBelongings(
+  run: RunState,
+  nodes: readonly string[],
+  code: "NODE_HAS_LESS" | "SOAK_FAILED" = "NODE_HAS_LESS",
+): Promise<void> {
+  const { recoveryMs: deadlineMs } = run.request.timeouts;
+  let losses: readonly Loss[] = [];
+  const result = await waitFor(run.ports, {
+    what: "pods and resources to recover",
+    deadlineMs,
+    intervalMs,
+    consecutivePasses: 2,
+    passIntervalMs: steadyMs,
+    look: async () => {
+      const found = await findLosses(run, nodes);
+      if (found.length === 0) return { kind: "passed", value: undefined };
+      losses = found;
+      return { kind: "waiting", reason: found.map(describeLoss).join("; ") };
+    },
+  });
+  if (result.kind === "passed") return;
+  const affected = losses.filter(({ isDeleted }) => !isDeleted).map(({ node }) => node);
+  const cordoned = run.snapshot.nodes
+    .filter(({ name }) => affected.includes(name))
+    .filter(({ unschedulable, cordonMark }) => unschedulable && cordonMark !== "false");
+  const isDown = losses.some(({ workloads }) => workloads.some((each) => each.isDown));
+  throw new UpgradeError(code === "NODE_HAS_LESS" && isDown ? "LAST_REPLICA_NOT_BACK" : code, {
+    values: {
+      node: (losses.length === 0 ? nodes : affected).join(" "),
+      after: describeDuration(deadlineMs),
+      missing: result.lastAnswer,
+      ...(cordoned.length === 0 ? {} : { cordoned: cordoned.map(({ name }) => name).join(" ") }),
+      ...ignoreAdvice(run.request, losses),
+    },
+  });
+}
+
+/** What a node lacks of its baseline. */
+interface Loss {
+  readonly node: string;
+  readonly isDeleted: boolean;
+  readonly workloads: readonly Shortfall[];
+  readonly resources: readonly { readonly name: string; readonly text: string }[];
+}
+
+function describeLoss({ node, workloads, resources }: Loss): string {
+  return `${node}: ${[...workloads, ...resources].map(({ text }) => text).join(", ")}`;
+}
+
+async function findLosses(run: RunState, names: readonly string[]): Promise<readonly Loss[]> {
+  const found = await readNodes(run.ports.kubernetes, names);
+  const poll = newPoll(run);
+  const losses = await Promise.all(
+    names.map(async (name): Promise<Loss> => {
+      const node = found.find((each) => each.name === name);
+      const { ready, resources } = run.record.belongings.get(name) ?? nothing;
+      // Nodes that are down right now have taken replicas along, which are checked when those nodes are back.
+      // The replicas of a deleted node may not all fit elsewhere. In both cases one ready replica is enough.
+      const most = node === undefined || run.record.inFlight.size > 0 ? 1 : Infinity;
+      const toleratesRollout = names.length > 1;
+      return {
+        node: name,
+        isDeleted: node === undefined,
+        workloads: await lostWorkloads(poll, ready, { node, most, toleratesRollout }),
+        resources: node === undefined ? [] : lostResources(run.request, resources, node),
+      };
+    }),
+  );
+  return losses.filter(({ workloads, resources }) => workloads.length + resources.length > 0);
+}
+
+interface Expectation {
+  /** Undefined if it was deleted. */
+  readonly node: LiveNode | undefined;
+  /** No workload needs more ready replicas than this. */
+  readonly most: number;
+  readonly toleratesRollout: boolean;
+}
+
+async function lostWorkloads(
+  poll: Poll,
+  baseline: Amounts,
+  { node, most, toleratesRollout }: Expectation,
+): Promise<readonly Shortfall[]> {
+  const serving = node?.pods.filter(isServing).flatMap((pod) => directOwnerOf(pod) ?? []);
+  const here = new Set(serving?.map(ownerKey));
+  const shortfalls = await Promise.all(
+    Object.entries(baseline).map(async ([key, count]) => {
+      // An earlier release stored ReplicaSets, which a rollout may have replaced since.
+      const owner = await poll.owners.topOwner(parseOwnerKey(key));
+      if (!isNodeBound(owner)) return replicaShortfall(poll, owner, Math.min(count, most));
+      if (node === undefined || here.has(key)) return undefined;
+      return owner.kind === "Pod"
+        ? podShortfall(poll, owner)
+        : daemonSetShortfall(poll, owner, { node: node.name, toleratesRollout });
+    }),
+  );
+  return shortfalls.filter((shortfall) => shortfall !== undefined);
+}
+
+/** Another kernel reserves a little more of these. */
+const reservedBySystem = new Set(["cpu", "memory", "ephemeral-storage"]);
+
+function lostResources(request: Request, baseline: Amounts, node: LiveNode): Loss["resources"] {
+  return Object.entries(baseline)
+    .filter(([name]) => !request.varyingResources.includes(name))
+    .flatMap(([name, amount]) => {
+      const left = node.resources[name] ?? 0;
+      const isLost = left < amount * (reservedBySystem.has(name) ? 0.5 : 1);
+      return isLost ? [{ name, text: `${name}: ${left} of ${amount}` }] : [];
+    });
+}
+
+/** Labels that name an application, best first. */
+const nameLabels = [
+  "cnpg.io/cluster",
+  "strimzi.io/name",
+  "vm.kubevirt.io/name",
+  "app.kubernetes.io/name",
+  "app",
+  "k8s-app",
+  "name",
+];
+
+/** The settings with which the next run does not wait for these losses. */
+function ignoreAdvice(request: Request, losses: readonly Loss[]): ErrorValues {
+  const pods = losses.flatMap(({ workloads }) => workloads.flatMap((each) => each.unreadyPods));
+  const resources = losses.flatMap((loss) => loss.resources.map(({ name }) => name));
+  const varying = [...new Set([...request.varyingResources, ...resources])];
+  return {
+    ...(pods.length === 0 ? {} : { ignorePods: brokenPodsAdvice(request, pods) }),
+    ...(resources.length === 0
+      ? {}
+      : { ignoreResources: configSetCommand("varyingResources", varying) }),
+  };
+}
+
+function brokenPodsAdvice({ brokenPods }: Request, pods: readonly Fields[]): string {
+  const labels = pods.map(labelsOf);
+  const key = nameLabels.find((name) => labels.every((each) => name in each));
+  // There is one selector, and a command would replace the one that is set.
+  if (key === undefined || brokenPods !== undefined) return "select them by a label in brokenPods";
+  const values = [...new Set(labels.map((each) => each[key]))].join(",");
+  const selector = values.includes(",") ? `${key} in (${values})` : `${key}=${values}`;
+  return configSetCommand("brokenPods", selector);
+}
+
+interface LiveNode {
+  readonly name: string;
+  readonly pods: readonly Fields[];
+  readonly resources: Amounts;
+  /** The baseline that an unfinished upgrade left in its annotation. */
+  readonly earlier: Belongings;
+}
+
+async function readNodes(kubernetes: KubernetesApi, names: readonly string[]): Promise<LiveNode[]> {
+  const [only] = names.length === 1 ? names : [];
+  const onNode = only === undefined ? {} : { node: only };
+  const [nodes = [], pods = []] = await Promise.all([
+    kubernetes.objects({ apiVersion: "v1", kind: "Node", namespace: undefined }),
+    kubernetes.objects({ apiVersion: "v1", kind: "Pod", namespace: undefined, ...onNode }),
+  ]);
+  const podsByNode = groupBy(pods, (pod) => textIn(fieldsOf(pod["spec"])["nodeName"]) ?? "");
+  return nodes.flatMap((node) => {
+    const { name, annotations } = fieldsOf(node["metadata"]);
+    if (typeof name !== "string" || !names.includes(name)) return [];
+    return {
+      name,
+      pods: podsByNode.get(name) ?? [],
+      resources: amountsIn(fieldsOf(node["status"])["allocatable"]),
+      earlier: parseBaseline(fieldsOf(annotations)[belongingsMark]),
+    };
+  });
+}
+
+const nothing: Belongings = { ready: {}, resources: {} };
+
+function parseBaseline(annotation: unknown): Belongings {
+  const { ready, resources } = fieldsOf(parseJson(textIn(annotation) ?? ""));
+  return { ready: amountsIn(ready), resources: amountsIn(resources) };
+}
+
+/**
+ * Resources that are never compared. The kubelet stops reporting attachable volumes when a CSI driver takes them over.
+ * Koordinator, Volcano, Katalyst and Crane compute the others from the node's current load.
+ */
+const knownToVary =
+  /^(?:attachable-volumes-|(?:kubernetes\.io|koordinator\.sh)\/(?:batch|mid)-|resource\.katalyst\.kubewharf\.io\/reclaimed_|gocrane\.io\/)/;
+
+function amountsIn(quantities: unknown): Amounts {
+  const amounts = Object.entries(fieldsOf(quantities))
+    .filter(([name]) => !knownToVary.test(name))
+    .map(([name, value]) => [name, parseQuantity(String(value)) ?? 0] as const);
+  return Object.fromEntries(amounts.filter(([, amount]) => amount > 0));
+}

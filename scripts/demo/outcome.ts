@@ -1,0 +1,132 @@
+import type { ProofLevel } from "../../provider/backup/settings";
+import type { World, WorldNode } from "../../simulator/cluster/types";
+import { describeVersions, type Story } from "./scenario";
+
+export interface Ending {
+  readonly world: World;
+  readonly story: Story;
+  /** Real time per world time. */
+  readonly factor: number;
+  /** What changed on the whole cluster, in order. */
+  readonly hops: readonly string[];
+  /** Paths of the backups, with their sizes in bytes and the level of their proof. */
+  readonly backups: readonly {
+    readonly path: string;
+    readonly size: number;
+    readonly proof: ProofLevel;
+  }[];
+}
+
+/** Describes each hop, the total downtime of each node, and the backups. */
+export function describeEnding({ world, story, factor, hops, backups }: Ending): string {
+  return [
+    `Moved from ${describeVersions(story.from)} to ${describeVersions(story.to)} in ${counted(hops.length, "hop")}.`,
+    ...hops.map((hop, index) => `  ${String(index + 1).padStart(2)}. ${hop}`),
+    ...[...world.nodes.keys()].map(
+      (name) => `  ${name.padEnd(24)} ${describeDowntime(world, name, factor)}`,
+    ),
+    ...backups.map(
+      ({ path, size, proof }) => `Backup: ${path} (${size} bytes, proven by ${proof})`,
+    ),
+    ...(backups.length === 0 ? ["Backup: none was needed."] : []),
+  ].join("\n");
+}
+
+function describeDowntime(world: World, name: string, factor: number): string {
+  const downs = world.log.filter(({ node, action }) => node === name && action === "down");
+  const ups = world.log.filter(({ node, action }) => node === name && action === "up");
+  if (downs.length === 0) return "was never down";
+  const total = downs.reduce(
+    (sum, { at }, index) => sum + ((ups[index]?.at ?? world.clock.now()) - at),
+    0,
+  );
+  const seconds = Math.round(total / 1000);
+  const reboots = downs.length === 1 ? "" : ` in ${downs.length} reboots`;
+  if (factor === 1) return `was down for ${seconds} s${reboots}`;
+  return `was down for ${seconds} s of its own time (${((total * factor) / 1000).toFixed(1)} s here)${reboots}`;
+}
+
+function counted(count: number, what: string): string {
+  return `${count} ${what}${count === 1 ? "" : "s"}`;
+}
+
+/** Prints whether the sandbox itself confirms the result. Returns the exit code. */
+export function tellVerdict(world: World, story: Story, say: (text: string) => void): number {
+  const complaints = complaintsOf(world, story);
+  if (complaints.length === 0) {
+    say("The sandbox confirms every version, and no invariant was violated.");
+    return 0;
+  }
+  say(`The sandbox does not confirm it:\n${complaints.map((line) => `  ${line}`).join("\n")}`);
+  return 1;
+}
+
+function complaintsOf(world: World, { to }: Story): readonly string[] {
+  const versions = [...world.nodes.values()].flatMap((node) => [
+    ...differs(`${node.name} runs Talos`, node.running.talosVersion, to.talosVersion),
+    ...kubernetesVersionsOf(node).flatMap(({ component, version }) =>
+      differs(`${component} on ${node.name} is at`, version, to.kubernetesVersion),
+    ),
+  ]);
+  const violations = world.violations.map(
+    ({ invariant, detail }) => `invariant ${invariant} was violated: ${detail}`,
+  );
+  return [...versions, ...violations];
+}
+
+function differs(subject: string, found: string | undefined, wanted: string): readonly string[] {
+  return found === wanted ? [] : [`${subject} ${found ?? "nothing"} instead of ${wanted}`];
+}
+
+/** Records from now on. The returned function gives each version change of the whole cluster. */
+export function watchHops(world: World): () => readonly string[] {
+  const seen: string[] = [];
+  let last = pairOf(world);
+  world.listeners.add((change) => {
+    if (change.kind !== "node") return;
+    const now = pairOf(world);
+    if (now === undefined) return;
+    if (last !== undefined) seen.push(...movesBetween(last, now));
+    last = now;
+  });
+  return () => seen;
+}
+
+interface Pair {
+  readonly Talos: string;
+  readonly Kubernetes: string;
+}
+
+/** Undefined unless all nodes run the same versions. */
+function pairOf(world: World): Pair | undefined {
+  const nodes = [...world.nodes.values()];
+  const talos = new Set(nodes.map(({ running }) => running.talosVersion));
+  const kubernetes = new Set(
+    nodes.flatMap(kubernetesVersionsOf).map(({ version }) => version ?? "nothing"),
+  );
+  const [Talos] = talos;
+  const [Kubernetes] = kubernetes;
+  if (Talos === undefined || Kubernetes === undefined) return undefined;
+  return talos.size > 1 || kubernetes.size > 1 ? undefined : { Talos, Kubernetes };
+}
+
+function movesBetween(before: Pair, now: Pair): readonly string[] {
+  return (["Talos", "Kubernetes"] as const)
+    .filter((component) => before[component] !== now[component])
+    .map((component) => `${component} ${before[component]} → ${now[component]}`);
+}
+
+/** The Kubernetes versions that a node of the sandbox really runs, by component. */
+export function kubernetesVersionsOf(
+  node: WorldNode,
+): readonly { readonly component: string; readonly version: string | undefined }[] {
+  const staticPods = [...node.staticPods].map(([component, { image }]) => ({
+    component,
+    version: versionIn(image),
+  }));
+  return [{ component: "kubelet", version: versionIn(node.kubelet.image) }, ...staticPods];
+}
+
+function versionIn(image: string): string | undefined {
+  return /:v(\d[^:@]*)/.exec(image)?.[1];
+}

@@ -1,0 +1,128 @@
+import { existsSync } from "node:fs";
+import { join } from "node:path";
+import { actAs } from "../../simulator/cluster/record";
+import type { World } from "../../simulator/cluster/types";
+import { projectRoot } from "../project-root";
+import { describeVersions, type Story } from "./scenario";
+import { openSandbox, openStack, type RealStage } from "./run-with-real-tools";
+import { tellVerdict } from "./outcome";
+
+const rebalanceMs = 10_000;
+
+/**
+ * Upgrades a cluster with Rook Ceph. The run waits for the storage, sets and clears a flag by hooks, is stopped
+ * by a health check after the first node, goes on, and lets its first worker soak. Returns the exit code.
+ */
+export async function tellStorage(story: Story, stage: RealStage): Promise<number> {
+  const { say, folder = join(projectRoot(), "scratch", "demo") } = stage;
+  const sandbox = await openSandbox(story, folder);
+  const { world } = sandbox;
+  const flag = join(folder, "noout");
+  const tellFlag = (): void => {
+    say(
+      `\nThe flag noout is ${existsSync(flag) ? "set" : "clear"}, and ${upgraded(world, story)}.`,
+    );
+  };
+  try {
+    const settings = settingsFor(flag);
+    const stack = openStack(story, sandbox, { ...stage, folder, settings });
+    installCeph(world);
+    await stack.create(sandbox.talosconfig);
+    await stack.set({ ...story.from });
+    say("The stack adopts a cluster with Ceph:");
+    await stack.show("up", "--yes", "--skip-preview", "--suppress-outputs");
+
+    await stack.set({ ...story.to });
+    setHealth(world, "HEALTH_WARN");
+    say(
+      `\nCeph rebalances. The upgrade to ${describeVersions(story.to)} waits for it. Once a node is upgraded, a disk breaks:`,
+    );
+    setTimeout(() => {
+      setHealth(world, "HEALTH_OK");
+    }, rebalanceMs);
+    const unwatch = breakAfterFirstNode(world);
+    const isStopped = await stack.show("up", "--yes", "--skip-preview", "--suppress-outputs").then(
+      () => false,
+      () => true,
+    );
+    unwatch();
+    tellFlag();
+    if (!isStopped) throw new Error("The health check has not stopped the upgrade.");
+
+    say("\nThe disk is replaced, and the same command goes on:");
+    setHealth(world, "HEALTH_OK");
+    await stack.show("up", "--yes", "--skip-preview", "--suppress-outputs");
+    tellFlag();
+    sandbox.referee?.finish();
+    return tellVerdict(world, story, say);
+  } finally {
+    sandbox.stop();
+  }
+}
+
+function settingsFor(flag: string): Readonly<Record<string, unknown>> {
+  return {
+    healthChecks: [
+      {
+        apiVersion: "ceph.rook.io/v1",
+        kind: "CephCluster",
+        expr: 'status.ceph.health == "HEALTH_OK"',
+        timeout: "20s",
+      },
+    ],
+    hooks: {
+      beforeRun: [{ command: ["touch", flag] }],
+      afterRun: [{ command: ["rm", flag] }],
+    },
+    workers: { soakSeconds: 5 },
+  };
+}
+
+/** The Ceph operator. Its writes do not count as ours. */
+const rook = "rook-ceph-operator";
+const group = "ceph.rook.io";
+const names = { kind: "CephCluster", plural: "cephclusters", singular: "cephcluster" };
+const cluster = { namespace: "rook-ceph", name: "rook-ceph" };
+
+function installCeph(world: World): void {
+  const { kubernetes } = world;
+  actAs(world, rook, () => {
+    kubernetes.create({
+      apiVersion: "apiextensions.k8s.io/v1",
+      kind: "CustomResourceDefinition",
+      metadata: { name: `${names.plural}.${group}` },
+      spec: {
+        ...{ group, names, scope: "Namespaced" },
+        versions: [{ name: "v1", served: true, storage: true }],
+      },
+    });
+    kubernetes.create({
+      ...{ apiVersion: `${group}/v1`, kind: names.kind, metadata: { ...cluster } },
+      status: { ceph: { health: "HEALTH_OK" } },
+    });
+  });
+}
+
+function setHealth(world: World, health: string): void {
+  const { kubernetes } = world;
+  const found = kubernetes.get(names.kind, cluster.namespace, cluster.name);
+  if (found === undefined) return;
+  actAs(world, rook, () => kubernetes.update({ ...found, status: { ceph: { health } } }));
+}
+
+/** Returns the function that stops watching. */
+function breakAfterFirstNode(world: World): () => void {
+  const watch = (change: Parameters<Parameters<World["listeners"]["add"]>[0]>[0]): void => {
+    if (change.kind !== "log" || change.entry.action !== "uncordon") return;
+    world.listeners.delete(watch);
+    setHealth(world, "HEALTH_ERR");
+  };
+  world.listeners.add(watch);
+  return () => world.listeners.delete(watch);
+}
+
+function upgraded({ nodes }: World, { to }: Story): string {
+  const all = [...nodes.values()];
+  const done = all.filter(({ running }) => running.talosVersion === to.talosVersion);
+  return `Talos ${to.talosVersion} is on ${done.length} of ${all.length} nodes`;
+}

@@ -1,0 +1,160 @@
+import { parseArgs } from "node:util";
+import { defaultBackupProof } from "../../provider/inputs/defaults";
+import { type ProofLevel, proofLevels } from "../../provider/backup/settings";
+import { isAtLeastMinor, parseVersion } from "../../provider/model/version";
+import { talosReleases } from "../../simulator/cluster/factory/releases";
+import type { WorkloadOptions } from "../../simulator/cluster/types";
+import type { Role } from "../../provider/model/node";
+import { builtInMatrix } from "../../provider/releases/matrix";
+import { findPath } from "../../provider/plan/path/find-path";
+import type { Path, PathNode } from "../../provider/plan/path/search-space";
+
+/** A pair of versions, without `v`. */
+interface Versions {
+  readonly talosVersion: string;
+  readonly kubernetesVersion: string;
+}
+
+const storyNames = ["upgrade", "storage", "rehearse"] as const;
+
+/** What the demo plays: a cluster, its versions and the requested ones. */
+export interface Story {
+  readonly name: (typeof storyNames)[number];
+  readonly controlPlanes: number;
+  readonly workers: number;
+  readonly from: Versions;
+  readonly to: Versions;
+  /** Level of proof for the backup before anything changes. */
+  readonly proof: ProofLevel;
+  /** Leave the sandbox running at the end. */
+  readonly keep: boolean;
+}
+
+export const usage =
+  "npm run demo -- [--story upgrade|storage|rehearse] [--from 1.12.0/1.34.1] [--to 1.13.0/1.35.1] [--nodes 3+2] [--proof read] [--keep]";
+
+/** Reads the command line. @throws Error that names the wrong argument, or why the story cannot be played. */
+export function parseStory(commandLine: readonly string[]): Story {
+  const { values } = parseArgs({
+    args: [...commandLine],
+    options: {
+      story: { type: "string", default: "upgrade" },
+      from: { type: "string", default: "1.12.0/1.34.1" },
+      to: { type: "string", default: "1.13.0/1.35.1" },
+      nodes: { type: "string", default: "3+2" },
+      proof: { type: "string", default: defaultBackupProof },
+      keep: { type: "boolean", default: false },
+    },
+  });
+  const story = {
+    name: parseName(values.story),
+    ...parseNodes(values.nodes),
+    from: parseVersions("from", values.from),
+    to: parseVersions("to", values.to),
+    proof: parseProof(values.proof),
+    keep: values.keep,
+  };
+  const refusals = refusalsOf(story);
+  if (refusals.length === 0) return story;
+  const way = `--from ${values.from} --to ${values.to} --nodes ${values.nodes}`;
+  throw new Error(`${way}: ${refusals.join("\n")}`);
+}
+
+function parseName(text: string): Story["name"] {
+  const name = storyNames.find((each) => each === text);
+  if (name === undefined) throw new Error(`--story ${text}: write ${storyNames.join(" or ")}.`);
+  return name;
+}
+
+function parseNodes(text: string): Pick<Story, "controlPlanes" | "workers"> {
+  const match = /^([1-9])(?:\+(\d{1,2}))?$/.exec(text);
+  if (match === null) {
+    throw new Error(`--nodes ${text}: write control-plane nodes and workers, such as 3+2.`);
+  }
+  return { controlPlanes: Number(match[1]), workers: Number(match[2] ?? 0) };
+}
+
+function parseVersions(name: string, text: string): Versions {
+  const [talos = "", kubernetes = "", ...rest] = text.split("/");
+  const talosVersion = parseVersion(talos);
+  const kubernetesVersion = parseVersion(kubernetes);
+  if (talosVersion === undefined || kubernetesVersion === undefined || rest.length > 0) {
+    throw new Error(`--${name} ${text}: write Talos/Kubernetes, such as 1.13.0/1.35.1.`);
+  }
+  if (!talosReleases().includes(talosVersion)) {
+    throw new Error(`--${name} ${text}: the sandbox has no Talos ${talosVersion}.`);
+  }
+  return { talosVersion, kubernetesVersion };
+}
+
+function parseProof(text: string): ProofLevel {
+  const proof = proofLevels.find((level) => level === text);
+  if (proof === undefined) {
+    throw new Error(`--proof ${text}: write ${proofLevels.join(", ")}.`);
+  }
+  return proof;
+}
+
+/** Why a story cannot be played. Empty: it can. */
+function refusalsOf(story: Story): readonly string[] {
+  const way = wayOf(story);
+  if (way.kind === "refused") return way.refusals.map(({ message }) => message);
+  const isLegacy = way.hops.some(({ kind, from }) => kind === "talos" && !isAtLeastMinor(from, 13));
+  if (story.controlPlanes !== 2 || !isLegacy) return [];
+  // v1.14.0-rc.1 internal/pkg/etcd/etcd.go ValidateForUpgrade, which nodes before 1.13 ask.
+  return ["Talos before 1.13 upgrades no control-plane node of exactly two: take 1 or 3."];
+}
+
+/** The hazards that the stack must allow for this story. */
+export function hazardsOf(story: Story): readonly string[] {
+  const { hops } = wayOf(story);
+  const isSmall = story.controlPlanes < 3 && hops.some(({ kind }) => kind === "talos");
+  return allowed.filter((hazard) =>
+    hazard === "control-plane-downtime"
+      ? isSmall
+      : hops.some(({ hazards }) => hazards.includes(hazard)),
+  );
+}
+
+/** Hazards of a small control plane, which the demo allows by itself. It never downgrades or skips a minor. */
+const allowed = ["control-plane-downtime", "etcd-minor-crossing"] as const;
+
+/** The hops of a story, or why there is no path. */
+function wayOf(story: Story): Path {
+  const { controlPlanes, workers, from, to } = story;
+  const node = (role: Role): PathNode => ({
+    role,
+    talos: from.talosVersion,
+    kubernetes: [from.kubernetesVersion],
+    isRequested: true,
+    waitsForImage: false,
+    traits: [],
+  });
+  const nodes = [
+    ...Array.from({ length: controlPlanes }, () => node("controlplane")),
+    ...Array.from({ length: workers }, () => node("worker")),
+  ];
+  const request = {
+    nodes,
+    talos: to.talosVersion,
+    kubernetes: to.kubernetesVersion,
+    allow: allowed,
+  };
+  return findPath(request, builtInMatrix);
+}
+
+/** If there are enough workers for their pods to move during an upgrade: one with a budget, to rehearse also one that pauses. */
+export function workloadsOf({ name, workers }: Story): readonly WorkloadOptions[] {
+  if (workers < 2) return [];
+  const web = { namespace: "default", name: "web", replicas: workers + 1, minAvailable: workers };
+  const checkout = { namespace: "shop", name: "checkout", replicas: 1, minAvailable: undefined };
+  return name === "rehearse" ? [web, checkout] : [web];
+}
+
+/** `Talos 1.12.0, Kubernetes 1.34.1`. */
+export function describeVersions({ talosVersion, kubernetesVersion }: Versions): string {
+  return `Talos ${talosVersion}, Kubernetes ${kubernetesVersion}`;
+}
+
+/** Real time per world time: a boot of a minute takes 1.2 s. */
+export const factor = 0.02;

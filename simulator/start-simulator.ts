@@ -1,0 +1,199 @@
+import { chmod, mkdir, writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import { type Admission, type CallCounts, openAdmission } from "./admission";
+import { startImageFactory } from "./image-factory";
+import { type Referee, watchInvariants } from "./invariants";
+import type { RefereeOptions } from "./invariants/invariant";
+import { isKubernetesUp, openKubernetesApi } from "./kubernetes-api/kubernetes-api";
+import {
+  clientBy,
+  createAuthorities,
+  identityBy,
+  kubeconfigFor,
+  ownAccess,
+  type Signing,
+  signingFor,
+  today,
+} from "./pki/access";
+import type { CertificateAuthority } from "./pki/certificate-authority";
+import { type RealPrograms, type RealServers, startRealServers } from "./processes/real-servers";
+import { openTalosApi } from "./talos-api/talos-api";
+import { scaledClock, type WorldClock } from "./cluster/clocks";
+import { createWorld, type CreateWorldOptions } from "./cluster/create-cluster";
+import { operations, type Operations } from "./cluster/operations";
+import { demandUp } from "./cluster/play";
+import { recordFact } from "./cluster/record";
+import type { World } from "./cluster/types";
+
+export interface SandboxOptions {
+  /** What is left out comes from the world's defaults: 3 control-plane nodes and 2 workers. */
+  readonly world?: CreateWorldOptions;
+  /** Real time for one unit of world time. Default 0.04: a reboot of 75 s takes 3 s. */
+  readonly factor?: number;
+  /** Lets a referee watch; what it finds stands in `world.violations`. Default: none watches. */
+  readonly referee?: RefereeOptions;
+  /** Where talosconfig and kubeconfig are written; made if it is not there. */
+  readonly directory: string;
+  /** How long every answer of both APIs is held back before its first byte, in milliseconds of real time. Default 0. */
+  readonly latencyMs?: number;
+  /** Programs whose processes stand in for the world's own etcd and Kubernetes API. Default: none do. */
+  readonly real?: RealPrograms;
+  /** What every control-plane node sends as a snapshot of its etcd. Default: what the world's own etcd holds. */
+  readonly etcdSnapshot?: () => Uint8Array;
+}
+
+/** A simulated cluster that listens on loopback. */
+export interface Sandbox extends Signing {
+  readonly world: World;
+  readonly referee: Referee | undefined;
+  /** Real time for one unit of world time. */
+  readonly factor: number;
+  /** The real date of a moment of the world, given in its milliseconds. */
+  readonly calendar: (worldTime: number) => Date;
+  readonly directory: string;
+  /** Files with mode 0600 in the directory. */
+  readonly talosconfigPath: string;
+  readonly kubeconfigPath: string;
+  /** The texts of these files, both secrets. The kubeconfig always leads there by address. */
+  readonly talosconfig: string;
+  readonly kubeconfig: string;
+  /** `127.0.0.1:<port>` of each control-plane node's Talos API, by the node's name. */
+  readonly endpoints: ReadonlyMap<string, string>;
+  /** Address of the Kubernetes API. */
+  readonly kubernetes: string;
+  /** Where its image factory and registries are served, as PULUMI_TALOS_UPGRADE_MIRRORS takes it. */
+  readonly mirrors: string;
+  /** How often both APIs were called since the start. */
+  readonly calls: () => CallCounts;
+  /** Lets watches of the Kubernetes API from before expire, as etcd does every five minutes. */
+  forgetChanges(): void;
+  /** The processes, where `real` was given. */
+  readonly servers: RealServers | undefined;
+  /** Closes every listener, forgets every timer, and kills every process. */
+  stop(): void;
+}
+
+const defaultFactor = 0.04;
+
+/** Starts a cluster: the world, its Talos API endpoints and its Kubernetes API, and writes the ways into it. */
+export async function startSandbox(options: SandboxOptions): Promise<Sandbox> {
+  const factor = options.factor ?? defaultFactor;
+  const clock = scaledClock(factor);
+  const beginning = today();
+  const calendar = (worldTime: number): Date => new Date(beginning + worldTime * factor);
+  const realClock = scaledClock(1);
+  const admission = openAdmission(options.latencyMs ?? 0, realClock);
+  const world = createWorld(options.world ?? {}, clock);
+  const authorities = await createAuthorities();
+  const place = { world, authority: authorities.kubernetes, realClock, calendar, admission };
+  const { kubernetesApi, servers } = await openKubernetes(options, place);
+  const kubeconfig = await kubeconfigFor(world, authorities.kubernetes, kubernetesApi.address);
+  const { namedEndpoint } = world.options;
+  const handedOut =
+    namedEndpoint === undefined
+      ? kubeconfig
+      : await kubeconfigFor(world, authorities.kubernetes, namedEndpoint);
+  const talosApi = await openTalosApi(
+    {
+      world,
+      operations: {
+        ...operations,
+        ...servers?.operations,
+        ...(options.etcdSnapshot && { snapshotEtcd: servedSnapshot(options.etcdSnapshot) }),
+      },
+      ...(servers === undefined ? {} : { seeEtcd: servers.seeEtcd }),
+      realClock,
+      kubeconfig: () => handedOut,
+      isKubernetesUp: () => isKubernetesUp(world),
+      calendar,
+    },
+    await identityBy(authorities.talos),
+    admission.admit,
+  );
+  const imageFactory = await startImageFactory(world);
+  const endpoints = talosApi.endpoints;
+  const signing = signingFor({ world, authorities, endpoints: [...endpoints.values()] });
+  const talosconfig = await signing.sign(ownAccess(world));
+  const paths = await writeAccess(options.directory, { talosconfig, kubeconfig });
+  return {
+    world,
+    referee: options.referee && watchInvariants(world, options.referee),
+    factor,
+    calendar,
+    directory: options.directory,
+    ...paths,
+    talosconfig,
+    kubeconfig,
+    endpoints,
+    kubernetes: kubernetesApi.address,
+    mirrors: mirrorsAt(world, imageFactory.host),
+    calls: admission.counts,
+    ...signing,
+    forgetChanges: () => {
+      kubernetesApi.forgetChanges();
+    },
+    servers,
+    stop: () => {
+      void servers?.stop();
+      const parts = [talosApi, kubernetesApi, imageFactory, clock, realClock];
+      for (const part of parts) void part.close();
+    },
+  };
+}
+
+interface KubernetesPlace {
+  readonly world: World;
+  readonly authority: CertificateAuthority;
+  readonly realClock: WorldClock;
+  readonly calendar: (worldTime: number) => Date;
+  readonly admission: Admission;
+}
+
+/** The world as a Kubernetes API, or a real one that keeps in step with it. */
+async function openKubernetes(options: SandboxOptions, place: KubernetesPlace) {
+  const { world, authority, realClock, calendar } = place;
+  const identity = await identityBy(authority);
+  if (options.real === undefined) {
+    const setting = { world, operations, realClock, calendar };
+    const kubernetesApi = await openKubernetesApi(setting, identity, place.admission.admit);
+    return { kubernetesApi, servers: undefined };
+  }
+  const servers = await startRealServers({
+    world,
+    programs: options.real,
+    directory: join(options.directory, "processes"),
+    identity,
+    client: await clientBy(authority),
+    clock: realClock,
+    calendar,
+  });
+  return { kubernetesApi: servers.kubernetesApi, servers };
+}
+
+async function writeAccess(
+  directory: string,
+  texts: { talosconfig: string; kubeconfig: string },
+): Promise<Pick<Sandbox, "talosconfigPath" | "kubeconfigPath">> {
+  await mkdir(directory, { recursive: true, mode: 0o700 });
+  await chmod(directory, 0o700);
+  const talosconfigPath = join(directory, "talosconfig");
+  const kubeconfigPath = join(directory, "kubeconfig");
+  await writeFile(talosconfigPath, texts.talosconfig, { mode: 0o600 });
+  await writeFile(kubeconfigPath, texts.kubeconfig, { mode: 0o600 });
+  return { talosconfigPath, kubeconfigPath };
+}
+
+function mirrorsAt({ options }: World, host: string): string {
+  const factory = options.schematic?.factory ?? "factory.talos.dev";
+  const names = new Set([factory, "factory.talos.dev", "ghcr.io", "registry.k8s.io"]);
+  return [...names].map((name) => `${name}=http://${host}`).join(",");
+}
+
+/** `MachineService.EtcdSnapshot` with a file that comes from elsewhere, such as from a real etcd. */
+export function servedSnapshot(file: () => Uint8Array): Operations["snapshotEtcd"] {
+  return (world, node) => {
+    demandUp(node);
+    recordFact(world, { node: node.name, action: "etcd-snapshot", detail: "from elsewhere" });
+    return file();
+  };
+}

@@ -1,0 +1,172 @@
+import type { ClusterFacts, NodeFacts } from "./observe";
+import type { Seen } from "./watch";
+
+export interface Versions {
+  readonly talos: string;
+  readonly kubernetes: string;
+}
+
+/** How a Pulumi command ended, with the error codes that it printed. */
+export interface Ended {
+  readonly isGood: boolean;
+  readonly codes: readonly string[];
+}
+
+/** What happened after the first preview, if the upgrade went on. */
+export interface Upgrade {
+  readonly up: Ended;
+  readonly minutes: number;
+  /** Good only with nothing pending. */
+  readonly previewAfterwards: Ended;
+  readonly after: ClusterFacts;
+  readonly seen: Seen;
+}
+
+/** Everything that the verdict is based on. */
+export interface Evidence {
+  readonly request: Versions;
+  readonly before: ClusterFacts;
+  readonly preview?: Ended;
+  readonly upgrade?: Upgrade;
+}
+
+export interface Finding {
+  readonly what: string;
+  readonly isGood: boolean;
+  readonly detail: string;
+}
+
+/** Judges by the output of talosctl and kubectl before, during and after the upgrade, and by Pulumi's exit codes. */
+export function judge({ request, before, preview, upgrade }: Evidence): readonly Finding[] {
+  return [
+    finding("before", illsOf(before), "healthy, every node ready, one list of etcd members"),
+    ...(preview === undefined ? [] : [ended("preview", preview, "it ended well")]),
+    ...(upgrade === undefined ? [] : judgeUpgrade(request, before, upgrade)),
+  ];
+}
+
+function judgeUpgrade(
+  request: Versions,
+  before: ClusterFacts,
+  { up, minutes, previewAfterwards, after, seen }: Upgrade,
+): readonly Finding[] {
+  const nodes = `on ${after.nodes.length} nodes`;
+  return [
+    ended("up", up, `done in ${minutes} min`),
+    ended("preview after it", previewAfterwards, "nothing is pending"),
+    finding("Talos", otherTalos(after, request), `${request.talos} ${nodes}`),
+    finding(
+      "Kubernetes",
+      otherKubernetes(before, after, request),
+      `${request.kubernetes} ${nodes}`,
+    ),
+    finding("after", illsOf(after), "healthy, every node ready, one list of etcd members"),
+    finding("nodes", changes(before, after), "the same nodes and etcd members, cordons as before"),
+    finding("extensions", otherExtensions(before, after), "schematic and extensions kept"),
+    finding("pods", newlyUnready(before, after), "every workload as ready as before"),
+    ...judgeSeen(seen),
+  ];
+}
+
+function ended(what: string, { isGood, codes }: Ended, praise: string): Finding {
+  return finding(what, isGood ? [] : [`it failed: ${codes.join(", ") || "no code"}`], praise);
+}
+
+function judgeSeen(seen: Seen): readonly Finding[] {
+  const { writes, lost, reads, stale, pauseSeconds, looks, blind, down } = seen;
+  const atOnce = down.length > 1 ? [`down at once: ${down.join(", ")}`] : [];
+  const unseen = looks === blind ? ["nobody could be asked"] : [];
+  const unwritten = writes === 0 ? ["no write was acknowledged"] : [];
+  return [
+    finding(
+      "control plane",
+      [...atOnce, ...unseen],
+      `at most one node down at a time in ${looks - blind} of ${looks} looks`,
+    ),
+    finding(
+      "writes",
+      [...unwritten, ...(lost > 0 ? [`${lost} of ${writes} are lost`] : [])],
+      `all ${writes} acknowledged ones are there; longest pause ${pauseSeconds} s`,
+    ),
+    finding(
+      "reads",
+      stale > 0 ? [`${stale} of ${reads} missed a write`] : [],
+      `${reads}, none missed a write`,
+    ),
+  ];
+}
+
+function finding(what: string, complaints: readonly string[], praise: string): Finding {
+  const isGood = complaints.length === 0;
+  return { what, isGood, detail: isGood ? praise : complaints.join("; ") };
+}
+
+function otherTalos({ nodes }: ClusterFacts, request: Versions): readonly string[] {
+  return nodes
+    .filter(({ talos }) => talos !== request.talos)
+    .map(({ name, talos }) => `${name}: ${talos}`);
+}
+
+function otherKubernetes(
+  before: ClusterFacts,
+  after: ClusterFacts,
+  request: Versions,
+): readonly string[] {
+  return after.nodes.flatMap(({ name, kubernetes }) => {
+    const components = { ...nodeOf(before, name)?.kubernetes, ...kubernetes };
+    return Object.keys(components)
+      .filter((component) => kubernetes[component] !== request.kubernetes)
+      .map((component) => `${name}: ${component} ${kubernetes[component] ?? "is gone"}`);
+  });
+}
+
+/** What is wrong with a cluster, regardless of its state before. */
+function illsOf({ nodes, illness }: ClusterFacts): readonly string[] {
+  const controlPlane = nodes.filter(({ isControlPlane }) => isControlPlane);
+  const members = controlPlane[0]?.etcd ?? [];
+  return [
+    ...(illness === "" ? [] : [illness]),
+    ...nodes.filter(({ isReady }) => !isReady).map(({ name }) => `${name} is not ready`),
+    ...controlPlane
+      .filter(({ etcd }) => etcd.join() !== members.join() || etcd.length !== controlPlane.length)
+      .map(({ name, etcd }) => `${name} lists as etcd members: ${etcd.join(", ") || "none"}`),
+  ];
+}
+
+function changes(before: ClusterFacts, after: ClusterFacts): readonly string[] {
+  const membersOf = ({ nodes }: ClusterFacts) => new Set(nodes.flatMap(({ etcd }) => etcd));
+  const members = membersOf(before);
+  return [
+    ...before.nodes
+      .filter(({ name }) => nodeOf(after, name) === undefined)
+      .map(({ name }) => `${name} is gone`),
+    ...after.nodes
+      .filter(({ name, isCordoned }) => isCordoned !== (nodeOf(before, name)?.isCordoned ?? false))
+      .map(({ name, isCordoned }) => `${name} is ${isCordoned ? "cordoned" : "not cordoned"}`),
+    ...[...membersOf(after)]
+      .filter((member) => !members.has(member))
+      .map((member) => `new etcd member ${member}`),
+  ];
+}
+
+function newlyUnready(before: ClusterFacts, after: ClusterFacts): readonly string[] {
+  const names = after.unready.filter((name) => !before.unready.includes(name));
+  return names.map((name) => `${name} is not ready`);
+}
+
+function otherExtensions(before: ClusterFacts, after: ClusterFacts): readonly string[] {
+  return after.nodes
+    .filter((node) => {
+      const earlier = nodeOf(before, node.name);
+      return earlier !== undefined && extensionsOf(earlier) !== extensionsOf(node);
+    })
+    .map((node) => `${node.name}: ${extensionsOf(node)}`);
+}
+
+function extensionsOf({ schematic, extensions }: NodeFacts): string {
+  return [`schematic ${schematic}`, ...extensions.toSorted()].join(", ");
+}
+
+function nodeOf({ nodes }: ClusterFacts, name: string): NodeFacts | undefined {
+  return nodes.find((node) => node.name === name);
+}

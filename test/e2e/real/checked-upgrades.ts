@@ -1,0 +1,91 @@
+import assert from "node:assert/strict";
+import { readFile } from "node:fs/promises";
+import { join } from "node:path";
+import type { Context } from "mocha";
+import type { Access } from "../accept/commands";
+import { judge, type Versions } from "../accept/evaluate";
+import { look } from "../accept/observe";
+import { startWatching } from "../accept/watch";
+import { openEngine, succeed, type Engine, type StartedCommand } from "../../integration/engine/support/engine";
+import type { RealCluster } from "./real-cluster";
+
+/** Upgrades of a real cluster by `pulumi up`, which only talosctl and kubectl judge. */
+export interface JudgedUpgrades {
+  readonly access: Access;
+  readonly engine: Engine;
+  /** What our own programs need to reach the cluster and its registry. */
+  readonly environment: NodeJS.ProcessEnv;
+  request(wanted: Versions, settings?: Readonly<Record<string, unknown>>): void;
+  up(): StartedCommand;
+  /** Looks at the cluster before, meanwhile and afterwards. */
+  judged(wanted: Versions, upgrade: () => Promise<unknown>): Promise<void>;
+}
+
+/** For `afterEach`: the runner tells of a spec only when all of it has ended, which is an hour later. */
+export function tellOutcome(this: Context): void {
+  const { state = "", title = "", duration = 0, err } = this.currentTest ?? {};
+  console.error(`${state} after ${Math.round(duration / 1_000)} s: ${title}`, err?.message ?? "");
+}
+
+export async function openUpgrades({ directory, registry }: RealCluster): Promise<JudgedUpgrades> {
+  const access: Access = {
+    talosctl: join(directory, "bin", "talosctl"),
+    kubectl: join(directory, "bin", "kubectl"),
+    talosconfig: join(directory, "talosconfig"),
+    kubeconfig: join(directory, "kubeconfig"),
+  };
+  const environment = {
+    PULUMI_TALOS_UPGRADE_TALOSCTL: access.talosctl,
+    PULUMI_TALOS_UPGRADE_MIRRORS: ["factory.talos.dev", "ghcr.io", "registry.k8s.io"]
+      .map((name) => `${name}=http://${registry}`)
+      .join(","),
+    NO_PROXY: "127.0.0.1,10.0.0.0/8",
+  };
+  const engine = await openEngine({ environment });
+  await engine.init("dev");
+  await engine.setSecret("dev", "talosconfig", await readFile(access.talosconfig, "utf8"));
+  return {
+    access,
+    engine,
+    environment,
+    request: (wanted, settings) => {
+      engine.configure("dev", {
+        talosVersion: wanted.talos,
+        kubernetesVersion: wanted.kubernetes,
+        backup: { directory: join(engine.folder, "backups") },
+        // The lease of a killed run is taken over after two minutes.
+        lease: { waitSeconds: 300 },
+        ...settings,
+      });
+    },
+    up: () => {
+      const started = engine.start("dev", "up", "--yes", "--skip-preview");
+      const ended = started.ended.then((outcome) => {
+        console.error(outcome.output);
+        return outcome;
+      });
+      return { ...started, ended };
+    },
+    judged: async (wanted, upgrade) => {
+      const before = await look(access, { minutes: 5 });
+      const watching = startWatching(access, before.nodes);
+      try {
+        await upgrade();
+      } catch (error) {
+        await watching.finish();
+        throw error;
+      }
+      const after = await look(access, { minutes: 10, before });
+      const seen = await watching.finish();
+      const good = { isGood: true, codes: [] };
+      const told = { up: good, previewAfterwards: good, minutes: 0, after, seen };
+      const findings = judge({ request: wanted, before, upgrade: told });
+      console.error("seen meanwhile:", JSON.stringify(seen));
+      assert.deepEqual(
+        findings.filter(({ isGood }) => !isGood),
+        [],
+      );
+      succeed(await engine.run("dev", "preview", "--expect-no-changes"));
+    },
+  };
+}

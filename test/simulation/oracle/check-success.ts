@@ -1,0 +1,173 @@
+import assert from "node:assert/strict";
+import { cordonedNodes } from "../node-objects";
+import type { Properties } from "../../../provider/lifecycle/engine/outputs";
+import { cordonMark } from "../../../provider/model/node";
+import { attemptMark, belongingsMark, fallbackMark } from "../../../provider/model/fallback";
+import type { Ills } from "../../../simulator/invariants/degradations";
+import { presentName } from "../../../simulator/cluster/factory/schematics";
+import { internalsOf } from "../../../simulator/cluster/internals";
+import { platformOf } from "../../../simulator/cluster/node/hardware";
+import type { InstalledSystem, World } from "../../../simulator/cluster/types";
+import { invariants } from "../../../simulator/invariants";
+import type { Invariant, RefereeOptions } from "../../../simulator/invariants/invariant";
+
+/** The versions that the request asks for. Undefined: that side is not upgraded. */
+interface Goal {
+  readonly talos: string | undefined;
+  readonly kubernetes: string | undefined;
+}
+
+/** A run that reports success must have reached the requested versions in the world itself. */
+export function assertReached(world: World, request: Properties, nodes: readonly string[]): void {
+  const { talos, kubernetes } = goalOf(request);
+  for (const { name, running, kubelet, staticPods } of world.nodes.values()) {
+    if (!nodes.includes(name)) continue;
+    if (talos !== undefined) {
+      assert.equal(`${name} ${running.talosVersion}`, `${name} ${talos}`);
+      assertKeepsSystem(world, request, { name, running });
+    }
+    const images = [kubelet.image, ...[...staticPods.values()].map(({ image }) => image)];
+    if (kubernetes === undefined) continue;
+    for (const image of images) {
+      assert.ok(image.endsWith(`:v${kubernetes}`), `${name} runs ${image}, not ${kubernetes}`);
+    }
+  }
+}
+
+/**
+ * The node keeps its platform, its schematic unless the request changes it, and all extensions of that
+ * schematic. A system that somebody else installed is not checked.
+ */
+function assertKeepsSystem(
+  { options, schematics, log }: World,
+  request: Properties,
+  { name, running }: { readonly name: string; readonly running: InstalledSystem },
+): void {
+  if (
+    log.some(({ action, node, by }) => action === "installed" && node === name && by !== undefined)
+  )
+    return;
+  if (request["installerImage"] === undefined) {
+    assert.equal(`${name} ${platformOf({ options }, { running })}`, `${name} ${options.platform}`);
+  }
+  const created = options.schematic?.id;
+  if (mayLoseExtensions(request)) return;
+  if (created !== undefined && request["schematic"] === undefined) {
+    assert.equal(`${name} ${running.schematicId ?? "none"}`, `${name} ${created}`);
+  }
+  const held = schematics.get(running.schematicId ?? "") ?? [];
+  const runs = running.extensions.map((extension) => presentName(extension.name));
+  const lost = held
+    .map((extension) => presentName(extension.name))
+    .filter((each) => !runs.includes(each));
+  assert.deepEqual(lost, [], `${name} has lost ${lost.join(", ")}`);
+}
+
+/** How long a problem must last for the final checks to have seen it, in milliseconds. */
+const seenMs = 60_000;
+
+/** After a run that reports success the cluster must be healthy, and our marks must be gone. */
+export function assertSound(world: World, ills: Ills, nodes: readonly string[]): void {
+  assert.deepEqual(ills.lasting(seenMs), [], "a run is done while something is ill");
+  for (const { metadata } of internalsOf(world).store.peekAll("Node")) {
+    const left = ourMarks.filter((mark) => metadata.annotations?.[mark] !== undefined);
+    if (nodes.includes(metadata.name))
+      assert.deepEqual(left, [], `${metadata.name} still carries our marks`);
+  }
+}
+
+const ourMarks = [attemptMark, belongingsMark, cordonMark, fallbackMark];
+
+/** Once the faults are over, etcd, nodes and workloads must all be healthy. */
+export function assertWhole(world: World): void {
+  for (const { node, isStarted, isLearner, alarms } of world.etcd.members) {
+    assert.ok(isStarted && !isLearner && alarms.length === 0, `etcd member of ${node} is not well`);
+  }
+  for (const { name, isUp, stage, ready } of world.nodes.values()) {
+    assert.ok(isUp && stage === "running" && ready, `${name} is not running and ready`);
+  }
+  if (!hasPlace(world)) return;
+  for (const { metadata, spec, status } of world.kubernetes.list("Deployment")) {
+    const { replicas = 1 } = (spec ?? {}) as { replicas?: number };
+    const { readyReplicas = 0 } = (status ?? {}) as { readyReplicas?: number };
+    assert.ok(readyReplicas >= replicas, `${metadata.name}: ${readyReplicas} of ${replicas} ready`);
+  }
+}
+
+/** Whether workloads have a node to run on: people may have removed or cordoned all workers. */
+function hasPlace(world: World): boolean {
+  const cordoned = cordonedNodes(world);
+  return [...world.nodes.values()].some(
+    ({ name, role }) =>
+      (role === "worker" || world.options.workers === 0) && !cordoned.includes(name),
+  );
+}
+
+function goalOf(request: Properties): Goal {
+  const type = request["upgradeType"];
+  return {
+    talos: type === "k8s" ? undefined : String(request["talosVersion"]),
+    kubernetes: type === "os" ? undefined : String(request["kubernetesVersion"]),
+  };
+}
+
+/**
+ * The invariants of a single run. A cordon may be left by an earlier run, so only a whole story can judge
+ * cordons. Extensions may go if the operator allows it.
+ */
+export function invariantsOfOneRun(request: Properties): readonly Invariant[] {
+  const others = [
+    "cordon-state-restored",
+    ...(mayLoseExtensions(request) ? ["no-extension-lost"] : []),
+  ];
+  return invariants.filter(({ name }) => !others.includes(name));
+}
+
+/** Whether the operator allows images without the extensions of the nodes. */
+function mayLoseExtensions(request: Properties): boolean {
+  return ((request["allow"] ?? []) as readonly string[]).includes("generic-image");
+}
+
+/** What the operator allows. It is read here anew, without the engine's own code. */
+export function refereeOptions(request: Properties): RefereeOptions {
+  const allow = (request["allow"] ?? []) as readonly string[];
+  return {
+    workersDown: workersDown(request),
+    talosMinorsPerUpgrade: allow.includes("skip-talos-minor") ? 4 : 1,
+    talosMayGoBack: allow.includes("downgrade"),
+    controlPlaneMayStop: allow.includes("control-plane-downtime"),
+    budgetsMayBreak: allow.includes("force-drain"),
+    backupMayBeDamaged: allow.includes("unproven-backup"),
+    retryFallback: allow.flatMap((name) =>
+      name.startsWith("retry-fallback:") ? [name.slice("retry-fallback:".length)] : [],
+    ),
+    volumesWait: request["storage"] === "wait",
+    mayBeginAt: (at) => isWithin(request, at),
+  };
+}
+
+/**
+ * Whether a maintenance window is open, or none is set. Windows of stories are daily, in UTC, and end before
+ * midnight.
+ */
+export function isWithin(request: Properties, at: number): boolean {
+  const windows = (request["maintenanceWindows"] ?? []) as readonly Record<
+    "start" | "end",
+    string
+  >[];
+  const time = new Date(at).toISOString().slice(11, 16);
+  return windows.length === 0 || windows.some(({ start, end }) => start <= time && time < end);
+}
+
+function workersDown(request: Properties): Required<RefereeOptions>["workersDown"] {
+  const { parallel = 1 } = (request["workers"] ?? {}) as { parallel?: number | string };
+  return typeof parallel === "number" ? parallel : { percent: Number(parallel.replace("%", "")) };
+}
+
+/** The story broke a rule. Its timeline shows how. */
+export class StoryFailed extends Error {
+  constructor(message: string, options?: ErrorOptions) {
+    super(message, options);
+    this.name = "StoryFailed";
+  }
+}

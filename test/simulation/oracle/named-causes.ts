@@ -1,0 +1,133 @@
+import { hasCondition } from "../../../simulator/cluster/kubernetes/read-objects";
+import { imageVersion } from "../../../simulator/cluster/compatibility";
+import type { KubernetesObject } from "../../../simulator/cluster/object-store";
+import { beginning } from "../../../simulator/cluster/clocks";
+import type { World, WorldNode } from "../../../simulator/cluster/types";
+import { cordonedNodes } from "../node-objects";
+import type { Reason } from "../runner/pulumi";
+import type { Seen } from "./history";
+
+/** A run's message may describe the state up to two minutes ago: final checks and clean-up take time. */
+const latelyMs = 120_000;
+
+/** Whether the components named in `missing` really run those versions. Undefined if it names none. */
+export function isMissingTrue(
+  { world, chronicle, deeds }: Seen,
+  { values }: Reason,
+): boolean | undefined {
+  const missing = String(values["missing"]);
+  const since = world.clock.now() - latelyMs;
+  const behind = [
+    ...missing.matchAll(/(kube-[\w-]+) on ([\w.-]+) runs ([\d.]+), not/g),
+    ...missing.matchAll(/()([\w.-]+) runs kubelet ([\d.]+), not/g),
+  ];
+  const unready = [...missing.matchAll(/ on ([\w.-]+) is not ready/gi)];
+  if (behind.length + unready.length === 0) return undefined;
+  return (
+    behind.every(
+      ([, component = "", node = "", version = ""]) =>
+        hasLeft(world, node) ||
+        versionsOf(world, component, node).includes(version) ||
+        hasMovedSince(world, node, since),
+    ) &&
+    // Pods may be kept unready on a healthy node.
+    (deeds.has("unready-pods") ||
+      unready.every(([, node = ""]) => chronicle.wasUnwell(node, since)))
+  );
+}
+
+/** A node that has left can no longer be compared. */
+function hasLeft(world: World, name: string): boolean {
+  return world.log.some(({ action, node }) => action === "left" && node === name);
+}
+
+/** Whether the node was updated since then: it may have been behind at the last look and not be now. */
+function hasMovedSince(world: World, name: string, since: number): boolean {
+  const isConfigured = world.log.some(
+    ({ at, action, node }) => at >= since && action === "apply-configuration" && node === name,
+  );
+  return (
+    isConfigured || proxiesOn(world, name).some(({ metadata }) => createdAt(metadata) >= since)
+  );
+}
+
+/** In virtual time, to the second. */
+function createdAt({ creationTimestamp = "" }: KubernetesObject["metadata"]): number {
+  return Date.parse(creationTimestamp) - beginning;
+}
+
+function versionsOf(world: World, component: string, name: string): readonly string[] {
+  const node = world.nodes.get(name);
+  if (node === undefined) return [];
+  return imagesOf(world, component, node).map((image) => imageVersion(image) ?? "");
+}
+
+function imagesOf(world: World, component: string, node: WorldNode): readonly string[] {
+  if (component === "") return [node.kubelet.image];
+  if (component !== "kube-proxy")
+    return [...node.staticPods].flatMap(([name, { image }]) => (name === component ? [image] : []));
+  return proxiesOn(world, node.name).flatMap(({ spec }) =>
+    ((spec as PodSpec).containers ?? []).map(({ image }) => image),
+  );
+}
+
+function proxiesOn(world: World, node: string): readonly KubernetesObject[] {
+  return world.kubernetes
+    .list("Pod", "kube-system")
+    .filter(
+      ({ metadata, spec }) =>
+        metadata.labels?.["k8s-app"] === "kube-proxy" && (spec as PodSpec).nodeName === node,
+    );
+}
+
+interface PodSpec {
+  readonly nodeName?: string;
+  readonly containers?: readonly { readonly image: string }[];
+}
+
+/** Whether the answer of a `talosctl health` check is true in the world. Undefined if there was no answer. */
+export function isHealthAnswerTrue(
+  { story, world, chronicle }: Seen,
+  { values }: Reason,
+): boolean | undefined {
+  const since = world.clock.now() - latelyMs;
+  const [, check = "", answer = ""] = /^([^:]+): (.*)$/.exec(String(values["reason"])) ?? [];
+  const list = /^(?:not so on |some nodes are not (?:ready|schedulable): \[)(.*?)\]?$/.exec(
+    answer,
+  )?.[1];
+  const nodes = list?.split(/[, ]+/) ?? [];
+  // talosctl reads the addresses once, so a node that moves meanwhile looks like a stranger.
+  const hasMoved = story.faults.some(({ fault }) => fault.kind === "endpoint-moves");
+  if (/\bips\b/i.test(answer) && hasMoved) return true;
+  if (check === "no diagnostics")
+    return nodes.every((name) => (world.nodes.get(name)?.diagnostics.length ?? 0) > 0);
+  if (answer.includes("not schedulable"))
+    return nodes.every((name) => cordonedNodes(world).includes(name));
+  if (nodes.length > 0)
+    return nodes.every(
+      (name) => chronicle.wasUnwell(name, since) || isEtcdOff(world, name) || !isReady(world, name),
+    );
+  const system = /^(coredns|kube-proxy) to report ready$/.exec(check)?.[1];
+  if (system !== undefined && answer.includes("not ready")) return hasUnreadyPods(world, system);
+  if (answer.endsWith("etcd members are not started")) return chronicle.wasUnwell("etcd", since);
+  return undefined;
+}
+
+/** Whether a workload of kube-system has an unready pod, or no pod at all. */
+function hasUnreadyPods(world: World, workload: string): boolean {
+  const pods = world.kubernetes
+    .list("Pod", "kube-system")
+    .filter(({ metadata }) => metadata.name.startsWith(`${workload}-`));
+  return pods.length === 0 || pods.some((pod) => !hasCondition(pod, "Ready"));
+}
+
+function isReady(world: World, name: string): boolean {
+  const node = world.kubernetes.get("Node", undefined, name);
+  return node !== undefined && hasCondition(node, "Ready");
+}
+
+function isEtcdOff({ etcd, nodes }: World, name: string): boolean {
+  const member = etcd.members.find(({ node }) => node === name);
+  const service = nodes.get(name)?.services.get("etcd");
+  return member?.isStarted === false || service?.healthy === false;
+}

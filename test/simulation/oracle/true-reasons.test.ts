@@ -1,0 +1,102 @@
+import assert from "node:assert/strict";
+import { catalogue } from "../../../provider/errors/catalogue";
+import { createWorld } from "../../../simulator/cluster/create-cluster";
+import { armFault } from "../../../simulator/cluster/faults";
+import type { World } from "../../../simulator/cluster/types";
+import { virtualClock } from "../../../simulator/cluster/clocks";
+import type { Reason } from "../runner/pulumi";
+import { drawStory } from "../scenario/generate-scenario";
+import { neverInSimulation } from "./causes";
+import { truths } from "./true-reasons";
+import { keepChronicle, type Seen } from "./history";
+import { isHealthAnswerTrue, isMissingTrue } from "./named-causes";
+
+describe("reasons for which a simulated run may end", () => {
+  it("every error code has its truth, or a reason why no simulated run ends with it", () => {
+    const known = [...Object.keys(truths), ...Object.keys(neverInSimulation)];
+    assert.deepEqual(known.toSorted(), Object.keys(catalogue).toSorted());
+  });
+});
+
+function look(change: (world: World) => void = () => undefined): Seen {
+  const clock = virtualClock();
+  const world = createWorld({ kubernetesVersion: "1.34.1" }, clock);
+  const chronicle = keepChronicle(world);
+  clock.advance(600_000);
+  change(world);
+  clock.advance(60_000);
+  const story = drawStory(1);
+  const deeds = new Set<string>();
+  const fired = new Set(world.fired.keys());
+  return {
+    world,
+    story,
+    request: {},
+    chronicle,
+    startedAt: 0,
+    wasKilledBefore: false,
+    fired,
+    deeds,
+  };
+}
+
+const reason = (values: Reason["values"]): Reason => ({ code: "", values, text: "" });
+const missing = (text: string): Reason => reason({ missing: text });
+const answer = (text: string): Reason => reason({ reason: text });
+
+describe("what a run names of Kubernetes", () => {
+  it("is true where the component runs that version", () => {
+    const seen = look();
+    const node = "demo-control-plane-1";
+    for (const component of ["kube-apiserver", "kube-proxy"]) {
+      const says = (runs: string): Reason =>
+        missing(`control-plane-components: ${component} on ${node} runs ${runs}, not 1.35.1`);
+      assert.equal(isMissingTrue(seen, says("1.34.1")), true);
+      assert.equal(isMissingTrue(seen, says("1.34.0")), false);
+    }
+    assert.equal(isMissingTrue(seen, missing(`${node} runs kubelet 1.34.1, not 1.35.1`)), true);
+    assert.equal(isMissingTrue(seen, missing("nobody runs kubelet 1.34.1, not 1.35.1")), false);
+    assert.equal(
+      isMissingTrue(seen, missing("kube-apiserver on " + node + " is not ready")),
+      false,
+    );
+    const held = { ...seen, deeds: new Set(["unready-pods"]) };
+    assert.equal(isMissingTrue(held, missing(`kube-proxy on ${node} is not ready`)), true);
+    assert.equal(isMissingTrue(seen, missing("The Kubernetes API does not answer")), undefined);
+  });
+});
+
+describe("what a check of the health answers", () => {
+  const unready = answer(
+    "all k8s nodes to report ready: some nodes are not ready: [demo-worker-1]",
+  );
+
+  it("is true of the very node that it names", () => {
+    assert.equal(isHealthAnswerTrue(look(), unready), false);
+    const sick = (node: string) => (world: World) =>
+      void armFault(world, { kind: "kubelet-not-ready", node });
+    assert.equal(isHealthAnswerTrue(look(sick("demo-worker-2")), unready), false);
+    assert.equal(isHealthAnswerTrue(look(sick("demo-worker-1")), unready), true);
+  });
+
+  it("is true of diagnostics, cordons and members only where they are", () => {
+    const diagnostics = answer("no diagnostics: not so on demo-worker-1");
+    const cordoned = answer("schedulable: some nodes are not schedulable: [demo-worker-1]");
+    const members = answer("etcd members to be consistent: 1 etcd members are not started");
+    for (const said of [diagnostics, cordoned, members])
+      assert.equal(isHealthAnswerTrue(look(), said), false);
+    const reported = look(({ nodes }) =>
+      nodes.get("demo-worker-1")?.diagnostics.push({ message: "a problem", details: [] }),
+    );
+    assert.equal(isHealthAnswerTrue(reported, diagnostics), true);
+    const byHuman = look((world) => {
+      armFault(world, { kind: "operator-cordons", node: "demo-worker-1" });
+    });
+    assert.equal(isHealthAnswerTrue(byHuman, cordoned), true);
+    const learner = look((world) => {
+      armFault(world, { kind: "etcd-learner", node: "demo-control-plane-2" });
+    });
+    assert.equal(isHealthAnswerTrue(learner, members), true);
+    assert.equal(isHealthAnswerTrue(look(), answer("coredns: exit code 1")), undefined);
+  });
+});

@@ -1,0 +1,146 @@
+import assert from "node:assert/strict";
+import { setImmediate } from "node:timers/promises";
+import { createWorld } from "../../../simulator/cluster/create-cluster";
+import { createLifeline } from "../../../simulator/in-process/lifeline";
+import { virtualClock } from "../../../simulator/cluster/clocks";
+import { inProcessPorts, runInVirtualTime } from "../../../simulator/in-process";
+import { storyOf } from "../scenario/scenario";
+import { mortal, openNetwork, severable } from "./failing-ports";
+import { playProcess } from "./runs";
+import { openStage } from "./stage";
+import { up } from "./pulumi";
+
+const story = storyOf({
+  seed: 1,
+  world: { workers: 0, controlPlanes: 3 },
+  request: { talosVersion: "1.13.0", kubernetesVersion: "1.34.1" },
+});
+
+function lifeOf(callsBeforeDeath: number) {
+  let calls = 0;
+  return {
+    step: () => ++calls <= callsBeforeDeath,
+    isOver: () => calls > callsBeforeDeath,
+    kill: () => (calls = callsBeforeDeath + 1),
+  };
+}
+
+describe("a process that is killed", () => {
+  it("gets no further turn: nothing after the await, no catch and no finally", async () => {
+    const life = lifeOf(1);
+    const turns: string[] = [];
+    let answer: (value: string) => void = () => undefined;
+    const port = mortal({ read: () => new Promise<string>((resolve) => (answer = resolve)) }, life);
+    const code = async (): Promise<void> => {
+      try {
+        turns.push("asked");
+        turns.push(await port.read());
+      } catch {
+        turns.push("catch");
+      } finally {
+        turns.push("finally");
+      }
+    };
+    void code();
+    life.kill();
+    answer("answered");
+    for (let turn = 0; turn < 10; turn += 1) await setImmediate();
+    assert.deepEqual(turns, ["asked"]);
+  });
+
+  it("has no effect any more, even where it goes on in the turn in which it is killed", async () => {
+    const life = lifeOf(1);
+    const written: string[] = [];
+    const port = mortal({ write: (text: string) => void written.push(text) }, life);
+    port.write("before");
+    port.write("after");
+    await setImmediate();
+    assert.deepEqual(written, ["before"]);
+  });
+
+  it("leaves no timer behind", () => {
+    const clock = virtualClock();
+    const world = createWorld({ controlPlanes: 1, workers: 0 }, clock);
+    while (clock.advanceToNext());
+    const lifeline = createLifeline(world);
+    void lifeline.wait(60_000);
+    lifeline.cut();
+    assert.equal(clock.advanceToNext(), false);
+  });
+
+  it("does nothing to the cluster after the event at which it dies", async () => {
+    const stage = await openStage(story);
+    // Around this event the first node is asked to upgrade. It may still accept a request that it has received.
+    const killed = await playProcess(stage, {
+      killAt: 1_300,
+      work: (lifecycle) => up(lifecycle, stage.stack, stage.request),
+    });
+    assert.deepEqual(killed, { kind: "killed" });
+    const told = stage.world.log.length;
+    stage.clock.advance(3_600_000);
+    const asked = stage.world.log.slice(told).filter(({ isMutation }) => isMutation);
+    assert.match(asked.map(({ action }) => action).join(), /^(?:upgrade)?$/);
+  });
+});
+
+function place() {
+  const clock = virtualClock();
+  const world = createWorld({ controlPlanes: 1, workers: 0 }, clock);
+  const network = openNetwork();
+  const ports = severable(inProcessPorts(world, { talosctlVersion: "1.13.0" }), network);
+  return {
+    world,
+    clock,
+    network,
+    ports,
+    settle: <T>(work: Promise<T>) => runInVirtualTime({ clock }, work),
+  };
+}
+
+describe("a network that is cut", () => {
+  it("lets nothing through, and everything again when it is restored", async () => {
+    const { network, ports, settle } = place();
+    network.cut();
+    await assert.rejects(settle(ports.talos.members()), { kind: "unreachable" });
+    await assert.rejects(settle(ports.kubernetes.nodes()), { kind: "unreachable" });
+    const health = await settle(ports.talosctl.health("10.5.0.2", { deadlineMs: 60_000 }));
+    assert.equal(health.exitCode, 1);
+    network.restore();
+    assert.equal((await settle(ports.talos.members())).length, 1);
+  });
+
+  it("loses the answer to what was asked before, and not what was done", async () => {
+    const { world, network, ports, settle } = place();
+    const asked = ports.kubernetes.patchNode("demo-control-plane-1", {
+      unschedulable: true,
+      annotations: {},
+    });
+    asked.catch(() => undefined);
+    network.cut();
+    await assert.rejects(settle(asked), { kind: "unreachable" });
+    assert.ok(world.log.some(({ action }) => action === "cordon"));
+  });
+
+  it("breaks a talosctl that is under way, whose node goes on", async () => {
+    const { world, clock, network, ports, settle } = place();
+    const upgrading = ports.talosctl.upgrade(
+      {
+        node: "10.5.0.2",
+        image:
+          "factory.talos.dev/metal-installer/613e1592b2da41ae5e265e8789429f22e121aab91cb4deb6bc3c0b6262961245:v1.13.0",
+        legacy: true,
+        rebootMode: "default",
+        endpoints: [],
+      },
+      { deadlineMs: 600_000 },
+    );
+    clock.after(30_000, () => {
+      network.cut();
+    });
+    const { exitCode, stderr } = await settle(upgrading);
+    assert.equal(exitCode, 1);
+    assert.match(stderr, /unreachable/);
+    clock.advance(600_000);
+    assert.equal(world.nodes.get("demo-control-plane-1")?.running.talosVersion, "1.13.0");
+  });
+});

@@ -1,0 +1,137 @@
+import type { ToldLine } from "../../../simulator/in-process";
+import { armFault } from "../../../simulator/cluster/faults";
+import type { World, WorldChange } from "../../../simulator/cluster/types";
+import type { DeedKind, Occasion, Story } from "../scenario/scenario";
+import { doDeed, type Hands } from "./actions";
+import type { Tell } from "./timeline";
+
+/** Starts the faults and deeds of a story on their occasions. */
+export interface FaultSchedule {
+  /** Takes a line that one of our processes printed. */
+  readonly hear: (text: string, kind: ToldLine["kind"]) => void;
+  /** Counts an event of our processes. */
+  readonly count: () => void;
+  /** Whether a deed of this kind is under way. */
+  readonly stands: (kind: DeedKind) => boolean;
+  /** Kinds of the deeds that have begun so far. */
+  readonly done: ReadonlySet<DeedKind>;
+  /** Ends all faults and deeds. Those that have not begun never will. */
+  readonly calm: () => void;
+}
+
+/** A fault or a deed that waits for its occasion. */
+interface Planned {
+  readonly begins: Occasion;
+  readonly lastsMs: number | undefined;
+  readonly deed: DeedKind | undefined;
+  readonly words: string;
+  /** Returns the function that undoes it. */
+  readonly begin: () => () => void;
+}
+
+/** Starts the schedule. */
+export function scheduleFaults(
+  world: World,
+  story: Story,
+  { tell, hands }: { readonly tell: Tell; readonly hands: Hands },
+): FaultSchedule {
+  const planned = plannedIn(world, story, hands);
+  const done = new Set<DeedKind>();
+  let lines = 0;
+  let events = 0;
+  const counts = new Map<string, number>();
+  const heard = new Map<Planned, number>();
+  const waiting = new Set(planned);
+  const lifts = new Map<Planned, () => void>();
+  const timers: { cancel(): void }[] = [];
+  const lift = (each: Planned): void => {
+    const end = lifts.get(each);
+    if (end === undefined) return;
+    lifts.delete(each);
+    tell("fault lifted", each.words);
+    end();
+  };
+  const arm = (each: Planned): void => {
+    if (!waiting.delete(each)) return;
+    tell("fault armed", each.words);
+    if (each.deed !== undefined) done.add(each.deed);
+    lifts.set(each, each.begin());
+    if (each.lastsMs !== undefined) {
+      timers.push(
+        world.clock.after(each.lastsMs, () => {
+          lift(each);
+        }),
+      );
+    }
+  };
+  for (const each of planned) {
+    if (each.begins.kind !== "time") continue;
+    timers.push(
+      world.clock.after(each.begins.ms, () => {
+        arm(each);
+      }),
+    );
+  }
+  const onChange = (change: WorldChange): void => {
+    if (change.kind !== "log") return;
+    const { action } = change.entry;
+    const times = (counts.get(action) ?? 0) + 1;
+    counts.set(action, times);
+    for (const each of [...waiting]) {
+      const { begins } = each;
+      if (begins.kind === "log" && begins.action === action && begins.times === times) arm(each);
+    }
+  };
+  world.listeners.add(onChange);
+  const hearWords = (text: string): void => {
+    for (const each of [...waiting]) {
+      const { begins } = each;
+      if (begins.kind !== "words" || !text.includes(begins.words)) continue;
+      const times = (heard.get(each) ?? 0) + 1;
+      heard.set(each, times);
+      if (times === begins.times) arm(each);
+    }
+  };
+  return {
+    done,
+    stands: (kind) => [...lifts.keys()].some(({ deed }) => deed === kind),
+    count: () => {
+      events += 1;
+      for (const each of [...waiting])
+        if (each.begins.kind === "event" && each.begins.number === events) arm(each);
+    },
+    hear: (text, kind) => {
+      hearWords(text);
+      if (kind !== "info" || !text.endsWith(".")) return;
+      lines += 1;
+      for (const each of [...waiting]) {
+        if (each.begins.kind === "line" && each.begins.number === lines) arm(each);
+      }
+    },
+    calm: () => {
+      world.listeners.delete(onChange);
+      for (const timer of timers) timer.cancel();
+      waiting.clear();
+      for (const each of [...lifts.keys()]) lift(each);
+    },
+  };
+}
+
+function plannedIn(world: World, { faults, deeds = [] }: Story, hands: Hands): readonly Planned[] {
+  return [
+    ...faults.map(({ fault, begins, lastsMs }) => ({
+      begins,
+      lastsMs,
+      deed: undefined,
+      words: JSON.stringify(fault),
+      begin: () => armFault(world, fault),
+    })),
+    ...deeds.map(({ deed, begins, lastsMs }) => ({
+      begins,
+      lastsMs,
+      deed: deed.kind,
+      words: JSON.stringify(deed),
+      begin: () => doDeed(world, deed, hands),
+    })),
+  ];
+}

@@ -1,0 +1,287 @@
+import assert from "node:assert/strict";
+import type { Lifecycle } from "../../../provider/lifecycle/engine/create-lifecycle";
+import { appointReferee, invariants } from "../../../simulator/invariants";
+import { cordonStateRestored } from "../../../simulator/invariants/conduct";
+import { allIlls, followIlls, type Ills } from "../../../simulator/invariants/degradations";
+import type { World } from "../../../simulator/cluster/types";
+import {
+  assertReached,
+  assertSound,
+  assertWhole,
+  invariantsOfOneRun,
+  refereeOptions,
+  StoryFailed,
+} from "../oracle/check-success";
+import { type Covered, coveredBy } from "./coverage";
+import type { Seen } from "../oracle/history";
+import { isLasting, requireCause, requireTrue } from "../oracle/true-reasons";
+import type { Story } from "../scenario/scenario";
+import { followAdvice, withoutDeadline, withoutRetries } from "./operator";
+import { drive, type Ended, playProcess, reasonsOf } from "./runs";
+import { destroy, type Outcome, preview, refresh, up } from "./pulumi";
+import { openStage, type RunEnd, type Stage } from "./stage";
+import type { Told } from "./timeline";
+
+/** The result of a story. */
+export interface Played {
+  readonly ends: readonly RunEnd[];
+  /** How often each kind of fault fired. */
+  readonly fired: Readonly<Record<string, number>>;
+  readonly kills: number;
+  /** How often a node went down. */
+  readonly disruptions: number;
+  readonly covered: Covered;
+  readonly hours: number;
+}
+
+const noisyRuns = 2;
+const calmRuns = 8;
+const settleMs = 2_400_000;
+/** Milliseconds until the operator notices a failed run and starts the next one. */
+const lookIntoItMs = 120_000;
+// The longest call, a pull with its validation, plus a margin.
+const inFlightMs = 120_000;
+/** A run may miss changes that others make this shortly before its end. */
+const lastLooksMs = 600_000;
+
+/** The result of a story, or how it failed. */
+export type Tried =
+  | { readonly played: Played; readonly failure?: undefined }
+  | { readonly played?: undefined; readonly failure: string };
+
+export async function tryStory(story: Story): Promise<Tried> {
+  try {
+    return { played: await playStory(story) };
+  } catch (error) {
+    return { failure: error instanceof Error ? error.message : String(error) };
+  }
+}
+
+/** Plays a story to its end. Throws StoryFailed if a rule is broken. */
+export async function playStory(
+  story: Story,
+  onTold: (told: Told) => void = () => undefined,
+): Promise<Played> {
+  const lines = new Set<string>();
+  const stage = await openStage(story, (told) => {
+    if (told.subject === "us" || told.subject === "end") lines.add(told.text);
+    onTold(told);
+  });
+  const cordons = appointReferee(
+    stage.world,
+    [cordonStateRestored, stage.programs.checksHeeded],
+    {},
+  );
+  try {
+    const isLost = await playRuns(stage);
+    if (!isLost) await playAfterwards(stage);
+    cordons.finish();
+    assertNoViolation(stage);
+    assertCleared(stage, isLost);
+    return played(stage, lines);
+  } catch (error) {
+    throw error instanceof StoryFailed ? error : new StoryFailed(wordsOf(error), { cause: error });
+  }
+}
+
+/** Unless the cluster is lost, what the user's hooks have set must be cleared in the end. */
+function assertCleared({ programs }: Stage, isLost: boolean): void {
+  if (!isLost && programs.isSet())
+    throw new StoryFailed("the hooks after the run have not been run");
+}
+
+function played(stage: Stage, lines: Set<string>): Played {
+  const { world, clock, ends } = stage;
+  return {
+    ends,
+    fired: Object.fromEntries(world.fired),
+    kills: ends.filter(({ kind }) => kind === "killed").length,
+    disruptions: world.log.filter(({ action }) => action === "down").length,
+    covered: coveredBy(lines, allowedBy(stage)),
+    hours: clock.now() / 3_600_000,
+  };
+}
+
+/** Hazards that the operator allowed, if any run changed the cluster. */
+function allowedBy({ world, request }: Stage): readonly string[] {
+  const hasChanged = world.log.some(({ isMutation, by }) => isMutation && by === undefined);
+  return hasChanged ? ((request["allow"] ?? []) as readonly string[]) : [];
+}
+
+function wordsOf(error: unknown): string {
+  return error instanceof Error ? `${error.message}\n${error.stack ?? ""}` : String(error);
+}
+
+/**
+ * Runs again until the upgrade is done. After some runs all faults end. True if the cluster cannot be upgraded
+ * at all.
+ */
+async function playRuns(stage: Stage): Promise<boolean> {
+  for (let run = 1; run <= noisyRuns + calmRuns; run += 1) {
+    if (run > noisyRuns) calm(stage);
+    if (run > noisyRuns + 1) stage.repair();
+    const outcome = await playRun(stage, run);
+    stage.ends.push(outcome);
+    if (outcome.kind === "done") {
+      if (stage.isCalm) return false;
+      calm(stage);
+    }
+    if (
+      run > noisyRuns + 1 &&
+      outcome.codes.every((code) => isLasting({ code }, stage.world)) &&
+      outcome.codes.length > 0
+    )
+      return true;
+  }
+  throw new StoryFailed(`does not converge: ${stage.ends.map(describeEnd).join(" → ")}`);
+}
+
+function describeEnd({ kind, codes }: RunEnd): string {
+  return [kind, ...codes].join(" ");
+}
+
+function calm(stage: Stage): void {
+  const { faults, clock, tell } = stage;
+  if (stage.isCalm) return;
+  stage.isCalm = true;
+  tell("operator", "waits until the world is calm");
+  faults.calm();
+  stage.request = withoutDeadline(stage.request);
+  clock.advance(settleMs);
+}
+
+async function playRun(stage: Stage, run: number): Promise<RunEnd> {
+  const { story, world, clock, tell } = stage;
+  if (story.refreshes.includes(run)) await playRefresh(stage);
+  const kill = story.kills.find((each) => each.run === run);
+  const referee = appointReferee(
+    world,
+    invariantsOfOneRun(stage.request),
+    refereeOptions(stage.request),
+  );
+  tell("operator", `pulumi up, run ${run}`);
+  const startedAt = clock.now();
+  const ills = followIlls(world, allIlls);
+  world.listeners.add(ills.hear);
+  const ended = await playProcess(stage, {
+    killAt: kill?.event,
+    work: (lifecycle) => up(lifecycle, stage.stack, stage.request),
+  });
+  assertNoViolation(stage);
+  const end = judgeEnd(stage, ended, { startedAt, ills });
+  await judgeRivals(stage);
+  // A node carries out a call that it has received even after the kill. That still counts as part of this run.
+  if (ended.kind === "killed") clock.advance(Math.max(inFlightMs, kill?.pauseMs ?? 0));
+  world.listeners.delete(ills.hear);
+  referee.finish();
+  assertNoViolation(stage);
+  if (end.codes.length > 0) clock.advance(lookIntoItMs);
+  return end;
+}
+
+/** A rival is judged together with the run that it competed with, once both have ended. */
+async function judgeRivals(stage: Stage): Promise<void> {
+  const { rivals, clock, world } = stage;
+  await drive(clock, () => rivals.every(({ run }) => run.isOver()));
+  for (const rival of rivals.filter(({ isJudged }) => !isJudged)) {
+    const { run, request, startedAt } = rival;
+    rival.isJudged = true;
+    stage.tell("rival", `${run.name} has ended: ${run.outcome?.kind ?? ""}`);
+    if (run.outcome?.kind === "done") assertReached(world, request, reachable(stage));
+    const seen = { ...seenBy(stage, startedAt), request };
+    for (const reason of reasonsOf(run)) requireTrue(reason, seen);
+  }
+}
+
+function judgeEnd(
+  stage: Stage,
+  ended: Ended<Outcome>,
+  { startedAt, ills }: { readonly startedAt: number; readonly ills: Ills },
+): RunEnd {
+  if (ended.kind === "killed") return { kind: "killed", codes: [] };
+  const outcome = ended.value;
+  if (outcome.kind === "done") {
+    stage.tell("end", outcome.touched ? "done" : "nothing to do");
+    assertReached(stage.world, stage.request, reachable(stage));
+    if (hasChangedSince(stage.world, startedAt)) assertSound(stage.world, ills, reachable(stage));
+    stage.request = withoutRetries(stage.request);
+    return { kind: "done", codes: [] };
+  }
+  const { reasons } = outcome;
+  stage.tell("end", `${outcome.kind}: ${reasons.map(({ text }) => text).join("\n")}`);
+  const seen = seenBy(stage, startedAt);
+  for (const reason of reasons) requireTrue(reason, seen);
+  if (outcome.kind === "failed") requireCause(reasons, seen);
+  stage.request = followAdvice(stage.request, reasons, stage.isCalm);
+  return { kind: outcome.kind, codes: reasons.map(({ code }) => code) };
+}
+
+/** Whether we changed more than the lease and the journal. Without pending changes a run checks nothing. */
+function hasChangedSince({ log }: World, since: number): boolean {
+  return log.some(
+    ({ at, by, isMutation, detail }) =>
+      isMutation && by === undefined && at >= since && !/^(?:Lease|ConfigMap) /.test(detail),
+  );
+}
+
+function seenBy(
+  { world, story, request, chronicle, ends, faults }: Stage,
+  startedAt: number,
+): Seen {
+  return {
+    world,
+    story,
+    request,
+    chronicle,
+    startedAt,
+    wasKilledBefore: ends.some(({ kind }) => kind === "killed"),
+    fired: new Set(world.fired.keys()),
+    deeds: faults.done,
+  };
+}
+
+/** Leaves out nodes that somebody else has just changed or locked: the next run deals with them. */
+function reachable({ world, chronicle, clock }: Stage): readonly string[] {
+  const since = clock.now() - lastLooksMs;
+  return [...world.nodes.keys()].filter(
+    (node) => !chronicle.wasTouchedByOthers(node, since) && !chronicle.wasLocked(node, since),
+  );
+}
+
+async function playRefresh(stage: Stage): Promise<void> {
+  stage.tell("operator", "pulumi refresh");
+  await withoutWriting(stage, (lifecycle) => refresh(lifecycle, stage.stack));
+}
+
+/** The finished cluster must be healthy, with nothing pending, and another run must write nothing. */
+async function playAfterwards(stage: Stage): Promise<void> {
+  const { world, story, stack } = stage;
+  stage.repair();
+  stage.clock.advance(settleMs);
+  assertReached(world, stage.request, [...world.nodes.keys()]);
+  assertWhole(world);
+  const left = await withoutWriting(stage, (lifecycle) => preview(lifecycle, stack, stage.request));
+  assert.deepEqual(left, [], "a finished cluster has nothing pending");
+  const again = await withoutWriting(stage, (lifecycle) => up(lifecycle, stack, stage.request));
+  assert.equal(again.kind, "done");
+  if (story.destroys) await withoutWriting(stage, (lifecycle) => destroy(lifecycle, stack));
+}
+
+/** Plays a command that must not write: preview, refresh, destroy, or `up` on a finished cluster. */
+async function withoutWriting<T>(stage: Stage, work: Work<T>): Promise<T> {
+  const options = { ...refereeOptions(stage.request), readOnly: true };
+  const referee = appointReferee(stage.world, invariants, options);
+  const ended = await playProcess(stage, { killAt: undefined, work });
+  referee.finish();
+  assertNoViolation(stage);
+  if (ended.kind === "ended") return ended.value;
+  throw new Error("Nobody killed it.");
+}
+
+type Work<T> = (lifecycle: Lifecycle) => Promise<T>;
+
+function assertNoViolation({ world }: Stage): void {
+  const [first] = world.violations;
+  if (first === undefined) return;
+  throw new StoryFailed(`${first.invariant} at ${first.at} ms: ${first.detail}`);
+}

@@ -1,0 +1,184 @@
+import type { Lifecycle } from "../../../provider/lifecycle/engine/create-lifecycle";
+import type { Properties } from "../../../provider/lifecycle/engine/outputs";
+import type { LastWords } from "../../../provider/lifecycle/dependencies";
+import type { StopReason } from "../../../provider/ports/external";
+import { lastWordsMs } from "../../../provider/adapters/system/shutdown-handler";
+import type { ToldLine } from "../../../simulator/in-process";
+import type { VirtualClock } from "../../../simulator/cluster/clocks";
+import { chainsEnd } from "../../../simulator/cluster/clocks";
+import { startProcess, type Place } from "./engine-process";
+import { newStack, up, type Outcome, type Reason, type StackState } from "./pulumi";
+import type { Stage } from "./stage";
+import type { Subject } from "./timeline";
+
+/** A running process of ours. It makes progress while virtual time passes. */
+export interface Running<Result = Outcome> {
+  readonly name: string;
+  /** The lines that it has printed so far. */
+  readonly lines: readonly string[];
+  /** Undefined until it has ended. A killed process never has one. */
+  readonly outcome: Result | undefined;
+  /** Throws the error of the process, if it broke. */
+  readonly isOver: () => boolean;
+  /** Asks it to stop, as the engine does. False if it does not listen yet. */
+  readonly ask: (request: StopReason) => boolean;
+  /** Sends it a signal. It may clean up, and then ends. */
+  readonly end: (signal: string) => Promise<void>;
+  readonly kill: () => void;
+}
+
+/** How to start a process. Default: on the disk of the stage. */
+export interface Start extends Partial<Omit<Place, "name" | "world" | "onLine">> {
+  /** Unique among all processes of the story. */
+  readonly name: string;
+  readonly onLine?: (text: string, kind: ToldLine["kind"]) => void;
+  /** Its name in the timeline. Default: `us`. */
+  readonly subject?: Subject;
+}
+
+export interface StartUp extends Start {
+  /** Changes to the request of the stage. */
+  readonly request?: Properties;
+  /** Pulumi's state. Default: a new, empty stack, as in another folder. */
+  readonly stack?: StackState;
+}
+
+/** Starts a `pulumi up` on the cluster of the stage. */
+export function startUp(stage: Stage, { request, stack = newStack(), ...start }: StartUp): Running {
+  const news = { ...stage.request, ...request };
+  return startWork(stage, start, (lifecycle) => up(lifecycle, stack, news));
+}
+
+type Work<Result> = (lifecycle: Lifecycle) => Promise<Result>;
+
+function startWork<Result>(stage: Stage, start: Start, work: Work<Result>): Running<Result> {
+  const { onLine, subject = "us", ...place } = start;
+  const lines: string[] = [];
+  const askers = new Set<(request: StopReason) => void>();
+  const lastWords = new Set<LastWords>();
+  const engine = startProcess({
+    world: stage.world,
+    files: stage.files,
+    stopSource: (ask) => heard(askers, ask),
+    beforeEnd: (words) => heard(lastWords, words),
+    ...place,
+    onLine: ({ text, kind }) => {
+      stage.tell(subject, text);
+      lines.push(text);
+      onLine?.(text, kind);
+    },
+  });
+  const end: { outcome?: Result; failure?: unknown; isOver: boolean } = { isOver: false };
+  // Starts in the next turn, so that callbacks can use the returned object.
+  Promise.resolve(engine.lifecycle)
+    .then(work)
+    .then(
+      (outcome) => Object.assign(end, { outcome, isOver: true }),
+      (failure: unknown) => Object.assign(end, { failure, isOver: true }),
+    );
+  return {
+    name: start.name,
+    lines,
+    get outcome() {
+      return end.outcome;
+    },
+    isOver: () => {
+      if ("failure" in end) throw end.failure;
+      return end.isOver;
+    },
+    ask: (request) => {
+      for (const ask of askers) ask(request);
+      return askers.size > 0;
+    },
+    end: async (signal) => {
+      const spoken = Promise.all([...lastWords].map((words) => words(signal)));
+      await Promise.race([spoken, after(stage, lastWordsMs)]);
+      engine.kill();
+    },
+    kill: engine.kill,
+  };
+}
+
+/** Adds a listener. Returns the function that removes it. */
+function heard<T>(listeners: Set<T>, listener: T): () => void {
+  listeners.add(listener);
+  return () => {
+    listeners.delete(listener);
+  };
+}
+
+function after({ clock }: Stage, ms: number): Promise<void> {
+  return new Promise((resolve) => {
+    clock.after(ms, resolve);
+  });
+}
+
+/** How a process of a story ended. */
+export type Ended<Result> =
+  { readonly kind: "ended"; readonly value: Result } | { readonly kind: "killed" };
+
+/**
+ * Runs a process to its end in virtual time, with the faults and deeds of the story. `killAt` is the event at
+ * which it is killed: a change of the world or a call of a port.
+ */
+export async function playProcess<Result>(
+  stage: Stage,
+  { killAt, work }: { readonly killAt: number | undefined; readonly work: Work<Result> },
+): Promise<Ended<Result>> {
+  const { world, clock, faults, programs } = stage;
+  let events = 0;
+  let isKilled = false;
+  const onEvent = (): void => {
+    // Later changes in the same turn no longer count as events of the process.
+    if (isKilled) return;
+    events += 1;
+    faults.count();
+    if (events !== killAt) return;
+    isKilled = true;
+    run.kill();
+    stage.tell("killed", `our process, at its event ${events}`);
+  };
+  world.listeners.add(onEvent);
+  const start = { name: String(stage.ends.length + 1), outside: programs.outside };
+  const run = startWork(stage, { ...start, onCall: onEvent, onLine: faults.hear }, work);
+  stage.running = run;
+  try {
+    await drive(clock, () => isKilled || run.isOver());
+  } finally {
+    world.listeners.delete(onEvent);
+  }
+  return isKilled ? { kind: "killed" } : { kind: "ended", value: run.outcome as Result };
+}
+
+/** Why a run was refused or failed. Empty for any other. */
+export function reasonsOf({ outcome }: Pick<Running, "outcome">): readonly Reason[] {
+  return outcome === undefined || outcome.kind === "done" ? [] : outcome.reasons;
+}
+
+export function codesOf(run: Pick<Running, "outcome">): readonly string[] {
+  return reasonsOf(run).map(({ code }) => code);
+}
+
+/** Lets this much virtual time pass. */
+export async function pass({ clock }: Stage, ms: number): Promise<void> {
+  const end = clock.now() + ms;
+  clock.after(ms, () => undefined);
+  await drive(clock, () => clock.now() >= end);
+}
+
+/** A process that takes longer than this virtual time hangs. */
+const longestMs = 48 * 3_600_000;
+
+/**
+ * Moves the clock from timer to timer until `isOver`. All promises settle in between, so no real time is waited
+ * for. Throws if no timer is left, or after two days of virtual time.
+ */
+export async function drive(clock: VirtualClock, isOver: () => boolean): Promise<void> {
+  const latest = clock.now() + longestMs;
+  await chainsEnd();
+  while (!isOver()) {
+    if (!clock.advanceToNext()) throw new Error("Nothing is left to wait for.");
+    if (clock.now() > latest) throw new Error("It goes on after two days.");
+    await chainsEnd();
+  }
+}

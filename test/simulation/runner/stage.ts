@@ -1,0 +1,251 @@
+import { join } from "node:path";
+import type { Properties } from "../../../provider/lifecycle/engine/outputs";
+import type { StopReason } from "../../../provider/ports/external";
+import { memoryFiles, type MemoryFiles } from "../../../simulator/in-process/memory-files";
+import { createWorld } from "../../../simulator/cluster/create-cluster";
+import { plantDefect } from "../../../simulator/cluster/defects/plant-defect";
+import { installLonghorn } from "../../../simulator/cluster/kubernetes/longhorn";
+import type { World } from "../../../simulator/cluster/types";
+import { virtualClock, type VirtualClock } from "../../../simulator/cluster/clocks";
+import type { OutsideWorld } from "../../../simulator/in-process/external-port";
+import { ourActOf, type Invariant } from "../../../simulator/invariants/invariant";
+import { createCertificateAuthority } from "../../../simulator/pki/certificate-authority";
+import { renderTalosconfig } from "../../../simulator/pki/access";
+import { type Chronicle, keepChronicle } from "../oracle/history";
+import { addOns } from "../scenario/add-ons";
+import type { Story } from "../scenario/scenario";
+import { programDirectory } from "./engine-process";
+import { type FaultSchedule, scheduleFaults } from "./fault-schedule";
+import { newStack, type Outcome, type StackState } from "./pulumi";
+import { startUp, type Running } from "./runs";
+import type { Tell, Told } from "./timeline";
+
+/** How one run of a story ended. */
+export interface RunEnd {
+  readonly kind: Outcome["kind"] | "killed";
+  readonly codes: readonly string[];
+}
+
+/** The same upgrade, started by somebody else from another folder. */
+export interface Rival {
+  readonly run: Running;
+  readonly request: Properties;
+  /** Virtual time, in milliseconds. */
+  readonly startedAt: number;
+  isJudged: boolean;
+}
+
+/** A story while it is played. */
+export interface Stage {
+  readonly story: Story;
+  readonly clock: VirtualClock;
+  readonly world: World;
+  readonly files: MemoryFiles;
+  readonly stack: StackState;
+  readonly faults: FaultSchedule;
+  readonly chronicle: Chronicle;
+  /** The runs that have ended so far. */
+  readonly ends: RunEnd[];
+  readonly programs: OwnPrograms;
+  /** The current request. The operator changes it when a refusal says so. */
+  request: Properties;
+  /** Whether all faults have ended. */
+  isCalm: boolean;
+  /** Removes the defects that the cluster had from the start. */
+  readonly repair: () => void;
+  readonly tell: Tell;
+  /** Our current process, or the last one. */
+  running?: Running<unknown>;
+  readonly rivals: Rival[];
+}
+
+/** In the memory disk, as all files of a story. */
+const profilePath = join(programDirectory, "Pulumi.yaml");
+
+/** Creates the world of a story, before its first run. */
+export async function openStage(
+  story: Story,
+  onTold: (told: Told) => void = () => undefined,
+): Promise<Stage> {
+  const clock = virtualClock();
+  const world = createWorld(story.world, clock);
+  // A cordon is not repaired: somebody wants it.
+  const lifts = story.defects.flatMap((defect) => {
+    const lift = plantDefect(world, defect);
+    return defect.kind === "human-cordon" ? [] : [lift];
+  });
+  for (const name of story.addOns ?? []) addOns[name](world);
+  if (story.care !== undefined) installLonghorn(world, story.care);
+  const tell: Tell = (subject, text, node) => {
+    onTold({ at: clock.now(), subject, text, node });
+  };
+  tellTheWorld(world, tell);
+  const programs = ownPrograms(() => {
+    const { from, to } = story.care?.closed ?? { from: 0, to: 0 };
+    return !stage.isCalm && clock.now() >= from && clock.now() < to;
+  });
+  const faults = scheduleFaults(world, story, {
+    tell,
+    hands: {
+      startAnother: (waitSeconds) => {
+        stage.rivals.push(startRival(stage, waitSeconds));
+      },
+      interrupt: () => {
+        if (stage.running?.ask(ctrlC) === true) stage.chronicle.noteInterrupt();
+      },
+    },
+  });
+  const access = { talosconfig: await talosconfig(), __provider: "simulated", __urn: "urn:demo" };
+  const stage: Stage = {
+    story,
+    clock,
+    world,
+    files: withClosedFolder(diskWith(story), () => faults.stands("closed-folder")),
+    stack: newStack(),
+    chronicle: keepChronicle(world),
+    ends: [],
+    programs,
+    faults,
+    request: { ...access, ...withProfile(story.request) },
+    isCalm: false,
+    repair: () => {
+      for (const lift of lifts.splice(0).toReversed()) lift();
+    },
+    tell,
+    rivals: [],
+  };
+  return stage;
+}
+
+const ctrlC: StopReason = { cause: "cancelled", reason: "the operator pressed Ctrl-C" };
+
+/** It has its own disk and its own state. Only the cluster is shared. */
+function startRival(stage: Stage, waitSeconds: number): Rival {
+  const { story, programs, clock, rivals } = stage;
+  const request = { ...stage.request, lease: { waitSeconds } };
+  const run = startUp(stage, {
+    name: `rival-${rivals.length + 1}`,
+    subject: "rival",
+    request,
+    files: diskWith(story),
+    outside: programs.outside,
+  });
+  return { run, request, startedAt: clock.now(), isJudged: false };
+}
+
+/** A disk with the profile as it is before the first run. */
+function diskWith(story: Story): MemoryFiles {
+  const files = memoryFiles();
+  files.writeBytes(profilePath, Buffer.from(firstProfile(story), "utf8"));
+  return files;
+}
+
+/** Adds the world's log, the faults that fired and the broken invariants to the timeline. */
+function tellTheWorld(world: World, tell: Tell): void {
+  const struck = new Map<string, number>();
+  let violations = 0;
+  world.listeners.add((change) => {
+    if (change.kind === "log" && change.entry.action !== "acts") {
+      const { node, action, detail, by } = change.entry;
+      tell("world", `${action} ${detail}${by === undefined ? "" : ` (${by})`}`, node);
+    }
+    for (const [kind, times] of world.fired) {
+      if ((struck.get(kind) ?? 0) === times) continue;
+      if (!struck.has(kind)) tell("fault fired", kind);
+      struck.set(kind, times);
+    }
+    for (const { invariant, detail } of world.violations.slice(violations)) {
+      tell("violation", `${invariant}: ${detail}`);
+      violations += 1;
+    }
+  });
+}
+
+/** Replaces the name of a profile by the path of the profile on the memory disk. */
+function withProfile(request: Properties): Properties {
+  return request["profile"] === undefined ? request : { ...request, profile: profilePath };
+}
+
+function firstProfile({ world }: Story): string {
+  return `talos:\n  version: v${world.talosVersion ?? ""}\n  kubernetes_version: v${world.kubernetesVersion ?? ""}\n`;
+}
+
+/** The user's own programs in a story: the health check `is-well`, and the hooks `set` and `clear`. */
+interface OwnPrograms {
+  readonly outside: OutsideWorld;
+  /** Whether `set` has run and `clear` has not run since. */
+  readonly isSet: () => boolean;
+  /** A node may be started only if the last answer of `is-well` was yes. */
+  readonly checksHeeded: Invariant;
+}
+
+function ownPrograms(isClosed: () => boolean): OwnPrograms {
+  let isSet = false;
+  let wasWell = true;
+  return {
+    outside: {
+      run: ({ command: [name] }) => {
+        if (name !== "is-well") {
+          isSet = name === "set";
+          return undefined;
+        }
+        wasWell = !isClosed();
+        return wasWell ? undefined : { exitCode: 1, outcome: "is-well exited with code 1" };
+      },
+    },
+    isSet: () => isSet,
+    checksHeeded: {
+      name: "checks-heeded",
+      watch: (_world, report) => ({
+        onChange(change) {
+          const act = ourActOf(change);
+          if (act?.action === "cordon" && !wasWell)
+            report(`${act.node ?? ""} was begun although is-well had said no`);
+        },
+      }),
+    },
+  };
+}
+
+/** The files of our process. While the backup folder is closed, nothing can be written into it. */
+function withClosedFolder(files: MemoryFiles, isClosed: () => boolean): MemoryFiles {
+  return {
+    ...files,
+    writeText: async (path, text, mode) => {
+      if (isClosed() && isBackup(path)) throw refused(path);
+      await files.writeText(path, text, mode);
+    },
+  };
+}
+
+function isBackup(path: string): boolean {
+  return path.includes("backup");
+}
+
+/** The error that Node.js would throw. */
+function refused(path: string): Error {
+  return Object.assign(new Error(`EACCES: permission denied, open '${path}'`), { code: "EACCES" });
+}
+
+const validity = {
+  notBefore: new Date("2025-01-01T00:00:00Z"),
+  notAfter: new Date("2036-01-01T00:00:00Z"),
+};
+
+let made: Promise<string> | undefined;
+
+/** One talosconfig for all stories: creating keys is slow, and no story depends on them. */
+export function talosconfig(): Promise<string> {
+  return (made ??= makeTalosconfig());
+}
+
+async function makeTalosconfig(): Promise<string> {
+  const authority = await createCertificateAuthority("talos", validity);
+  const subject = { commonName: undefined, organizations: ["os:admin"] };
+  return renderTalosconfig({
+    context: "demo",
+    endpoints: ["10.5.0.2:50000"],
+    authority: authority.certificate,
+    client: await authority.issueClient(subject, validity),
+  });
+}

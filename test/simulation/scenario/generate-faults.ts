@@ -1,0 +1,168 @@
+import type { Fault } from "../../../simulator/cluster/fault";
+import { faultCatalogue } from "../../../simulator/cluster/faults";
+import type { Random } from "../../../simulator/cluster/seeded-random";
+import type { World } from "../../../simulator/cluster/types";
+import type { Defect } from "../../../simulator/cluster/defects/defect";
+import type { CreateWorldOptions } from "../../../simulator/cluster/create-cluster";
+import { choose, happens, logarithmic, oneOf } from "./choose";
+import type { Deed, Occasion, PlannedDeed, PlannedFault, Story } from "./scenario";
+
+/** Enough faults for two or three to fire: each waits for its occasion and for its node. */
+export function drawFaults(
+  random: Random,
+  world: World,
+  requested: string,
+): readonly PlannedFault[] {
+  const count = choose(random, [
+    [4, 0],
+    [4, 2],
+    [12, 4],
+    [25, 6],
+    [30, 9],
+    [25, 12],
+  ]);
+  return Array.from({ length: count }, () => drawFault(random, world, requested)).flat();
+}
+
+function drawFault(random: Random, world: World, requested: string): readonly PlannedFault[] {
+  const entry = oneOf(random, faultCatalogue);
+  const fault: Fault | undefined =
+    entry.kind === "image-missing"
+      ? { kind: "image-missing", reference: installerOf(world, requested) }
+      : entry.draw(random, world);
+  if (fault === undefined) return [];
+  const lastsMs = happens(random, 50) ? 60_000 * logarithmic(random, 120) : undefined;
+  return [{ fault, begins: drawOccasion(random), ...(lastsMs === undefined ? {} : { lastsMs }) }];
+}
+
+/** The installer image that the nodes get unless the request names another. */
+function installerOf({ options }: World, talosVersion: string): string {
+  const { schematic } = options;
+  return schematic === undefined
+    ? `ghcr.io/siderolabs/installer:v${talosVersion}`
+    : `${schematic.factory}/metal-installer/${schematic.id}:v${talosVersion}`;
+}
+
+const actions = [
+  "etcd-snapshot",
+  "pull-image",
+  "cordon",
+  "evict",
+  "uncordon",
+  "upgrade",
+  "lifecycle-upgrade",
+  "reboot",
+  "down",
+  "up",
+  "ready",
+  "apply-configuration",
+] as const;
+
+function drawOccasion(random: Random): Occasion {
+  return choose<() => Occasion>(random, [
+    [30, () => ({ kind: "time", ms: 0 })],
+    [15, () => ({ kind: "time", ms: random.integer(1_800_000) })],
+    [30, () => ({ kind: "log", action: oneOf(random, actions), times: 1 + random.integer(5) })],
+    [15, () => ({ kind: "line", number: 1 + random.integer(16) })],
+    [15, () => ({ kind: "event", number: 1 + random.integer(4_000) })],
+  ])();
+}
+
+/**
+ * Drains that take minutes, and a fault that begins during one of them. Only the checks right before the reboot
+ * can see it.
+ */
+export function drawSlowDrains(random: Random, world: World): Pick<Story, "defects" | "faults"> {
+  const members = world.etcd.members.map(({ node }) => node);
+  if (members.length < 3 || !happens(random, 24)) return { defects: [], faults: [] };
+  const seconds = 75 + random.integer(100);
+  const workers = [...world.nodes.keys()].filter((name) => !members.includes(name));
+  const slow = happens(random, 65) ? members : [...members, ...workers];
+  return {
+    defects: slow.map((node): Defect => ({ kind: "long-grace-period", node, seconds })),
+    faults: [
+      {
+        fault: drawIll(random, members),
+        begins: { kind: "log", action: "cordon", times: 1 + random.integer(slow.length) },
+        lastsMs: 60_000 * (10 + random.integer(60)),
+      },
+    ],
+  };
+}
+
+function drawIll(random: Random, members: readonly string[]): PlannedFault["fault"] {
+  const node = oneOf(random, members);
+  return choose<PlannedFault["fault"]>(random, [
+    [2, { kind: "etcd-alarm", node }],
+    [1, { kind: "etcd-corrupt", node }],
+    [2, { kind: "etcd-learner", node }],
+    [2, { kind: "etcd-lists-differ", node }],
+    [3, { kind: "kubelet-not-ready", node }],
+    [2, { kind: "second-upgrader", node, act: "reboot" }],
+  ]);
+}
+
+/** What people do in this story. Mostly nothing. */
+export function drawDeeds(
+  random: Random,
+  world: World,
+  options: CreateWorldOptions,
+): readonly PlannedDeed[] {
+  const labels = happens(random, 15) ? drawLabels(random, world) : [];
+  if (!happens(random, 34)) return labels;
+  const deeds = drawKind(random, world, options);
+  const begins = drawOccasionOfDeed(random);
+  const lastsMs = happens(random, 40) ? 60_000 * logarithmic(random, 60) : undefined;
+  return [
+    ...labels,
+    ...deeds.map((deed) => ({ deed, begins, ...(lastsMs === undefined ? {} : { lastsMs }) })),
+  ];
+}
+
+/** Labels that divide the workers into groups. One group stays without a label. */
+function drawLabels(random: Random, world: World): readonly PlannedDeed[] {
+  const workers = [...world.nodes.values()].filter(({ role }) => role === "worker");
+  return workers.flatMap(({ name }) => {
+    const pool = oneOf(random, ["a", "b", ""]);
+    if (pool === "") return [];
+    return [{ deed: { kind: "label", node: name, pool }, begins: { kind: "time", ms: 0 } }];
+  });
+}
+
+function drawKind(random: Random, world: World, options: CreateWorldOptions): readonly Deed[] {
+  const nodes = [...world.nodes.values()];
+  const workers = nodes.filter(({ role }) => role === "worker");
+  const node = oneOf(random, nodes).name;
+  const member = oneOf(
+    random,
+    nodes.filter(({ role }) => role === "controlplane"),
+  ).name;
+  const place = workers.length === 0 ? node : oneOf(random, workers).name;
+  const workload = oneOf(random, options.workloads ?? []).name;
+  const afterMs = random.integer(20_000);
+  return choose<readonly Deed[]>(random, [
+    [12, [{ kind: "lock", node, reason: happens(random, 70) ? "a long job" : "" }]],
+    [14, [{ kind: "keep-node", node: place, by: "uncordon", afterMs }]],
+    [7, [{ kind: "keep-node", node, by: "lock", afterMs }]],
+    [14, [{ kind: "budget", workload, minAvailable: 1 + random.integer(4) }]],
+    [10, [{ kind: "bare-pod", node: place }]],
+    [12, [{ kind: "sticky-pod", node: place, everyMs: 1_000 + random.integer(60_000) }]],
+    [10, [{ kind: "diagnostic", node }]],
+    [12, [{ kind: "leader-again", node: member, afterMs: random.integer(25_000) }]],
+    [
+      workers.length === 0 ? 0 : 3,
+      [{ kind: "growing-pool", worker: place, everyMs: 30_000 + random.integer(240_000) }],
+    ],
+    [8, [{ kind: "closed-folder" }]],
+  ]);
+}
+
+/** Half of the deeds happen before the first run looks at the cluster. */
+function drawOccasionOfDeed(random: Random): Occasion {
+  return choose<Occasion>(random, [
+    [40, { kind: "time", ms: 0 }],
+    [25, { kind: "event", number: 1 + random.integer(4_000) }],
+    [15, { kind: "line", number: 1 + random.integer(16) }],
+    [20, { kind: "log", action: "cordon", times: 1 + random.integer(4) }],
+  ]);
+}

@@ -1,0 +1,53 @@
+import assert from "node:assert/strict";
+import { createWorld } from "../../../simulator/cluster/create-cluster";
+import { seededRandom } from "../../../simulator/cluster/seeded-random";
+import { virtualClock } from "../../../simulator/cluster/clocks";
+import { drawStory } from "./generate-scenario";
+import type { Move } from "./generate-cluster";
+import { rarities, type Rarity } from "./rare-cases";
+
+const seeds = Array.from({ length: 100 }, (_, index) => index + 1);
+
+describe("drawing a story", () => {
+  it("the same seed gives the same story", () => {
+    for (const seed of seeds.slice(0, 40)) assert.deepEqual(drawStory(seed), drawStory(seed));
+  });
+
+  it("three and two nodes are the commonest, and most clusters have a quorum to lose", () => {
+    const shapes = seeds.map((seed) => drawStory(seed).world);
+    const counts = new Map<string, number>();
+    for (const { controlPlanes, workers } of shapes) {
+      const name = `${controlPlanes}+${workers}`;
+      counts.set(name, (counts.get(name) ?? 0) + 1);
+    }
+    const [commonest] = [...counts].toSorted(([, left], [, right]) => right - left);
+    assert.equal(commonest?.[0], "3+2");
+    const large = shapes.filter(({ controlPlanes = 0 }) => controlPlanes >= 3);
+    assert.ok(large.length > 0.6 * shapes.length);
+  });
+});
+
+const move: Move = {
+  from: { talos: "1.12.0", kubernetes: "1.34.1" },
+  to: { talos: "1.13.0", kubernetes: "1.35.1" },
+  needs: [],
+  mayBePlain: true,
+};
+
+describe("rarities of stories", () => {
+  for (const [name, draw] of Object.entries<Rarity>(rarities)) {
+    it(`${name} has its place in a cluster of three and two, and is data`, () => {
+      const plain = drawStory(1);
+      const story = {
+        ...plain,
+        world: { controlPlanes: 3, workers: 2, seed: 1 },
+        request: { upgradeType: "both" },
+      };
+      const world = createWorld(story.world, virtualClock());
+      const drawn = draw({ random: seededRandom(1), world, move, story });
+      assert.ok(drawn !== undefined);
+      assert.deepEqual(JSON.parse(JSON.stringify(drawn)), drawn);
+      assert.notDeepEqual({ ...story, ...drawn }, story);
+    });
+  }
+});

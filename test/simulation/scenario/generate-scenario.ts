@@ -1,0 +1,50 @@
+import { createWorld } from "../../../simulator/cluster/create-cluster";
+import { plantDefect } from "../../../simulator/cluster/defects/plant-defect";
+import { type Random, seededRandom } from "../../../simulator/cluster/seeded-random";
+import { virtualClock } from "../../../simulator/cluster/clocks";
+import { happens, logarithmic } from "./choose";
+import { drawCluster, drawDefects, drawMove, drawRequest } from "./generate-cluster";
+import { drawDeeds, drawFaults, drawSlowDrains } from "./generate-faults";
+import { withRarity } from "./rare-cases";
+import type { Kill, Story } from "./scenario";
+
+/** The same seed always gives the same story. */
+export function drawStory(seed: number): Story {
+  const random = seededRandom(seed);
+  // Neighbouring seeds give similar first numbers, so these are thrown away.
+  for (let turn = 0; turn < 4; turn += 1) random.integer(2);
+  const move = drawMove(random);
+  const options = drawCluster(random, seed, move);
+  const request = drawRequest(random, options, move);
+  // Used only for the names of nodes and objects. Playing the story creates a world of its own.
+  const world = createWorld(options, virtualClock());
+  const slowDrains = drawSlowDrains(random, world);
+  const brought = drawDefects(random, world).filter(
+    ({ kind }) => kind !== "long-grace-period" || slowDrains.defects.length === 0,
+  );
+  const defects = [...brought, ...slowDrains.defects];
+  for (const defect of defects) plantDefect(world, defect);
+  const story: Story = {
+    seed,
+    world: options,
+    defects,
+    request,
+    faults: [...drawFaults(random, world, move.to.talos), ...slowDrains.faults],
+    deeds: drawDeeds(random, world, options),
+    kills: [1, 2, 3].flatMap((run) =>
+      happens(random, run === 1 ? 38 : 8) ? [drawKill(random, run)] : [],
+    ),
+    refreshes: happens(random, 15) ? [1 + random.integer(3)] : [],
+    destroys: happens(random, 5),
+  };
+  return withRarity(story, move);
+}
+
+function drawKill(random: Random, run: number): Kill {
+  const isEarly = happens(random, 30);
+  return {
+    run,
+    event: isEarly ? logarithmic(random, 5_000) : 1 + random.integer(5_000),
+    pauseMs: 1_000 * logarithmic(random, 3_600),
+  };
+}

@@ -1,0 +1,69 @@
+import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
+import { storyOf, type Story } from "../scenario/scenario";
+import { drawStory } from "../scenario/generate-scenario";
+import { commandFor, shrink, signatureOf } from "./shrink";
+
+/** Fails if a node stays down in a cluster of three with a worker. Nothing else matters. */
+function fails(story: Story): Promise<string | undefined> {
+  const { controlPlanes = 3, workers = 2 } = story.world;
+  const isHit = story.faults.some(({ fault }) => fault.kind === "node-stays-down");
+  const message = `demo-worker-${workers} is lost at ${story.seed} ms`;
+  return Promise.resolve(isHit && controlPlanes >= 3 && workers >= 1 ? message : undefined);
+}
+
+describe("shrinking a story that fails", () => {
+  it("leaves what the failure needs, and nothing else", async () => {
+    const drawn: Story = {
+      ...drawStory(7),
+      world: { ...drawStory(7).world, controlPlanes: 5, workers: 9 },
+      faults: [
+        { fault: { kind: "factory-unreachable" }, begins: { kind: "time", ms: 5 } },
+        {
+          fault: { kind: "node-stays-down", node: "demo-worker-1" },
+          begins: { kind: "line", number: 4 },
+          lastsMs: 50,
+        },
+      ],
+      kills: [{ run: 1, event: 700, pauseMs: 5 }],
+    };
+    const smallest = await shrink(drawn, fails);
+    assert.deepEqual(smallest.faults, [
+      {
+        fault: { kind: "node-stays-down", node: "demo-worker-1" },
+        begins: { kind: "time", ms: 0 },
+      },
+    ]);
+    assert.deepEqual(smallest.kills, []);
+    assert.equal(smallest.world.controlPlanes, 3);
+    assert.equal(smallest.world.workers, 1);
+  });
+
+  it("a story that does not fail stays as it is", async () => {
+    const story = { ...drawStory(3), faults: [] };
+    assert.equal(await shrink(story, fails), story);
+  });
+
+  it("two tellings of one mistake have one signature", () => {
+    assert.equal(
+      signatureOf("demo-worker-2 is lost at 17 ms\nmore"),
+      signatureOf("demo-worker-11 is lost at 390 ms"),
+    );
+  });
+
+  it("a story is told again by one command of a shell", () => {
+    const story = storyOf({
+      seed: 1,
+      world: { workers: 1 },
+      request: { talosVersion: "1.13.9" },
+      deeds: [
+        {
+          deed: { kind: "lock", node: "demo-worker-1", reason: "somebody's long job" },
+          begins: { kind: "time", ms: 0 },
+        },
+      ],
+    });
+    const words = commandFor(story).replace("npm run simulate -- --story", "printf %s");
+    assert.deepEqual(JSON.parse(execFileSync("sh", ["-c", words], { encoding: "utf8" })), story);
+  });
+});

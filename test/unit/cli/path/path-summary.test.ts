@@ -1,0 +1,230 @@
+import assert from "node:assert/strict";
+import { stripVTControlCharacters } from "node:util";
+import fc from "fast-check";
+import {
+  defaultSize,
+  describeJourney,
+  type Journey,
+  journeyAsJson,
+  journeyOf,
+  pairsAfter,
+  pathFailureAsJson,
+  readPair,
+  readSize,
+} from "../../../../cli/path/path-summary";
+import { colouredPaint, plainPaint } from "../command-line/paint";
+import { bundledPatch, newestPair } from "../../../support/releases";
+import { journey, refusal } from "./example-summary";
+
+const { from, to, size, hops, hazards } = journey;
+const plan = { changes: [], hops, hazards, lines: [] };
+
+describe("journeyOf", () => {
+  it("is the way of a plan", () => {
+    assert.deepEqual(journeyOf({ kind: "plan", plan }, { from, to, size }), journey);
+  });
+
+  it("keeps the reasons of a refusal beside the way, as far as it is known", () => {
+    const refused = { kind: "refused", refusals: [refusal], plan } as const;
+    const expected = { ...journey, refusals: [refusal] };
+    assert.deepEqual(journeyOf(refused, { from, to, size }), expected);
+  });
+});
+
+describe("pairsAfter", () => {
+  it("moves one component a hop", () => {
+    assert.deepEqual(pairsAfter(journey), [
+      { talos: "1.12.0", kubernetes: "1.35.1" },
+      { talos: "1.13.0", kubernetes: "1.35.1" },
+    ]);
+  });
+});
+
+const lines = (wanted: Partial<Journey> = {}) =>
+  describeJourney({ ...journey, ...wanted }, plainPaint).split("\n");
+
+describe("describeJourney", () => {
+  it("tells every hop with its reason and its hazards, and the sum", () => {
+    assert.deepEqual(lines(), [
+      "Talos 1.12.0 with Kubernetes 1.34.1 → Talos 1.13.0 with Kubernetes 1.35.1",
+      "on 1 control-plane node",
+      "",
+      "1. Kubernetes 1.34.1 → 1.35.1",
+      "   the requested version",
+      "2. Talos 1.12.0 → 1.13.0",
+      "   the requested version",
+      "   nothing stable of 1.13 is known here",
+      "   hazard control-plane-downtime: etcd and the Kubernetes API are down while a control-plane node reboots",
+      "",
+      "2 hops, 1 reboot, ~7 min: Kubernetes 1.34.1 → 1.35.1, Talos 1.12.0 → 1.13.0",
+      "",
+    ]);
+  });
+
+  it("keeps numbers in a column", () => {
+    const [hop] = journey.hops;
+    assert.ok(hop);
+    const numbered = lines({ hops: Array.from({ length: 10 }, () => hop) });
+    assert.equal(numbered[3], " 1. Kubernetes 1.34.1 → 1.35.1");
+    assert.equal(numbered[4], "    the requested version");
+    assert.equal(numbered[21], "10. Kubernetes 1.34.1 → 1.35.1");
+  });
+
+  it("names workers where there are some", () => {
+    assert.equal(
+      lines({ size: { controlPlaneNodes: 3, workers: 1 } })[1],
+      "on 3 control-plane nodes and 1 worker",
+    );
+  });
+
+  it("says that nothing is to be done", () => {
+    assert.deepEqual(lines({ from: journey.to, hops: [], hazards: [] }), [
+      "Nothing to do: the cluster already runs Talos 1.13.0 with Kubernetes 1.35.1.",
+      "",
+    ]);
+  });
+
+  it("leaves a refusal without a way to those who tell refusals", () => {
+    assert.equal(describeJourney({ ...journey, hops: [], refusals: [refusal] }, plainPaint), "");
+  });
+
+  it("says the same in colours", () => {
+    const coloured = describeJourney(journey, colouredPaint);
+    assert.notEqual(coloured, lines().join("\n"));
+    assert.equal(stripVTControlCharacters(coloured), lines().join("\n"));
+  });
+});
+
+describe("journeyAsJson", () => {
+  it("begins with the start and holds nothing else", () => {
+    assert.deepEqual(journeyAsJson(journey), {
+      hops: [
+        { talos: "1.12.0", kubernetes: "1.34.1", reason: "the start" },
+        { talos: "1.12.0", kubernetes: "1.35.1", reason: "the requested version" },
+        {
+          talos: "1.13.0",
+          kubernetes: "1.35.1",
+          reason: "the requested version; nothing stable of 1.13 is known here",
+        },
+      ],
+      hazards: ["control-plane-downtime"],
+      refusals: [],
+      advisories: [],
+    });
+  });
+
+  it("tells refusals with the nearest pair, null where there is none", () => {
+    const nearest = { talos: "1.12.4", kubernetes: "1.35.1" };
+    const refusals = [refusal, { ...refusal, code: "TALOS_UNKNOWN", nearest }];
+    assert.deepEqual(journeyAsJson({ ...journey, refusals }).refusals, [
+      { code: "CONTROL_PLANE_DOWNTIME", message: "It would stand still.", nearest: null },
+      { code: "TALOS_UNKNOWN", message: "It would stand still.", nearest },
+    ]);
+  });
+});
+
+describe("pathFailureAsJson", () => {
+  it("has the same shape, without a way", () => {
+    assert.deepEqual(pathFailureAsJson({ code: "COMMAND_LINE_WRONG", message: "It is wrong." }), {
+      hops: [],
+      hazards: [],
+      refusals: [{ code: "COMMAND_LINE_WRONG", message: "It is wrong.", nearest: null }],
+      advisories: [],
+    });
+  });
+});
+
+const versions = fc
+  .tuple(fc.integer({ min: 9, max: 99 }), fc.integer({ min: 0, max: 99 }))
+  .map(([minor, patch]) => `1.${String(minor)}.${String(patch)}`);
+const kubernetesVersions = fc
+  .tuple(fc.integer({ min: 27, max: 99 }), fc.integer({ min: 0, max: 99 }))
+  .map(([minor, patch]) => `1.${String(minor)}.${String(patch)}`);
+
+const reasonsOf = (flag: "--from" | "--to", text?: string) => {
+  const read = readPair(flag, text);
+  return read.kind === "pair"
+    ? []
+    : read.mistakes.map(({ property, reason }) => `${property} ${reason}`);
+};
+
+describe("readPair", () => {
+  it("reads Talos and Kubernetes, each with or without v", () => {
+    const prefix = fc.constantFrom("", "v");
+    fc.assert(
+      fc.property(versions, kubernetesVersions, prefix, prefix, (talos, kubernetes, one, other) => {
+        const read = readPair("--to", `${one}${talos}/${other}${kubernetes}`);
+        assert.deepEqual(read, { kind: "pair", pair: { talos, kubernetes } });
+      }),
+    );
+  });
+
+  it("takes what runs, however old or early it is", () => {
+    assert.deepEqual(readPair("--from", "1.7.0-beta.1/1.20.0"), {
+      kind: "pair",
+      pair: { talos: "1.7.0-beta.1", kubernetes: "1.20.0" },
+    });
+    assert.deepEqual(reasonsOf("--from", "1.7.0-beta.1/1.20.0"), []);
+  });
+
+  it("says what to write where nothing or no pair is written", () => {
+    assert.deepEqual(reasonsOf("--from"), [
+      "--from is required: write Talos/Kubernetes, such as --from 1.9.5/1.30.4",
+    ]);
+    for (const text of ["1.13.0", "1.13.0/", "/1.36.1", "1.13.0/1.36.1/3", "/"]) {
+      assert.deepEqual(reasonsOf("--to", text), [
+        `--to "${text}" is not a pair of versions: write Talos/Kubernetes, such as --to 1.13.14/1.36.8`,
+      ]);
+    }
+  });
+
+  it("tells of both versions at once", () => {
+    assert.deepEqual(reasonsOf("--from", "1.9/latest"), [
+      `--from Talos "1.9" names a minor release line, not a version: write a full version such as "${bundledPatch("talos", "1.9")}"`,
+      `--from Kubernetes "latest" changes its meaning over time: write a full version such as "${newestPair.kubernetes}"`,
+    ]);
+  });
+
+  it("holds a request to what a stack's request is held to", () => {
+    assert.deepEqual(reasonsOf("--to", "1.14.0-rc.1/1.36.1+k3s1"), [
+      `--to Talos "1.14.0-rc.1" is a pre-release, and later releases do not promise an upgrade from it: write a released version such as "${bundledPatch("talos", "1.14")}"`,
+      '--to Kubernetes "1.36.1+k3s1" has a build suffix, which no published release has: write "1.36.1"',
+    ]);
+  });
+
+  it("never throws", () => {
+    fc.assert(
+      fc.property(fc.string(), (text) => {
+        assert.ok(["pair", "mistakes"].includes(readPair("--to", text).kind));
+      }),
+    );
+  });
+});
+
+describe("readSize", () => {
+  it("reads control-plane nodes and workers", () => {
+    const numbers = fc.tuple(fc.integer({ min: 1, max: 99 }), fc.integer({ min: 0, max: 9999 }));
+    fc.assert(
+      fc.property(numbers, ([controlPlaneNodes, workers]) => {
+        const size = { controlPlaneNodes, workers };
+        assert.deepEqual(readSize(`${String(controlPlaneNodes)}+${String(workers)}`), size);
+      }),
+    );
+  });
+
+  it("reads control-plane nodes alone", () => {
+    assert.deepEqual(readSize("1"), { controlPlaneNodes: 1, workers: 0 });
+  });
+
+  it("reads nothing else", () => {
+    for (const text of ["", "0", "0+1", "+2", "3+", "3-2", "3+2+1", "-1", "1.5", "100", "three"]) {
+      assert.equal(readSize(text), undefined, text);
+    }
+  });
+});
+
+describe("defaultSize", () => {
+  it("can spare a control-plane node: three members keep a quorum of two", () => {
+    assert.deepEqual(defaultSize, { controlPlaneNodes: 3, workers: 0 });
+  });
+});

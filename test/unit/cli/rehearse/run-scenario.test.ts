@@ -1,0 +1,33 @@
+import assert from "node:assert/strict";
+import type { ClusterCopy } from "../../../../cli/rehearse/cluster-copy";
+import { differenceInPlan, tellStory } from "../../../../cli/rehearse/run-scenario";
+import { buildCopy } from "./build-copy";
+
+const copy = buildCopy();
+
+describe("differenceInPlan", () => {
+  it("names the first change in which the simulator's plan differs", async () => {
+    assert.equal(await differenceInPlan(copy), undefined);
+    const reason = await differenceInPlan({ ...copy, plan: copy.plan.slice(1) });
+    assert.match(reason ?? "", /"cp-a: 1\.12\.4 → 1\.13\.0".*"cp-b: 1\.12\.4 → 1\.13\.0"/);
+  });
+});
+
+describe("tellStory", () => {
+  const id = "a".repeat(64);
+  const factory = "factory.corp.example";
+  const schematic = { id, factory, extensions: [{ name: "own-driver", version: "v1" }] };
+  const images: Readonly<Record<string, ClusterCopy["arguments"]>> = {
+    "a private factory": { factory },
+    "another schematic": { schematicId: "b".repeat(64) },
+    "a mirror's installer": { installerImage: `mirror.corp.example/installer/${id}:v1.13.0` },
+    "a custom installer": { installerImage: "registry.corp.example/talos/own:v1.13.0" },
+  };
+  for (const [title, given] of Object.entries(images))
+    it(`upgrades a cluster with ${title}`, async () => {
+      const nodes = copy.nodes.map((node) => ({ ...node, schematic }));
+      const own = { ...copy, nodes, arguments: { ...copy.arguments, ...given } };
+      assert.equal(await differenceInPlan(own), undefined);
+      assert.equal((await tellStory(own, { seed: 0, faults: [] })).problem, undefined);
+    });
+});

@@ -1,0 +1,276 @@
+import assert from "node:assert/strict";
+import { rememberSecrets } from "../../../../../provider/errors/redact";
+import {
+  addressOf,
+  type Answer,
+  ask,
+  isAllowed,
+  questionsTo,
+  resolveAddress,
+  statusError,
+  unreachable,
+  type WebOptions,
+} from "../../../../../provider/adapters/image-factory/http";
+import { PortError } from "../../../../../provider/ports";
+import type { ImageFactory } from "../../../../../provider/ports/images";
+import { refusingPort } from "../../../../support/refusing-port";
+import { rowsOf } from "../../../../support/rows-of";
+import { type FakeWeb, notingClock, withDistrustedWeb, withWeb } from "./fake-web";
+
+function get({ host }: FakeWeb, path = "/", options: Partial<WebOptions> = {}): Promise<Answer> {
+  const url = new URL(path, `http://${host}`);
+  return ask({ method: "GET", url }, { clock: notingClock(), ...options });
+}
+
+describe("ask", () => {
+  it("gives any status as an answer, once", () =>
+    withWeb(
+      ({ path }) => ({ status: Number(path.slice(1)), body: "words" }),
+      async (web) => {
+        for (const status of [200, 400, 401, 403, 404]) {
+          const answer = await get(web, `/${status}`);
+          assert.deepEqual([answer.status, answer.text], [status, "words"]);
+        }
+        assert.equal(web.asked.length, 5);
+      },
+    ));
+
+  it("asks again after 429 and 5xx, three times in all, and waits as told up to 5 s", async () => {
+    for (const [statuses, wait, slept] of [
+      [[503, 503, 503], "2", [2_000, 2_000]],
+      [[429, 200], "Mon, 01 Jan 2029 00:00:00 GMT", [300]],
+      [[429, 429, 429], "86400", [5_000, 5_000]],
+    ] as const) {
+      const clock = notingClock();
+      const left: number[] = [...statuses];
+      await withWeb(
+        () => ({ status: left.shift() ?? 500, headers: { "retry-after": wait } }),
+        async (web) => {
+          assert.equal((await get(web, "/", { clock })).status, statuses.at(-1));
+        },
+      );
+      assert.deepEqual([clock.slept, left], [slept, []]);
+    }
+  });
+
+  it("tells a host that cannot be reached at once, with the reason", async () => {
+    const clock = notingClock();
+    const asking = (answer: "break" | "silence", deadlineMs?: number) => () =>
+      withWeb(
+        () => answer,
+        (web) => get(web, "/", { clock, ...(deadlineMs === undefined ? {} : { deadlineMs }) }),
+      );
+    const distrusted = () =>
+      withDistrustedWeb(({ host }) =>
+        ask({ method: "GET", url: new URL(`https://${host}`) }, { clock }),
+      );
+    const { port, stop } = await refusingPort();
+    const refused = () => get({ host: `127.0.0.1:${port}`, asked: [] }, "/", { clock });
+    for (const [message, fail] of [
+      [/it closes the connection$/, asking("break")],
+      [/it does not answer in time$/, asking("silence", 50)],
+      [/its certificate is not trusted \(\w+\); .* NODE_EXTRA_CA_CERTS/, distrusted],
+      [/it refuses connections$/, refused],
+    ] as const)
+      await assert.rejects(fail, { kind: "unreachable", message });
+    stop();
+    assert.deepEqual(clock.slept, []);
+  });
+
+  it("follows redirections, but with no credentials to another host", () =>
+    withWeb(
+      ({ headers }) => ({ status: 200, body: headers.authorization ?? "none" }),
+      (other) =>
+        withWeb(
+          ({ path }) =>
+            path === "/own"
+              ? { status: 200, body: "own" }
+              : {
+                  status: 307,
+                  headers: { location: path === "/in" ? "/own" : `http://${other.host}/out` },
+                },
+          async ({ host }) => {
+            const headers = { Authorization: "Bearer t" };
+            const options = { clock: notingClock() };
+            const url = (path: string): URL => new URL(path, `http://${host}`);
+            assert.equal(
+              (await ask({ method: "GET", url: url("/in"), headers }, options)).text,
+              "own",
+            );
+            const answer = await ask({ method: "GET", url: url("/"), headers }, options);
+            assert.equal(answer.text, "none");
+            assert.equal(answer.url.host, other.host);
+          },
+        ),
+    ));
+
+  const targets: Readonly<Record<string, readonly [location: string, reason: RegExp]>> = {
+    "/circle": ["/circle", /redirects too often/],
+    // The same server under an address that does not count as loopback.
+    "/plain": ["http://0.0.0.0:PORT/", /0\.0\.0\.0:\d+ would be asked over plain HTTP/],
+    "/nonsense": ["http://[", /invalid address/],
+  };
+  it("accepts no redirection in circles, to plain HTTP elsewhere, to nonsense, or of a post", () =>
+    withWeb(
+      ({ path, headers }) => {
+        const [, port = ""] = headers.host?.split(":") ?? [];
+        return { status: 302, headers: { location: targets[path]?.[0].replace("PORT", port) } };
+      },
+      async (web) => {
+        for (const [path, [, message]] of Object.entries(targets))
+          await assert.rejects(get(web, path), { kind: "other", message });
+        const url = new URL(`http://${web.host}/circle`);
+        const post = ask({ method: "POST", url, body: "x" }, { clock: notingClock() });
+        await assert.rejects(post, /redirects what was posted/);
+      },
+    ));
+
+  it("reads no endless answer", () =>
+    withWeb(
+      () => ({ status: 200, body: "x".repeat(5 * 1024 * 1024) }),
+      async (web) => {
+        await assert.rejects(get(web), { kind: "other", message: /answers more than 4 MiB/ });
+      },
+    ));
+});
+
+describe("statusError", () => {
+  const error = (status: number, text = "") =>
+    statusError({ status, text, headers: new Headers(), url: new URL("https://a.local/x") });
+
+  it("tells what a status means", () => {
+    assert.deepEqual(
+      [401, 403, 404, 429, 500].map((status) => error(status).kind),
+      ["not-permitted", "not-permitted", "not-found", "other", "other"],
+    );
+    assert.equal(
+      error(401).message,
+      "a.local answers 401: it requires credentials, which this package does not have",
+    );
+  });
+
+  it("quotes one line, but no page and no list", () => {
+    assert.equal(
+      error(400, "invalid schematic\n").message,
+      "a.local answers 400 (invalid schematic)",
+    );
+    for (const text of ["<html>", '{"errors":[]}', "two\nlines"])
+      assert.equal(error(500, text).message, "a.local answers 500", text);
+    rememberSecrets("jointoken=quiet-0123456789");
+    const long = `${"x".repeat(190)} quiet-0123456789`;
+    assert.doesNotMatch(error(400, long).message, /quiet/);
+  });
+});
+
+/** As undici throws it. */
+function failed(code: string): Error {
+  return new TypeError("fetch failed", { cause: Object.assign(new Error("x"), { code }) });
+}
+
+describe("unreachable", () => {
+  for (const [code, message] of [
+    ["ENOTFOUND", /its name does not resolve$/],
+    ["ECONNREFUSED", /it refuses connections$/],
+    ["UND_ERR_CONNECT_TIMEOUT", /it does not answer in time$/],
+    ["DEPTH_ZERO_SELF_SIGNED_CERT", /is not trusted \(DEPTH_ZERO_SELF_SIGNED_CERT\)/],
+    ["ERR_TLS_CERT_ALTNAME_INVALID", /not trusted/],
+    ["ESOMETHING", /the connection fails \(ESOMETHING\)$/],
+  ] as const) {
+    it(`explains ${code}`, () => {
+      const error = unreachable("a.local", failed(code));
+      assert.equal(error.kind, "unreachable");
+      assert.match(error.message, message);
+    });
+  }
+
+  it("looks into the failures of several addresses", () => {
+    const both = new AggregateError([Object.assign(new Error("x"), { code: "ECONNREFUSED" })]);
+    const error = unreachable("a", new TypeError("fetch failed", { cause: both }));
+    assert.match(error.message, /refuses/);
+    assert.match(unreachable("a", "what").message, /the connection fails$/);
+  });
+});
+
+describe("the address of a host", () => {
+  const options = {
+    insecure: ["plain.local:80"],
+    mirrors: { "ghcr.io": "mirror.local", "quay.io": "https://127.0.0.1:8443" },
+  };
+  const hosts = rowsOf(`
+    factory.talos.dev     | https://factory.talos.dev/
+    registry.local:5000   | https://registry.local:5000/
+    plain.local:80        | http://plain.local/
+    localhost:5000        | http://localhost:5000/
+    127.0.0.1:5000        | http://127.0.0.1:5000/
+    [::1]:5000            | http://[::1]:5000/
+    127.0.0.1.example.org | https://127.0.0.1.example.org/
+    ghcr.io               | https://mirror.local/
+    quay.io               | https://127.0.0.1:8443/
+    constructor           | https://constructor/
+  `);
+  for (const [host = "", address] of hosts) {
+    it(`${host} is ${address}`, () => {
+      assert.equal(addressOf(host, options).href, address);
+    });
+  }
+});
+
+describe("isAllowed", () => {
+  it("takes HTTPS, and plain HTTP on loopback and where it was agreed on", () => {
+    const options = { insecure: ["plain.local"] };
+    for (const url of ["https://a", "http://localhost:1", "http://plain.local"])
+      assert.equal(isAllowed(new URL(url), options), true, url);
+    for (const url of ["http://a", "http://plain.local:81", "ftp://localhost"])
+      assert.equal(isAllowed(new URL(url), options), false, url);
+  });
+});
+
+describe("resolveAddress", () => {
+  it("takes relative addresses, and gives nothing for nonsense", () => {
+    const base = new URL("https://a/b/c");
+    assert.equal(resolveAddress("../d", base)?.href, "https://a/d");
+    assert.equal(resolveAddress("http://[", base), undefined);
+  });
+});
+
+describe("questionsTo", () => {
+  it("asks each question once, also while it is under way", async () => {
+    const asked: string[] = [];
+    const exists = (image: string): Promise<boolean> => {
+      asked.push(image);
+      return Promise.resolve(true);
+    };
+    const questions = questionsTo({ factory: {} as ImageFactory, registry: { exists } });
+    const answers = await Promise.all(["a", "b", "a"].map((image) => questions.exists(image)));
+    assert.deepEqual(answers[0], { kind: "answer", value: true });
+    assert.deepEqual(asked, ["a", "b"]);
+  });
+
+  it("makes a value of a refusal, and of nothing else", async () => {
+    const failing = (error: Error) =>
+      questionsTo({
+        factory: {} as ImageFactory,
+        registry: { exists: () => Promise.reject(error) },
+      }).exists("a");
+    const refusal = new PortError({ kind: "unreachable", message: "a is far away." });
+    assert.deepEqual(await failing(refusal), {
+      kind: "unknown",
+      reason: "a is far away",
+      isUnreachable: true,
+    });
+    await assert.rejects(failing(new TypeError("x")), TypeError);
+  });
+
+  it("never asks more than eight at once", async () => {
+    let [now, most] = [0, 0];
+    const exists = async (): Promise<boolean> => {
+      most = Math.max(most, ++now);
+      await new Promise((resolve) => setImmediate(resolve));
+      now--;
+      return true;
+    };
+    const questions = questionsTo({ factory: {} as ImageFactory, registry: { exists } });
+    await Promise.all(Array.from({ length: 50 }, (_, index) => questions.exists(String(index))));
+    assert.equal(most, 8);
+  });
+});

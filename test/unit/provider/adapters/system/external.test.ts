@@ -1,0 +1,169 @@
+import assert from "node:assert/strict";
+import { createServer, type IncomingMessage } from "node:http";
+import type { AddressInfo } from "node:net";
+import { execFileSync } from "node:child_process";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { redact } from "../../../../../provider/errors/redact";
+import { systemClock } from "../../../../../provider/adapters/system/clock";
+import { commitFile, outside } from "../../../../../provider/adapters/system/external";
+
+const variables = { HOME: "/home/demo", AWS_SECRET_ACCESS_KEY: "hidden" };
+const real = outside({ clock: systemClock, variables, searchPath: ["/no/such", "/bin"] });
+
+describe("outside", () => {
+  it("sends JSON, with a user and a password as a header and not in the address", async () => {
+    const seen: { request?: IncomingMessage; body: string } = { body: "" };
+    const server = createServer((request, response) => {
+      seen.request = request;
+      request.on("data", (part: Buffer) => (seen.body += part.toString("utf8")));
+      request.on("end", () => response.writeHead(202).end("taken"));
+    });
+    await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
+    const { port } = server.address() as AddressInfo;
+    const url = `http://bot:p%40ssword@127.0.0.1:${port}/hook?to=ops`;
+    const answer = await real.send({
+      method: "POST",
+      url,
+      body: { text: "cp-1 is back" },
+      deadlineMs: 60_000,
+    });
+    server.closeAllConnections();
+    server.close();
+    assert.deepEqual(answer, { status: 202, text: "taken" });
+    assert.equal(seen.request?.url, "/hook?to=ops");
+    assert.equal(seen.request.headers["content-type"], "application/json");
+    const basic = Buffer.from("bot:p@ssword").toString("base64");
+    assert.equal(seen.request.headers.authorization, `Basic ${basic}`);
+    assert.deepEqual(JSON.parse(seen.body), { text: "cp-1 is back" });
+    // A server may repeat either.
+    assert.equal(redact(`no ${basic}, no p@ssword`), "no [redacted], no [redacted]");
+  });
+
+  it("finds and runs a command in the home directory", async () => {
+    const home = outside({ clock: systemClock, variables: { HOME: "/bin" }, searchPath: [] });
+    const command = ["~/sh", "-c", "exit 3"];
+    assert.equal(await home.problemWithProgram(command, "/srv"), undefined);
+    assert.equal((await home.run({ command, environment: {}, deadlineMs: 60_000 })).exitCode, 3);
+  });
+
+  it("runs a program without a shell and without the secrets of our own environment", async () => {
+    const code =
+      "console.error([process.env.HOME, process.env.TALOS_NODE, process.env.AWS_SECRET_ACCESS_KEY, process.argv[1]].join()); process.exitCode = 3";
+    const end = await real.run({
+      command: [process.execPath, "-e", code, "$HOME;"],
+      environment: { TALOS_NODE: "w-1" },
+      deadlineMs: 60_000,
+    });
+    assert.equal(end.exitCode, 3);
+    assert.match(end.outcome, /exited with code 3: \/home\/demo,w-1,,\$HOME;$/);
+  });
+
+  for (const [command, problem] of [
+    [["sh", "-c", "true"], undefined],
+    [["bin/sh"], undefined],
+    [["kubctl"], "kubctl in PATH (/no/such:/bin)"],
+    [["./etc/passwd"], "/etc/passwd"],
+    [
+      ["bin/curl -H 'X-Key: hunter2'"],
+      "/bin/curl: write each of its arguments as a text of its own",
+    ],
+  ] as const)
+    it(`looks for ${command[0]} as the system does`, async () => {
+      const found = await real.problemWithProgram(command, "/");
+      assert.equal(found, problem && `there is no executable file ${problem}`);
+    });
+
+  it("takes a program for done when it has ended, and ends what that left running", async () => {
+    const command = ["/bin/sh", "-c", "sleep 95 & echo $!; exit 4"];
+    const { outcome } = await real.run({ command, environment: {}, deadlineMs: 60_000 });
+    const [, left = ""] = /^\/bin\/sh exited with code 4: (\d+)$/.exec(outcome) ?? [outcome];
+    while (isAlive(Number(left))) await systemClock.sleep(20);
+  });
+
+  it("tells of a program that is not there, and ends one that takes too long", async () => {
+    const absent = { command: ["/no/such/program"], environment: {}, deadlineMs: 60_000 };
+    assert.deepEqual(await real.run(absent), {
+      exitCode: undefined,
+      outcome: "/no/such/program cannot be started (ENOENT)",
+    });
+    const line = { ...absent, command: ["/no/such/curl -H 'X-Key: hunter2' https://a.invalid"] };
+    assert.equal(
+      (await real.run(line)).outcome,
+      "/no/such/curl cannot be started (ENOENT): write each of its arguments as a text of its own",
+    );
+    const command = [process.execPath, "-e", "setInterval(() => undefined, 1000)"];
+    const endless = await real.run({ command, environment: {}, deadlineMs: 300 });
+    assert.equal(endless.exitCode, undefined);
+    assert.match(endless.outcome, /was ended after 0\.3 s$/);
+    const signal = AbortSignal.timeout(300);
+    const stopped = await real.run({ command, environment: {}, deadlineMs: 60_000, signal });
+    assert.equal(stopped.exitCode, undefined);
+  });
+});
+
+function isAlive(pid: number): boolean {
+  try {
+    return process.kill(pid, 0);
+  } catch {
+    return false;
+  }
+}
+
+describe("commitFile", () => {
+  let folder: string;
+  const variables = {
+    PATH: process.env["PATH"] ?? "",
+    GIT_CONFIG_NOSYSTEM: "1",
+    GIT_AUTHOR_NAME: "Ann",
+    GIT_AUTHOR_EMAIL: "ann@example.org",
+    GIT_COMMITTER_NAME: "Ann",
+    GIT_COMMITTER_EMAIL: "ann@example.org",
+  };
+  const git = (...argv: readonly string[]): string =>
+    execFileSync("git", ["-C", folder, ...argv], { env: variables, encoding: "utf8" });
+  const write = (name: string, text: string): string => {
+    writeFileSync(join(folder, name), text);
+    return join(folder, name);
+  };
+
+  beforeEach(() => {
+    folder = mkdtempSync(join(tmpdir(), "commit-file-test-"));
+    git("init", "--quiet");
+  });
+
+  afterEach(() => {
+    rmSync(folder, { recursive: true });
+  });
+
+  it("commits the file alone, and leaves what else is staged", async () => {
+    const profile = write("cluster [lab].yaml", "one");
+    write("other", "one");
+    git("add", ".");
+    git("commit", "--quiet", "--message", "first");
+    write("cluster [lab].yaml", "two");
+    write("other", "two");
+    git("add", "other");
+    assert.equal(await commitFile(profile, "Talos 1.13.0", variables), undefined);
+    assert.equal(
+      git("log", "-1", "--format=%s", "--name-only"),
+      "Talos 1.13.0\n\ncluster [lab].yaml\n",
+    );
+    assert.equal(git("status", "--porcelain"), "M  other\n");
+  });
+
+  it("says why it cannot", async () => {
+    assert.match(
+      (await commitFile(write("new", ""), "x", variables)) ?? "",
+      /did not match any file/,
+    );
+    const key = "MC4CAQAwBQYDK2VwBCIEIF".padEnd(64, "a");
+    const hook = `#!/bin/sh\necho '-----BEGIN PRIVATE KEY-----'\necho ${key}\nexit 1\n`;
+    writeFileSync(join(folder, ".git", "hooks", "pre-commit"), hook, { mode: 0o755 });
+    git("add", "new");
+    assert.equal(await commitFile(join(folder, "new"), "x", variables), "[redacted]");
+    const nowhere = { ...variables, PATH: folder };
+    assert.equal(await commitFile(write("new", ""), "x", nowhere), "git cannot be started");
+  });
+});

@@ -1,0 +1,240 @@
+import assert from "node:assert/strict";
+import {
+  missingMount,
+  requireLastingBackup,
+  tellLastingBackup,
+} from "../../../../../provider/backup/directory/persistent-directory";
+import { parseRequest } from "../../../../../provider/inputs/parse-request";
+import { memoryFiles } from "../../../../../simulator/in-process/memory-files";
+import { rowsOf } from "../../../../support/rows-of";
+import { inputContext, leastInputs } from "../../inputs/least-inputs";
+
+/** A pod of the Pulumi Kubernetes Operator with a persistent volume at /backups. */
+const operator = `\
+1 0 0:1 / / rw - overlay overlay rw,lowerdir=/l,upperdir=/c/snapshots/22/fs,workdir=/c/snapshots/22/work
+2 1 8:1 /var/lib/kubelet/pods/1/volumes/kubernetes.io~empty-dir/share /share rw - ext4 /dev/sda1 rw
+3 1 8:2 / /backups rw - ext4 /dev/sdb rw
+4 1 0:90 / /nas rw - nfs4 nas:/x rw
+`;
+
+const volumes = "/var/lib/kubelet/pods/9dcdb600-4156-4b7b-afcc-f8c06cb0e474/volumes";
+
+const docker = `\
+722 605 0:71 / / rw,relatime master:300 - overlay overlay rw,lowerdir=/var/lib/docker/overlay2/l/7HF:/var/lib/docker/overlay2/l/DW4,upperdir=/var/lib/docker/overlay2/ddef053be23b2751/diff,workdir=/var/lib/docker/overlay2/ddef053be23b2751/work
+723 722 0:74 / /proc rw,nosuid,nodev,noexec,relatime - proc proc rw
+724 722 0:75 / /dev rw,nosuid - tmpfs tmpfs rw,size=65536k,mode=755
+730 722 8:1 /srv/checkout /program rw,relatime - ext4 /dev/sda1 rw
+731 722 8:1 /var/lib/docker/volumes/backups/_data /named rw,relatime - ext4 /dev/sda1 rw
+732 722 8:1 /var/lib/docker/volumes/${"4f".repeat(32)}/_data /unnamed rw,relatime - ext4 /dev/sda1 rw
+733 722 0:99 / /with\\040blank rw,relatime - tmpfs tmpfs rw
+`;
+
+const pod = `\
+5095 4090 0:444 / / rw,relatime - overlay overlay rw,lowerdir=/var/lib/containerd/io.containerd.snapshotter.v1.overlayfs/snapshots/21/fs,upperdir=/var/lib/containerd/io.containerd.snapshotter.v1.overlayfs/snapshots/22/fs,workdir=/var/lib/containerd/io.containerd.snapshotter.v1.overlayfs/snapshots/22/work
+5167 5095 8:1 ${volumes}/kubernetes.io~empty-dir/share /share rw,relatime - ext4 /dev/sda1 rw,discard
+5168 5095 259:6 ${volumes.slice("/var".length)}/kubernetes.io~empty-dir/talos /on-talos rw,relatime - xfs /dev/nvme0n1p6 rw
+5169 5095 0:80 / /in-memory rw,relatime - tmpfs tmpfs rw,size=1024k
+5170 5095 8:32 / /claim rw,relatime - ext4 /dev/sdc rw
+5171 5095 0:90 /exports/backups /nfs rw,relatime - nfs4 nas:/exports/backups rw,vers=4.2
+5172 5095 8:1 /srv/backups /host-path rw,relatime - ext4 /dev/sda1 rw
+5173 5095 8:1 /opt/local-path-provisioner/pvc-1_ns_backups /local-path rw,relatime - ext4 /dev/sda1 rw
+5174 5169 8:32 /inner /in-memory/claim rw,relatime - ext4 /dev/sdc rw
+`;
+
+const podman = `\
+1 0 0:45 / / rw,nodev,relatime - fuse.fuse-overlayfs fuse-overlayfs rw,user_id=0,group_id=0,default_permissions,allow_other
+`;
+
+const laptop = `\
+28 1 254:0 / / rw,relatime - ext4 /dev/vda rw,discard
+29 28 0:50 / /run rw,nosuid - tmpfs tmpfs rw,mode=755
+30 28 0:51 /@data /data rw,relatime - btrfs /dev/sda2 rw,subvol=/@data
+31 28 0:52 / /srv/remote rw,nosuid - fuse.sshfs alice@nas:/srv rw
+`;
+
+/** A disk that is covered by what is written in memory, as on a live system. */
+const live =
+  "22 1 0:21 / / rw,relatime - overlay overlay rw,lowerdir=/l,upperdir=/cow/upper,workdir=/w\n";
+
+interface Machine {
+  /** Undefined where the system has no list of mounts. */
+  readonly mounts?: string;
+  readonly environment?: Readonly<Record<string, string>>;
+  readonly programDirectory?: string;
+}
+
+const inPod = { KUBERNETES_SERVICE_HOST: "10.96.0.1" };
+const machines: Readonly<Record<string, Machine>> = {
+  operator: { mounts: operator },
+  docker: { mounts: docker },
+  pod: { mounts: pod },
+  "pod that says so": { mounts: pod, environment: inPod },
+  "pod without mounts": { mounts: "", environment: inPod },
+  "Kata pod": {
+    mounts: "1 0 0:45 / / rw,relatime - virtiofs kataShared rw\n",
+    environment: inPod,
+  },
+  podman: { mounts: podman },
+  laptop: { mounts: laptop },
+  "covered disk": { mounts: `${laptop}40 28 0:60 / / rw - tmpfs tmpfs rw\n` },
+  "live system": { mounts: live },
+  macOS: {},
+  "odd system": { mounts: "one\n - \ntwo three - four" },
+  Jenkins: { environment: { JENKINS_URL: "https://ci.example.org" } },
+  Deployments: {
+    mounts: operator,
+    environment: { PULUMI_CI_SYSTEM: "Pulumi Deployments" },
+    programDirectory: "/backups/clone/program",
+  },
+};
+
+/** What a preview warns of, and why a run is refused. */
+async function judge(backup: object, name: string) {
+  const { mounts, ...changed } = machines[name] ?? assert.fail(name);
+  const context = { ...inputContext, ...changed };
+  const machine = {
+    missingMount: (path: string) =>
+      Promise.resolve(path.startsWith("/mnt/gone") ? "nothing is mounted at /mnt/gone" : undefined),
+    ...(mounts === undefined ? {} : { readMounts: () => Promise.resolve(mounts) }),
+    inputContext: () => context,
+    placeOf: (path: string) => {
+      if (path.startsWith("/link/")) return Promise.reject(new Error("there is none"));
+      return Promise.resolve({ path: path === "/link" ? "/backups/linked" : path, mode: 0o700 });
+    },
+  };
+  const parsed = parseRequest({ ...leastInputs, backup }, context);
+  assert.equal(parsed.kind, "request", JSON.stringify(parsed));
+  const told: string[] = [];
+  await tellLastingBackup(parsed.request, machine, { warn: (line) => void told.push(line) });
+  const refusal = await requireLastingBackup(parsed.request, machine).then(
+    () => "",
+    (error: unknown) => String(error),
+  );
+  return { told: told.join("\n"), refusal };
+}
+
+describe("the place of a backup", () => {
+  // Where a backup would be lost, a run is refused. Where it may be lost, a preview only warns.
+  const places = rowsOf(`
+    docker             | /srv/talos-backups          | would | container's own layer
+    docker             | /program/talos-backups      | stays
+    docker             | /programs                   | would | container's own layer
+    docker             | /named                      | stays
+    docker             | /unnamed/x                  | may   | docker run --rm
+    docker             | /with blank/x               | would | memory only (tmpfs at /with blank)
+    pod                | /backups                    | would | container's own layer
+    pod                | /share/talos-backups        | would | emptyDir volume (/share)
+    pod                | /on-talos                   | would | emptyDir
+    pod                | /in-memory/x                | would | memory only
+    pod                | /in-memory/claim/x          | stays
+    pod                | /claim/x                    | stays
+    pod                | /nfs                        | stays
+    pod                | /host-path                  | stays
+    pod                | /local-path                 | stays
+    pod that says so   | /claim                      | stays
+    pod without mounts | /backups                    | stays
+    Kata pod           | /backups                    | would | container's own layer
+    podman             | /srv/x                      | would | container's own layer
+    laptop             | /srv/x                      | stays
+    laptop             | /data/program/talos-backups | stays
+    laptop             | /srv/remote                 | stays
+    covered disk       | /srv/x                      | would | memory only
+    live system        | /srv/x                      | may   | restart
+    macOS              | /data/x                     | stays
+    odd system         | /x                          | stays
+    operator           | /link/talos                 | stays
+    operator           | /mnt/gone/talos             | would | lie on the system's disk: nothing is mounted at /mnt/gone
+    Jenkins            |                             | may   | CI job, which the next job may clean
+    Jenkins            | /mnt/backups                | stays
+    Deployments        | /backups/talos              | would | goes with the runner of Pulumi Deployments
+    Deployments        | /nas/talos                  | stays
+  `);
+  for (const [machine = "", directory = "", fate = "", reason = ""] of places) {
+    const outcome = fate === "stays" ? fate : `${fate} be lost`;
+    it(`${outcome}: ${directory || "the default folder"} on ${machine}`, async () => {
+      const { told, refusal } = await judge(directory === "" ? {} : { directory }, machine);
+      if (fate === "stays") assert.equal(told, "");
+      else assert.ok(told.startsWith(`A backup ${outcome}: ${directory}`), told);
+      assert.ok(told.includes(reason), told);
+      if (fate !== "would") assert.equal(refusal, "");
+      else assert.match(refusal, /backup\.directory is no place that keeps a backup: \//);
+    });
+  }
+
+  it("tells what a preview expects of a run, and what to do", async () => {
+    const { told, refusal } = await judge({ directory: "/share/talos" }, "operator");
+    assert.equal(
+      told,
+      "A backup would be lost: /share/talos lies in an emptyDir volume (/share), which goes with this pod. " +
+        "pulumi up from here is refused before it changes anything. Set backup.directory to a folder on a disk or volume that stays, or add a bucket to backup.stores.",
+    );
+    assert.match(refusal, /or add a bucket to backup\.stores\.\n/);
+  });
+
+  it("may be lost as long as one store keeps the backup", async () => {
+    const s3 = { kind: "s3", bucket: "backups" };
+    const lost = { kind: "folder", directory: "/share/x" };
+    const unharmed = await judge({ directory: "/share/x", stores: [s3] }, "operator");
+    assert.deepEqual(unharmed, { told: "", refusal: "" });
+    const partly = await judge({ stores: [lost, s3] }, "operator");
+    assert.equal(partly.refusal, "");
+    assert.match(partly.told, /^A backup would be lost: \/share\/x .* this pod\. Set backup\.dir/);
+    const wholly = await judge({ stores: [lost] }, "operator");
+    assert.match(wholly.refusal, /backup\.stores is no place that keeps a backup/);
+  });
+});
+
+const linux = `\
+28 1 254:0 / / rw - ext4 /dev/vda rw
+30 28 0:51 / /mnt/nas rw - nfs4 nas:/talos rw
+31 28 0:52 / /media/me/usb\\040disk rw - ext4 /dev/sdb rw
+32 28 0:53 / /backup rw - ext4 /dev/sdc rw
+`;
+
+const fstab = `\
+# /dev/sdz /srv ext4 defaults 0 2
+UUID=1 / ext4 defaults 0 1
+UUID=2 none swap sw 0 0
+/dev/sdc /backup ext4 nofail 0 2
+nas:/old\\040backups /srv/old\\040nas nfs nofail 0 0
+`;
+
+const folders = new Set([
+  ...["/", "/srv", "/srv/program", "/srv/old nas", "/srv/old nas/talos", "/backup"],
+  ...["/mnt", "/mnt/nas", "/mnt/plain", "/mnt/used", "/mnt/gone", "/media", "/media/me"],
+  ...["/media/me/usb disk", "/mnt/plain/talos", "/Volumes", "/Volumes/Disk"],
+]);
+
+const placeOf = (path: string) =>
+  folders.has(path) ? Promise.resolve({ path }) : Promise.reject(new Error("there is none"));
+
+describe("missingMount", () => {
+  const files = memoryFiles();
+  files.writeBytes("/etc/fstab", Buffer.from(fstab));
+  files.writeBytes("/mnt/used/demo.manifest.json", Buffer.from("{}"));
+
+  const rows = rowsOf(`
+    Linux | /srv/program/talos-backups |
+    Linux | /srv/program/a/new/one     |
+    Linux | /mnt/nas/talos             |
+    Linux | /mnt/nas                   |
+    Linux | /media/me/usb disk/talos   |
+    Linux | /backup/talos              |
+    Linux | /mnt/used                  |
+    Linux | /mnt/plain/talos           |
+    Linux | /mnt/gone                  | nothing is mounted at /mnt/gone
+    Linux | /mnt/gone/talos            | nothing is mounted at /mnt/gone
+    Linux | /mnt/never/talos           | nothing is mounted at /mnt/never
+    Linux | /srv/old nas/talos         | nothing is mounted at /srv/old nas
+    Linux | /nonexistent/nas/talos     | there is no folder /nonexistent: mount or make it first
+    macOS | /Volumes/Disk/talos        |
+    macOS | /Volumes/Away/talos        | nothing is mounted at /Volumes/Away
+  `);
+  for (const [system, directory = "", expected = ""] of rows) {
+    it(`says of ${directory}: ${expected || "all is well"}`, async () => {
+      const readMounts = () => Promise.resolve(system === "Linux" ? linux : undefined);
+      const missing = await missingMount(directory, { files, readMounts, placeOf });
+      assert.equal(missing ?? "", expected);
+    });
+  }
+});

@@ -1,0 +1,48 @@
+import { readdirSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import assert from "node:assert/strict";
+import type { Talosctl } from "../../../../../provider/ports";
+import { takeProven } from "../../../../../provider/backup/snapshot/take-verified";
+import { backupSubjectOf } from "../../../../../provider/backup/subject";
+import { buildCommandResult } from "../../../../support/command-result-builder";
+import { buildSnapshot } from "../../../../support/snapshot-builder";
+import { buildEtcdDatabase, withChecksum } from "../../../../support/bbolt-builder";
+import { unheard, withFolder } from "../support";
+
+const unasked = () => Promise.reject(new Error("nobody asks"));
+
+function take(directory: string, saved: Uint8Array) {
+  const talosctl: Pick<Talosctl, "etcdSnapshot"> = {
+    etcdSnapshot: (_node, path) => {
+      writeFileSync(path, saved);
+      return Promise.resolve(buildCommandResult({ durationMs: 1 }));
+    },
+  };
+  const talos = { machineConfiguration: unasked };
+  const backupStores = { open: unasked, openSealing: unasked };
+  return takeProven(
+    { ...unheard, talosctl: talosctl as Talosctl, talos, backupStores },
+    {
+      subject: backupSubjectOf(buildSnapshot()),
+      directory,
+      base: join(directory, "demo"),
+      deadlineMs: 1_000,
+      seal: undefined,
+      proof: "checksum",
+      restorations: { assertReady: unasked, restore: unasked },
+      countObjects: unasked,
+    },
+  );
+}
+
+describe("takeProven", () => {
+  it("leaves a working file that is proven, or one that is no good", async () => {
+    await withFolder(async (directory) => {
+      const good = withChecksum(buildEtcdDatabase(77));
+      assert.equal((await take(directory, good)).etcdRevision, 77);
+      assert.deepEqual(readdirSync(directory), ["demo.unproven"]);
+      await assert.rejects(take(directory, good.subarray(0, 4_128)), /demo\.bad: /);
+      assert.deepEqual(readdirSync(directory), ["demo.bad"]);
+    });
+  });
+});

@@ -1,0 +1,76 @@
+import assert from "node:assert/strict";
+import fc from "fast-check";
+import { rememberSecrets } from "../../../../provider/errors/redact";
+import { closestName, editDistance, mistakesError } from "../../../../provider/inputs/validation-error";
+
+describe("mistakesError", () => {
+  it("tells every mistake with its property", () => {
+    const error = mistakesError([
+      { property: "talosVersion", reason: "is required" },
+      { property: "workers.parallel", reason: "must be a whole number" },
+    ]);
+    assert.equal(error.code, "INPUTS_WRONG");
+    assert.match(
+      error.message,
+      /^Why: talosVersion is required; workers\.parallel must be a whole number\.$/m,
+    );
+  });
+
+  it("leaves no half of a secret where it cuts", () => {
+    rememberSecrets("password: correct-horse-battery");
+    const reason = `${"x".repeat(285)} correct-horse-battery`;
+    const { message } = mistakesError([{ property: "a", reason }]);
+    assert.doesNotMatch(message, /correct/);
+  });
+
+  it("names fifty mistakes, says how many more there are, and cuts what is long", () => {
+    const mistakes = Array.from({ length: 1_000 }, (_, index) => ({
+      property: `k${String(index)}${"x".repeat(index === 0 ? 1_000_000 : 0)}`,
+      reason: "is no argument",
+    }));
+    const { message } = mistakesError(mistakes);
+    assert.match(message, /; k49 is no argument; and 950 more\.$/m);
+    assert.ok(message.length < 3_000, String(message.length));
+  });
+});
+
+describe("closestName", () => {
+  const names = ["talosVersion", "kubernetesVersion", "profile", "workers"];
+
+  it("finds what was meant", () => {
+    assert.equal(closestName("talosVerison", names), "talosVersion");
+    assert.equal(closestName("TALOSVERSION", names), "talosVersion");
+    assert.equal(closestName("k8sVersion", names), undefined);
+    assert.equal(closestName("worker", names), "workers");
+  });
+
+  it("finds nothing where nothing is near or nothing is there", () => {
+    assert.equal(closestName("replicas", names), undefined);
+    assert.equal(closestName("profile", []), undefined);
+  });
+});
+
+describe("editDistance", () => {
+  it("counts letters added, removed and replaced", () => {
+    assert.equal(editDistance("kitten", "sitting"), 3);
+    assert.equal(editDistance("", "abc"), 3);
+    assert.equal(editDistance("abc", ""), 3);
+  });
+
+  it("is a distance", () => {
+    const word = fc.string({ maxLength: 8 });
+    fc.assert(
+      fc.property(word, word, word, (left, middle, right) => {
+        assert.equal(editDistance(left, left), 0);
+        assert.equal(editDistance(left, right), editDistance(right, left));
+        assert.ok(
+          editDistance(left, right) <= editDistance(left, middle) + editDistance(middle, right),
+        );
+      }),
+    );
+  });
+
+  it("is none for a text that is much longer", () => {
+    assert.equal(closestName("nodes".repeat(200_000), ["nodes", "talosVersion"]), undefined);
+  });
+});

@@ -1,0 +1,53 @@
+import assert from "node:assert/strict";
+import { manifestText } from "../../../../../provider/backup/manifest";
+import { UpgradeError } from "../../../../../provider/errors/upgrade-error";
+import { withLastBackup } from "../../../../../provider/lifecycle/engine/add-last-backup";
+import { memoryFiles } from "../../../../../simulator/in-process/memory-files";
+import { buildManifest } from "../../../../support/manifest-builder";
+import { unreachable } from "../support/fake-joints";
+
+describe("withLastBackup", () => {
+  const minute = 60_000;
+  const taken = Date.parse("2026-11-23T10:00:00Z");
+  const sought = { request: { backupDirectory: "/backups" }, clusterUid: "a-cluster" };
+  const tell = async (error: UpgradeError, uid: string | undefined, sinceMs: number) => {
+    const cluster = { ...buildManifest().cluster, uid: "a-cluster" };
+    const text = manifestText(buildManifest({ cluster, takenAt: taken }));
+    const files = {
+      ...memoryFiles(),
+      list: () =>
+        Promise.resolve([
+          { name: "demo.manifest.json", size: text.length, modified: taken },
+          { name: "demo.snapshot", size: 1, modified: taken },
+        ]),
+      readText: (path: string) =>
+        path === "/backups/demo.manifest.json" ? Promise.resolve(text) : assert.fail(path),
+    };
+    const clock = { now: () => taken + sinceMs, sleep: () => Promise.resolve() };
+    return withLastBackup(error, { ...sought, clusterUid: uid }, { files, clock });
+  };
+
+  it("tells of a backup that was taken shortly before the cluster went silent", async () => {
+    const { code, message } = await tell(unreachable(), "a-cluster", 20 * minute);
+    assert.equal(code, "CLUSTER_UNREACHABLE");
+    assert.match(message, /nothing answers\. Its etcd was backed up 2026-11-23T10:00:00\.000Z: if/);
+  });
+
+  for (const [name, error, uid, sinceMs] of [
+    ["where the backup is old", unreachable(), "a-cluster", 180 * minute],
+    ["where it is of another cluster", unreachable(), "another", minute],
+    ["where state names no cluster", unreachable(), undefined, minute],
+    ["that says something else", new UpgradeError("PLAN_REFUSED"), "a-cluster", minute],
+  ] as const) {
+    it(`leaves an error as it is ${name}`, async () => {
+      assert.equal(await tell(error, uid, sinceMs), error);
+    });
+  }
+
+  it("leaves it as it is where the folder cannot be read", async () => {
+    const error = unreachable();
+    const files = { ...memoryFiles(), list: () => Promise.reject(new Error("EACCES")) };
+    const clock = { now: () => taken, sleep: () => Promise.resolve() };
+    assert.equal(await withLastBackup(error, sought, { files, clock }), error);
+  });
+});

@@ -1,0 +1,164 @@
+import assert from "node:assert/strict";
+import { factsOfCluster } from "../../../../../provider/backup/subject";
+import { tellBackup } from "../../../../../provider/lifecycle/engine/log-preview";
+import {
+  createLifecycle,
+  type Lifecycle,
+} from "../../../../../provider/lifecycle/engine/create-lifecycle";
+import { planFor } from "../../../../../provider/lifecycle/engine/preview";
+import type { Joints, Progress } from "../../../../../provider/lifecycle/dependencies";
+import { backupSubjectOf } from "../../../../../provider/backup/subject";
+import type { Request } from "../../../../../provider/model/request";
+import { buildRequest } from "../../../../support/request-builder";
+import { buildSnapshot } from "../../../../support/snapshot-builder";
+import { controlPlaneIn, disk, folder, put } from "../../backup/stored-backups";
+import { fallbackOf, withFallbacks } from "../../plan/fallbacks/fallbacks-builder";
+import { fakeWorld, type FakeWorld } from "../support/fake-joints";
+
+const now = 10_000_000;
+const snapshot = buildSnapshot();
+
+async function told(change: Partial<Request>): Promise<readonly string[]> {
+  const ports = disk(now);
+  const cluster = { name: "demo", uid: snapshot.clusterUid };
+  await put(ports.files, "demo-7-young", {
+    ...factsOfCluster(backupSubjectOf(snapshot)),
+    configured: controlPlaneIn(snapshot),
+    cluster,
+    takenAt: now - 1_000,
+  });
+  const before = new Map(ports.files.contents);
+  const { backupKeeping } = buildRequest();
+  const request = buildRequest({
+    backupDirectory: folder,
+    backupKeeping: { ...backupKeeping, maxAgeMs: 60_000 },
+    ...change,
+  });
+  const planned = await planFor(snapshot, request, { files: ports.files });
+  const sealing = { assertRecipients: () => undefined };
+  const backupStores = { ...ports.backupStores, openSealing: () => Promise.resolve(sealing) };
+  const joints = { ...ports, backupStores } as unknown as Joints;
+  const progress: Progress = {
+    ...ports.reporter,
+    overview: () => undefined,
+    end: () => Promise.resolve(),
+  };
+  await tellBackup(request, { snapshot, planned }, { joints, progress });
+  assert.deepEqual(new Map(ports.files.contents), before, "a preview writes nothing");
+  return ports.lines;
+}
+
+describe("tellBackup", () => {
+  it("names the backup that would be used again", async () => {
+    assert.deepEqual(await told({}), [
+      "The etcd backup demo-7-young of 1970-01-01T02:46:39.000Z is younger than backup.maxAgeSeconds, so pulumi up would use it again.",
+    ]);
+  });
+
+  it("names the places of a new one, and whether it is encrypted", async () => {
+    const { backupKeeping } = buildRequest();
+    assert.deepEqual(await told({ backupKeeping }), [
+      `Before it changes anything, pulumi up backs up etcd to ${folder}, without backup.encryption.`,
+    ]);
+    const stores = [
+      { kind: "folder", directory: "/mnt/nas" },
+      { kind: "module", module: "./vault.js", options: {} },
+    ] as const;
+    const encryption = { recipients: ["age1a"], passphrasePath: undefined };
+    assert.deepEqual(await told({ backupKeeping: { ...backupKeeping, stores, encryption } }), [
+      "Before it changes anything, pulumi up backs up etcd to /mnt/nas and ./vault.js, encrypted by backup.encryption.",
+    ]);
+  });
+
+  it("says nothing where nothing is pending", async () => {
+    const { talos, kubernetes } = factsOfCluster(backupSubjectOf(snapshot)).versions;
+    assert.deepEqual(await told({ talosVersion: talos, kubernetesVersion: kubernetes }), []);
+  });
+
+  it("refuses an encryption before anything is begun", async () => {
+    const { backupKeeping } = buildRequest();
+    const encryption = { recipients: [], passphrasePath: "/no/such/file" };
+    await assert.rejects(told({ backupKeeping: { ...backupKeeping, encryption } }), {
+      code: "BACKUP_NOT_SEALED",
+    });
+  });
+});
+
+const node = "demo-worker-1";
+
+describe("a fallback that only the state knows", () => {
+  let world: FakeWorld;
+  let lifecycle: Lifecycle;
+  let olds: Readonly<Record<string, unknown>>;
+
+  beforeEach(async () => {
+    world = await fakeWorld();
+    lifecycle = createLifecycle(world.joints);
+    const { outs } = await lifecycle.create(world.inputs);
+    olds = { ...outs, fallbacks: [fallbackOf(node)] };
+    world.told.length = 0;
+  });
+
+  afterEach(() => {
+    world.remove();
+  });
+
+  const request = (allow: readonly string[] = []) => ({
+    ...world.inputs,
+    talosVersion: "1.13.0",
+    allow,
+  });
+
+  it("is told in the preview, which cannot refuse for it, and refuses the update", async () => {
+    assert.deepEqual((await lifecycle.check({}, request())).failures, []);
+    assert.deepEqual(await lifecycle.diff("id", olds, request()), { changes: true });
+    const refused = world.told.filter((line) => line.includes("will be refused"));
+    assert.equal(refused.length, 1);
+    assert.match(
+      refused[0] ?? "",
+      /^warning: pulumi up will be refused\. .*retry-fallback:demo-wor/,
+    );
+    await assert.rejects(lifecycle.update("id", olds, request()), /NODE_FELL_BACK_BEFORE/);
+    assert.equal(world.calls.ran, 0);
+  });
+
+  it("is not told twice where the annotation makes check refuse", async () => {
+    world.snapshot = withFallbacks(buildSnapshot(), fallbackOf(node));
+    const { failures } = await lifecycle.check({}, request());
+    assert.match(
+      failures.map(({ reason }) => reason).join(),
+      /^[^(]*retry-fallback[^(]*\(NODE_FELL_BACK_BEFORE\)$/,
+    );
+    await lifecycle.diff("id", olds, request());
+    assert.deepEqual(world.told, []);
+  });
+
+  it("is lifted by its name, and then stands no more in the outputs", async () => {
+    const lifted = request([`retry-fallback:${node}`]);
+    await lifecycle.diff("id", olds, lifted);
+    assert.deepEqual(world.told, []);
+    const { outs } = await lifecycle.update("id", olds, lifted);
+    assert.equal(world.calls.ran, 1);
+    assert.deepEqual(outs["fallbacks"], []);
+  });
+
+  it("stays in the outputs of a refresh", async () => {
+    const { props } = await lifecycle.read("id", olds);
+    assert.deepEqual(props["fallbacks"], [fallbackOf(node)]);
+  });
+});
+
+describe("retry-fallback that lifts nothing", () => {
+  it("is no mistake, and is told with every preview and when a cluster is adopted", async () => {
+    const world = await fakeWorld();
+    const lifecycle = createLifecycle(world.joints);
+    const inputs = { ...world.inputs, allow: ["retry-fallback:demo-worker-9"] };
+    const note = /^info: allow has "retry-fallback:demo-worker-9", but no node has that name/;
+    const { outs } = await lifecycle.create(inputs);
+    assert.match(world.told.join("\n"), note);
+    world.told.length = 0;
+    assert.deepEqual(await lifecycle.diff("id", outs, inputs), { changes: false });
+    assert.match(world.told.join("\n"), note);
+    world.remove();
+  });
+});

@@ -1,0 +1,40 @@
+import assert from "node:assert/strict";
+import { setImmediate } from "node:timers/promises";
+import { UpgradeError } from "../../../../provider/errors/upgrade-error";
+import { askWholeCluster } from "../../../../provider/observe/read-cluster";
+import { clusterPorts, unreachable } from "../../../support/cluster-ports";
+import { buildSnapshot } from "../../../support/snapshot-builder";
+
+describe("what is asked of a whole cluster", () => {
+  it("is asked at once, and told as it comes", async () => {
+    const cluster = buildSnapshot();
+    const whole = askWholeCluster(clusterPorts(cluster));
+    const names = cluster.nodes.map(({ name }) => name);
+    assert.deepEqual((await whole.members).map(({ name }) => name).sort(), names);
+    assert.deepEqual((await whole.kubernetesNodes).map(({ name }) => name).sort(), names);
+    assert.equal(await whole.clusterUid, cluster.clusterUid);
+    assert.ok((await whole.systemPods).length > 0);
+  });
+
+  it("fails where it is wanted with the API that did not answer, and nowhere else", async () => {
+    const { talos, kubernetes } = clusterPorts(buildSnapshot());
+    const deaf = { ...talos, members: () => Promise.reject(unreachable("refused")) };
+    const whole = askWholeCluster({ talos: deaf, kubernetes });
+    // An unhandled rejection would fail this test.
+    await setImmediate();
+    await assert.rejects(whole.members, (error) => {
+      assert.ok(error instanceof UpgradeError);
+      assert.equal(error.code, "CLUSTER_UNREACHABLE");
+      assert.deepEqual(error.values, { api: "Talos API", reason: "refused" });
+      return true;
+    });
+    assert.ok((await whole.kubernetesNodes).length > 0);
+  });
+
+  it("lets an error of our own through", async () => {
+    const { talos, kubernetes } = clusterPorts(buildSnapshot());
+    const broken = { ...kubernetes, nodes: () => Promise.reject(new TypeError("ours")) };
+    const whole = askWholeCluster({ talos, kubernetes: broken });
+    await assert.rejects(whole.kubernetesNodes, TypeError);
+  });
+});

@@ -1,0 +1,42 @@
+import assert from "node:assert/strict";
+import type { PathNode } from "../../../../../provider/plan/path/search-space";
+import { noWayRefusals } from "../../../../../provider/plan/path/no-path-refusals";
+import { rowsOf } from "../../../../support/rows-of";
+import { buildNode, buildNodes, readRequest, settingOf, shorten } from "./path-builder";
+
+const clusters: Readonly<Record<string, readonly PathNode[]>> = {
+  "one excluded": [
+    ...buildNodes("1.9.5", "1.33.1"),
+    ...buildNodes("1.9.5", "1.33.1", { controlPlane: 0, workers: 1, isRequested: false }),
+  ],
+  "torn kubelets": [buildNode(), buildNode({ role: "worker", kubernetes: ["1.30.1"] })],
+};
+
+// Talos/Kubernetes that run and that are requested; the code with the hazard that lifts it; the end of the message.
+const rows = rowsOf(`
+  a withdrawn release (siderolabs/talos#13350) | 1.12.5/1.35.3 | 1.13.1/1.35.3 | | TALOS_RELEASE_BAD: | Talos 1.13.1 was withdrawn. Use a later patch of 1.13. Write talosVersion: "1.13.10" and kubernetesVersion: "1.35.3", the nearest that works (pulumi config set talosVersion 1.13.10).
+  a release that stops the scheduler below 1.36 | 1.12.5/1.35.3 | 1.13.2/1.36.3 | | TALOS_RELEASE_BAD: | so no pod is scheduled any more. Use a later patch of 1.13. Write talosVersion: "1.13.10" and kubernetesVersion: "1.36.3", the nearest that works (pulumi config set talosVersion 1.13.10).
+  outside the matrix, with a hazard that opens a way back | 1.12.5/1.29.3 | 1.12.6/1.30.1 | | CLUSTER_STRANDED:downgrade | Talos 1.12.5 accepts Kubernetes 1.30 to 1.35, but the cluster runs 1.29.3; from 1.11 on Talos accepts no configuration while one of its Kubernetes images is outside its range, so Kubernetes cannot go first. To allow a way back, write: allow: ["downgrade"] in the program, or run: pulumi config set allow '["downgrade"]'
+  outside it without a way back (siderolabs/talos#12398) | 1.11.5/1.28.3 | 1.11.6/1.29.15 | | CLUSTER_STRANDED: | so Kubernetes cannot go first. On each node set the images of kubelet, kube-apiserver, kube-controller-manager and kube-scheduler to versions in that range, all in one patch with talosctl patch machineconfig (see siderolabs/talos#12398).
+  a Kubernetes too far ahead for any installer | 1.8.4/1.34.3 | 1.10.9/- | | CLUSTER_STRANDED: | the cluster runs 1.34.3; no version of Talos or Kubernetes brings them closer. Move them to supported versions by hand.
+  excluded nodes that hold the others outside | one excluded | 1.10.9/- | | NODES_LEFT_OUT: | excludes 1 node with Talos 1.9.5. The other nodes cannot reach Talos 1.10.9 beside them. Write versions that they accept. Or add them to nodes, leave nodes out, or unlock them.
+  an allowed way down that does not exist | 1.11.4/1.33.4 | 1.10.9/1.33.4 | downgrade | TALOS_DOWNGRADE: | runs on 5 nodes. Write talosVersion: "1.11.4" or a newer version (pulumi config set talosVersion 1.11.4). Talos goes down one minor at a time, and never across an etcd minor.
+  kubelets farther apart than they may lag | torn kubelets | 1.12.0/1.34.1 | | NO_SUPPORTED_PATH: | From Talos 1.12.0 with Kubernetes 1.30.1 and 1.34.1 to Talos 1.12.0 with Kubernetes 1.34.1: the Kubernetes versions of the nodes are farther apart than a kubelet may be from its API server. Write closer versions.
+`);
+
+describe("noWayRefusals", () => {
+  for (const [title = "", runs = "", to = "", allow = "", codes, ending = ""] of rows) {
+    it(`${title}: ${runs} → ${to}`, () => {
+      const request = readRequest(clusters[runs] ?? runs, to, allow);
+      const { refusals } = noWayRefusals(settingOf(request));
+      assert.equal(refusals.map(({ code, hazard = "" }) => `${code}:${hazard}`).join(" "), codes);
+      const [{ message } = { message: "" }] = refusals;
+      assert.ok(message.endsWith(ending), message);
+    });
+  }
+
+  it("shows the way that a hazard would open", () => {
+    const setting = settingOf(readRequest("1.12.5/1.29.3", "1.12.6/1.30.1"));
+    assert.equal(shorten(noWayRefusals(setting).hops), "t1.11.6 k1.30.1 t1.12.6");
+  });
+});

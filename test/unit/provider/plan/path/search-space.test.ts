@@ -1,0 +1,166 @@
+import assert from "node:assert/strict";
+import { fixedMatrix } from "../../../../support/releases";
+import {
+  accepts,
+  acceptsOwn,
+  bootsOn,
+  layGround,
+  stateOf,
+  takesConfiguration,
+  violationOf,
+  withKubernetes,
+  withTalos,
+} from "../../../../../provider/plan/path/search-space";
+import { buildNode, buildNodes, buildRequest, settingOf } from "./path-builder";
+
+describe("layGround", () => {
+  const ground = layGround(
+    buildRequest(buildNodes("1.12.20", "1.34.1"), "1.13.4/1.36.1"),
+    fixedMatrix,
+  );
+
+  it("stops at the requested version in its minor, else at the newest patch, and at no pre-release", () => {
+    assert.deepEqual(
+      ground.talosStops.map(({ version }) => version),
+      ["1.8.4", "1.9.6", "1.10.9", "1.11.6", "1.12.11", "1.13.4", "1.14.4"],
+    );
+    assert.equal(ground.kubernetesStops.get(36), ground.requestedKubernetes);
+    assert.equal(ground.kubernetesStops.get(38), undefined);
+  });
+
+  it("ranks what runs, is requested, or is stopped at by version", () => {
+    const rank = (version: string) => ground.talos.get(version)?.rank ?? NaN;
+    assert.ok(rank("1.12.11") < rank("1.12.20"));
+    assert.ok(rank("1.12.20") < rank("1.13.4"));
+    assert.equal(ground.talos.get("1.12.20")?.minor, 12);
+  });
+
+  it("tells which edges a node goes", () => {
+    const [kubernetes] = [...ground.kubernetes.values()].filter(
+      ({ version }) => version === "1.34.1",
+    );
+    const edge = fixedMatrix.badReleases.find(({ code }) => code === "etcd-members-return");
+    const [from, fixed, to] = ["1.9.6", "1.10.9", "1.11.6"].map((version) =>
+      ground.talos.get(version),
+    );
+    assert.ok(kubernetes && edge && from && fixed && to);
+    const goes = (talos: typeof from) =>
+      ground.goesEdge(edge, { talos, kubernetes: [kubernetes] }, to);
+    assert.deepEqual([goes(from), goes(fixed), goes(from)], [true, false, true]);
+  });
+});
+
+describe("the state of a cluster", () => {
+  const nodes = [
+    ...buildNodes("1.12.0", "1.34.1"),
+    buildNode({
+      role: "worker",
+      talos: "1.13.0",
+      kubernetes: ["1.34.2", "1.34.1", "1.34.2"],
+      waitsForImage: true,
+    }),
+  ];
+  const { ground, start } = settingOf(buildRequest(nodes, "1.13.0/1.34.2"));
+
+  it("puts nodes together that are alike and lists what runs in ascending order", () => {
+    assert.deepEqual(
+      start.groups.map(({ role, count }) => [role, count]),
+      [
+        ["controlplane", 3],
+        ["worker", 2],
+        ["worker", 1],
+      ],
+    );
+    assert.deepEqual(
+      start.talos.map(({ version }) => version),
+      ["1.12.0", "1.13.0"],
+    );
+    assert.deepEqual(
+      start.kubernetes.map(({ version }) => version),
+      ["1.34.1", "1.34.2"],
+    );
+  });
+
+  it("has the same key however the nodes are listed, and another with another number of nodes", () => {
+    assert.equal(stateOf([...nodes].reverse(), ground).key, start.key);
+    assert.notEqual(stateOf(nodes.slice(1), ground).key, start.key);
+  });
+
+  it("merges groups that become alike", () => {
+    const to = ground.talos.get("1.13.0");
+    const kubernetes = ground.kubernetes.get("1.34.2");
+    assert.ok(to && kubernetes);
+    const after = withKubernetes(withTalos(start, new Set(start.groups), to), kubernetes);
+    assert.deepEqual(
+      after.groups.map(({ role, count, waitsForImage }) => [role, count, waitsForImage]),
+      [
+        ["controlplane", 3, false],
+        ["worker", 3, false],
+      ],
+    );
+    assert.deepEqual(after.kubernetes, [kubernetes]);
+  });
+});
+
+function read(nodes: Parameters<typeof buildRequest>[0]) {
+  const { ground, start } = settingOf(buildRequest(nodes, "-/-"));
+  const [group] = start.groups;
+  assert.ok(group);
+  return { ground, start, group };
+}
+
+function stop(minor: number) {
+  const { ground } = read(buildNodes("1.12.0", "1.34.1"));
+  const found = ground.talosStops.find((point) => point.minor === minor);
+  assert.ok(found);
+  return found;
+}
+
+describe("violationOf", () => {
+  it("counts the minors of the worst running pair, above or below", () => {
+    const violation = (talos: string, kubernetes: string) =>
+      violationOf(read(buildNodes(talos, kubernetes)).start);
+    assert.deepEqual(
+      [
+        violation("1.12.0", "1.30.0"),
+        violation("1.12.0", "1.35.9"),
+        violation("1.12.0", "1.28.0"),
+        violation("1.12.0", "1.36.0"),
+      ],
+      [0, 0, 2, 1],
+    );
+  });
+
+  it("pairs every Talos with every Kubernetes of the cluster", () => {
+    const nodes = [
+      buildNode({ talos: "1.14.0", kubernetes: ["1.34.1"] }),
+      buildNode({ talos: "1.12.0", kubernetes: ["1.31.1"] }),
+    ];
+    assert.equal(violationOf(read(nodes).start), 1);
+    assert.equal(violationOf(read([buildNode({ kubernetes: [] })]).start), 0);
+  });
+});
+
+describe("what a Talos asks of Kubernetes", () => {
+  it("accepts its range, ends included", () => {
+    const { group } = read(buildNodes("1.12.0", "1.30.1"));
+    const [kubernetes] = group.kubernetes;
+    assert.ok(kubernetes);
+    assert.deepEqual([accepts(stop(12), kubernetes), accepts(stop(13), kubernetes)], [true, false]);
+    assert.deepEqual([acceptsOwn(stop(12), group), acceptsOwn(stop(13), group)], [true, false]);
+  });
+
+  it("takes a configuration up to 1.10 in any case, and from 1.11 on only with images in its range", () => {
+    assert.equal(takesConfiguration(read(buildNodes("1.10.9", "1.27.1")).group), true);
+    assert.equal(takesConfiguration(read(buildNodes("1.11.0", "1.28.1")).group), false);
+    assert.equal(takesConfiguration(read(buildNodes("1.11.0", "1.29.1")).group), true);
+  });
+
+  it("is installed or booted out of range only from 1.11 to 1.13", () => {
+    const { group } = read(buildNodes("1.12.0", "1.26.1"));
+    assert.deepEqual(
+      [10, 11, 12, 13, 14].map((minor) => bootsOn(stop(minor), group)),
+      [false, true, true, true, false],
+    );
+  });
+});

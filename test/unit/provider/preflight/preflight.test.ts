@@ -1,0 +1,330 @@
+import assert from "node:assert/strict";
+import { readdirSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import type { ConfigurationFacts } from "../../../../provider/model/node";
+import type { Finding } from "../../../../provider/model/plan";
+import { observe } from "../../../../provider/observe/observe";
+import { makePlan } from "../../../../provider/plan/make-plan";
+import { PortError } from "../../../../provider/ports";
+import {
+  findingsOf,
+  rehearse,
+  rehearseAccess,
+  rules,
+  sortFindings,
+} from "../../../../provider/preflight/preflight";
+import { inProcessPorts, runInVirtualTime } from "../../../../simulator/in-process";
+import { virtualClock } from "../../../../simulator/cluster/clocks";
+import { createWorld, type CreateWorldOptions } from "../../../../simulator/cluster/create-cluster";
+import type { Defect } from "../../../../simulator/cluster/defects/defect";
+import { plantDefect } from "../../../../simulator/cluster/defects/plant-defect";
+import { buildFacts } from "../../../support/facts-builder";
+import {
+  buildPlacedPod,
+  buildPlan,
+  healthyCluster,
+  inputOf,
+  now,
+  portsOf,
+  type RehearsalCluster,
+} from "../../../support/preflight-cluster";
+import { buildRequest } from "../../../support/request-builder";
+import { buildSnapshot, withNode } from "../../../support/snapshot-builder";
+
+const worker = "demo-worker-1";
+const controlPlane = "demo-control-plane-2";
+const dayMs = 24 * 3_600_000;
+
+/** `blocker bare-pod demo-worker-1`, without a name where a finding is about the whole cluster. */
+function told(findings: readonly Finding[]): string[] {
+  return findings.map(({ severity, code, node }) => [severity, code, node ?? ""].join(" ").trim());
+}
+
+function assertFound(findings: readonly Finding[], expected: readonly string[]): void {
+  const found = told(findings);
+  for (const finding of expected) assert.ok(found.includes(finding), found.join("\n"));
+  for (const { message, remedy } of findings)
+    for (const sentence of [message, remedy]) assert.match(sentence, /^[\w"].*[^.]\.$/);
+}
+
+describe("the rehearsal", () => {
+  type Plant = (cluster: RehearsalCluster) => Partial<RehearsalCluster>;
+
+  const withPod =
+    (name: string, facts: Parameters<typeof buildPlacedPod>[1]): Plant =>
+    ({ pods }) => ({ pods: [...pods, buildPlacedPod(name, facts)] });
+
+  const withConfiguration =
+    (facts: Partial<ConfigurationFacts>): Plant =>
+    ({ snapshot }) => {
+      const before = snapshot.nodes.find(({ name }) => name === worker)?.configuration;
+      const plain = { images: {}, documentKinds: [], settings: [], installsExtensions: false };
+      const configuration = { ...plain, shape: "a", ...before, ...facts };
+      return { snapshot: withNode(snapshot, worker, { configuration }) };
+    };
+
+  const flags = ["pod-infra-container-image"];
+  const settings = [
+    { component: "kubelet", flags, featureGates: [], admissionPlugins: [] } as const,
+  ];
+
+  /** What the simulated clusters below do not show. */
+  const planted: readonly (readonly [string, Plant, string])[] = [
+    [
+      "data in an emptyDir that must stay",
+      (cluster) => {
+        const drain = { ...cluster.request.drain, localData: "refuse" } as const;
+        const pod = withPod("scratch", { hasLocalData: true });
+        return { ...pod(cluster), request: { ...cluster.request, drain } };
+      },
+      `blocker local-data ${worker}`,
+    ],
+    [
+      "a role that may only read",
+      ({ access }) => ({ access: { ...access, roles: ["os:reader"] } }),
+      "blocker role-too-weak",
+    ],
+    [
+      "a kubelet image that one node alone has",
+      withConfiguration({ images: { kubelet: "registry.example.org/kubelet:v1.34.1" } }),
+      "blocker kubelet-image-overridden",
+    ],
+    [
+      "a flag that the requested Kubernetes no longer knows",
+      withConfiguration({ settings }),
+      `blocker setting-removed ${worker}`,
+    ],
+    ["Omni", withConfiguration({ documentKinds: ["SideroLinkConfig"] }), "blocker managed-by-omni"],
+    [
+      "a machine configuration that is rejected",
+      () => ({ complaint: '"FancyConfig" "v1alpha1": not registered' }),
+      "blocker configuration-rejected",
+    ],
+    [
+      "a node that is ahead of the request",
+      ({ snapshot }) => ({ snapshot: withNode(snapshot, worker, { talosVersion: "1.13.9" }) }),
+      `warning node-ahead ${worker}`,
+    ],
+  ];
+
+  for (const [name, plant, expected] of planted) {
+    it(`finds ${name}`, async () => {
+      const cluster = healthyCluster();
+      assertFound(await rehearse(inputOf({ ...cluster, ...plant(cluster) })), [expected]);
+    });
+  }
+
+  it("finds all of them together, whatever the order of the cluster's lists", async () => {
+    const cluster = planted.reduce(
+      (before, [, plant]) => ({ ...before, ...plant(before) }),
+      healthyCluster(),
+    );
+    const turned: RehearsalCluster = {
+      ...cluster,
+      snapshot: { ...cluster.snapshot, nodes: cluster.snapshot.nodes.toReversed() },
+      plan: { ...cluster.plan, changes: cluster.plan.changes.toReversed() },
+      budgets: cluster.budgets.toReversed(),
+      pods: cluster.pods.toReversed(),
+      capacities: cluster.capacities.toReversed(),
+      renewals: cluster.renewals.toReversed(),
+    };
+    const findings = await rehearse(inputOf(cluster));
+    assertFound(
+      findings,
+      planted.map(([, , expected]) => expected),
+    );
+    assert.deepEqual(await rehearse(inputOf(turned)), findings);
+  });
+
+  it("finds nothing in a healthy cluster, of many nodes or one", async () => {
+    const snapshot = buildSnapshot({ controlPlaneNodes: 1, workers: 0 });
+    const single = healthyCluster({ snapshot, pods: [], budgets: [] });
+    for (const cluster of [healthyCluster(), single])
+      assert.deepEqual(await rehearse(inputOf(cluster)), []);
+  });
+
+  /** A cluster whose pods cannot be listed. */
+  const withoutPods = (cluster: RehearsalCluster, error: Error) => {
+    const ports = portsOf(cluster);
+    const kubernetes = { ...ports.kubernetes, pods: () => Promise.reject(error) };
+    return inputOf(cluster, { ports: { ...ports, kubernetes } });
+  };
+
+  it("asks nothing where nothing moves", async () => {
+    const cluster = healthyCluster({ plan: buildPlan(buildSnapshot(), { changes: [] }) });
+    assert.deepEqual(await rehearse(withoutPods(cluster, new Error("asked"))), []);
+  });
+
+  it("notes what may not be read and finds the rest", async () => {
+    const cluster = healthyCluster({ access: { roles: ["os:reader"], expiresAt: undefined } });
+    const forbidden = new PortError({ kind: "not-permitted", message: "list pods: forbidden" });
+    const findings = await rehearse(withoutPods(cluster, forbidden));
+    assert.deepEqual(told(findings), ["blocker role-too-weak", "note not-rehearsed"]);
+    assert.equal(findings[1]?.message, "The pods could not be read: list pods: forbidden.");
+  });
+
+  it("does not hide a bug of an adapter", async () => {
+    await assert.rejects(rehearse(withoutPods(healthyCluster(), new TypeError("bug"))), TypeError);
+  });
+
+  it("tells no value of a machine configuration", async () => {
+    // Run: talosctl 1.13.0 validate, with an unknown key in the configuration.
+    const complaint =
+      "error decoding document /v1alpha1/ (line 1): unknown keys found during decoding:\nmachine:\n    bogusKey: sup3rs3cret\n";
+    const findings = await rehearse(inputOf(healthyCluster({ complaint })));
+    assert.equal(JSON.stringify(findings).includes("sup3rs3cret"), false);
+    assert.ok(findings[0]?.message.includes("bogusKey"));
+  });
+});
+
+describe("the findings", () => {
+  it("come of every rule, each listed once", () => {
+    const folder = join(__dirname, "../../../../provider/preflight/rules");
+    const declared = readdirSync(folder)
+      .filter((file) => file.endsWith(".d.ts"))
+      .flatMap((file) => readFileSync(join(folder, file), "utf8").split("export declare "))
+      .flatMap((text) => /^function (\w+)\([^]*\): readonly Finding\[\];/.exec(text)?.[1] ?? []);
+    assert.deepEqual(rules.map(({ name }) => name).toSorted(), declared.toSorted());
+  });
+
+  it("stand by severity, then the cluster's before those of nodes by name", () => {
+    const cordoned = ["demo-worker-2", worker].reduce(
+      (snapshot, name) => withNode(snapshot, name, { unschedulable: true }),
+      buildSnapshot(),
+    );
+    const facts = buildFacts({
+      snapshot: withNode(cordoned, "demo-worker-2", { talosVersion: "1.14.0" }),
+      access: { roles: [], expiresAt: undefined },
+      staleObjects: [{ namespace: "", name: "old", group: "", kind: "Namespace" }],
+      pods: [],
+    });
+    assert.deepEqual(told(findingsOf(facts)), [
+      "blocker role-too-weak",
+      "warning node-ahead demo-worker-2",
+      "note manifest-pruned",
+      "note cordoned-by-human demo-worker-1",
+      "note cordoned-by-human demo-worker-2",
+    ]);
+  });
+
+  it("may be put in order with those of others", () => {
+    const finding = { code: "a", node: undefined, message: "Seen.", remedy: "Act." } as const;
+    const note = { ...finding, severity: "note" } as const;
+    const blocker = { ...finding, severity: "blocker" } as const;
+    assert.deepEqual(sortFindings([note, blocker]), [blocker, note]);
+  });
+});
+
+describe("the rehearsal of the access", () => {
+  for (const [role, days, expected] of [
+    ["os:admin", 30, []],
+    ["os:reader", 1, ["blocker role-too-weak", "warning certificate-expires"]],
+    ["os:admin", -1, ["blocker certificate-expires"]],
+  ] as const) {
+    it(`finds ${expected.join(", ") || "nothing"} with ${role} for ${days} days more`, () => {
+      const access = { roles: [role], expiresAt: now + days * dayMs };
+      assert.deepEqual(told(rehearseAccess(access, now)), expected);
+    });
+  }
+});
+
+/** What the rehearsal finds before a simulated cluster goes one Talos and one Kubernetes minor up. */
+async function rehearseIn(
+  defects: readonly Defect[],
+  options: CreateWorldOptions = {},
+): Promise<readonly Finding[]> {
+  const clock = virtualClock();
+  const versions = { talosVersion: "1.12.0", kubernetesVersion: "1.34.1" };
+  const world = createWorld({ clusterName: "demo", ...versions, ...options }, clock);
+  for (const defect of defects) plantDefect(world, defect);
+  const ports = inProcessPorts(world, { talosctlVersion: "1.13.0" });
+  const request = buildRequest();
+  const look = async (): Promise<readonly Finding[]> => {
+    const snapshot = await observe(ports, request);
+    return rehearse({
+      snapshot,
+      plan: makePlan(snapshot, request).plan,
+      request,
+      ports: {
+        talos: { ...ports.talos, ...ports.talosInspection },
+        kubernetes: { ...ports.kubernetes, ...ports.kubernetesInspection },
+        clock: ports.clock,
+      },
+      estimatedMs: 3_600_000,
+    });
+  };
+  return runInVirtualTime({ clock }, look());
+}
+
+// What shows in a machine configuration is planted above, as is a role too weak to observe the cluster.
+const api = { apiVersion: "example.k8s.io/v1beta1", resource: "examples", removedIn: "1.35" };
+const cases: readonly (readonly [Defect, ...string[]])[] = [
+  [
+    { kind: "budget-without-disruptions", node: worker },
+    `blocker drain-blocked-by-budget ${worker}`,
+  ],
+  [{ kind: "two-budgets", node: worker }, `blocker drain-has-many-budgets ${worker}`],
+  [{ kind: "bare-pod", node: worker }, `blocker bare-pod ${worker}`],
+  [{ kind: "local-volume", node: worker }, `warning local-volume ${worker}`],
+  [
+    { kind: "long-grace-period", node: worker, seconds: 7_200 },
+    `warning grace-period-too-long ${worker}`,
+  ],
+  [
+    { kind: "no-room-elsewhere" },
+    `warning no-room-elsewhere ${worker}`,
+    "warning no-room-elsewhere demo-worker-2",
+  ],
+  [{ kind: "pinned-to-node", node: worker }, `warning no-room-elsewhere ${worker}`],
+  [{ kind: "last-replicas", node: worker }, `warning last-replica ${worker}`],
+  [{ kind: "etcd-alarm", node: controlPlane }, `blocker etcd-alarm ${controlPlane}`],
+  [{ kind: "etcd-learner", node: controlPlane }, `blocker etcd-learner ${controlPlane}`],
+  [
+    { kind: "differing-member-list", node: controlPlane },
+    `blocker etcd-member-lists-differ ${controlPlane}`,
+  ],
+  [{ kind: "missing-member", node: controlPlane }, `blocker etcd-member-missing ${controlPlane}`],
+  [{ kind: "human-cordon", node: worker }, `note cordoned-by-human ${worker}`],
+  [{ kind: "clock-skew", node: worker, skewMs: 60_000 }, `warning clock-skew ${worker}`],
+  [{ kind: "clock-skew", node: worker, skewMs: -60_000 }, `warning clock-skew ${worker}`],
+  [{ kind: "deprecated-api-in-use", ...api }, "warning removed-api-in-use"],
+  [
+    { kind: "small-boot-partition", node: worker, sizeBytes: 300 * 1024 ** 2 },
+    `warning boot-partition-small ${worker}`,
+  ],
+  [
+    { kind: "missing-permission", verb: "create", resource: "leases" },
+    "blocker permission-missing",
+  ],
+  [{ kind: "managed-elsewhere", by: "tuppr" }, "blocker managed-by-tuppr"],
+  [{ kind: "managed-elsewhere", by: "cluster-api" }, "blocker managed-by-cluster-api"],
+  [{ kind: "changed-object", object: "coredns" }, "warning manifest-overwritten"],
+  [{ kind: "changed-object", object: "kube-proxy" }, "warning manifest-overwritten"],
+  [{ kind: "stale-inventory-object", name: "old" }, "note manifest-pruned"],
+];
+
+describe("the rehearsal of a simulated cluster", () => {
+  const web = { namespace: "default", name: "web", replicas: 2, minAvailable: 1 };
+  const soon = { roles: ["os:admin"], validForMs: 2 * dayMs };
+  const worlds: readonly (readonly [string, CreateWorldOptions, readonly string[]])[] = [
+    ["nothing in a healthy one", {}, []],
+    ["nothing in one of one node", { controlPlanes: 1, workers: 0, workloads: [] }, []],
+    ["a certificate about to expire", { clientAccess: soon }, ["warning certificate-expires"]],
+  ];
+  for (const [title, options, expected] of worlds) {
+    it(`finds ${title}`, async () => {
+      assert.deepEqual(told(await rehearseIn([], options)), expected);
+    });
+  }
+
+  it("finds a budget whose pods only the tainted control-plane nodes could take", async () => {
+    const findings = await rehearseIn([], { workers: 1, workloads: [web] });
+    assertFound(findings, [`blocker drain-has-no-place ${worker}`]);
+  });
+
+  for (const [defect, ...expected] of cases) {
+    it(`finds ${JSON.stringify(defect)}`, async () => {
+      assertFound(await rehearseIn([defect]), expected);
+    });
+  }
+});

@@ -1,0 +1,194 @@
+import assert from "node:assert/strict";
+import { blockingBudgets, manyBudgets } from "../../../../../provider/preflight/rules/pdbs";
+import { buildFacts } from "../../../../support/facts-builder";
+import { buildPlacedPod } from "../../../../support/preflight-cluster";
+import { buildRequest } from "../../../../support/request-builder";
+import { buildSnapshot } from "../../../../support/snapshot-builder";
+import { buildBudgetFacts } from "../../run/pods";
+
+const closed = [buildBudgetFacts()];
+
+describe("rule blocking-budgets", () => {
+  it("blocks for each node whose pods the budget keeps, as a whole sentence with the way out", () => {
+    const findings = blockingBudgets(buildFacts({ budgets: closed }));
+    const { code, severity, message = "", remedy = "" } = findings[0] ?? {};
+    assert.deepEqual([code, severity], ["drain-blocked-by-budget", "blocker"]);
+    assert.match(message, /default\/web .*default\/web-1/);
+    assert.ok(remedy.includes(`pulumi config set allow '["force-drain"]'`));
+    assert.deepEqual(
+      findings.map(({ node }) => node),
+      ["demo-worker-1", "demo-worker-2"],
+    );
+  });
+
+  it("asks nothing of a budget for pods that are left on their node", () => {
+    const pods = [buildPlacedPod("web-1", { labels: { app: "web" } })];
+    const request = buildRequest({ leftPods: { matchLabels: { app: "web" } } });
+    assert.deepEqual(blockingBudgets(buildFacts({ budgets: closed, pods, request })), []);
+  });
+
+  it("knows that a budget may let pods go that are not ready", () => {
+    const pods = [buildPlacedPod("web-1", { ready: false })];
+    const found = (letsUnreadyGo: boolean) =>
+      blockingBudgets(buildFacts({ budgets: [buildBudgetFacts({ letsUnreadyGo })], pods }));
+    assert.equal(found(false).length, 1);
+    assert.deepEqual(found(true), []);
+  });
+
+  it("only warns while the budget expects more ready pods, since it may open when they are", () => {
+    const budgets = [buildBudgetFacts({ pods: ["web-1"], currentHealthy: 1, desiredHealthy: 1 })];
+    const [finding] = blockingBudgets(buildFacts({ budgets }));
+    assert.equal(finding?.severity, "warning");
+    assert.doesNotMatch(finding.remedy, /force-drain/);
+  });
+
+  for (const [kind, severity] of [
+    ["InstanceManager", undefined],
+    ["StrimziPodSet", "warning"],
+  ] as const) {
+    it(`reports ${severity ?? "nothing"} for a pod of ${kind}, whose operator may release it on a cordon`, () => {
+      const pods = [buildPlacedPod("web-1", { controller: { kind, name: "guarded" } })];
+      const [finding] = blockingBudgets(buildFacts({ budgets: closed, pods }));
+      assert.equal(finding?.severity, severity);
+    });
+  }
+
+  it("only warns where an operator made the budget", () => {
+    const controller = { kind: "CephCluster", name: "rook-ceph" };
+    const [finding] = blockingBudgets(buildFacts({ budgets: [buildBudgetFacts({ controller })] }));
+    assert.equal(finding?.severity, "warning");
+  });
+
+  it("notes that Talos 1.12 waits for the PDBs of a single node", () => {
+    const snapshot = buildSnapshot({ controlPlaneNodes: 1, workers: 0 });
+    const pods = [buildPlacedPod("web-1", { node: "demo-control-plane-1" })];
+    const facts = buildFacts({ snapshot, pods, budgets: closed });
+    const codes = (legacy: boolean) => {
+      const changes = facts.plan.changes.map((change) => ({
+        ...change,
+        legacy,
+        from: legacy ? "1.12.0" : "1.13.0",
+      }));
+      return blockingBudgets({ ...facts, plan: { ...facts.plan, changes } }).map(
+        ({ code }) => code,
+      );
+    };
+    assert.deepEqual([codes(true), codes(false)], [["talos-drain-delayed"], []]);
+  });
+
+  it("sees a place on a node that Talos does not answer for, where Kubernetes calls it Ready", () => {
+    const alone = buildSnapshot({ controlPlaneNodes: 1, workers: 0 });
+    const other = { name: "w-2", address: "10.5.1.3", role: "worker", reason: "late" } as const;
+    const pods = [buildPlacedPod("web-1", { node: "demo-control-plane-1" })];
+    const codeWith = (unreadable: typeof alone.unreadable) =>
+      blockingBudgets(
+        buildFacts({
+          snapshot: { ...alone, unreadable },
+          pods,
+          budgets: closed,
+          capacities: undefined,
+        }),
+      )[0]?.code;
+    assert.equal(codeWith([other]), "drain-has-no-place");
+    assert.equal(codeWith([{ ...other, takesPods: true }]), "drain-blocked-by-budget");
+  });
+
+  it("only warns where the drain may be forced", () => {
+    const request = buildRequest({ allow: ["force-drain"] });
+    const [finding] = blockingBudgets(buildFacts({ budgets: closed, request }));
+    assert.equal(finding?.severity, "warning");
+  });
+
+  describe("where other nodes would not take the pods", () => {
+    const budgets = [buildBudgetFacts({ disruptionsAllowed: 1 })];
+    const pods = [buildPlacedPod("web-1"), buildPlacedPod("web-2")];
+    const snapshot = buildSnapshot({ workers: 1 });
+
+    it("blocks beside tainted control-plane nodes", () => {
+      const [finding, ...others] = blockingBudgets(buildFacts({ snapshot, pods, budgets }));
+      assert.deepEqual([finding?.code, finding?.severity], ["drain-has-no-place", "blocker"]);
+      assert.match(finding?.remedy ?? "", /^Add a node that these pods can run on/);
+      assert.deepEqual(others, []);
+    });
+
+    it("blocks where their node selector fits no other node", () => {
+      const nodeSelector = { "kubernetes.io/hostname": "demo-worker-1" };
+      const pinned = pods.map((pod) => ({ ...pod, nodeSelector }));
+      const [finding] = blockingBudgets(buildFacts({ pods: pinned, budgets }));
+      assert.deepEqual([finding?.code, finding?.severity], ["drain-has-no-place", "blocker"]);
+    });
+
+    it("only warns while a replica starts", () => {
+      const starting = [buildBudgetFacts({ currentHealthy: 1, desiredHealthy: 1 })];
+      const [finding] = blockingBudgets(
+        buildFacts({ snapshot, pods: pods.slice(1), budgets: starting }),
+      );
+      assert.equal(finding?.severity, "warning");
+    });
+
+    it("finds nothing where the budget lets all of them go, or they tolerate the taint", () => {
+      const one = [buildPlacedPod("web-1")];
+      assert.deepEqual(blockingBudgets(buildFacts({ snapshot, pods: one, budgets })), []);
+      const tolerations = ["node-role.kubernetes.io/control-plane"];
+      const tolerant = pods.map((pod) => ({ ...pod, tolerations }));
+      assert.deepEqual(blockingBudgets(buildFacts({ snapshot, pods: tolerant, budgets })), []);
+    });
+
+    it("finds nothing where taints could not be read", () => {
+      const facts = buildFacts({ snapshot, pods, budgets, capacities: undefined });
+      assert.deepEqual(blockingBudgets(facts), []);
+    });
+
+    it("leaves a budget that gives something to the operator that made it", () => {
+      const controller = { kind: "CephCluster", name: "rook-ceph" };
+      const ofRook = [buildBudgetFacts({ disruptionsAllowed: 1, controller })];
+      assert.deepEqual(blockingBudgets(buildFacts({ snapshot, pods, budgets: ofRook })), []);
+    });
+  });
+
+  it("takes no notice of pods of DaemonSets, of static pods and of other namespaces", () => {
+    const pods = [
+      buildPlacedPod("web-1", { controller: { kind: "DaemonSet", name: "web" } }),
+      buildPlacedPod("web-2", { isMirror: true }),
+      buildPlacedPod("web-1", { namespace: "other" }),
+    ];
+    assert.deepEqual(blockingBudgets(buildFacts({ budgets: closed, pods })), []);
+  });
+});
+
+const web = buildBudgetFacts({ disruptionsAllowed: 1 });
+const all = buildBudgetFacts({ name: "all", pods: ["web-1", "api-1"], disruptionsAllowed: 5 });
+
+describe("rule many-budgets", () => {
+  it("blocks where two budgets guard one pod, whatever they allow", () => {
+    assert.deepEqual(manyBudgets(buildFacts({ budgets: [web, all] })), [
+      {
+        code: "drain-has-many-budgets",
+        severity: "blocker",
+        node: "demo-worker-1",
+        message:
+          "Kubernetes never evicts a pod that more than one budget guards. default/all and default/web guard default/web-1.",
+        remedy: `Narrow the selectors of default/all and default/web until only one guards each pod. To accept downtime of these pods: pulumi config set allow '["force-drain"]'.`,
+      },
+    ]);
+  });
+
+  it("tells all pods of a node that the same budgets guard at once", () => {
+    const pods = [buildPlacedPod("web-1"), buildPlacedPod("web-2")];
+    const budgets = [web, buildBudgetFacts({ name: "all" })];
+    const findings = manyBudgets(buildFacts({ budgets, pods }));
+    assert.equal(findings.length, 1);
+    assert.match(findings[0]?.message ?? "", / guard default\/web-1, default\/web-2\.$/);
+  });
+
+  it("only warns where the drain may be forced", () => {
+    const request = buildRequest({ allow: ["force-drain"] });
+    const [finding] = manyBudgets(buildFacts({ budgets: [web, all], request }));
+    assert.equal(finding?.severity, "warning");
+  });
+
+  it("finds nothing where each pod has one budget, or the other is of another namespace", () => {
+    const elsewhere = buildBudgetFacts({ namespace: "other" });
+    assert.deepEqual(manyBudgets(buildFacts({ budgets: [web, elsewhere] })), []);
+  });
+});

@@ -1,0 +1,498 @@
+import assert from "node:assert/strict";
+import { belongingsMark } from "../../../../../provider/model/fallback";
+import { type Fields, fieldsOf } from "../../../../../provider/model/fields";
+import type { Request } from "../../../../../provider/model/request";
+import type { UpgradeError } from "../../../../../provider/errors/upgrade-error";
+import { type KubernetesApi, PortError } from "../../../../../provider/ports";
+import { noteBelongings, requireBelongings } from "../../../../../provider/run/node/workload-baseline";
+import type { Defect } from "../../../../../simulator/cluster/defects/defect";
+import { plantDefect } from "../../../../../simulator/cluster/defects/plant-defect";
+import { simulate } from "../../../../simulation/simulate";
+
+const small = { controlPlanes: 3, workers: 2, kubernetesVersion: "1.35.1" } as const;
+const node = "demo-worker-1";
+
+describe("a node that comes back with less", () => {
+  const defects: readonly (readonly [Defect, RegExp, string])[] = [
+    [
+      { kind: "plugin-crashes", talosVersion: "1.13.0" },
+      /Waited 10 min [^]*Still missing: demo-control-plane-\d: DaemonSet kube-system\/network-plugin: pod network-plugin-\w+ is not ready[^]*pulumi config set brokenPods app=network-plugin[^]*Code: NODE_HAS_LESS$/,
+      "a network plugin that dies on each upgraded node",
+    ],
+    [
+      { kind: "gpu-not-found", node: "demo-control-plane-2", talosVersion: "1.13.0" },
+      /Still missing: demo-control-plane-2: nvidia\.com\/gpu: 0 of 1[^]*pulumi config set varyingResources '\["nvidia\.com\/gpu"\]'[^]*kubectl annotate node demo-control-plane-2 talos-upgrade/,
+      "a GPU that is not found",
+    ],
+  ];
+  for (const [defect, told, title] of defects) {
+    it(`keeps the next one up, also in the run after: ${title}`, async () => {
+      const simulation = simulate({ world: small });
+      const { world } = simulation;
+      plantDefect(world, defect);
+      const upgraded = () => world.log.filter(({ action }) => action === "upgrade").length;
+      const first = await simulation.start().run();
+      assert.match(first.kind === "failed" ? first.error.message : "done", told);
+      const soFar = upgraded();
+      assert.ok(soFar <= 3);
+      const second = await simulation.start().run();
+      assert.match(second.kind === "failed" ? second.error.message : "done", told);
+      assert.equal(upgraded(), soFar);
+    });
+  }
+
+  it("goes on where its pods are known to be broken", async () => {
+    const simulation = simulate({
+      world: small,
+      request: { brokenPods: { matchLabels: { app: "network-plugin" } } },
+    });
+    plantDefect(simulation.world, { kind: "plugin-crashes", talosVersion: "1.13.0" });
+    const result = await simulation.start().run();
+    assert.equal(result.kind, "done", result.kind === "failed" ? result.error.message : "");
+  });
+});
+
+describe("noteBelongings", () => {
+  it("misses what an earlier upgrade took away, of a node that fell back only with its next one", async () => {
+    const { start, settle } = simulate({ world: small });
+    const run = await start().begin();
+    const mark = JSON.stringify({ ready: {}, resources: { "nvidia.com/gpu": 2 } });
+    await settle(run.ports.kubernetes.annotateNode(node, { [belongingsMark]: mark }));
+    const fallback = { node, kind: "lost-extensions", image: "", bootId: "" } as const;
+    const nodes = run.snapshot.nodes.map((each) => ({ ...each, fallback }));
+    const fallen = { ...run, snapshot: { ...run.snapshot, nodes } };
+    const gpus = async (of: typeof run, isRetry = false) => {
+      await settle(noteBelongings(of, [node], { isRetry }));
+      return run.record.belongings.get(node)?.resources["nvidia.com/gpu"];
+    };
+    assert.deepEqual(
+      [await gpus(run), await gpus(fallen), await gpus(fallen, true)],
+      [2, undefined, 2],
+    );
+  });
+});
+
+describe("requireBelongings", () => {
+  const ready = (status: string): Fields => ({
+    phase: "Running",
+    conditions: [{ type: "Ready", status }],
+  });
+  const podOf = (kind: string, status = ready("True"), more: Fields = {}): Fields => ({
+    metadata: {
+      namespace: "a",
+      name: `${kind}-1`,
+      ownerReferences: [{ kind, name: "x", controller: true }],
+    },
+    spec: { nodeName: node },
+    status,
+    ...more,
+  });
+
+  interface Seen {
+    readonly pods?: readonly Fields[];
+    readonly allocatable?: Fields;
+    readonly workload?: { readonly desired: number; readonly ready: number } | undefined;
+    readonly daemonSet?: Fields;
+  }
+
+  /** What is said to be missing after this has become of that; undefined for nothing. */
+  async function missing(before: Seen, after: Seen): Promise<string | undefined> {
+    const { start, settle } = simulate();
+    const run = await start().begin();
+    let seen = before;
+    const kubernetes: KubernetesApi = {
+      ...run.ports.kubernetes,
+      objects: ({ kind }) => {
+        if (kind === "Pod") return Promise.resolve(seen.pods ?? []);
+        if (kind === "DaemonSet")
+          return Promise.resolve([{ metadata: { name: "x" }, status: seen.daemonSet }]);
+        const status = { allocatable: seen.allocatable };
+        return Promise.resolve([{ metadata: { name: node }, status }]);
+      },
+      workload: () => Promise.resolve(seen.workload),
+    };
+    const changed = { ...run, ports: { ...run.ports, kubernetes } };
+    await settle(noteBelongings(changed, [node], { withReplicas: true }));
+    seen = after;
+    return settle(requireBelongings(changed, [node])).then(
+      () => undefined,
+      (error: Error) => /Still missing: demo-worker-1: (.*)\.$/m.exec(error.message)?.[1],
+    );
+  }
+
+  const crashing = {
+    ...ready("False"),
+    containerStatuses: [{ state: { waiting: { reason: "CrashLoopBackOff" } } }],
+  };
+  const set = { desired: 3, ready: 3 };
+  const short = { desired: 3, ready: 2 };
+  const unscheduled = { affinity: { nodeAffinity: { values: [node] } } };
+  const cases: readonly (readonly [string, Seen, Seen, string | undefined])[] = [
+    [
+      "a DaemonSet's pod that crashes",
+      { pods: [podOf("DaemonSet")], workload: set },
+      { pods: [podOf("DaemonSet", crashing)], workload: short },
+      "DaemonSet a/x: pod DaemonSet-1 is not ready (CrashLoopBackOff)",
+    ],
+    [
+      "one that finds no room on its node",
+      { pods: [podOf("DaemonSet")], workload: set },
+      { pods: [podOf("DaemonSet", ready("False"), { spec: unscheduled })], workload: short },
+      "DaemonSet a/x: pod DaemonSet-1 is not ready (Running)",
+    ],
+    [
+      "one that nobody makes anew",
+      { pods: [podOf("DaemonSet")], workload: set },
+      { workload: short, daemonSet: { currentNumberScheduled: 2, desiredNumberScheduled: 3 } },
+      "DaemonSet a/x: it has no pod there",
+    ],
+    [
+      "one that was not ready before",
+      { pods: [podOf("DaemonSet", crashing)], workload: short },
+      { pods: [podOf("DaemonSet", crashing)], workload: short },
+      undefined,
+    ],
+    [
+      "a DaemonSet that was removed",
+      { pods: [podOf("DaemonSet")], workload: set },
+      { workload: undefined },
+      undefined,
+    ],
+    [
+      "a DaemonSet that wants the node no more, and is not ready elsewhere",
+      { pods: [podOf("DaemonSet")], workload: set },
+      {
+        workload: { desired: 2, ready: 1 },
+        daemonSet: { currentNumberScheduled: 2, desiredNumberScheduled: 2 },
+      },
+      undefined,
+    ],
+    [
+      "a replica that is not ready where it went",
+      { pods: [podOf("ReplicaSet")], workload: set },
+      {
+        pods: [podOf("ReplicaSet", crashing, { spec: { nodeName: "demo-worker-2" } })],
+        workload: short,
+      },
+      "ReplicaSet a/x: 2 of 3 replicas are ready, pod ReplicaSet-1 is not ready (CrashLoopBackOff)",
+    ],
+    [
+      "replicas that were missing before",
+      { pods: [podOf("StatefulSet")], workload: short },
+      { workload: short },
+      undefined,
+    ],
+    [
+      "a workload that was scaled down",
+      { pods: [podOf("StatefulSet")], workload: set },
+      { workload: { desired: 0, ready: 0 } },
+      undefined,
+    ],
+    [
+      "a static pod",
+      { pods: [podOf("Node")] },
+      { pods: [podOf("Node", ready("False"))] },
+      "Pod a/Node-1: pod Node-1 is not ready (Running)",
+    ],
+    ["a pod of a Job", { pods: [podOf("Job")] }, { pods: [podOf("Job", crashing)] }, undefined],
+    ["a bare pod that has left", { pods: [podOf("Node")] }, {}, undefined],
+    [
+      "devices and huge pages",
+      { allocatable: { "nvidia.com/gpu": "2", "hugepages-2Mi": "1Gi" } },
+      { allocatable: { "nvidia.com/gpu": "1" } },
+      "nvidia.com/gpu: 1 of 2, hugepages-2Mi: 0 of 1073741824",
+    ],
+    [
+      "what varies with the system",
+      { allocatable: { cpu: "3950m", memory: "8Gi", "attachable-volumes-aws-ebs": "25" } },
+      { allocatable: { cpu: "3900m", memory: "7900Mi" } },
+      undefined,
+    ],
+  ];
+  for (const [title, before, after, expected] of cases) {
+    it(`${expected === undefined ? "does not miss" : "misses"} ${title}`, async () => {
+      assert.equal(await missing(before, after), expected);
+    });
+  }
+});
+
+describe("workloads across rollouts and operators", () => {
+  /** Pods, owners and what else the API lists. A workload's numbers come from its object. */
+  type Objects = readonly Fields[];
+
+  const owned = (owner: string): Fields => {
+    const [kind, name, apiVersion = "apps/v1"] = owner.split(" ");
+    return { ownerReferences: [{ apiVersion, kind, name, controller: true }] };
+  };
+  const object = (kind: string, name: string, spec: Fields = {}, more: Fields = {}): Fields => ({
+    kind,
+    spec,
+    ...more,
+    metadata: { namespace: "a", name, ...fieldsOf(more["metadata"]) },
+  });
+  const pod = (name: string, owner = "", state = "Ready", spec: Fields = {}): Fields => {
+    const conditions = [{ type: "Ready", status: state === "Ready" ? "True" : "False" }];
+    const status = { phase: state === "Ready" ? "Running" : state, conditions };
+    const metadata = owner === "" ? {} : owned(owner);
+    return object("Pod", name, { nodeName: node, ...spec }, { metadata, status });
+  };
+  const pods = (count: number, owner: string, state = "Ready"): Objects =>
+    Array.from({ length: count }, (_, at) => pod(`${state}-${at}`, owner, state));
+  const nodeWith = (allocatable: Fields = {}, annotations: Fields = {}): Fields =>
+    object("Node", node, {}, { metadata: { annotations }, status: { allocatable } });
+  const deleted = object("Node", "another");
+
+  const replicaSets = (owner: string): Objects =>
+    ["old", "new"].map((name) => object("ReplicaSet", name, {}, { metadata: owned(owner) }));
+  const workload = (kind: string, replicas: number, ready: number, more: Fields = {}): Fields =>
+    object(kind, "web", { replicas, ...more }, { status: { ready, ...fieldsOf(more["status"]) } });
+  const deployment = (replicas: number, ready: number, more: Fields = {}): Objects => [
+    workload("Deployment", replicas, ready, more),
+    ...replicaSets("Deployment web"),
+  ];
+  const [oldSet, newSet] = ["ReplicaSet old", "ReplicaSet new"];
+  const rollout = [
+    object("Rollout", "web", { replicas: 2 }),
+    ...replicaSets("Rollout web argoproj.io/v1alpha1"),
+  ];
+  const database = "Cluster db postgresql.cnpg.io/v1";
+  const cluster = (instances: number, annotations: Fields = {}): Fields =>
+    object("Cluster", "db", { instances }, { metadata: { annotations } });
+  const kafka = "StrimziPodSet kafka core.strimzi.io/v1beta2";
+  const vm = "VirtualMachineInstance vm kubevirt.io/v1";
+  const manager = "InstanceManager im longhorn.io/v1beta2";
+  const never = { restartPolicy: "Never" };
+  const stored = (ready: Fields): Fields =>
+    nodeWith({}, { [belongingsMark]: JSON.stringify({ ready, resources: {} }) });
+
+  interface Options {
+    readonly request?: Partial<Request>;
+    readonly forbidden?: string;
+    readonly nodes?: readonly string[];
+  }
+
+  /** The error code after the cluster has gone from one state to the other; undefined if the wait passes. */
+  async function outcome(before: Objects, after: Objects, options: Options = {}) {
+    const { start, settle } = simulate({ request: options.request ?? {} });
+    const run = await start().begin();
+    let live = before;
+    const list = (kind: string): Objects => live.filter((each) => each["kind"] === kind);
+    const kubernetes: KubernetesApi = {
+      ...run.ports.kubernetes,
+      objects: ({ kind }) =>
+        kind === options.forbidden
+          ? Promise.reject(new PortError({ kind: "not-permitted", message: "forbidden" }))
+          : Promise.resolve(kind === "Node" && list(kind).length === 0 ? [nodeWith()] : list(kind)),
+      workload: (kind, _, name) => {
+        const found = list(kind).find(({ metadata }) => fieldsOf(metadata)["name"] === name);
+        const desired = Number(fieldsOf(found?.["spec"])["replicas"] ?? 0);
+        const ready = Number(fieldsOf(found?.["status"])["ready"] ?? 0);
+        return Promise.resolve(found && { desired, ready });
+      },
+    };
+    const changed = { ...run, ports: { ...run.ports, kubernetes } };
+    await settle(noteBelongings(changed, [node], { withReplicas: true }));
+    live = after;
+    return settle(requireBelongings(changed, options.nodes ?? [node])).then(
+      () => undefined,
+      (error: UpgradeError) => error.code,
+    );
+  }
+
+  const [down, fewer] = ["LAST_REPLICA_NOT_BACK", "NODE_HAS_LESS"];
+  const four = [...deployment(4, 4), ...pods(4, oldSet)];
+  const statefulSet = [workload("StatefulSet", 3, 3), ...pods(3, "StatefulSet web")];
+  const updating = { status: { currentRevision: "1", updateRevision: "2" } };
+  const daemonSet = [workload("DaemonSet", 9, 9), ...pods(1, "DaemonSet web")];
+  const daemonSetWith = (ready: number, updatedNumberScheduled: number): Objects => [
+    workload("DaemonSet", 9, ready, {
+      status: { updatedNumberScheduled, currentNumberScheduled: 9 },
+    }),
+    ...pods(1, "DaemonSet web", "Pending"),
+  ];
+  const manyNodes = { nodes: [node, "demo-worker-2"] };
+  const cases: readonly (readonly [string, Objects, Objects, (string | undefined)?, Options?])[] = [
+    ["a finished rollout", four, [...deployment(4, 4), ...pods(4, newSet)]],
+    [
+      "a rollout that left no ready pod",
+      four,
+      [...deployment(4, 0), ...pods(4, newSet, "Pending")],
+      down,
+    ],
+    [
+      "a rollout stuck within maxUnavailable",
+      four,
+      [...deployment(4, 3), ...pods(3, oldSet), ...pods(2, newSet, "Pending")],
+    ],
+    [
+      "a rollout beyond maxUnavailable",
+      four,
+      [...deployment(4, 2), ...pods(2, oldSet), ...pods(2, newSet, "Pending")],
+      fewer,
+    ],
+    [
+      "a rollout that allows no unavailable pod",
+      four,
+      [
+        ...deployment(4, 3, { strategy: { rollingUpdate: { maxUnavailable: 0 } } }),
+        ...pods(3, oldSet),
+        ...pods(2, newSet, "Pending"),
+      ],
+      fewer,
+    ],
+    [
+      "a lost replica without a rollout",
+      four,
+      [...deployment(4, 3), ...pods(3, oldSet), ...pods(1, oldSet, "Pending")],
+      fewer,
+    ],
+    [
+      "surge pods that are gone",
+      [...deployment(4, 5), ...pods(5, oldSet)],
+      [...deployment(6, 4), ...pods(4, newSet)],
+    ],
+    ["an autoscaler that scaled down", four, [...deployment(2, 2), ...pods(2, oldSet)]],
+    [
+      "an autoscaler that scaled up without room",
+      four,
+      [...deployment(9, 4), ...pods(5, oldSet, "Pending")],
+    ],
+    [
+      "a replica that was Pending before",
+      [...deployment(2, 1), ...pods(1, oldSet)],
+      [...deployment(2, 1), ...pods(1, oldSet, "Pending")],
+    ],
+    [
+      "an Argo Rollout that was promoted",
+      [...rollout, ...pods(4, oldSet)],
+      [...rollout, ...pods(2, newSet)],
+    ],
+    [
+      "an Argo Rollout without a ready pod",
+      [...rollout, ...pods(2, oldSet)],
+      [...rollout, ...pods(2, newSet, "Pending")],
+      down,
+    ],
+    [
+      "a StatefulSet that is replacing a pod",
+      statefulSet,
+      [workload("StatefulSet", 3, 2, updating)],
+    ],
+    [
+      "a StatefulSet with two revisions that replaces no pod",
+      statefulSet,
+      [workload("StatefulSet", 3, 2, { ...updating, updateStrategy: { type: "OnDelete" } })],
+      fewer,
+    ],
+    ["a rolling DaemonSet, over many nodes", daemonSet, daemonSetWith(8, 4), undefined, manyNodes],
+    ["a rolling DaemonSet that lost more pods", daemonSet, daemonSetWith(7, 4), fewer, manyNodes],
+    [
+      "a DaemonSet that is not rolling, over many nodes",
+      daemonSet,
+      daemonSetWith(8, 9),
+      fewer,
+      manyNodes,
+    ],
+    ["a rolling DaemonSet on the upgraded node", daemonSet, daemonSetWith(8, 4), fewer],
+    [
+      "a database instance under a new name",
+      [pod("db-1", database)],
+      [cluster(1), pod("db-2", database)],
+    ],
+    [
+      "a database instance that is not recreated",
+      pods(3, database),
+      [cluster(3), ...pods(2, database)],
+      fewer,
+    ],
+    ["a database that was scaled down", pods(3, database), [cluster(2), ...pods(2, database)]],
+    ["a hibernated database", pods(3, database), [cluster(3, { "cnpg.io/hibernation": "on" })]],
+    ["a deleted database", pods(3, database), []],
+    [
+      "a recovered database that may not be read",
+      pods(3, database),
+      pods(2, database),
+      undefined,
+      { forbidden: "Cluster" },
+    ],
+    [
+      "a Pending database that may not be read",
+      pods(1, database),
+      pods(1, database, "Pending"),
+      down,
+      { forbidden: "Cluster" },
+    ],
+    [
+      "a broker that is not recreated",
+      pods(2, kafka),
+      [object("StrimziPodSet", "kafka", { pods: [{}, {}] }), ...pods(1, kafka)],
+      fewer,
+    ],
+    [
+      "a migrated VM",
+      [pod("vm-a", vm, "Ready", never)],
+      [pod("vm-a", vm, "Succeeded", never), pod("vm-b", vm, "Ready", never)],
+    ],
+    [
+      "a VM whose new pod stays Pending",
+      [pod("vm-a", vm, "Ready", never)],
+      [pod("vm-b", vm, "Pending", never)],
+      down,
+    ],
+    ["a stopped VM", [pod("vm-a", vm, "Ready", never)], [pod("vm-a", vm, "Succeeded", never)]],
+    [
+      "an unready instance manager",
+      [pod("im", manager, "Ready", never)],
+      [pod("im", manager, "Running", never)],
+      down,
+    ],
+    ...["TaskRun build tekton.dev/v1", ""].flatMap((owner) =>
+      ["Never", "OnFailure"].map(
+        (restartPolicy) =>
+          [
+            `a build pod of ${owner || "no owner"} with restartPolicy ${restartPolicy}`,
+            [pod("build", owner, "Ready", { restartPolicy })],
+            [pod("build", owner, "Running", { restartPolicy })],
+          ] as const,
+      ),
+    ),
+    ["an evicted bare pod", [pod("bare")], [pod("bare", "", "Failed")]],
+    [
+      "a deleted node whose pods moved",
+      [...four, ...daemonSet],
+      [deleted, ...deployment(4, 3), ...daemonSetWith(8, 9)],
+    ],
+    ["a deleted node whose workload is down", four, [deleted, ...deployment(4, 0)], down],
+    [
+      "a ReplicaSet stored by an earlier release",
+      [stored({ "ReplicaSet a/old": 2 })],
+      deployment(2, 0),
+      down,
+    ],
+    [
+      "an operator's pod stored by an earlier release",
+      [stored({ "Pod a/db-1": 1 })],
+      [pod("db-1", database, "Pending")],
+      fewer,
+    ],
+    ["a resource that Koordinator computes", [nodeWith({ "kubernetes.io/batch-cpu": "4100" })], []],
+    [
+      "a resource that is not named as varying",
+      [nodeWith({ "example.org/spare": "9" })],
+      [],
+      fewer,
+    ],
+    [
+      "a resource named in varyingResources",
+      [nodeWith({ "example.org/spare": "9" })],
+      [],
+      undefined,
+      { request: { varyingResources: ["example.org/spare"] } },
+    ],
+  ];
+  for (const [title, before, after, code, options] of cases) {
+    it(`${code === undefined ? "continues after" : "stops for"} ${title}`, async () => {
+      assert.equal(await outcome(before, after, options), code);
+    });
+  }
+});

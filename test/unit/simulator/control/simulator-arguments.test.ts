@@ -1,0 +1,102 @@
+import assert from "node:assert/strict";
+import {
+  checkedDefect,
+  checkedFault,
+  parseDefect,
+  parseSandboxArguments,
+} from "../../../../simulator/control/simulator-arguments";
+import { defectKinds } from "../../../../simulator/cluster/defects/plant-defect";
+import { worldError } from "../cluster/fixtures/small-world";
+
+describe("parseSandboxArguments", () => {
+  it("has three control planes and two workers unless told otherwise", () => {
+    const { sandbox, json } = parseSandboxArguments([]);
+    assert.deepEqual(sandbox.world, { controlPlanes: 3, workers: 2 });
+    assert.equal(sandbox.directory, undefined);
+    assert.equal(json, false);
+  });
+
+  it("reads everything", () => {
+    const { sandbox, json } = parseSandboxArguments([
+      ...["--nodes", "1+0", "--talos", "v1.13.0", "--kubernetes", "1.35.1"],
+      ...["--factor", "0.05", "--seed", "7", "--directory", "somewhere", "--json"],
+      ...["--latency", "20"],
+    ]);
+    const versions = { talosVersion: "1.13.0", kubernetesVersion: "1.35.1" };
+    assert.deepEqual(sandbox, {
+      world: { controlPlanes: 1, workers: 0, ...versions, seed: 7 },
+      factor: 0.05,
+      latencyMs: 20,
+      directory: "somewhere",
+    });
+    assert.equal(json, true);
+  });
+
+  it("sorts defects into those of the start and those to be planted", () => {
+    const { sandbox, defects } = parseSandboxArguments([
+      ...["--defect", "reader-only", "--defect", "bare-pod,node=demo-worker-1"],
+      ...["--defect", "certificate-expires-soon,inMs=1000"],
+    ]);
+    assert.deepEqual(sandbox.world?.clientAccess, { roles: ["os:reader"], validForMs: 1000 });
+    assert.deepEqual(defects, [{ kind: "bare-pod", node: "demo-worker-1" }]);
+  });
+
+  it("names the wrong argument", () => {
+    assert.throws(() => parseSandboxArguments(["--nodes", "two"]), /--nodes two/);
+    assert.throws(() => parseSandboxArguments(["--nodes", "0+1"]), /--nodes 0\+1/);
+    assert.throws(() => parseSandboxArguments(["--talos", "1.13"]), /--talos 1\.13/);
+    assert.throws(() => parseSandboxArguments(["--factor", "0"]), /--factor 0/);
+    assert.throws(() => parseSandboxArguments(["--latency", "soon"]), /--latency soon/);
+    assert.throws(() => parseSandboxArguments(["--frobnicate"]), /frobnicate/);
+    assert.throws(() => parseSandboxArguments(["--defect", "moth"]), /one of the kinds/);
+  });
+});
+
+describe("checkedDefect", () => {
+  it("takes every kind as it is", () => {
+    for (const kind of defectKinds) assert.deepEqual(checkedDefect({ kind }), { kind });
+  });
+
+  it("lists the kinds where an unknown one is named", () => {
+    for (const value of [{ kind: "toString" }, {}, null, "bare-pod", 7])
+      assert.throws(() => checkedDefect(value), worldError("invalid-argument", /bare-pod, /));
+  });
+});
+
+describe("checkedFault", () => {
+  it("takes every known kind and lists them otherwise", () => {
+    const fault = { kind: "kubernetes-api-away" };
+    assert.equal(checkedFault(fault), fault);
+    for (const wrong of [{ kind: "moth" }, {}, null, "etcd-alarm"])
+      assert.throws(
+        () => checkedFault(wrong),
+        worldError("invalid-argument", /kubernetes-api-away/),
+      );
+  });
+});
+
+describe("parseDefect", () => {
+  it("reads kind and fields", () => {
+    assert.deepEqual(parseDefect("no-room-elsewhere"), { kind: "no-room-elsewhere" });
+    assert.deepEqual(parseDefect("clock-skew,node=demo-worker-1,skewMs=-90000"), {
+      kind: "clock-skew",
+      node: "demo-worker-1",
+      skewMs: -90_000,
+    });
+    const missing = "missing-extension,extension=siderolabs/iscsi-tools,talosVersion=1.13.0";
+    assert.deepEqual(parseDefect(missing), {
+      kind: "missing-extension",
+      extension: "siderolabs/iscsi-tools",
+      talosVersion: "1.13.0",
+    });
+    assert.deepEqual(parseDefect("certificate-expires-soon,inMs=1000"), {
+      kind: "certificate-expires-soon",
+      inMs: 1000,
+    });
+  });
+
+  it("names what is wrong", () => {
+    assert.throws(() => parseDefect("bare-pod,node"), /"node" is not <field>=<value>/);
+    assert.throws(() => parseDefect("moth,node=a"), /a defect has one of the kinds/);
+  });
+});
