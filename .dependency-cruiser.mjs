@@ -33,7 +33,9 @@ export default {
       severity: "error",
       from: { path: `^${directory}`, pathNot: allowed.slice(0, row).map(([each]) => `^${each}`) },
       to: {
-        pathNot: [...(directory === "provider" ? [] : [directory]), ...others].map((each) => `^${each}`),
+        pathNot: [...(directory === "provider" ? [] : [directory]), ...others].map(
+          (each) => `^${each}`,
+        ),
         dependencyTypes: ["local"],
       },
     })),

@@ -107,14 +107,14 @@ export async function prepareForLease(
     files: systemFiles,
     ...withoutArguments("lease"),
   });
-  if (read.kind === "mistakes") return read;
+  if (read.kind === "invalid") return read;
   const { request } = read;
   const open = async (): Promise<Answer> => {
-    const { joints } = await import("../provider/lifecycle.js");
-    const cluster = await joints.openCluster(request);
+    const { dependencies } = await import("../provider/lifecycle.js");
+    const cluster = await dependencies.openCluster(request);
     try {
       const { leases } = cluster;
-      return await answer({ leases, request: request.lease, clock: joints.clock });
+      return await answer({ leases, request: request.lease, clock: dependencies.clock });
     } finally {
       cluster.close();
     }

@@ -12,11 +12,15 @@ import { storesOf } from "../provider/backup/settings";
 import { type EarlierRuns, observeAfterRuns } from "../provider/lease/earlier-runs";
 import { choosePatches, type PatchDependencies } from "../provider/lifecycle/engine/choose-patches";
 import { planFor } from "../provider/lifecycle/engine/preview";
-import type { Joints } from "../provider/lifecycle/dependencies";
+import type { Dependencies } from "../provider/lifecycle/dependencies";
 import type { Planned } from "../provider/model/plan";
 import type { Request } from "../provider/model/request";
 import type { LeaseFacts } from "../provider/ports/leases";
-import { type Listing, listStored, type PlacedBackup } from "../provider/backup/archive/read-backups";
+import {
+  type Listing,
+  listStored,
+  type PlacedBackup,
+} from "../provider/backup/archive/read-backups";
 import { describeLease } from "./describe-lease";
 import { isHeld } from "./lease";
 import { holderState, withStepTitle } from "./run-status";
@@ -139,11 +143,11 @@ export interface Status {
 export async function readStatus(
   request: Request,
   isAsked: boolean,
-  joints: Pick<Joints, "openCluster" | "files" | "backupStores"> & PatchDependencies,
+  dependencies: Pick<Dependencies, "openCluster" | "files" | "backupStores"> & PatchDependencies,
 ): Promise<Status> {
-  const cluster = await joints.openCluster(request);
+  const cluster = await dependencies.openCluster(request);
   try {
-    const { files } = joints;
+    const { files } = dependencies;
     const { leases, journals } = cluster;
     const [{ snapshot, earlier }, lease] = await Promise.all([
       observeAfterRuns(request, { leases, journals, files }, () => cluster.observe()),
@@ -153,8 +157,10 @@ export async function readStatus(
       snapshot,
       lease: isHeld(lease) ? lease : undefined,
       unfinished: earlier.records,
-      planned: isAsked ? await planOffline({ snapshot, request, earlier }, joints) : undefined,
-      ...(await newestBackup(request, snapshot, joints)),
+      planned: isAsked
+        ? await planOffline({ snapshot, request, earlier }, dependencies)
+        : undefined,
+      ...(await newestBackup(request, snapshot, dependencies)),
     };
   } finally {
     cluster.close();
@@ -178,7 +184,7 @@ async function planOffline(
 async function newestBackup(
   { backupDirectory: directory, backupKeeping: keeping }: Request,
   { clusterUid }: ClusterSnapshot,
-  { backupStores }: Pick<Joints, "backupStores">,
+  { backupStores }: Pick<Dependencies, "backupStores">,
 ): Promise<Pick<Status, "backup" | "unread">> {
   const listings = await listStored(backupStores, storesOf({ directory, keeping }));
   const [backup] = listings

@@ -5,7 +5,7 @@ import type { LeaseFacts } from "../provider/ports/leases";
 import { createLeaseWatch } from "../provider/lease/await-turn";
 import { hasHolderEnded, recordMark } from "../provider/lease/lease";
 import { parseRecord } from "../provider/lease/lease-record";
-import type { Joints, OpenCluster } from "../provider/lifecycle/dependencies";
+import type { Dependencies, OpenCluster } from "../provider/lifecycle/dependencies";
 import { reasonOf } from "../provider/verify/wait-for";
 import { isHeld } from "./lease";
 import type { HolderState } from "./run-status";
@@ -39,7 +39,7 @@ export interface LastFrame extends Frame {
 /** Polls until a run has released the Lease or has died. Shows every frame and returns the last. */
 export async function watchUpgrade(
   request: Request,
-  { openCluster, clock }: Pick<Joints, "openCluster" | "clock">,
+  { openCluster, clock }: Pick<Dependencies, "openCluster" | "clock">,
   show: (frame: Frame) => void,
 ): Promise<LastFrame> {
   const holder = followHolder(clock, request.lease.durationMs);
@@ -83,7 +83,7 @@ function isPassing(error: unknown, wasOpen: boolean): error is Error {
 type HolderStatus = Pick<Frame, "state" | "remainingMs">;
 
 /** Times renewals by our own clock, as a run does before it takes over a Lease. */
-function followHolder(clock: Pick<Joints["clock"], "now">, durationMs: number) {
+function followHolder(clock: Pick<Dependencies["clock"], "now">, durationMs: number) {
   let renewals = createLeaseWatch(clock, durationMs);
   let held: LeaseFacts | undefined;
   return {

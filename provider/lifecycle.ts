@@ -8,7 +8,7 @@ import { assertCanHoldBackups } from "./backup/directory/backup-directory";
 import { backupStores } from "./backup/stores/open-stores";
 import { openRestorations } from "./backup/verify/open-restorations";
 import { createLifecycle } from "./lifecycle/engine/create-lifecycle";
-import type { Joints } from "./lifecycle/dependencies";
+import type { Dependencies } from "./lifecycle/dependencies";
 import { missingMount } from "./backup/directory/persistent-directory";
 import { openCluster } from "./lifecycle/connect/open-cluster";
 import {
@@ -25,7 +25,7 @@ import type { Files } from "./ports";
 import { FileError } from "./ports/file-error";
 import { publishSchematic } from "./adapters/image-factory/check-schematic-changes";
 import { readOwnPod } from "./lifecycle/connect/read-access";
-import { rehearseUpgrade } from "./lifecycle/engine/preflight-upgrade";
+import { preflightUpgrade } from "./lifecycle/engine/preflight-upgrade";
 import { prepareTalosctl, withTalosctl } from "./lifecycle/connect/with-talosctl";
 import { countingSuspension, pacedClock, systemClock } from "./adapters/system/clock";
 import { withDetailedDiff } from "./adapters/system/detailed-diff";
@@ -46,7 +46,7 @@ const temporaryFoldersVariable = "PULUMI_TALOS_UPGRADE_TEMPORARY_FOLDERS";
 // Names of folders in it need not be UTF-8.
 const readMounts = () => readFile("/proc/self/mountinfo", "utf8").catch(() => undefined);
 // An empty value takes every place for a good one.
-const findMissingMount: Joints["missingMount"] =
+const findMissingMount: Dependencies["missingMount"] =
   variables[temporaryFoldersVariable] === ""
     ? () => Promise.resolve(undefined)
     : (path) => missingMount(path, { files: systemFiles, readMounts, placeOf });
@@ -71,14 +71,14 @@ const web = {
 };
 export const images = { registry: imageRegistry(web), factory: imageFactory(web) };
 const source = stopsOfProcess(processEvents);
-const lendTalosctl: Joints["withTalosctl"] = (loan, work) =>
+const lendTalosctl: Dependencies["withTalosctl"] = (loan, work) =>
   withTalosctl(loan, work, { clock, files, environment: readEnvironment });
 
-const ownWorld = outside({ clock, variables, searchPath });
+const ownSimulated = outside({ clock, variables, searchPath });
 const paced = pacedClock(clock, readPace(variables["PULUMI_TALOS_UPGRADE_PACE"]));
 
 /** The real world. The command line looks at clusters through it. */
-export const joints: Joints = {
+export const dependencies: Dependencies = {
   clock: paced,
   leaseClock: countingSuspension(paced),
   files,
@@ -91,8 +91,8 @@ export const joints: Joints = {
   withTalosctl: lendTalosctl,
   prepareTalosctl: (request) => prepareTalosctl(request, { environment: readEnvironment }),
   rehearse: (rehearsal) =>
-    rehearseUpgrade(rehearsal, {
-      ...{ clock, images, withTalosctl: lendTalosctl, outside: ownWorld },
+    preflightUpgrade(rehearsal, {
+      ...{ clock, images, withTalosctl: lendTalosctl, outside: ownSimulated },
       readOwnPod: () => readOwnPod({ files, variables }),
     }),
   beforeEnd: beforeProcessEnd,
@@ -106,7 +106,7 @@ export const joints: Joints = {
   ...(variables[temporaryFoldersVariable] === undefined ? { readMounts } : {}),
   restorations: openRestorations({ clock, environment: readEnvironment }),
   backupStores: backupStores({ files, clock }),
-  outside: ownWorld,
+  outside: ownSimulated,
   toolVersion: ownVersion(),
   images,
   patchCache: patchCache(cacheFolder, { files: systemFiles, clock }),
@@ -116,7 +116,10 @@ export const joints: Joints = {
 };
 
 /** What the shell in every state forwards to. The name `v1` and its methods stay for ever. */
-export const v1 = createLifecycle(joints);
+/** The name under which 0.2.0 exported `dependencies`. */
+export const joints: Dependencies = dependencies;
+
+export const v1 = createLifecycle(dependencies);
 
 function readInputContext(): InputContext {
   const programDirectory = realpathSync(process.cwd());

@@ -6,7 +6,7 @@ import type { RebootMode } from "./model/request";
 import type { Beginning } from "./model/timeline";
 import type { Version } from "./model/version";
 import type { ObjectCount } from "./ports/object-counts";
-import type { Outside } from "./ports/external";
+import type { External } from "./ports/external";
 import type { BackupStores, Restorations } from "./backup/ports";
 
 /** Thrown by reads of the Talos and Kubernetes ports. Adapters map their wire's codes to these. */
@@ -389,7 +389,7 @@ export interface Ports {
   readonly files: Files;
   readonly restorations: Restorations;
   readonly backupStores: BackupStores;
-  readonly outside: Outside;
+  readonly outside: External;
 }
 
 /** What a backup needs of the world. */

@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { projectRoot } from "./project-root";
 
 /** Everything that finding and getting a tool depends on. */
-export interface Surroundings {
+export interface HostEnvironment {
   readonly environment: NodeJS.ProcessEnv;
   readonly platform: Platform;
   readonly cache: string;
@@ -18,7 +18,7 @@ export interface Surroundings {
 }
 
 /** The surroundings of this very program. */
-export function currentSurroundings(progress: Progress = quietProgress): Surroundings {
+export function currentHost(progress: Progress = quietProgress): HostEnvironment {
   const platform = currentPlatform();
   return {
     environment: process.env,

@@ -1,6 +1,6 @@
 import { downloadWay, goBuildWay } from "./install-tool";
 import { cacheWay, environmentWay, pathWay } from "./look-up";
-import { currentSurroundings, type Progress, type Surroundings } from "./environment";
+import { currentHost, type Progress, type HostEnvironment } from "./environment";
 import {
   type Attempt,
   type Installation,
@@ -26,35 +26,35 @@ export const findKubeApiserver = pathOf(kubeApiserver);
 export const findVersitygw = pathOf(versitygw);
 
 /** The path of a talosctl of this exact version, such as `1.13.0`. Only looks; rejects if there is none. */
-export function findTalosctl(version: string, surroundings?: Surroundings): Promise<string> {
-  return pathOf(talosctl(version))(surroundings);
+export function findTalosctl(version: string, host?: HostEnvironment): Promise<string> {
+  return pathOf(talosctl(version))(host);
 }
 
 /** These download or build the program if it is missing. */
-export const getPulumi = () => getTool(pulumi, allWays, currentSurroundings());
+export const getPulumi = () => getTool(pulumi, allWays, currentHost());
 export const getTalosctl = async (version: string): Promise<string> =>
-  (await getTool(talosctl(version), allWays, currentSurroundings())).binary;
+  (await getTool(talosctl(version), allWays, currentHost())).binary;
 
 function installationOf(tool: Tool) {
-  return (surroundings: Surroundings = currentSurroundings()): Promise<Installation> =>
-    getTool(tool, lookUps, surroundings);
+  return (host: HostEnvironment = currentHost()): Promise<Installation> =>
+    getTool(tool, lookUps, host);
 }
 
 function pathOf(tool: Tool) {
-  return async (surroundings: Surroundings = currentSurroundings()): Promise<string> =>
-    (await getTool(tool, lookUps, surroundings)).binary;
+  return async (host: HostEnvironment = currentHost()): Promise<string> =>
+    (await getTool(tool, lookUps, host)).binary;
 }
 
 /** Tries the ways in order. If none finds the tool, the error says why. */
 export async function getTool(
   tool: Tool,
   ways: readonly Way[],
-  surroundings: Surroundings,
+  host: HostEnvironment,
 ): Promise<Installation> {
-  const need = needOfRun(tool, surroundings);
+  const need = needOfRun(tool, host);
   const attempts: Attempt[] = [];
   for (const way of ways) {
-    const outcome = await way.look(tool, surroundings);
+    const outcome = await way.look(tool, host);
     if (outcome.kind === "found") return outcome.installation;
     attempts.push({ way: way.name, reason: outcome.reason });
   }
@@ -67,7 +67,7 @@ export async function getTool(
  * What the purpose of this run says about a tool. Undefined without a purpose. Throws if the tool is not on its
  * list.
  */
-function needOfRun(tool: Tool, { environment }: Surroundings): Need | undefined {
+function needOfRun(tool: Tool, { environment }: HostEnvironment): Need | undefined {
   const purpose = environment[purposeVariable];
   if (!purpose) return undefined;
   const need = needsOf(purpose).find(
@@ -87,20 +87,20 @@ function needsOf(purpose: string): readonly Need[] {
 
 /** Finds or gets all tools of a purpose. Optional ones may be missing. */
 export async function getToolsFor(purpose: string, progress: Progress): Promise<void> {
-  await getNeeds(needsOf(purpose), currentSurroundings(progress));
+  await getNeeds(needsOf(purpose), currentHost(progress));
 }
 
 /** Gets the tools of a list of needs, one after the other. */
-export async function getNeeds(needs: readonly Need[], surroundings: Surroundings): Promise<void> {
-  for (const need of needs) await getNeed(need, surroundings);
+export async function getNeeds(needs: readonly Need[], host: HostEnvironment): Promise<void> {
+  for (const need of needs) await getNeed(need, host);
 }
 
-async function getNeed(need: Need, surroundings: Surroundings): Promise<void> {
+async function getNeed(need: Need, host: HostEnvironment): Promise<void> {
   try {
-    await getTool(need.tool, allWays, surroundings);
+    await getTool(need.tool, allWays, host);
   } catch (error) {
     if (need.without === undefined || !isToolMissing(error)) throw error;
-    surroundings.progress.note(`${error.message}\n${need.without}`);
+    host.progress.note(`${error.message}\n${need.without}`);
   }
 }
 

@@ -7,7 +7,7 @@ import { extract, type Extract } from "tar-stream";
 import { execa } from "execa";
 import { coerce, gte } from "semver";
 import { downloadChecked, releasesAt } from "../provider/adapters/system/download";
-import { goProcessor, type Surroundings, toolFolder } from "./environment";
+import { goProcessor, type HostEnvironment, toolFolder } from "./environment";
 import {
   found,
   type GoBuild,
@@ -24,20 +24,18 @@ import { loadSetUp } from "./load-set-up";
 /** Downloads the official release. Accepts it only with the published SHA-256. */
 export const downloadWay: Way = { name: "download", look: takeRelease };
 
-async function takeRelease(tool: Tool, surroundings: Surroundings): Promise<Outcome> {
+async function takeRelease(tool: Tool, host: HostEnvironment): Promise<Outcome> {
   const { release } = tool;
   if (release === undefined) {
     return missing(`no release of ${tool.name} is published with its SHA-256`);
   }
   const { addressVariable } = release;
-  const address = releasesAt(surroundings.environment[addressVariable], release.address);
+  const address = releasesAt(host.environment[addressVariable], release.address);
   if (address === undefined) return missing(`${addressVariable}=none forbids it`);
   const title = `download of ${tool.name} ${tool.version} from ${new URL(address).host || address}`;
   try {
-    const installation = await install(tool, surroundings, (folder) =>
-      surroundings.progress.step(title, () =>
-        fill({ tool, release, surroundings, address, folder }),
-      ),
+    const installation = await install(tool, host, (folder) =>
+      host.progress.step(title, () => fill({ tool, release, host, address, folder })),
     );
     return found(installation);
   } catch (error) {
@@ -48,21 +46,21 @@ async function takeRelease(tool: Tool, surroundings: Surroundings): Promise<Outc
 interface Filling {
   readonly tool: Tool;
   readonly release: Release;
-  readonly surroundings: Surroundings;
+  readonly host: HostEnvironment;
   readonly address: string;
   readonly folder: string;
 }
 
-async function fill({ tool, release, surroundings, address, folder }: Filling): Promise<void> {
-  const path = release.file(surroundings.platform);
+async function fill({ tool, release, host, address, folder }: Filling): Promise<void> {
+  const path = release.file(host.platform);
   const { checksums } = release;
-  const list = typeof checksums === "string" ? checksums : checksums(surroundings.platform);
+  const list = typeof checksums === "string" ? checksums : checksums(host.platform);
   // After an interruption the next attempt continues this partial download.
-  const begun = `${toolFolder(surroundings.cache, tool, surroundings.platform)}.download`;
+  const begun = `${toolFolder(host.cache, tool, host.platform)}.download`;
   await mkdir(begun, { recursive: true });
   const file = join(begun, basename(path));
   const published = { url: `${address}/${path}`, checksums: `${address}/${list}` };
-  await downloadChecked(published, file, surroundings);
+  await downloadChecked(published, file, host);
   if (release.form === "program") return rename(file, join(folder, tool.name));
   await unpackPrograms(file, folder);
   await rm(file);
@@ -92,13 +90,14 @@ async function writeEntries(entries: Extract, folder: string): Promise<void> {
 /** Builds the Go module below `scripts/tools/`. Its go.sum pins every source. */
 export const goBuildWay: Way = { name: "go build", look: buildTool };
 
-async function buildTool(tool: Tool, surroundings: Surroundings): Promise<Outcome> {
+async function buildTool(tool: Tool, host: HostEnvironment): Promise<Outcome> {
   const [first] = tool.builds;
-  if (!first) return missing(`there is no Go module of ${tool.name} ${tool.version} in scripts/tools/`);
+  if (!first)
+    return missing(`there is no Go module of ${tool.name} ${tool.version} in scripts/tools/`);
   try {
-    await expectGo(first, surroundings);
-    const installation = await install(tool, surroundings, async (folder) => {
-      for (const build of tool.builds) await buildProgram(build, folder, surroundings);
+    await expectGo(first, host);
+    const installation = await install(tool, host, async (folder) => {
+      for (const build of tool.builds) await buildProgram(build, folder, host);
     });
     return found(installation);
   } catch (error) {
@@ -107,10 +106,10 @@ async function buildTool(tool: Tool, surroundings: Surroundings): Promise<Outcom
 }
 
 // Runs in the module's folder, where Go may switch to the version that go.mod asks for.
-async function expectGo(build: GoBuild, surroundings: Surroundings): Promise<void> {
-  const folder = moduleFolder(build, surroundings);
+async function expectGo(build: GoBuild, host: HostEnvironment): Promise<void> {
+  const folder = moduleFolder(build, host);
   const wanted = /^go (\S+)$/m.exec(await readFile(join(folder, "go.mod"), "utf8"))?.[1] ?? "";
-  const answer = await runGo(["version"], folder, surroundings);
+  const answer = await runGo(["version"], folder, host);
   if (answer.code === "ENOENT")
     throw new Error(`go is not on PATH (Go ${wanted} or newer would do)`);
   const version = coerce(/\bgo version go(\S+)/.exec(answer.stdout)?.[1]);
@@ -120,15 +119,11 @@ async function expectGo(build: GoBuild, surroundings: Surroundings): Promise<voi
   throw new Error(`scripts/tools/${build.module} wants Go ${wanted} or newer; here is: ${actual}`);
 }
 
-async function buildProgram(
-  build: GoBuild,
-  folder: string,
-  surroundings: Surroundings,
-): Promise<void> {
+async function buildProgram(build: GoBuild, folder: string, host: HostEnvironment): Promise<void> {
   const title = `go build of ${build.program} in scripts/tools/${build.module} (takes up to an hour)`;
-  await surroundings.progress.step(title, async () => {
-    const place = moduleFolder(build, surroundings);
-    const answer = await runGo(buildArguments(build, folder), place, surroundings);
+  await host.progress.step(title, async () => {
+    const place = moduleFolder(build, host);
+    const answer = await runGo(buildArguments(build, folder), place, host);
     if (answer.failed) throw new Error(`go build failed: ${lastLine(answer.stderr)}`);
   });
 }
@@ -153,7 +148,7 @@ function buildArguments(build: GoBuild, folder: string): readonly string[] {
 async function runGo(
   argumentList: readonly string[],
   folder: string,
-  { environment, platform }: Surroundings,
+  { environment, platform }: HostEnvironment,
 ) {
   return execa("go", argumentList, {
     cwd: folder,
@@ -169,8 +164,8 @@ async function runGo(
   });
 }
 
-function moduleFolder(build: GoBuild, surroundings: Surroundings): string {
-  return join(surroundings.projectRoot, "scripts/tools", build.module);
+function moduleFolder(build: GoBuild, host: HostEnvironment): string {
+  return join(host.projectRoot, "scripts/tools", build.module);
 }
 
 function lastLine(text: string): string {
@@ -183,31 +178,29 @@ function lastLine(text: string): string {
  */
 export async function install(
   tool: Tool,
-  surroundings: Surroundings,
+  host: HostEnvironment,
   fill: (folder: string) => Promise<void>,
 ): Promise<Installation> {
-  const place = toolFolder(surroundings.cache, tool, surroundings.platform);
+  const place = toolFolder(host.cache, tool, host.platform);
   const { withLock } = await loadSetUp("with-lock");
   const onWait = (holder: string) => {
-    surroundings.progress.note(
-      `waiting for ${holder}, which is getting ${tool.name} ${tool.version} too`,
-    );
+    host.progress.note(`waiting for ${holder}, which is getting ${tool.name} ${tool.version} too`);
   };
-  return withLock(`${place}.lock`, () => installLocked({ tool, surroundings, fill, place }), {
+  return withLock(`${place}.lock`, () => installLocked({ tool, host, fill, place }), {
     onWait,
   });
 }
 
 interface Installing {
   readonly tool: Tool;
-  readonly surroundings: Surroundings;
+  readonly host: HostEnvironment;
   readonly fill: (folder: string) => Promise<void>;
   readonly place: string;
 }
 
 async function installLocked(filling: Installing): Promise<Installation> {
-  const { tool, surroundings, place } = filling;
-  const already = await cacheWay.look(tool, surroundings);
+  const { tool, host, place } = filling;
+  const already = await cacheWay.look(tool, host);
   if (already.kind === "found") return already.installation;
   const folder = `${place}.new`;
   await rm(folder, { recursive: true, force: true });
@@ -221,16 +214,16 @@ async function installLocked(filling: Installing): Promise<Installation> {
   return { binary: join(place, tool.name), directory: place, version: tool.version };
 }
 
-async function addPackageFiles(folder: string, { tool, surroundings }: Installing): Promise<void> {
+async function addPackageFiles(folder: string, { tool, host }: Installing): Promise<void> {
   for (const { file, from } of tool.packageFiles) {
     const target = join(folder, file);
-    if (!existsSync(target)) await copyFile(join(surroundings.projectRoot, from), target);
+    if (!existsSync(target)) await copyFile(join(host.projectRoot, from), target);
   }
   for (const file of await readdir(folder)) await chmod(join(folder, file), 0o755);
 }
 
-async function check(folder: string, { tool, surroundings }: Installing): Promise<void> {
-  const examined = await examine(join(folder, tool.name), tool, surroundings.environment);
+async function check(folder: string, { tool, host }: Installing): Promise<void> {
+  const examined = await examine(join(folder, tool.name), tool, host.environment);
   if (examined.kind !== "fits") throw new Error(`what came is of no use: ${examined.reason}`);
   if (examined.installation.version !== tool.version) {
     throw new Error(`what came is ${examined.installation.version}, not ${tool.version}`);

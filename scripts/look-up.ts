@@ -3,7 +3,7 @@ import { delimiter, dirname, join, resolve } from "node:path";
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { execa } from "execa";
-import { type Surroundings, toolFolder } from "./environment";
+import { type HostEnvironment, toolFolder } from "./environment";
 import {
   found,
   type Installation,
@@ -17,8 +17,8 @@ import {
 /** A path in the environment. A wrong path is an error, because it was set on purpose. */
 export const environmentWay: Way = { name: "environment", look: lookInEnvironment };
 
-async function lookInEnvironment(tool: Tool, surroundings: Surroundings): Promise<Outcome> {
-  const { environment } = surroundings;
+async function lookInEnvironment(tool: Tool, host: HostEnvironment): Promise<Outcome> {
+  const { environment } = host;
   const variable = tool.variables.find(({ name }) => environment[name]);
   if (!variable) return missing(`${tool.variables.map(({ name }) => name).join(", ")} not set`);
   return lookAtVariable(variable, tool, environment);
@@ -45,7 +45,7 @@ async function lookAtVariable(
 /** The first suitable program on PATH. */
 export const pathWay: Way = { name: "PATH", look: lookOnPath };
 
-async function lookOnPath(tool: Tool, { environment }: Surroundings): Promise<Outcome> {
+async function lookOnPath(tool: Tool, { environment }: HostEnvironment): Promise<Outcome> {
   const binaries = findProgram(tool.name, environment);
   if (binaries.length === 0) return missing(`no ${tool.name} on PATH`);
   const examined = await Promise.all(binaries.map((binary) => examine(binary, tool, environment)));
@@ -62,7 +62,7 @@ export const cacheWay: Way = { name: "cache", look: lookInCache };
 
 async function lookInCache(
   tool: Tool,
-  { cache, platform, environment }: Surroundings,
+  { cache, platform, environment }: HostEnvironment,
 ): Promise<Outcome> {
   const directory = toolFolder(cache, tool, platform);
   const binary = join(directory, tool.name);

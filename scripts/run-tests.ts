@@ -154,7 +154,13 @@ function describeDuration(milliseconds: number): string {
 
 // Real programs in real time come first: they take longest, and must not compete with the others for the processor.
 // The real nodes come before the emulated machine, because they show a fault sooner.
-const first = ["integration/engine", "integration/wire", "integration/quorum", "unit/scripts/demo", "e2e/real/nodes.test.js"];
+const first = [
+  "integration/engine",
+  "integration/wire",
+  "integration/quorum",
+  "unit/scripts/demo",
+  "e2e/real/nodes.test.js",
+];
 // These only compute and have no deadlines. The stories come last, because they use every free core.
 const last = ["unit/parsers", "simulation"];
 
@@ -176,7 +182,11 @@ interface Selection {
 }
 
 // Too slow even for --all. Each has its own command in package.json.
-const onlyWhenNamed = ["dist/test/integration/matrix/", "dist/test/integration/interrupt/", "dist/test/e2e/real/"];
+const onlyWhenNamed = [
+  "dist/test/integration/matrix/",
+  "dist/test/integration/interrupt/",
+  "dist/test/e2e/real/",
+];
 
 /** The spec files that are selected. */
 export function selectSpecFiles(files: readonly string[], { only, all }: Selection): string[] {

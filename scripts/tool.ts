@@ -1,4 +1,4 @@
-import type { Platform, Surroundings } from "./environment";
+import type { Platform, HostEnvironment } from "./environment";
 
 /** A program that tests and demo need, as data. */
 export interface Tool {
@@ -60,7 +60,7 @@ export interface Installation {
 /** One way to find or get a tool. */
 export interface Way {
   readonly name: string;
-  readonly look: (tool: Tool, surroundings: Surroundings) => Promise<Outcome>;
+  readonly look: (tool: Tool, host: HostEnvironment) => Promise<Outcome>;
 }
 
 /** The result of one way. */

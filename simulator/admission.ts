@@ -1,4 +1,4 @@
-import type { WorldClock } from "./cluster/clocks";
+import type { SimulatedClock } from "./cluster/clocks";
 import type { Admit } from "./cluster/operations";
 
 /** How often a sandbox was called since its start. */
@@ -18,7 +18,7 @@ export interface Admission {
 }
 
 /** Counts calls, and holds each one's answer back for `latencyMs` of real time. Calls wait side by side. */
-export function openAdmission(latencyMs: number, realClock: WorldClock): Admission {
+export function openAdmission(latencyMs: number, realClock: SimulatedClock): Admission {
   const release = oneAfterAnother();
   const methods = new Map<string, number>();
   const nodes = new Map<string, number>();

@@ -2,64 +2,68 @@ import { mkdtemp } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { openControlServer } from "./control/control-server";
-import { parseSandboxArguments, type SandboxArguments, usage } from "./control/simulator-arguments";
-import { describeEntry, describeSandbox, describeViolation } from "./control/simulator-state";
-import { type Sandbox, startSandbox } from "./start-simulator";
+import {
+  parseSimulatorArguments,
+  type SimulatorArguments,
+  usage,
+} from "./control/simulator-arguments";
+import { describeEntry, describeSimulator, describeViolation } from "./control/simulator-state";
+import { type Simulator, startSimulator } from "./start-simulator";
 import { plantDefect } from "./cluster/defects/plant-defect";
 
 /** Starts a sandbox from the command line and keeps it until Ctrl-C. */
 async function main(): Promise<void> {
-  const { sandbox: options, json, defects } = readArguments();
+  const { simulator: options, json, defects } = readArguments();
   const directory = options.directory ?? (await mkdtemp(join(tmpdir(), "talos-sandbox-")));
-  const sandbox = await startSandbox({ ...options, directory, referee: {} });
-  plantDefects(sandbox, defects);
+  const simulator = await startSimulator({ ...options, directory, checker: {} });
+  plantDefects(simulator, defects);
   const stop = (): void => {
     control.close();
-    sandbox.stop();
+    simulator.stop();
   };
-  const control = await openControlServer(sandbox, stop);
+  const control = await openControlServer(simulator, stop);
   process.once("SIGINT", stop);
   process.once("SIGTERM", stop);
   if (json) {
-    const { talosconfigPath, kubeconfigPath, kubernetes, mirrors } = sandbox;
-    const endpoints = Object.fromEntries(sandbox.endpoints);
+    const { talosconfigPath, kubeconfigPath, kubernetes, mirrors } = simulator;
+    const endpoints = Object.fromEntries(simulator.endpoints);
     const paths = { directory, talosconfigPath, kubeconfigPath };
     const { address } = control;
     print(JSON.stringify({ ...paths, endpoints, kubernetes, mirrors, control: address }));
     return;
   }
-  print(describeSandbox(sandbox, control.address));
-  printChanges(sandbox);
+  print(describeSimulator(simulator, control.address));
+  printChanges(simulator);
 }
 
-function readArguments(): SandboxArguments {
+function readArguments(): SimulatorArguments {
   if (process.argv.includes("--help")) {
     print(usage);
     process.exit(0);
   }
   try {
-    return parseSandboxArguments(process.argv.slice(2));
+    return parseSimulatorArguments(process.argv.slice(2));
   } catch (error) {
     process.stderr.write(`${error instanceof Error ? error.message : String(error)}\n${usage}\n`);
     process.exit(1);
   }
 }
 
-function plantDefects(sandbox: Sandbox, defects: SandboxArguments["defects"]): void {
+function plantDefects(simulator: Simulator, defects: SimulatorArguments["defects"]): void {
   try {
-    for (const defect of defects) plantDefect(sandbox.world, defect);
+    for (const defect of defects) plantDefect(simulator.sim, defect);
   } catch (error) {
     process.stderr.write(`--defect: ${error instanceof Error ? error.message : String(error)}\n`);
     process.exit(1);
   }
 }
 
-function printChanges({ world, calendar }: Sandbox): void {
-  let told = world.violations.length;
-  world.listeners.add((change) => {
+function printChanges({ sim, calendar }: Simulator): void {
+  let told = sim.violations.length;
+  sim.listeners.add((change) => {
     if (change.kind === "log") print(describeEntry(change.entry, calendar(change.entry.at)));
-    for (const violation of world.violations.slice(told)) print(describeViolation(violation));
-    told = world.violations.length;
+    for (const violation of sim.violations.slice(told)) print(describeViolation(violation));
+    told = sim.violations.length;
   });
 }
 

@@ -12,8 +12,8 @@ import {
   storedSchematics,
 } from "./cluster/factory/schematics";
 import { isFactoryUnreachable } from "./cluster/faults/install-faults";
-import type { World } from "./cluster/types";
-import { WorldError } from "./cluster/cluster-error";
+import type { SimulatedCluster } from "./cluster/types";
+import { ClusterError } from "./cluster/cluster-error";
 
 /** The world's image factory and registries over plain HTTP on loopback. */
 interface ImageFactoryServer {
@@ -23,17 +23,17 @@ interface ImageFactoryServer {
 }
 
 /** Serves the world's image factory and its registries. While `factory-unreachable` is armed, connections break. */
-export async function startImageFactory(world: World): Promise<ImageFactoryServer> {
+export async function startImageFactory(sim: SimulatedCluster): Promise<ImageFactoryServer> {
   const server = createServer((request, response) => {
-    if (isFactoryUnreachable(world)) request.socket.destroy();
-    else void answerFactory(world, request, response);
+    if (isFactoryUnreachable(sim)) request.socket.destroy();
+    else void answerFactory(sim, request, response);
   });
   await new Promise<void>((resolve, reject) => {
     server.once("error", reject);
     server.listen(0, "127.0.0.1", resolve);
   });
   const host = `127.0.0.1:${(server.address() as AddressInfo).port}`;
-  const forgetHost = addFactoryHost(world, host);
+  const forgetHost = addFactoryHost(sim, host);
   return {
     host,
     close: () =>
@@ -48,11 +48,11 @@ export async function startImageFactory(world: World): Promise<ImageFactoryServe
 }
 
 async function answerFactory(
-  world: World,
+  sim: SimulatedCluster,
   request: IncomingMessage,
   response: ServerResponse,
 ): Promise<void> {
-  const reply = await replyTo(world, request);
+  const reply = await replyTo(sim, request);
   const body = Buffer.from(reply.body, "utf8");
   response.writeHead(reply.status, {
     "content-type": reply.type,
@@ -76,7 +76,7 @@ const indexType = "application/vnd.oci.image.index.v1+json";
 
 /** A request as the routes need it. */
 interface Asked {
-  readonly world: World;
+  readonly sim: SimulatedCluster;
   readonly url: URL;
   /** The path's parts that the route names. */
   readonly parts: Readonly<Record<string, string>>;
@@ -124,10 +124,10 @@ function plain(status: number, text: string): Reply {
 }
 
 /** `GET /versions[?broken=true]` (image-factory internal/frontend/http/meta.go). */
-function answerVersions({ world, url }: Asked): Reply {
+function answerVersions({ sim, url }: Asked): Reply {
   const isBroken = url.searchParams.get("broken") === "true";
   return json(
-    (isBroken ? brokenVersions(world) : factoryVersions(world)).map((version) => `v${version}`),
+    (isBroken ? brokenVersions(sim) : factoryVersions(sim)).map((version) => `v${version}`),
   );
 }
 
@@ -136,10 +136,10 @@ function json(value: unknown, status = 200): Reply {
 }
 
 /** `GET /version/<version>/extensions/official`. */
-function answerExtensions({ world, parts }: Asked): Reply {
-  const version = knownRelease(world, parts.version);
+function answerExtensions({ sim, parts }: Asked): Reply {
+  const version = knownRelease(sim, parts.version);
   return json(
-    officialExtensions(world, version).map(({ name, version: tag }) => ({
+    officialExtensions(sim, version).map(({ name, version: tag }) => ({
       name,
       ref: `ghcr.io/${name}:${tag}`,
       digest: `sha256:${createHash("sha256").update(`${name}:${tag}`).digest("hex")}`,
@@ -149,14 +149,14 @@ function answerExtensions({ world, parts }: Asked): Reply {
   );
 }
 
-function knownRelease(world: World, version: string | undefined): string {
-  if (version !== undefined && factoryVersions(world).includes(version)) return version;
-  throw new WorldError("not-found", `version ${version ?? ""} not found`);
+function knownRelease(sim: SimulatedCluster, version: string | undefined): string {
+  if (version !== undefined && factoryVersions(sim).includes(version)) return version;
+  throw new ClusterError("not-found", `version ${version ?? ""} not found`);
 }
 
 /** `GET /version/<version>/overlays/official`. */
-function answerOverlays({ world, parts }: Asked): Reply {
-  knownRelease(world, parts.version);
+function answerOverlays({ sim, parts }: Asked): Reply {
+  knownRelease(sim, parts.version);
   const image = "siderolabs/sbc-raspberrypi";
   const ref = `ghcr.io/${image}:v0.1.5`;
   const digest = `sha256:${createHash("sha256").update(ref).digest("hex")}`;
@@ -164,26 +164,26 @@ function answerOverlays({ world, parts }: Asked): Reply {
 }
 
 /** `POST /schematics` (image-factory internal/frontend/http/configuration.go). */
-function answerCreate({ world, body }: Asked): Reply {
-  const { id, yaml } = createSchematic(world, body);
+function answerCreate({ sim, body }: Asked): Reply {
+  const { id, yaml } = createSchematic(sim, body);
   return json({ id, schematic: yaml }, 201);
 }
 
 /** `GET /schematics/<id>`. */
-function answerSchematic({ world, parts }: Asked): Reply {
-  const body = schematicText(world, parts.id ?? "");
+function answerSchematic({ sim, parts }: Asked): Reply {
+  const body = schematicText(sim, parts.id ?? "");
   if (body === undefined) return plain(404, "schematic not found");
   return { status: 200, type: "application/yaml", body };
 }
 
 /** `GET /v2/<repository>/manifests/<tag>`; `?ns=` names the mirrored registry (containerd docs/hosts.md). */
 function answerManifest(asked: Asked): Reply {
-  const { world, url, parts } = asked;
+  const { sim, url, parts } = asked;
   const { repository = "", tag = "" } = parts;
   const registry = url.searchParams.get("ns") ?? undefined;
   const isFactory = isFactoryRepository(repository);
   if (!isFactory && asked.authorization !== token) return challenge(url, repository);
-  if (!isPublished(world, { repository, tag, registry })) {
+  if (!isPublished(sim, { repository, tag, registry })) {
     return isFactory ? factoryRefusal(asked) : unknownManifest();
   }
   return manifest(`${repository}:${tag}`);
@@ -203,13 +203,13 @@ function registryError(status: number, code: string, message: string): Reply {
 }
 
 /** A factory says with 400 what it cannot build, and with 404 what it does not know. */
-function factoryRefusal({ world, parts }: Asked): Reply {
+function factoryRefusal({ sim, parts }: Asked): Reply {
   const id = parts.repository?.split("/").at(-1) ?? "";
   const version = (parts.tag ?? "").replace(/^v/, "");
-  if (!world.schematics.has(id)) return plain(404, `schematic ${id} not found`);
-  const wanted = storedSchematics(world).get(id)?.extensions ?? [];
-  const isRelease = factoryVersions(world).includes(version);
-  if (isRelease && builtExtensions(world, wanted, version) === undefined)
+  if (!sim.schematics.has(id)) return plain(404, `schematic ${id} not found`);
+  const wanted = storedSchematics(sim).get(id)?.extensions ?? [];
+  const isRelease = factoryVersions(sim).includes(version);
+  if (isRelease && builtExtensions(sim, wanted, version) === undefined)
     return plain(400, `an official extension is not available for Talos version v${version}`);
   return plain(404, `version v${version} not found`);
 }
@@ -239,7 +239,7 @@ function manifest(name: string): Reply {
 /** What Go's routers answer to a path that they do not know. */
 const notFound: Reply = plain(404, "404 page not found");
 
-async function replyTo(world: World, request: IncomingMessage): Promise<Reply> {
+async function replyTo(sim: SimulatedCluster, request: IncomingMessage): Promise<Reply> {
   const url = new URL(request.url ?? "/", `http://${request.headers.host ?? "localhost"}`);
   const method = request.method === "HEAD" ? "GET" : request.method;
   const fitting = routes.filter(({ path }) => path.test(url.pathname));
@@ -249,9 +249,9 @@ async function replyTo(world: World, request: IncomingMessage): Promise<Reply> {
   try {
     const body = await bodyOf(request);
     const parts = route.path.exec(url.pathname)?.groups ?? {};
-    return route.answer({ world, url, parts, body, authorization: request.headers.authorization });
+    return route.answer({ sim, url, parts, body, authorization: request.headers.authorization });
   } catch (error) {
-    if (!(error instanceof WorldError)) return plain(500, "internal error");
+    if (!(error instanceof ClusterError)) return plain(500, "internal error");
     return plain(error.code === "not-found" ? 404 : 400, error.message);
   }
 }
@@ -263,7 +263,7 @@ async function bodyOf(request: IncomingMessage): Promise<string> {
   let bytes = 0;
   for await (const chunk of request as AsyncIterable<Buffer>) {
     bytes += chunk.length;
-    if (bytes > mostBytes) throw new WorldError("invalid-argument", "request body too large");
+    if (bytes > mostBytes) throw new ClusterError("invalid-argument", "request body too large");
     chunks.push(chunk);
   }
   return Buffer.concat(chunks).toString("utf8");

@@ -17,7 +17,7 @@ import {
   memoryFiles,
   restorationsPort,
 } from "./in-process/memory-files";
-import { outsidePort, type OutsideWorld } from "./in-process/external-port";
+import { outsidePort, type OutsideSimulated } from "./in-process/external-port";
 import { talosApiPort, talosInspectionPort } from "./in-process/talos-api-port";
 import { type TalosctlFault, talosctlPort } from "./in-process/talosctl-port";
 import { answer } from "./kubernetes-api/answer-request";
@@ -27,7 +27,7 @@ import type { TalosctlCommand } from "./cluster/fault";
 import { kubernetesDelay } from "./cluster/faults/kubernetes-faults";
 import { clockOffset } from "./cluster/faults/upgrader-faults";
 import { evictPod } from "./cluster/kubernetes/budgets";
-import type { World } from "./cluster/types";
+import type { SimulatedCluster } from "./cluster/types";
 
 export interface InProcessOptions {
   /** Version of the simulated talosctl; decides which upgrade API it takes. */
@@ -36,15 +36,15 @@ export interface InProcessOptions {
   readonly files?: MemoryFiles;
   /** Asked at the end of every talosctl. */
   readonly talosctlFault?: (command: TalosctlCommand) => TalosctlFault | undefined;
-  readonly onLine?: (line: ToldLine) => void;
+  readonly onLine?: (line: ReportedLine) => void;
   /** The user's own programs and servers; by default all do what they are to do. */
-  readonly outside?: OutsideWorld;
+  readonly outside?: OutsideSimulated;
   /** Name of this process where several are told apart: that of its run, as its lease says it. */
   readonly process?: string;
 }
 
 interface RecordingReporter extends Reporter {
-  readonly lines: readonly ToldLine[];
+  readonly lines: readonly ReportedLine[];
 }
 
 /** An engine's ports onto a world, all in memory. */
@@ -60,46 +60,46 @@ export interface InProcess extends Ports {
 }
 
 /** The world as the engine's ports. Nothing here takes real time. */
-export function inProcessPorts(world: World, options: InProcessOptions): InProcess {
-  const lifeline = createLifeline(world);
-  const files = filesOnDisk(world, options.files ?? memoryFiles());
-  const clock = worldClockPort(world, lifeline);
-  const kubernetes = { clock, client: worldClient(world, lifeline, clock) };
+export function inProcessPorts(sim: SimulatedCluster, options: InProcessOptions): InProcess {
+  const lifeline = createLifeline(sim);
+  const files = filesOnDisk(sim, options.files ?? memoryFiles());
+  const clock = simulatedClockPort(sim, lifeline);
+  const kubernetes = { clock, client: simulatedClient(sim, lifeline, clock) };
   const ports: InProcess = {
-    talos: talosApiPort(world, lifeline),
+    talos: talosApiPort(sim, lifeline),
     talosctl: talosctlPort({
-      world,
+      sim,
       lifeline,
       files,
       clientVersion: options.talosctlVersion,
       fault: options.talosctlFault ?? (() => undefined),
     }),
     kubernetes: kubernetesApi("", kubernetes),
-    talosInspection: talosInspectionPort(world, lifeline),
+    talosInspection: talosInspectionPort(sim, lifeline),
     kubernetesInspection: kubernetesInspection("", kubernetes),
     leases: kubernetesLeases("", kubernetes),
     journals: kubernetesJournals("", kubernetes),
     clock,
-    reporter: recordingReporter(world, options.onLine),
+    reporter: recordingReporter(sim, options.onLine),
     files,
-    restorations: restorationsPort(world, lifeline, files),
+    restorations: restorationsPort(sim, lifeline, files),
     backupStores: backupStoresPort(files),
     outside: outsidePort(lifeline, options.outside),
     kill: () => {
       lifeline.cut();
     },
   };
-  return options.process === undefined ? ports : announceActs(world, options.process, ports);
+  return options.process === undefined ? ports : announceActs(sim, options.process, ports);
 }
 
 const latencyMs = 2;
 
 /** The client of the engine's Kubernetes adapters, which asks the world without any connection. */
-function worldClient(world: World, lifeline: Lifeline, clock: Clock) {
+function simulatedClient(sim: SimulatedCluster, lifeline: Lifeline, clock: Clock) {
   const setting = {
-    world,
+    sim,
     operations: { evictPod },
-    calendar: (worldTime: number) => new Date(beginning + worldTime),
+    calendar: (simulatedTime: number) => new Date(beginning + simulatedTime),
     applied: new Map(),
   };
   const send = async (
@@ -107,8 +107,8 @@ function worldClient(world: World, lifeline: Lifeline, clock: Clock) {
     path: string,
     body?: { readonly mediaType: string; readonly value: object },
   ): Promise<unknown> => {
-    await lifeline.wait(latencyMs + kubernetesDelay(world));
-    requireKubernetesApi(world);
+    await lifeline.wait(latencyMs + kubernetesDelay(sim));
+    requireKubernetesApi(sim);
     const url = new URL(path, "https://kubernetes");
     try {
       const asked = { method, url, body: body ?? { mediaType: "", value: undefined } };
@@ -140,14 +140,14 @@ function worldClient(world: World, lifeline: Lifeline, clock: Clock) {
 
 /** Lets the world's time run until the promise is settled, and gives its outcome. */
 export function runInVirtualTime<T>(
-  world: { readonly clock: VirtualClock },
+  sim: { readonly clock: VirtualClock },
   promise: Promise<T>,
 ): Promise<T> {
-  return settle(world.clock, promise);
+  return settle(sim.clock, promise);
 }
 
 /** A line that the engine told, with the world time in milliseconds. */
-export interface ToldLine {
+export interface ReportedLine {
   readonly at: number;
   readonly kind: "status" | "info" | "warn";
   readonly text: string;
@@ -155,12 +155,12 @@ export interface ToldLine {
 
 /** Keeps every line, and passes it on. */
 export function recordingReporter(
-  world: World,
-  onLine: ((line: ToldLine) => void) | undefined,
+  sim: SimulatedCluster,
+  onLine: ((line: ReportedLine) => void) | undefined,
 ): RecordingReporter {
-  const lines: ToldLine[] = [];
-  const tell = (kind: ToldLine["kind"]) => (text: string) => {
-    const line = { at: world.clock.now(), kind, text };
+  const lines: ReportedLine[] = [];
+  const tell = (kind: ReportedLine["kind"]) => (text: string) => {
+    const line = { at: sim.clock.now(), kind, text };
     lines.push(line);
     onLine?.(line);
   };
@@ -168,10 +168,10 @@ export function recordingReporter(
 }
 
 /** The world's time as the engine's clock, as far from it as our machine's clock was when the engine began. */
-export function worldClockPort(world: World, lifeline: Lifeline): Clock {
-  const offset = clockOffset(world);
+export function simulatedClockPort(sim: SimulatedCluster, lifeline: Lifeline): Clock {
+  const offset = clockOffset(sim);
   return {
-    now: () => beginning + world.clock.now() + offset,
+    now: () => beginning + sim.clock.now() + offset,
     sleep: (ms) => lifeline.wait(ms),
   };
 }

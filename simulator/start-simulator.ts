@@ -2,8 +2,8 @@ import { chmod, mkdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { type Admission, type CallCounts, openAdmission } from "./admission";
 import { startImageFactory } from "./image-factory";
-import { type Referee, watchInvariants } from "./invariants";
-import type { RefereeOptions } from "./invariants/invariant";
+import { type InvariantChecker, watchInvariants } from "./invariants";
+import type { InvariantOptions } from "./invariants/invariant";
 import { isKubernetesUp, openKubernetesApi } from "./kubernetes-api/kubernetes-api";
 import {
   clientBy,
@@ -18,20 +18,20 @@ import {
 import type { CertificateAuthority } from "./pki/certificate-authority";
 import { type RealPrograms, type RealServers, startRealServers } from "./processes/real-servers";
 import { openTalosApi } from "./talos-api/talos-api";
-import { scaledClock, type WorldClock } from "./cluster/clocks";
-import { createWorld, type CreateWorldOptions } from "./cluster/create-cluster";
+import { scaledClock, type SimulatedClock } from "./cluster/clocks";
+import { createCluster, type CreateClusterOptions } from "./cluster/create-cluster";
 import { operations, type Operations } from "./cluster/operations";
 import { demandUp } from "./cluster/play";
 import { recordFact } from "./cluster/record";
-import type { World } from "./cluster/types";
+import type { SimulatedCluster } from "./cluster/types";
 
-export interface SandboxOptions {
+export interface SimulatorOptions {
   /** What is left out comes from the world's defaults: 3 control-plane nodes and 2 workers. */
-  readonly world?: CreateWorldOptions;
+  readonly sim?: CreateClusterOptions;
   /** Real time for one unit of world time. Default 0.04: a reboot of 75 s takes 3 s. */
   readonly factor?: number;
   /** Lets a referee watch; what it finds stands in `world.violations`. Default: none watches. */
-  readonly referee?: RefereeOptions;
+  readonly checker?: InvariantOptions;
   /** Where talosconfig and kubeconfig are written; made if it is not there. */
   readonly directory: string;
   /** How long every answer of both APIs is held back before its first byte, in milliseconds of real time. Default 0. */
@@ -43,13 +43,13 @@ export interface SandboxOptions {
 }
 
 /** A simulated cluster that listens on loopback. */
-export interface Sandbox extends Signing {
-  readonly world: World;
-  readonly referee: Referee | undefined;
+export interface Simulator extends Signing {
+  readonly sim: SimulatedCluster;
+  readonly checker: InvariantChecker | undefined;
   /** Real time for one unit of world time. */
   readonly factor: number;
   /** The real date of a moment of the world, given in its milliseconds. */
-  readonly calendar: (worldTime: number) => Date;
+  readonly calendar: (simulatedTime: number) => Date;
   readonly directory: string;
   /** Files with mode 0600 in the directory. */
   readonly talosconfigPath: string;
@@ -76,26 +76,26 @@ export interface Sandbox extends Signing {
 const defaultFactor = 0.04;
 
 /** Starts a cluster: the world, its Talos API endpoints and its Kubernetes API, and writes the ways into it. */
-export async function startSandbox(options: SandboxOptions): Promise<Sandbox> {
+export async function startSimulator(options: SimulatorOptions): Promise<Simulator> {
   const factor = options.factor ?? defaultFactor;
   const clock = scaledClock(factor);
   const beginning = today();
-  const calendar = (worldTime: number): Date => new Date(beginning + worldTime * factor);
+  const calendar = (simulatedTime: number): Date => new Date(beginning + simulatedTime * factor);
   const realClock = scaledClock(1);
   const admission = openAdmission(options.latencyMs ?? 0, realClock);
-  const world = createWorld(options.world ?? {}, clock);
+  const sim = createCluster(options.sim ?? {}, clock);
   const authorities = await createAuthorities();
-  const place = { world, authority: authorities.kubernetes, realClock, calendar, admission };
+  const place = { sim, authority: authorities.kubernetes, realClock, calendar, admission };
   const { kubernetesApi, servers } = await openKubernetes(options, place);
-  const kubeconfig = await kubeconfigFor(world, authorities.kubernetes, kubernetesApi.address);
-  const { namedEndpoint } = world.options;
+  const kubeconfig = await kubeconfigFor(sim, authorities.kubernetes, kubernetesApi.address);
+  const { namedEndpoint } = sim.options;
   const handedOut =
     namedEndpoint === undefined
       ? kubeconfig
-      : await kubeconfigFor(world, authorities.kubernetes, namedEndpoint);
+      : await kubeconfigFor(sim, authorities.kubernetes, namedEndpoint);
   const talosApi = await openTalosApi(
     {
-      world,
+      sim,
       operations: {
         ...operations,
         ...servers?.operations,
@@ -104,20 +104,20 @@ export async function startSandbox(options: SandboxOptions): Promise<Sandbox> {
       ...(servers === undefined ? {} : { seeEtcd: servers.seeEtcd }),
       realClock,
       kubeconfig: () => handedOut,
-      isKubernetesUp: () => isKubernetesUp(world),
+      isKubernetesUp: () => isKubernetesUp(sim),
       calendar,
     },
     await identityBy(authorities.talos),
     admission.admit,
   );
-  const imageFactory = await startImageFactory(world);
+  const imageFactory = await startImageFactory(sim);
   const endpoints = talosApi.endpoints;
-  const signing = signingFor({ world, authorities, endpoints: [...endpoints.values()] });
-  const talosconfig = await signing.sign(ownAccess(world));
+  const signing = signingFor({ sim, authorities, endpoints: [...endpoints.values()] });
+  const talosconfig = await signing.sign(ownAccess(sim));
   const paths = await writeAccess(options.directory, { talosconfig, kubeconfig });
   return {
-    world,
-    referee: options.referee && watchInvariants(world, options.referee),
+    sim,
+    checker: options.checker && watchInvariants(sim, options.checker),
     factor,
     calendar,
     directory: options.directory,
@@ -126,7 +126,7 @@ export async function startSandbox(options: SandboxOptions): Promise<Sandbox> {
     kubeconfig,
     endpoints,
     kubernetes: kubernetesApi.address,
-    mirrors: mirrorsAt(world, imageFactory.host),
+    mirrors: mirrorsAt(sim, imageFactory.host),
     calls: admission.counts,
     ...signing,
     forgetChanges: () => {
@@ -142,24 +142,24 @@ export async function startSandbox(options: SandboxOptions): Promise<Sandbox> {
 }
 
 interface KubernetesPlace {
-  readonly world: World;
+  readonly sim: SimulatedCluster;
   readonly authority: CertificateAuthority;
-  readonly realClock: WorldClock;
-  readonly calendar: (worldTime: number) => Date;
+  readonly realClock: SimulatedClock;
+  readonly calendar: (simulatedTime: number) => Date;
   readonly admission: Admission;
 }
 
 /** The world as a Kubernetes API, or a real one that keeps in step with it. */
-async function openKubernetes(options: SandboxOptions, place: KubernetesPlace) {
-  const { world, authority, realClock, calendar } = place;
+async function openKubernetes(options: SimulatorOptions, place: KubernetesPlace) {
+  const { sim, authority, realClock, calendar } = place;
   const identity = await identityBy(authority);
   if (options.real === undefined) {
-    const setting = { world, operations, realClock, calendar };
+    const setting = { sim, operations, realClock, calendar };
     const kubernetesApi = await openKubernetesApi(setting, identity, place.admission.admit);
     return { kubernetesApi, servers: undefined };
   }
   const servers = await startRealServers({
-    world,
+    sim,
     programs: options.real,
     directory: join(options.directory, "processes"),
     identity,
@@ -173,7 +173,7 @@ async function openKubernetes(options: SandboxOptions, place: KubernetesPlace) {
 async function writeAccess(
   directory: string,
   texts: { talosconfig: string; kubeconfig: string },
-): Promise<Pick<Sandbox, "talosconfigPath" | "kubeconfigPath">> {
+): Promise<Pick<Simulator, "talosconfigPath" | "kubeconfigPath">> {
   await mkdir(directory, { recursive: true, mode: 0o700 });
   await chmod(directory, 0o700);
   const talosconfigPath = join(directory, "talosconfig");
@@ -183,7 +183,7 @@ async function writeAccess(
   return { talosconfigPath, kubeconfigPath };
 }
 
-function mirrorsAt({ options }: World, host: string): string {
+function mirrorsAt({ options }: SimulatedCluster, host: string): string {
   const factory = options.schematic?.factory ?? "factory.talos.dev";
   const names = new Set([factory, "factory.talos.dev", "ghcr.io", "registry.k8s.io"]);
   return [...names].map((name) => `${name}=http://${host}`).join(",");
@@ -191,9 +191,9 @@ function mirrorsAt({ options }: World, host: string): string {
 
 /** `MachineService.EtcdSnapshot` with a file that comes from elsewhere, such as from a real etcd. */
 export function servedSnapshot(file: () => Uint8Array): Operations["snapshotEtcd"] {
-  return (world, node) => {
+  return (sim, node) => {
     demandUp(node);
-    recordFact(world, { node: node.name, action: "etcd-snapshot", detail: "from elsewhere" });
+    recordFact(sim, { node: node.name, action: "etcd-snapshot", detail: "from elsewhere" });
     return file();
   };
 }

@@ -1,6 +1,6 @@
 import { dirname } from "node:path";
 import type { Request } from "../../provider/model/request";
-import type { Mistake } from "../../provider/inputs/validation-error";
+import type { ValidationError } from "../../provider/inputs/validation-error";
 import type { Files } from "../../provider/ports";
 import { readInCluster } from "../../provider/lifecycle/connect/read-access";
 import { parseRequest } from "../../provider/inputs/parse-request";
@@ -18,9 +18,9 @@ type ReadConfig =
       readonly clusterName: string | undefined;
     }
   /** By property path in the file. */
-  | { readonly kind: "mistakes"; readonly mistakes: readonly Mistake[] };
+  | { readonly kind: "invalid"; readonly validationErrors: readonly ValidationError[] };
 
-interface ConfigSurroundings {
+interface ConfigEnvironment {
   /** Where relative paths start. */
   readonly directory: string;
   readonly files: Pick<Files, "readText">;
@@ -39,19 +39,22 @@ const known = ["talosconfigPath", "context", "kubeconfigPath", "backup", "timeou
  */
 export async function readBackupConfig(
   path: string,
-  { directory, files, variables }: ConfigSurroundings,
+  { directory, files, variables }: ConfigEnvironment,
 ): Promise<ReadConfig> {
   const whole = resolvePath(directory, path);
   const values = await readValues(whole, files);
   if (typeof values === "string") {
-    return { kind: "mistakes", mistakes: [{ property: "--config", reason: `${path}: ${values}` }] };
+    return {
+      kind: "invalid",
+      validationErrors: [{ property: "--config", reason: `${path}: ${values}` }],
+    };
   }
   const unknown = Object.keys(values)
     .filter((name) => ![...own, ...known].includes(name))
     .map((property) => ({ property, reason: "is not a setting of this file" }));
-  const access = accessMistakes(values);
+  const access = accessErrors(values);
   const clusterName = values["clusterName"];
-  const naming = isName(clusterName) ? [] : [nameMistake];
+  const naming = isName(clusterName) ? [] : [nameError];
   const isInCluster = values["inCluster"] === true && access.length === 0;
   const kubeconfig = isInCluster ? { kubeconfig: await readInCluster({ files, variables }) } : {};
   const given = Object.fromEntries(
@@ -63,14 +66,14 @@ export async function readBackupConfig(
     { ...anyVersions, ...given, ...kubeconfig },
     { environment: {}, programDirectory: dirname(whole), temporaryDirectories: [] },
   );
-  const wrong = parsed.kind === "mistakes" ? parsed.mistakes : [];
-  const mistakes = [...unknown, ...access, ...naming, ...wrong].map(inFile(path));
-  if (parsed.kind === "request" && isName(clusterName) && mistakes.length === 0)
+  const wrong = parsed.kind === "invalid" ? parsed.validationErrors : [];
+  const validationErrors = [...unknown, ...access, ...naming, ...wrong].map(inFile(path));
+  if (parsed.kind === "request" && isName(clusterName) && validationErrors.length === 0)
     return { ...parsed, clusterName };
-  return { kind: "mistakes", mistakes };
+  return { kind: "invalid", validationErrors };
 }
 
-const nameMistake = { property: "clusterName", reason: "must be text of 1 to 100 characters" };
+const nameError = { property: "clusterName", reason: "must be text of 1 to 100 characters" };
 
 /** The name is optional. */
 function isName(value: unknown): value is string | undefined {
@@ -104,10 +107,10 @@ async function readValues(
 }
 
 /** Talos gives a kubeconfig only to the role os:admin, so the file must name one of two other ways. */
-function accessMistakes({
+function accessErrors({
   inCluster,
   kubeconfigPath,
-}: Readonly<Record<string, unknown>>): readonly Mistake[] {
+}: Readonly<Record<string, unknown>>): readonly ValidationError[] {
   if (inCluster !== undefined && typeof inCluster !== "boolean") {
     return [{ property: "inCluster", reason: "must be true or false" }];
   }
@@ -121,6 +124,6 @@ function accessMistakes({
   return [];
 }
 
-function inFile(path: string): (mistake: Mistake) => Mistake {
+function inFile(path: string): (invalid: ValidationError) => ValidationError {
   return ({ property, reason }) => ({ property: `${path}: ${property}`, reason });
 }

@@ -1,4 +1,4 @@
-import type { Mistake } from "../../provider/inputs/validation-error";
+import type { ValidationError } from "../../provider/inputs/validation-error";
 import type { Request } from "../../provider/model/request";
 import type { BackupState } from "../../provider/model/state";
 import { indentContinuation } from "../../provider/model/text";
@@ -63,11 +63,11 @@ async function prepare(given: Given, terminal: Terminal): Promise<Prepared> {
   const read =
     config === undefined ? await readFlags(given, terminal) : await readConfig(given, terminal);
   const folder = texts.get("directory");
-  const wrongFolder = folder === undefined ? [] : await folderMistakes(folder, given, terminal);
+  const wrongFolder = folder === undefined ? [] : await folderErrors(folder, given, terminal);
   const wrong = [...wrongLevel, ...wrongFolder];
-  if (read.kind === "mistakes" || wrong.length > 0) {
-    const mistakes = read.kind === "mistakes" ? read.mistakes : [];
-    return { kind: "mistakes", mistakes: [...wrong, ...mistakes] };
+  if (read.kind === "invalid" || wrong.length > 0) {
+    const validationErrors = read.kind === "invalid" ? read.validationErrors : [];
+    return { kind: "invalid", validationErrors: [...wrong, ...validationErrors] };
   }
   const request: Request = {
     ...read.request,
@@ -83,23 +83,23 @@ async function prepare(given: Given, terminal: Terminal): Promise<Prepared> {
 }
 
 /** This folder has the same rules as `backup.directory`: git ignores its files, too. */
-async function folderMistakes(
+async function folderErrors(
   folder: string,
   { texts }: Given,
   { directory }: Terminal,
-): Promise<readonly Mistake[]> {
-  const { findBackupMistakes } = await import("../../provider/backup/directory/validate-directory.js");
+): Promise<readonly ValidationError[]> {
+  const { validateBackup } = await import("../../provider/backup/directory/validate-directory.js");
   const { findProject } = await import("../plan/stack-file.js");
   const stackFile = texts.get("stack-file");
   const program =
     stackFile === undefined
       ? { directory }
       : await findProject(resolvePath(directory, stackFile), systemFiles);
-  const mistakes = findBackupMistakes(
+  const validationErrors = validateBackup(
     { directory: resolvePath(directory, folder) },
     { environment: {}, programDirectory: program.directory, temporaryDirectories: [] },
   );
-  return mistakes.map(({ reason }) => ({ property: "--directory", reason }));
+  return validationErrors.map(({ reason }) => ({ property: "--directory", reason }));
 }
 
 type Read =
@@ -108,7 +108,7 @@ type Read =
       readonly request: Request;
       readonly clusterName?: string | undefined;
     }
-  | { readonly kind: "mistakes"; readonly mistakes: readonly Mistake[] };
+  | { readonly kind: "invalid"; readonly validationErrors: readonly ValidationError[] };
 
 async function readFlags(given: Given, terminal: Terminal): Promise<Read> {
   // Loaded only here, so that other commands start faster.
@@ -123,38 +123,41 @@ async function readFlags(given: Given, terminal: Terminal): Promise<Read> {
 async function readConfig({ texts }: Given, { directory }: Terminal): Promise<Read> {
   const { readBackupConfig } = await import("./backup-config.js");
   const { variables } = readEnvironment();
-  const surroundings = { directory, files: systemFiles, variables };
-  const read = await readBackupConfig(texts.get("config") ?? "", surroundings);
+  const host = { directory, files: systemFiles, variables };
+  const read = await readBackupConfig(texts.get("config") ?? "", host);
   const beside = Object.keys(leaseFlags).filter((name) => texts.has(name));
   if (beside.length === 0) return read;
-  const mistakes = read.kind === "mistakes" ? read.mistakes : [];
+  const validationErrors = read.kind === "invalid" ? read.validationErrors : [];
   const reason = "cannot be used with --config, whose file has all settings";
   return {
-    kind: "mistakes",
-    mistakes: [...beside.map((name) => ({ property: `--${name}`, reason })), ...mistakes],
+    kind: "invalid",
+    validationErrors: [
+      ...beside.map((name) => ({ property: `--${name}`, reason })),
+      ...validationErrors,
+    ],
   };
 }
 
-async function takeHere(request: Request, { telling }: Terminal): Promise<TakenBackup> {
-  const { joints } = await import("../../provider/lifecycle.js");
+async function takeHere(request: Request, { progress }: Terminal): Promise<TakenBackup> {
+  const { dependencies } = await import("../../provider/lifecycle.js");
   const { takeOne } = await import("./take-now.js");
   const open = async (asked: Request): Promise<ClusterToBackUp> => {
-    const cluster = await joints.openCluster(asked);
+    const cluster = await dependencies.openCluster(asked);
     return { ...cluster, subject: async () => backupSubjectOf(await cluster.observe()) };
   };
-  return takeOne(request, { ...joints, open, telling });
+  return takeOne(request, { ...dependencies, open, progress });
 }
 
 async function takeOnSchedule(
   request: Request & Pick<WayToBackUp, "clusterName">,
-  { telling }: Terminal,
+  { progress }: Terminal,
 ): Promise<TakenBackup> {
-  const { joints } = await import("../../provider/lifecycle.js");
+  const { dependencies } = await import("../../provider/lifecycle.js");
   const { openForBackup } = await import("./open-cluster.js");
   const { takeAndRetain } = await import("./take-now.js");
   const { clusterName } = request;
-  const open = (asked: Request) => openForBackup({ ...asked, clusterName }, joints);
-  return takeAndRetain(request, { ...joints, open, telling });
+  const open = (asked: Request) => openForBackup({ ...asked, clusterName }, dependencies);
+  return takeAndRetain(request, { ...dependencies, open, progress });
 }
 
 async function answer({ switches }: Given, taking: () => Promise<TakenBackup>): Promise<Answer> {

@@ -35,26 +35,26 @@ async function prepare(given: Given, terminal: Terminal): Promise<Prepared> {
   const { directory } = terminal;
   const store = parseStore(positional, { directory, ...bucketAccess(given) });
   if (store === undefined)
-    return mistake("is not a place for backups: write a folder or s3://bucket/prefix");
+    return invalid("is not a place for backups: write a folder or s3://bucket/prefix");
   return { kind: "ready", answer: () => answer(given, [store]) };
 }
 
-function mistake(reason: string): Prepared {
-  return { kind: "mistakes", mistakes: [{ property: "the store", reason }] };
+function invalid(reason: string): Prepared {
+  return { kind: "invalid", validationErrors: [{ property: "the store", reason }] };
 }
 
 async function prepareForStack(given: Given, terminal: Terminal): Promise<Prepared> {
   const read = await readStackStores(given, terminal);
   if (read === undefined)
-    return mistake("is missing: write a folder or s3://bucket/prefix, or pass --stack");
-  if (read.kind === "mistakes") return read;
+    return invalid("is missing: write a folder or s3://bucket/prefix, or pass --stack");
+  if (read.kind === "invalid") return read;
   return { kind: "ready", answer: () => answer(given, read.stores) };
 }
 
 async function answer({ switches }: Given, stores: readonly StoreSetting[]): Promise<Answer> {
-  const { joints } = await import("../../provider/lifecycle.js");
+  const { dependencies } = await import("../../provider/lifecycle.js");
   const { listStored } = await import("../../provider/backup/archive/read-backups.js");
-  const listings = await listStored(joints.backupStores, stores);
+  const listings = await listStored(dependencies.backupStores, stores);
   const exitCode = listings.some(({ kind }) => kind === "failed") ? 1 : 0;
   const stderr = describeFailures(listings);
   if (switches.has("json"))

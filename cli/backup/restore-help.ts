@@ -1,6 +1,6 @@
 import { systemFiles } from "../../provider/adapters/system/files";
 import { UpgradeError } from "../../provider/errors/upgrade-error";
-import type { Mistake } from "../../provider/inputs/validation-error";
+import type { ValidationError } from "../../provider/inputs/validation-error";
 import type { Request } from "../../provider/model/request";
 import type { Answer, Command, Given, Prepared } from "../command-line/command";
 import type { Terminal } from "../command-line/terminal";
@@ -58,19 +58,19 @@ async function prepare(given: Given, terminal: Terminal): Promise<Prepared> {
     files: systemFiles,
     ...withoutArguments("backup"),
   });
-  const written = await mistakesIn(given);
-  if (located.kind === "mistakes" || read.kind === "mistakes" || written.length > 0) {
-    const mistakes = [located, read].flatMap((each) =>
-      each.kind === "mistakes" ? each.mistakes : [],
+  const written = await validationErrorsIn(given);
+  if (located.kind === "invalid" || read.kind === "invalid" || written.length > 0) {
+    const validationErrors = [located, read].flatMap((each) =>
+      each.kind === "invalid" ? each.validationErrors : [],
     );
-    return { kind: "mistakes", mistakes: [...mistakes, ...written] };
+    return { kind: "invalid", validationErrors: [...validationErrors, ...written] };
   }
   const { location } = located;
   return { kind: "ready", answer: () => answer(given, { location, request: read.request }) };
 }
 
 /** A secret in the wrong place must not get into the script. */
-async function mistakesIn({ texts }: Given): Promise<readonly Mistake[]> {
+async function validationErrorsIn({ texts }: Given): Promise<readonly ValidationError[]> {
   const { path } = await import("../../provider/inputs/fields.js");
   const { endpoint } = await import("../../provider/backup/arguments.js");
   return Object.entries({ identity: path, endpoint }).flatMap(([flag, schema]) =>
@@ -85,20 +85,20 @@ async function answer(
   given: Given,
   { location, request }: { readonly location: BackupLocation; readonly request: Request },
 ): Promise<Answer> {
-  const { joints } = await import("../../provider/lifecycle.js");
+  const { dependencies } = await import("../../provider/lifecycle.js");
   const { openTalos } = await import("./open-cluster.js");
   const { requireFile } = await import("./restore/open-location.js");
   const { bucketOfStack, findRecoveryNodes, inspectSnapshot, originOf } =
     await import("./restore/recovery.js");
   const { describeOrigin, recoveryScript } = await import("./restore/recovery-script.js");
-  await requireFile(joints.files, location);
+  await requireFile(dependencies.files, location);
   const { stores } = request.backupKeeping;
   const bucket = bucketOfStack(location, bucketAccess(given), stores);
   const identity = expandHome(given.texts.get("identity") ?? "identity.txt");
-  const seen = await inspectSnapshot(joints, { location, bucket, identity });
+  const seen = await inspectSnapshot(dependencies, { location, bucket, identity });
   const { talos, talosAuthority, endpoints, name, talosconfigPath } = await openTalos(
     request,
-    joints,
+    dependencies,
   );
   try {
     const { manifest } = seen;

@@ -1,13 +1,13 @@
 import type { Given } from "../command-line/command";
 import type { Terminal } from "../command-line/terminal";
 import { anyVersions } from "../lease";
-import type { Mistake } from "../../provider/inputs/validation-error";
+import type { ValidationError } from "../../provider/inputs/validation-error";
 import { systemFiles } from "../../provider/adapters/system/files";
 import { type StoreSetting, storesOf } from "../../provider/backup/settings";
 
 type StackStores =
   | { readonly kind: "stores"; readonly stores: readonly StoreSetting[] }
-  | { readonly kind: "mistakes"; readonly mistakes: readonly Mistake[] };
+  | { readonly kind: "invalid"; readonly validationErrors: readonly ValidationError[] };
 
 /** The backup stores of the named or selected stack; undefined without a stack. Throws STACK_FILE_UNUSABLE. */
 export async function readStackStores(
@@ -27,7 +27,7 @@ export async function readStackStores(
   const source = await findStack(given, place);
   if (source === undefined) return undefined;
   const read = await readRequestFrom(source, given, place);
-  if (read.kind === "mistakes") return read;
+  if (read.kind === "invalid") return read;
   const { backupDirectory: directory, backupKeeping: keeping } = read.request;
   return { kind: "stores", stores: storesOf({ directory, keeping }) };
 }

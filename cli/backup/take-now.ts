@@ -1,7 +1,7 @@
 import type { BackupState } from "../../provider/model/state";
-import type { Joints } from "../../provider/lifecycle/dependencies";
+import type { Dependencies } from "../../provider/lifecycle/dependencies";
 import type { Request } from "../../provider/model/request";
-import type { Telling } from "../command-line/progress";
+import type { CommandProgress } from "../command-line/progress";
 import type { Reporter } from "../../provider/ports";
 import { neededBackups, readEarlierRuns } from "../../provider/lease/earlier-runs";
 import type { BackupSubject } from "../../provider/backup/subject";
@@ -16,32 +16,35 @@ export interface TakenBackup {
   readonly told: readonly string[];
 }
 
-export interface TakingJoints extends Pick<
-  Joints,
+export interface BackupDependencies extends Pick<
+  Dependencies,
   "clock" | "files" | "backupStores" | "restorations" | "toolVersion" | "withTalosctl"
 > {
   readonly open: (request: Request) => Promise<ClusterToBackUp>;
   /** Gets progress and warnings at once, even if the backup fails. */
-  readonly telling: Pick<Telling, "line" | "status">;
+  readonly progress: Pick<CommandProgress, "line" | "status">;
 }
 
 /**
  * Takes a backup as a run does before its first change. Older backups stay. Throws what `takeBackup`, opening the
  * cluster and finding a talosctl throw.
  */
-export function takeOne(request: Request, joints: TakingJoints): Promise<TakenBackup> {
-  return take(request, joints, () => Promise.resolve());
+export function takeOne(request: Request, dependencies: BackupDependencies): Promise<TakenBackup> {
+  return take(request, dependencies, () => Promise.resolve());
 }
 
 /** Takes a backup, then removes what its retention does not keep. */
-export function takeAndRetain(request: Request, joints: TakingJoints): Promise<TakenBackup> {
-  return take(request, joints, retain);
+export function takeAndRetain(
+  request: Request,
+  dependencies: BackupDependencies,
+): Promise<TakenBackup> {
+  return take(request, dependencies, retain);
 }
 
 /** What happens after a successful backup. */
 type Afterwards = (
   taken: Taken & { readonly backup: BackupState },
-  joints: TakingJoints,
+  dependencies: BackupDependencies,
 ) => Promise<void>;
 
 interface Taken {
@@ -55,22 +58,22 @@ interface Taken {
 
 async function take(
   request: Request,
-  joints: TakingJoints,
+  dependencies: BackupDependencies,
   afterwards: Afterwards,
 ): Promise<TakenBackup> {
   const told: string[] = [];
   const reporter = {
-    status: joints.telling.status,
+    status: dependencies.progress.status,
     info: (line: string): void => void told.push(line),
-    warn: joints.telling.line,
+    warn: dependencies.progress.line,
   };
-  const cluster = await joints.open(request);
+  const cluster = await dependencies.open(request);
   try {
     const subject = await cluster.subject();
-    const needed = neededBy({ request, cluster, subject }, joints);
+    const needed = neededBy({ request, cluster, subject }, dependencies);
     const taken = { request, cluster, subject, reporter, needed };
     await clearFailed(
-      { files: joints.files, clock: joints.clock, reporter },
+      { files: dependencies.files, clock: dependencies.clock, reporter },
       {
         directory: request.backupDirectory,
         clusterName: cluster.name,
@@ -78,8 +81,8 @@ async function take(
         needed,
       },
     );
-    const backup = await backUp(taken, joints);
-    await afterwards({ ...taken, backup }, joints);
+    const backup = await backUp(taken, dependencies);
+    await afterwards({ ...taken, backup }, dependencies);
     return { backup, told };
   } finally {
     cluster.close();
@@ -88,12 +91,12 @@ async function take(
 
 function backUp(
   { request, cluster, subject, reporter }: Taken,
-  joints: TakingJoints,
+  dependencies: BackupDependencies,
 ): Promise<BackupState> {
-  const { clock, files, backupStores, restorations, toolVersion } = joints;
+  const { clock, files, backupStores, restorations, toolVersion } = dependencies;
   // Nothing is upgraded, so the talosctl has to fit only what runs.
   const loan = { request: { ...request, talosVersion: undefined }, snapshot: subject };
-  return joints.withTalosctl(loan, (talosctl) =>
+  return dependencies.withTalosctl(loan, (talosctl) =>
     takeBackup(
       { talos: cluster.talos, talosctl, files, clock, backupStores, reporter },
       {
@@ -114,7 +117,7 @@ function backUp(
 
 async function retain(
   { request, cluster, subject, reporter, needed, backup }: Taken & { readonly backup: BackupState },
-  { clock, files, backupStores }: TakingJoints,
+  { clock, files, backupStores }: BackupDependencies,
 ): Promise<void> {
   const { clusterUid } = subject;
   const { backupDirectory: directory, backupKeeping: keeping } = request;
@@ -129,7 +132,7 @@ async function retain(
 
 function neededBy(
   { request, cluster, subject }: Pick<Taken, "request" | "cluster" | "subject">,
-  { files }: Pick<TakingJoints, "files">,
+  { files }: Pick<BackupDependencies, "files">,
 ): () => Promise<readonly string[]> {
   const { leases, journals } = cluster;
   const places = { leases, journals, files };

@@ -1,14 +1,7 @@
-import type {
-  Answer,
-  Command,
-  Failure,
-  Flag,
-  Given,
-  Prepared,
-} from "../command-line/command";
+import type { Answer, Command, Failure, Flag, Given, Prepared } from "../command-line/command";
 import type { Terminal } from "../command-line/terminal";
 import { stackFlags } from "../plan/stack-flags";
-import type { Mistake } from "../../provider/inputs/validation-error";
+import type { ValidationError } from "../../provider/inputs/validation-error";
 import { printable } from "../../provider/model/text";
 import type { Files } from "../../provider/ports";
 import { UpgradeError } from "../../provider/errors/upgrade-error";
@@ -68,16 +61,16 @@ async function prepare(given: Given, terminal: Terminal): Promise<Prepared> {
   const located = readLocation(given.positional, terminal.directory);
   const written = given.texts.get("level") ?? defaultLevel;
   const level = proofLevels.find((each) => each === written);
-  if (located.kind === "mistakes" || level === undefined) {
-    const mistakes = [
-      ...(located.kind === "mistakes" ? located.mistakes : []),
-      ...(level === undefined ? [levelMistake(written)] : []),
+  if (located.kind === "invalid" || level === undefined) {
+    const validationErrors = [
+      ...(located.kind === "invalid" ? located.validationErrors : []),
+      ...(level === undefined ? [levelError(written)] : []),
     ];
-    return { kind: "mistakes", mistakes };
+    return { kind: "invalid", validationErrors };
   }
   const { location } = located;
   const read = await storesFor(location, given, terminal);
-  if (read?.kind === "mistakes") return read;
+  if (read?.kind === "invalid") return read;
   const { bucketOfStack } = await import("./restore/recovery.js");
   const bucket = bucketOfStack(location, bucketAccess(given), read?.stores ?? []);
   return { kind: "ready", answer: () => answer(given, terminal, { location, level, bucket }) };
@@ -96,11 +89,11 @@ async function storesFor(
     () => ({ kind: "unreadable" }) as const,
   );
   if (read === undefined || read.kind === "stores") return read;
-  terminal.telling.line("The selected stack cannot be read, so its bucket settings are not used.");
+  terminal.progress.line("The selected stack cannot be read, so its bucket settings are not used.");
   return undefined;
 }
 
-function levelMistake(written: string): Mistake {
+function levelError(written: string): ValidationError {
   const reason = `${JSON.stringify(written)} is not a level of proof: write ${proofLevels.join(", ")}`;
   return { property: "--level", reason };
 }
@@ -115,13 +108,14 @@ async function answer(
   },
 ): Promise<Answer> {
   // Loaded only here, so that other commands start faster.
-  const { joints } = await import("../../provider/lifecycle.js");
-  const { withScratchFolder } = await import("../../provider/adapters/system/temporary-directory.js");
+  const { dependencies } = await import("../../provider/lifecycle.js");
+  const { withScratchFolder } =
+    await import("../../provider/adapters/system/temporary-directory.js");
   const { verifySnapshot } = await import("./restore/verify-snapshot.js");
   const { UpgradeError } = await import("../../provider/errors/upgrade-error.js");
-  const identities = await readIdentities(given, { directory, files: joints.files });
+  const identities = await readIdentities(given, { directory, files: dependencies.files });
   const verification = await withScratchFolder(({ path: scratch }) =>
-    verifySnapshot(joints, { ...wanted, identities, scratch }),
+    verifySnapshot(dependencies, { ...wanted, identities, scratch }),
   );
   const { place, problems } = verification;
   if (given.switches.has("json")) {

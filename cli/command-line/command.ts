@@ -1,4 +1,4 @@
-import type { Mistake } from "../../provider/inputs/validation-error";
+import type { ValidationError } from "../../provider/inputs/validation-error";
 import type { Terminal } from "./terminal";
 
 /** 0: nothing to do. 2: something is pending. 1: refused, or an error. */
@@ -41,7 +41,7 @@ export interface Given {
 export type Prepared =
   | { readonly kind: "ready"; readonly answer: () => Promise<Answer> }
   /** Everything that is wrong; properties are flags with their dashes. */
-  | { readonly kind: "mistakes"; readonly mistakes: readonly Mistake[] };
+  | { readonly kind: "invalid"; readonly validationErrors: readonly ValidationError[] };
 
 /** An error as far as it stands in an answer for programs. */
 export interface Failure {

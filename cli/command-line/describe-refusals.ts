@@ -1,6 +1,6 @@
 import { type Hazard, hazards } from "../../provider/model/request";
 import type { Refusal, VersionPair } from "../../provider/model/plan";
-import { closestName, type Mistake } from "../../provider/inputs/validation-error";
+import { closestName, type ValidationError } from "../../provider/inputs/validation-error";
 import { indentContinuation } from "../../provider/model/text";
 import type { Paint } from "./terminal";
 
@@ -55,12 +55,12 @@ function allowLines(refusals: readonly Refusal[], hints: RefusalHints): string[]
 /** The hazards that these names name, and a mistake for each name that names none. */
 export function readHazards(names: readonly string[]): {
   readonly hazards: readonly Hazard[];
-  readonly mistakes: readonly Mistake[];
+  readonly validationErrors: readonly ValidationError[];
 } {
   const found = names.map((name) => hazards.find((hazard) => hazard === name));
   return {
     hazards: [...new Set(found.filter((hazard) => hazard !== undefined))],
-    mistakes: names
+    validationErrors: names
       .filter((_name, index) => found[index] === undefined)
       .map((name) => ({ property: "--allow", reason: reasonFor(name) })),
   };

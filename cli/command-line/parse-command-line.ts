@@ -1,5 +1,5 @@
 import { parseArgs } from "node:util";
-import { closestName, type Mistake } from "../../provider/inputs/validation-error";
+import { closestName, type ValidationError } from "../../provider/inputs/validation-error";
 import type { Command, Flag, Given } from "./command";
 import { wrapLine } from "./wrap";
 
@@ -11,9 +11,9 @@ type CommandLine =
       readonly kind: "command";
       readonly command: Command;
       readonly given: Given;
-      readonly mistakes: readonly Mistake[];
+      readonly validationErrors: readonly ValidationError[];
     }
-  | { readonly kind: "no-command"; readonly mistakes: readonly Mistake[] };
+  | { readonly kind: "no-command"; readonly validationErrors: readonly ValidationError[] };
 
 /** What the program consists of. */
 export interface Program {
@@ -43,7 +43,7 @@ export function parseCommandLine(words: readonly string[], program: Program): Co
     return { kind: "text", text };
   }
   if (command === undefined)
-    return { kind: "no-command", mistakes: [commandMistake(words[at], commands)] };
+    return { kind: "no-command", validationErrors: [commandError(words[at], commands)] };
   return { kind: "command", command, ...read(tokens, command) };
 }
 
@@ -66,7 +66,7 @@ function tokensOf(words: readonly string[], flags: Command["flags"]): readonly T
 function read(
   tokens: readonly Token[],
   command: Command,
-): { readonly given: Given; readonly mistakes: readonly Mistake[] } {
+): { readonly given: Given; readonly validationErrors: readonly ValidationError[] } {
   const options = tokens.filter((token) => token.kind === "option");
   const unknown = options.filter(({ name }) => !Object.hasOwn(command.flags, name));
   // A word behind an unknown flag is taken for its value.
@@ -91,13 +91,13 @@ function read(
       switches: new Set(of("switch").map(({ name }) => name)),
       positional: command.positional && words[0],
     },
-    mistakes: [
+    validationErrors: [
       ...stray.map((word) => ({
         property: JSON.stringify(word),
         reason: `is not expected after ${command.name}`,
       })),
       ...unknown.map(({ rawName }) => unknownFlag(rawName, command)),
-      ...flags.flatMap(({ name, flag, values }) => flagMistakes(`--${name}`, flag, values)),
+      ...flags.flatMap(({ name, flag, values }) => flagErrors(`--${name}`, flag, values)),
     ],
   };
 }
@@ -107,11 +107,11 @@ function separated(text = ""): string[] {
   return text.split(",").flatMap((part) => part.trim() || []);
 }
 
-function flagMistakes(
+function flagErrors(
   property: string,
   { kind }: Flag,
   values: readonly (string | undefined)[],
-): Mistake[] {
+): ValidationError[] {
   if (values.length === 0) return [];
   if (kind === "switch") {
     return values.some((value) => value !== undefined)
@@ -124,7 +124,7 @@ function flagMistakes(
     : [];
 }
 
-function unknownFlag(property: string, { name, flags }: Command): Mistake {
+function unknownFlag(property: string, { name, flags }: Command): ValidationError {
   const known = [...Object.keys(flags), "help", "version"];
   const meant = closestName(property.replace(/^-+/, ""), known);
   const hint =
@@ -134,7 +134,7 @@ function unknownFlag(property: string, { name, flags }: Command): Mistake {
   return { property, reason: `is not a flag of ${name}: ${hint}` };
 }
 
-function commandMistake(word: string | undefined, commands: readonly Command[]): Mistake {
+function commandError(word: string | undefined, commands: readonly Command[]): ValidationError {
   const names = commands.map(({ name }) => name);
   const all = `the commands are ${names.join(", ")}`;
   if (word === undefined) return { property: "a command", reason: `is missing: ${all}` };

@@ -4,7 +4,7 @@ import { forTerminal } from "./output";
 import { wrapText } from "./wrap";
 
 /** What a command says on stderr while it is still at work. */
-export interface Telling {
+export interface CommandProgress {
   /** A line that stays. */
   readonly line: (text: string) => void;
   /** What goes on. */
@@ -34,7 +34,7 @@ const safe = (text: string): string => forTerminal(indentContinuation(redact(tex
 const safeRow = (text: string): string => forTerminal(redact(text), { multiline: false });
 
 /** Tells nothing. */
-export const untold: Telling = {
+export const noProgress: CommandProgress = {
   line: () => undefined,
   status: () => undefined,
   table: () => undefined,
@@ -42,7 +42,7 @@ export const untold: Telling = {
 };
 
 /** On a terminal: what goes on stands in one line, which changes. */
-export function tellingOnTerminal(stream: Stream): Telling {
+export function terminalProgress(stream: Stream): CommandProgress {
   let isShown = false;
   let drawn = 0;
   const clear = (): void => {
@@ -77,7 +77,7 @@ export function tellingOnTerminal(stream: Stream): Telling {
 }
 
 /** In a file or a log, where each line stays. */
-export function tellingInLog(stream: Stream, now: () => number): Telling {
+export function logProgress(stream: Stream, now: () => number): CommandProgress {
   let last = now();
   let told: readonly string[] = [];
   return {

@@ -4,14 +4,14 @@ import { catalogue } from "../../provider/errors/catalogue";
 import type { ErrorEntry } from "../../provider/errors/error-entry";
 import { redact, redactJson, rememberSecrets } from "../../provider/errors/redact";
 import { adviceOf, UpgradeError } from "../../provider/errors/upgrade-error";
-import type { Mistake } from "../../provider/inputs/validation-error";
+import type { ValidationError } from "../../provider/inputs/validation-error";
 import { indentContinuation } from "../../provider/model/text";
 import { FileError } from "../../provider/ports/file-error";
 import { askPerson, openTerminal, type Terminal } from "./terminal";
 import type { Answer, Command, Given } from "./command";
 import { forTerminal } from "./output";
 import { wrapText } from "./wrap";
-import { tellingInLog, tellingOnTerminal } from "./progress";
+import { logProgress, terminalProgress } from "./progress";
 import { parseCommandLine, type Program, programName } from "./parse-command-line";
 
 /** Answers the command line of this process and ends it with the answer's code. */
@@ -22,16 +22,16 @@ export async function runCommandLine(commands: readonly Command[]): Promise<void
   // Without a listener, a command would break off as soon as its reader is gone.
   stderr.on("error", () => undefined);
   stdout.on("error", () => undefined);
-  const telling =
+  const progress =
     stderr.isTTY && process.env["TERM"] !== "dumb"
-      ? tellingOnTerminal(stderr)
-      : tellingInLog(stderr, () => systemClock.now());
+      ? terminalProgress(stderr)
+      : logProgress(stderr, () => systemClock.now());
   const terminal = openTerminal({
     directory: process.cwd(),
     variables: process.env,
     stdout,
     stderr,
-    telling,
+    progress,
     print: (text) => {
       // The reader is gone, as after `| head -1`.
       stdout.write(text, (error) => {
@@ -55,7 +55,7 @@ export async function runCommandLine(commands: readonly Command[]): Promise<void
     answerTo(words, { commands, version: ownVersion() }, terminal),
     crash,
   ]);
-  telling.end();
+  progress.end();
   await Promise.all([write(stdout, answer.stdout), write(stderr, answer.stderr)]);
   // Clients of a cluster leave timers behind, which would keep the process for seconds.
   process.exit(answer.exitCode);
@@ -107,7 +107,7 @@ async function dispatch(
     case "text":
       return { exitCode: 0, stdout: parsed.text, stderr: "" };
     case "no-command":
-      return failed(wrong(parsed.mistakes), terminal);
+      return failed(wrong(parsed.validationErrors), terminal);
     case "command": {
       const { exitCode, stdout, stderr } = await run(parsed, terminal);
       if (parsed.command.printsScript === true) return { exitCode, stdout, stderr: redact(stderr) };
@@ -124,18 +124,19 @@ async function run(
   {
     command,
     given,
-    mistakes,
+    validationErrors,
   }: {
     readonly command: Command;
     readonly given: Given;
-    readonly mistakes: readonly Mistake[];
+    readonly validationErrors: readonly ValidationError[];
   },
   terminal: Terminal,
 ): Promise<Answer> {
   try {
     const prepared = await command.prepare(given, terminal);
-    if (prepared.kind === "mistakes") throw wrong(together(mistakes, prepared.mistakes), command);
-    if (mistakes.length > 0) throw wrong(mistakes, command);
+    if (prepared.kind === "invalid")
+      throw wrong(together(validationErrors, prepared.validationErrors), command);
+    if (validationErrors.length > 0) throw wrong(validationErrors, command);
     return await prepared.answer();
   } catch (error) {
     const answer = failed(error, terminal);
@@ -156,14 +157,17 @@ function failed(error: unknown, { stderr }: Terminal): Answer {
 }
 
 /** A flag that is written wrong looks absent to the command: what that says of it would mislead. */
-function together(written: readonly Mistake[], meant: readonly Mistake[]): readonly Mistake[] {
+function together(
+  written: readonly ValidationError[],
+  meant: readonly ValidationError[],
+): readonly ValidationError[] {
   const named = new Set(written.map(({ property }) => property));
   return [...written, ...meant.filter(({ property }) => !named.has(property))];
 }
 
 /** All mistakes as one error. */
-function wrong(mistakes: readonly Mistake[], command?: Command): UpgradeError {
-  const list = mistakes.map(({ property, reason }) => `  ${property} ${reason}`).join("\n");
+function wrong(validationErrors: readonly ValidationError[], command?: Command): UpgradeError {
+  const list = validationErrors.map(({ property, reason }) => `  ${property} ${reason}`).join("\n");
   const help = [programName, ...(command === undefined ? [] : [command.name]), "--help"].join(" ");
   return new UpgradeError("COMMAND_LINE_WRONG", { values: { list, help } });
 }

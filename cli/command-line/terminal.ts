@@ -1,7 +1,7 @@
 import { createInterface } from "node:readline/promises";
 import { redact, redactJson } from "../../provider/errors/redact";
 import { forTerminal, withColour } from "./output";
-import { type Telling, untold } from "./progress";
+import { type CommandProgress, noProgress } from "./progress";
 import { wrapText } from "./wrap";
 
 /** Where a command is run. */
@@ -18,7 +18,7 @@ export interface Terminal {
   /** Asks for yes or no; undefined where no person is at the terminal. */
   readonly confirm: ((question: string) => Promise<boolean>) | undefined;
   /** For what must not wait for the answer. */
-  readonly telling: Telling;
+  readonly progress: CommandProgress;
   /** Prints a line of JSON on stdout at once, for commands that stream. */
   readonly printJson: (value: unknown) => void;
 }
@@ -38,7 +38,7 @@ interface Stream {
   readonly columns?: number;
 }
 
-interface Surroundings {
+interface HostEnvironment {
   readonly directory: string;
   readonly variables: Readonly<Record<string, string | undefined>>;
   readonly stdout: Stream;
@@ -46,7 +46,7 @@ interface Surroundings {
   /** Where a person answers; nowhere by default. */
   readonly confirm?: Terminal["confirm"];
   /** Tells nothing by default. */
-  readonly telling?: Telling;
+  readonly progress?: CommandProgress;
   /** Receives streamed stdout; discards it by default. */
   readonly print?: (text: string) => void;
 }
@@ -71,8 +71,8 @@ const coloured: Paint = {
 };
 
 /** The terminal of a process: coloured where a stream is one and neither NO_COLOR nor a dumb terminal forbids it. */
-export function openTerminal(surroundings: Surroundings): Terminal {
-  const { directory, variables, stdout, stderr, confirm, telling = untold, print } = surroundings;
+export function openTerminal(host: HostEnvironment): Terminal {
+  const { directory, variables, stdout, stderr, confirm, progress = noProgress, print } = host;
   return {
     directory,
     variables,
@@ -81,7 +81,7 @@ export function openTerminal(surroundings: Surroundings): Terminal {
     stdout: paintFor(stdout, variables),
     stderr: paintFor(stderr, variables),
     confirm,
-    telling,
+    progress,
     printJson: (value) => {
       print?.(forTerminal(`${JSON.stringify(redactJson(JSON.stringify(value)))}\n`));
     },
@@ -94,7 +94,7 @@ export function plainTerminal(directory: string): Terminal {
 }
 
 /** NO_COLOR counts when it is not empty (no-color.org). */
-function paintFor({ isTTY = false }: Stream, variables: Surroundings["variables"]): Paint {
+function paintFor({ isTTY = false }: Stream, variables: HostEnvironment["variables"]): Paint {
   const isForbidden = (variables["NO_COLOR"] ?? "") !== "" || variables["TERM"] === "dumb";
   return isTTY && !isForbidden ? coloured : plain;
 }

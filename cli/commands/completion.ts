@@ -23,7 +23,7 @@ function prepare(wanted: string | undefined): Prepared {
   if (shell === undefined) {
     const property = wanted === undefined ? "a shell" : JSON.stringify(wanted);
     const reason = `${wanted === undefined ? "is missing" : "is not a supported shell"}: write bash or zsh`;
-    return { kind: "mistakes", mistakes: [{ property, reason }] };
+    return { kind: "invalid", validationErrors: [{ property, reason }] };
   }
   const stdout = scripts[shell];
   return { kind: "ready", answer: () => Promise.resolve({ exitCode: 0, stdout, stderr: "" }) };

@@ -1,4 +1,4 @@
-import type { Mistake } from "../../provider/inputs/validation-error";
+import type { ValidationError } from "../../provider/inputs/validation-error";
 import { hazards, type Hazard } from "../../provider/model/request";
 import type { VersionPair } from "../../provider/model/plan";
 import { readMatrix } from "../../provider/lifecycle/connect/matrix-file";
@@ -11,15 +11,15 @@ import type { Terminal } from "../command-line/terminal";
 import {
   type ClusterSize,
   defaultSize,
-  describeJourney,
-  type Journey,
-  journeyAsJson,
-  journeyOf,
+  describePath,
+  type PathSummary,
+  pathSummaryJson,
+  summarizePath,
   pathFailureAsJson,
   readPair,
   readSize,
 } from "../path/path-summary";
-import { imaginedCluster, imaginedRequest } from "../path/synthetic-cluster";
+import { syntheticCluster, syntheticRequest } from "../path/synthetic-cluster";
 import { pathAdvisories } from "../path/path-advisories";
 import { resolvePath } from "../../provider/model/home-directory";
 
@@ -73,10 +73,17 @@ function prepare(given: Given, terminal: Terminal): Prepared {
   const nodes = given.texts.get("nodes");
   const size = nodes === undefined ? defaultSize : readSize(nodes);
   const allowed = readHazards(given.lists.get("allow") ?? []);
-  if (from.kind === "mistakes" || to.kind === "mistakes" || !size || allowed.mistakes.length > 0) {
-    const pairs = [from, to].flatMap((each) => (each.kind === "mistakes" ? each.mistakes : []));
-    const sizes = size === undefined ? [sizeMistake(nodes)] : [];
-    return { kind: "mistakes", mistakes: [...pairs, ...sizes, ...allowed.mistakes] };
+  if (
+    from.kind === "invalid" ||
+    to.kind === "invalid" ||
+    !size ||
+    allowed.validationErrors.length > 0
+  ) {
+    const pairs = [from, to].flatMap((each) =>
+      each.kind === "invalid" ? each.validationErrors : [],
+    );
+    const sizes = size === undefined ? [sizeError(nodes)] : [];
+    return { kind: "invalid", validationErrors: [...pairs, ...sizes, ...allowed.validationErrors] };
   }
   const matrix = given.texts.get("matrix");
   const question: Question = {
@@ -90,7 +97,7 @@ function prepare(given: Given, terminal: Terminal): Prepared {
   return { kind: "ready", answer: () => answer(question, terminal) };
 }
 
-function sizeMistake(text: string | undefined): Mistake {
+function sizeError(text: string | undefined): ValidationError {
   const reason = `${JSON.stringify(text)} is not a cluster size: write control-plane nodes and workers, such as 3+2`;
   return { property: "--nodes", reason };
 }
@@ -98,30 +105,30 @@ function sizeMistake(text: string | undefined): Mistake {
 async function answer(question: Question, terminal: Terminal): Promise<Answer> {
   const { from, to, size, allow } = question;
   const matrix = await readMatrix(question.matrix, systemFiles);
-  const cluster = imaginedCluster(from, size);
-  const planned = makePlan(cluster, imaginedRequest(to, allow), { matrix });
+  const cluster = syntheticCluster(from, size);
+  const planned = makePlan(cluster, syntheticRequest(to, allow), { matrix });
   const advisories = pathAdvisories(
     withAllowedHazards(matrix.advisories, allow),
     planned.plan.hops,
     cluster,
   );
-  const journey = journeyOf(planned, { from, to, size, advisories });
+  const summary = summarizePath(planned, { from, to, size, advisories });
   if (question.asJson) {
-    const stdout = `${JSON.stringify(journeyAsJson(journey))}\n`;
-    return { exitCode: exitCodeOf(journey), stdout, stderr: "" };
+    const stdout = `${JSON.stringify(pathSummaryJson(summary))}\n`;
+    return { exitCode: exitCodeOf(summary), stdout, stderr: "" };
   }
   const hints = {
     allowed: allow,
     flagsFor: (pair: VersionPair) => `--to ${pair.talos}/${pair.kubernetes}`,
   };
   return {
-    exitCode: exitCodeOf(journey),
-    stdout: describeJourney(journey, terminal.stdout),
-    stderr: describeRefusals(journey.refusals, hints, terminal.stderr),
+    exitCode: exitCodeOf(summary),
+    stdout: describePath(summary, terminal.stdout),
+    stderr: describeRefusals(summary.refusals, hints, terminal.stderr),
   };
 }
 
-function exitCodeOf({ hops, refusals, advisories }: Journey): Answer["exitCode"] {
+function exitCodeOf({ hops, refusals, advisories }: PathSummary): Answer["exitCode"] {
   const isBlocked = advisories.some((each) => each.severity === "blocker" && !each.conditional);
   if (refusals.length > 0 || isBlocked) return 1;
   return hops.length === 0 ? 0 : 2;

@@ -42,7 +42,7 @@ async function prepare(given: Given, terminal: Terminal): Promise<Prepared> {
   // Loaded only here: the other commands do without the schema of all arguments, and without a cluster.
   const { readRequest } = await import("../plan/plan-request.js");
   const read = await readRequest(given, { ...terminal, files: systemFiles });
-  if (read.kind === "mistakes") return read;
+  if (read.kind === "invalid") return read;
   const asJson = given.switches.has("json");
   return { kind: "ready", answer: () => answer(read.request, { asJson, terminal }) };
 }
@@ -51,9 +51,9 @@ async function answer(
   request: Request,
   { asJson, terminal }: { readonly asJson: boolean; readonly terminal: Terminal },
 ): Promise<Answer> {
-  const { joints } = await import("../../provider/lifecycle.js");
+  const { dependencies } = await import("../../provider/lifecycle.js");
   const { previewUpgrade } = await import("../../provider/lifecycle/engine/preview.js");
-  const view = viewOf(await previewUpgrade(request, joints), request);
+  const view = viewOf(await previewUpgrade(request, dependencies), request);
   const exitCode = exitCodes[verdictOf(view)];
   if (asJson) {
     return { exitCode, stdout: `${JSON.stringify(viewAsJson(view))}\n`, stderr: "" };

@@ -1,4 +1,4 @@
-import type { Mistake } from "../../provider/inputs/validation-error";
+import type { ValidationError } from "../../provider/inputs/validation-error";
 import { systemFiles } from "../../provider/adapters/system/files";
 import type { Command, Given, Prepared } from "../command-line/command";
 import type { Terminal } from "../command-line/terminal";
@@ -42,7 +42,7 @@ export const rehearseCommand: Command = {
 async function prepare(given: Given, terminal: Terminal): Promise<Prepared> {
   const { texts, switches } = given;
   const errors = validateRuns(texts);
-  if (errors.length > 0) return { kind: "mistakes", mistakes: errors };
+  if (errors.length > 0) return { kind: "invalid", validationErrors: errors };
   const runs = texts.get("runs") ?? texts.get("stories");
   const options: RehearsalOptions = {
     runs: runs === undefined ? undefined : Number(runs),
@@ -58,11 +58,11 @@ async function prepare(given: Given, terminal: Terminal): Promise<Prepared> {
   if (from !== undefined) return { kind: "ready", answer: () => rehearseFile(from, options) };
   const { readRequest } = await import("../plan/plan-request.js");
   const read = await readRequest(given, { ...terminal, files: systemFiles, isStackWanted: true });
-  if (read.kind === "mistakes") return read;
+  if (read.kind === "invalid") return read;
   return { kind: "ready", answer: () => rehearseCluster(read, options) };
 }
 
-function validateRuns(texts: Given["texts"]): readonly Mistake[] {
+function validateRuns(texts: Given["texts"]): readonly ValidationError[] {
   const [name, alias] = ["runs", "stories"].filter((each) => texts.has(each));
   if (name === undefined) return [];
   if (alias !== undefined)

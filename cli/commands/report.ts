@@ -65,7 +65,7 @@ async function prepare(given: Given, terminal: Terminal): Promise<Prepared> {
   };
   const source = await findStack(given, place);
   const read = await readRequestFrom(source, given, place);
-  if (read.kind === "mistakes") return read;
+  if (read.kind === "invalid") return read;
   const backups =
     folder === undefined ? read.request.backupDirectory : resolvePath(directory, folder);
   return {

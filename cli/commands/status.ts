@@ -49,7 +49,7 @@ async function prepare(given: Given, terminal: Terminal): Promise<Prepared> {
   const read = isComplete
     ? found
     : await readRequestFrom(stack, given, { ...place, ...withoutArguments("lease", "backup") });
-  if (read.kind === "mistakes") return read;
+  if (read.kind === "invalid") return read;
   const { request } = read;
   const asJson = given.switches.has("json");
   if (given.switches.has("watch"))
@@ -58,22 +58,22 @@ async function prepare(given: Given, terminal: Terminal): Promise<Prepared> {
 }
 
 async function watch(request: Request, asJson: boolean, terminal: Terminal): Promise<Answer> {
-  const { joints } = await import("../../provider/lifecycle.js");
+  const { dependencies } = await import("../../provider/lifecycle.js");
   const { watchUpgrade } = await import("../watch.js");
   const { describeFrame, describeOutcome, frameAsJson } = await import("../watch-view.js");
-  const { telling, printJson } = terminal;
-  const last = await watchUpgrade(request, joints, (frame) => {
+  const { progress, printJson } = terminal;
+  const last = await watchUpgrade(request, dependencies, (frame) => {
     if (asJson) printJson(frameAsJson(frame));
-    else telling.table(describeFrame(frame, telling.size?.()));
+    else progress.table(describeFrame(frame, progress.size?.()));
   });
   return { ...describeOutcome(last), ...(asJson && { stdout: "" }) };
 }
 
 async function answer(request: Request, isAsked: boolean, asJson: boolean): Promise<Answer> {
-  const { joints } = await import("../../provider/lifecycle.js");
+  const { dependencies } = await import("../../provider/lifecycle.js");
   const { readStatus, describeStatus, statusAsJson, verdictOf } = await import("../status.js");
-  const status = await readStatus(request, isAsked, joints);
-  const now = joints.clock.now();
+  const status = await readStatus(request, isAsked, dependencies);
+  const now = dependencies.clock.now();
   const stdout = asJson
     ? `${JSON.stringify(statusAsJson(status, now))}\n`
     : describeStatus(status, now);

@@ -54,7 +54,7 @@ async function prepare(given: Given, terminal: Terminal): Promise<Prepared> {
   const { readQuery } = await import("../versions/read-flags.js");
   const { runVersions } = await import("../versions/run-versions.js");
   const query = await readQuery(given, terminal);
-  if (query.kind === "mistakes") return query;
+  if (query.kind === "invalid") return query;
   const { switches } = given;
   const options = { asJson: switches.has("json"), isOffline: switches.has("offline"), terminal };
   return { kind: "ready", answer: () => runVersions(query, options) };

@@ -3,8 +3,8 @@ import type { Hazard } from "../../provider/model/request";
 import { defaultDurations } from "../../provider/plan/lines/estimate";
 import { describeSummary } from "../../provider/plan/lines/describe";
 import { hazardMeanings } from "../../provider/plan/refusal";
-import type { Mistake } from "../../provider/inputs/validation-error";
-import { findVersionMistake } from "../../provider/inputs/requested-versions";
+import type { ValidationError } from "../../provider/inputs/validation-error";
+import { validateVersion } from "../../provider/inputs/requested-versions";
 import { parseVersion } from "../../provider/model/version";
 import type { Paint } from "../command-line/terminal";
 import type { Failure } from "../command-line/command";
@@ -12,7 +12,7 @@ import { describeAdvisory, type PathAdvisory } from "./path-advisories";
 import { counted } from "../../provider/model/text";
 
 /** The way from one pair of versions to another, for a cluster of some size. */
-export interface Journey {
+export interface PathSummary {
   readonly from: VersionPair;
   readonly to: VersionPair;
   readonly size: ClusterSize;
@@ -23,22 +23,25 @@ export interface Journey {
   readonly advisories: readonly PathAdvisory[];
 }
 
-export function journeyOf(
+export function summarizePath(
   planned: Planned,
   {
     from,
     to,
     size,
     advisories = [],
-  }: Pick<Journey, "from" | "to" | "size"> & Partial<Pick<Journey, "advisories">>,
-): Journey {
+  }: Pick<PathSummary, "from" | "to" | "size"> & Partial<Pick<PathSummary, "advisories">>,
+): PathSummary {
   const { hops, hazards } = planned.plan;
   const refusals = planned.kind === "refused" ? planned.refusals : [];
   return { from, to, size, hops, hazards, refusals, advisories };
 }
 
 /** What the cluster runs after each hop. */
-export function pairsAfter({ from, hops }: Pick<Journey, "from" | "hops">): readonly VersionPair[] {
+export function pairsAfter({
+  from,
+  hops,
+}: Pick<PathSummary, "from" | "hops">): readonly VersionPair[] {
   const pairs: VersionPair[] = [];
   for (const { kind, to } of hops) {
     const before = pairs.at(-1) ?? from;
@@ -48,9 +51,9 @@ export function pairsAfter({ from, hops }: Pick<Journey, "from" | "hops">): read
 }
 
 /** The way for people: from where to where, each hop with its reason, hazards and advisories, and the sum. */
-export function describeJourney(journey: Journey, paint: Paint): string {
-  const { from, to, size, hops, refusals, advisories } = journey;
-  if (hops.length === 0) return refusals.length > 0 ? "" : nothing(journey, paint);
+export function describePath(summary: PathSummary, paint: Paint): string {
+  const { from, to, size, hops, refusals, advisories } = summary;
+  if (hops.length === 0) return refusals.length > 0 ? "" : nothing(summary, paint);
   const width = String(hops.length).length;
   const lines = [
     paint.strong(
@@ -74,7 +77,7 @@ export function describeJourney(journey: Journey, paint: Paint): string {
   return `${lines.join("\n")}\n`;
 }
 
-function nothing({ to }: Journey, { good }: Paint): string {
+function nothing({ to }: PathSummary, { good }: Paint): string {
   const text = `Nothing to do: the cluster already runs Talos ${to.talos} with Kubernetes ${to.kubernetes}.`;
   return `${good(text)}\n`;
 }
@@ -100,7 +103,7 @@ function describeSize({ controlPlaneNodes, workers }: ClusterSize): string {
 }
 
 /** What `path --json` prints. */
-export interface JourneyAsJson {
+export interface PathSummaryJson {
   /** What runs: first at the start, then after each hop, which moves one component. */
   readonly hops: readonly (VersionPair & { readonly reason: string })[];
   readonly hazards: readonly string[];
@@ -115,9 +118,9 @@ export interface RefusalAsJson {
   readonly nearest: VersionPair | null;
 }
 
-export function journeyAsJson(journey: Journey): JourneyAsJson {
-  const { from, hops, hazards, refusals, advisories } = journey;
-  const pairs = pairsAfter(journey);
+export function pathSummaryJson(summary: PathSummary): PathSummaryJson {
+  const { from, hops, hazards, refusals, advisories } = summary;
+  const pairs = pairsAfter(summary);
   return {
     hops: [
       { talos: from.talos, kubernetes: from.kubernetes, reason: "the start" },
@@ -134,14 +137,14 @@ export function journeyAsJson(journey: Journey): JourneyAsJson {
 }
 
 /** A command line that is wrong gives the same shape, without a way. */
-export function pathFailureAsJson({ code, message }: Failure): JourneyAsJson {
+export function pathFailureAsJson({ code, message }: Failure): PathSummaryJson {
   return { hops: [], hazards: [], refusals: [{ code, message, nearest: null }], advisories: [] };
 }
 
 /** A pair, or everything that is wrong with its text. */
 type ReadPair =
   | { readonly kind: "pair"; readonly pair: VersionPair }
-  | { readonly kind: "mistakes"; readonly mistakes: readonly Mistake[] };
+  | { readonly kind: "invalid"; readonly validationErrors: readonly ValidationError[] };
 
 /**
  * `--from` is what runs, pre-releases and very old versions too; `--to` is held to what a stack's request is held
@@ -155,18 +158,18 @@ const examples = { "--from": "1.9.5/1.30.4", "--to": "1.13.14/1.36.8" } as const
 export function readPair(flag: PairFlag, text: string | undefined): ReadPair {
   const example = `${flag} ${examples[flag]}`;
   if (text === undefined) {
-    return mistake(flag, `is required: write Talos/Kubernetes, such as ${example}`);
+    return invalid(flag, `is required: write Talos/Kubernetes, such as ${example}`);
   }
   const [talos = "", kubernetes = "", ...rest] = text.split("/").map((part) => part.trim());
   if (talos === "" || kubernetes === "" || rest.length > 0) {
     const reason = `${JSON.stringify(text)} is not a pair of versions: write Talos/Kubernetes, such as ${example}`;
-    return mistake(flag, reason);
+    return invalid(flag, reason);
   }
-  const mistakes = [
-    ...versionMistakes(flag, "talosVersion", talos),
-    ...versionMistakes(flag, "kubernetesVersion", kubernetes),
+  const validationErrors = [
+    ...versionErrors(flag, "talosVersion", talos),
+    ...versionErrors(flag, "kubernetesVersion", kubernetes),
   ];
-  if (mistakes.length > 0) return { kind: "mistakes", mistakes };
+  if (validationErrors.length > 0) return { kind: "invalid", validationErrors };
   return {
     kind: "pair",
     pair: {
@@ -176,19 +179,19 @@ export function readPair(flag: PairFlag, text: string | undefined): ReadPair {
   };
 }
 
-function versionMistakes(
+function versionErrors(
   flag: PairFlag,
   name: "talosVersion" | "kubernetesVersion",
   text: string,
-): Mistake[] {
+): ValidationError[] {
   if (flag === "--from" && parseVersion(text) !== undefined) return [];
-  const found = findVersionMistake(name, text);
+  const found = validateVersion(name, text);
   const product = name === "talosVersion" ? "Talos" : "Kubernetes";
   return found === undefined ? [] : [{ property: flag, reason: `${product} ${found.reason}` }];
 }
 
-function mistake(property: PairFlag, reason: string): ReadPair {
-  return { kind: "mistakes", mistakes: [{ property, reason }] };
+function invalid(property: PairFlag, reason: string): ReadPair {
+  return { kind: "invalid", validationErrors: [{ property, reason }] };
 }
 
 /** How many nodes of each role a cluster has. */

@@ -19,7 +19,7 @@ import type { ClusterSize } from "./path-summary";
  * A healthy cluster that runs a pair of versions on every node, for planning without one: metal machines with the
  * image factory's image without extensions, booted by systemd-boot. Only its versions and its size make hazards.
  */
-export function imaginedCluster(pair: VersionPair, size: ClusterSize): ClusterSnapshot {
+export function syntheticCluster(pair: VersionPair, size: ClusterSize): ClusterSnapshot {
   const controlPlane = names("control-plane", size.controlPlaneNodes);
   const workers = names("worker", size.workers);
   return {
@@ -35,7 +35,7 @@ export function imaginedCluster(pair: VersionPair, size: ClusterSize): ClusterSn
 }
 
 /** The ask for the whole cluster; everything that does not bear on the way has its default. */
-export function imaginedRequest(request: VersionPair, allow: readonly Hazard[]): Request {
+export function syntheticRequest(request: VersionPair, allow: readonly Hazard[]): Request {
   return {
     upgradeType: defaultUpgradeType,
     talosVersion: request.talos,

@@ -4,7 +4,7 @@ import { UpgradeError } from "../../provider/errors/upgrade-error";
 import { resolvePath } from "../../provider/model/home-directory";
 import type { Files } from "../../provider/ports";
 import type { Given } from "../command-line/command";
-import type { Telling } from "../command-line/progress";
+import type { CommandProgress } from "../command-line/progress";
 import { askPulumi, selectedStackName } from "./run-pulumi";
 import { type Arguments, nearestProjectFile } from "./stack-file";
 
@@ -16,7 +16,7 @@ export interface StackSearch {
   /** The environment, for pulumi and for the default talosconfig; empty by default. */
   readonly variables?: Readonly<Record<string, string | undefined>>;
   /** Receives notices about which settings are used. */
-  readonly telling?: Pick<Telling, "line">;
+  readonly progress?: Pick<CommandProgress, "line">;
   /** Arguments that count where neither a flag nor the stack has them. */
   readonly defaults?: Arguments;
   /** The selected stack takes precedence over TALOSCONFIG, `--context` and `--kubeconfig`. */
@@ -42,7 +42,7 @@ export async function findStack(
   given: Given,
   search: StackSearch,
 ): Promise<StackSource | undefined> {
-  const { directory, files, telling } = search;
+  const { directory, files, progress } = search;
   const file = given.texts.get("stack-file");
   const stack = given.texts.get("stack");
   if (file !== undefined && stack !== undefined)
@@ -59,7 +59,7 @@ export async function findStack(
       askPulumi(undefined, search),
       selectedStackName(search),
     ]);
-    telling?.line(`Using the selected stack${name === undefined ? "" : ` ${name}`}.`);
+    progress?.line(`Using the selected stack${name === undefined ? "" : ` ${name}`}.`);
     return { name: name ?? "the stack", path, text, isSelected: true };
   } catch (error) {
     if (await isWithoutStack(error, dirname(project.path), files)) return undefined;

@@ -1,6 +1,6 @@
 import { join } from "node:path";
 import { UpgradeError } from "../../provider/errors/upgrade-error";
-import type { Mistake } from "../../provider/inputs/validation-error";
+import type { ValidationError } from "../../provider/inputs/validation-error";
 import { parseRequest } from "../../provider/inputs/parse-request";
 import { completedByProfile } from "../../provider/lifecycle/connect/profile-file";
 import type { Request } from "../../provider/model/request";
@@ -26,7 +26,7 @@ export type ReadRequest =
       /** The arguments from which it was made. */
       readonly given: Arguments;
     }
-  | { readonly kind: "mistakes"; readonly mistakes: readonly Mistake[] };
+  | { readonly kind: "invalid"; readonly validationErrors: readonly ValidationError[] };
 
 interface Place extends StackSearch {
   /** The settings of the stack that count; others are ignored. All by default. */
@@ -64,28 +64,29 @@ export async function readRequestFrom(
     { ...place.defaults, ...usual, ...stack?.given, ...flags },
     place.files,
   );
-  const unreadable = stack?.mistakes ?? [];
+  const unreadable = stack?.validationErrors ?? [];
   // Nothing is said of the backup folder's fitness: this command takes no backup.
   const parsed = parseRequest(raw, {
     environment: {},
     programDirectory: stack?.programDirectory ?? place.directory,
     temporaryDirectories: [],
   });
-  const wrong = parsed.kind === "mistakes" ? parsed.mistakes : [];
-  const mistakes = [
-    ...unreadable.map((mistake) => inFile(mistake, stack)),
+  const wrong = parsed.kind === "invalid" ? parsed.validationErrors : [];
+  const validationErrors = [
+    ...unreadable.map((invalid) => inFile(invalid, stack)),
     ...wrong
       .filter(({ property }) => !isToldOf(property, unreadable))
-      .map((mistake) => named(mistake, { raw, flags, stack })),
+      .map((invalid) => named(invalid, { raw, flags, stack })),
   ];
-  if (parsed.kind !== "request" || mistakes.length > 0) return { kind: "mistakes", mistakes };
+  if (parsed.kind !== "request" || validationErrors.length > 0)
+    return { kind: "invalid", validationErrors };
   await noteDefaultTalosconfig(usual, place);
   return { ...parsed, given: raw };
 }
 
 /** False for a program that gets its talosconfig from somewhere other than the stack's settings. */
-function namesCluster({ given, mistakes }: Stack): boolean {
-  const names = [...Object.keys(given), ...mistakes.map(({ property }) => property)];
+function namesCluster({ given, validationErrors }: Stack): boolean {
+  const names = [...Object.keys(given), ...validationErrors.map(({ property }) => property)];
   return names.some((name) => accessSettings.includes(name));
 }
 
@@ -94,7 +95,7 @@ async function noteDefaultTalosconfig({ talosconfigPath }: Arguments, place: Pla
   if (typeof talosconfigPath !== "string") return;
   const project = await nearestProjectFile(place.directory, place.files).catch(() => undefined);
   if (project === undefined) return;
-  place.telling?.line(
+  place.progress?.line(
     `Using the talosconfig ${talosconfigPath}, not that of a stack. To choose the cluster, pass --stack or --talosconfig.`,
   );
 }
@@ -119,7 +120,7 @@ async function usualTalosconfig({ variables = {}, files }: Place): Promise<Argum
 async function readStack(
   { name, path, text }: StackSource,
   given: Given,
-  { files, settings: counting, telling }: Place,
+  { files, settings: counting, progress }: Place,
 ): Promise<Stack> {
   const project = await findProject(path, files);
   const read = readStackSettings(text, project.name);
@@ -133,7 +134,7 @@ async function readStack(
   const settings = asked.filter(([setting]) => useOf(setting, program) === "argument");
   const ignored = asked.flatMap(([setting]) => (useOf(setting, program) === "none" ? setting : []));
   if (ignored.length > 0)
-    telling?.line(
+    progress?.line(
       `Left out, because the program of ${name} does not read it: ${ignored.join(", ")}. ${passAllOn}`,
     );
   return {
@@ -144,7 +145,7 @@ async function readStack(
 }
 
 /** An argument that could not be read is missing, too: that is no second mistake. */
-function isToldOf(property: string, unreadable: readonly Mistake[]): boolean {
+function isToldOf(property: string, unreadable: readonly ValidationError[]): boolean {
   return unreadable.some((told) => {
     return (
       told.property === property ||
@@ -155,21 +156,25 @@ function isToldOf(property: string, unreadable: readonly Mistake[]): boolean {
 
 /** The mistake by the name of what its reader wrote: a flag, or a setting in the file. */
 function named(
-  mistake: Mistake,
+  invalid: ValidationError,
   { raw, flags, stack }: { raw: object; flags: object; stack: Stack | undefined },
-): Mistake {
-  const argument = /^[^.[]*/.exec(mistake.property)?.[0] ?? "";
-  if (!(argument in raw)) return missing(argument, mistake, stack);
-  if (!(argument in flags)) return inFile(mistake, stack);
-  return { ...mistake, property: flagOf(argument) ?? mistake.property };
+): ValidationError {
+  const argument = /^[^.[]*/.exec(invalid.property)?.[0] ?? "";
+  if (!(argument in raw)) return missing(argument, invalid, stack);
+  if (!(argument in flags)) return inFile(invalid, stack);
+  return { ...invalid, property: flagOf(argument) ?? invalid.property };
 }
 
-function inFile({ property, reason }: Mistake, stack: Stack | undefined): Mistake {
+function inFile({ property, reason }: ValidationError, stack: Stack | undefined): ValidationError {
   return { property: stack === undefined ? property : `${stack.name}: ${property}`, reason };
 }
 
 /** What is missing may be written as a flag or, where there is a stack's file, as a setting. */
-function missing(argument: string, { reason }: Mistake, stack: Stack | undefined): Mistake {
+function missing(
+  argument: string,
+  { reason }: ValidationError,
+  stack: Stack | undefined,
+): ValidationError {
   const needed = neededFlags[argument];
   if (needed === undefined) return inFile({ property: argument, reason }, stack);
   const elsewhere =

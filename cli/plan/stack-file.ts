@@ -13,7 +13,7 @@ import {
 } from "../../provider/model/parse-yaml";
 import { UpgradeError } from "../../provider/errors/upgrade-error";
 import type { Files } from "../../provider/ports";
-import type { Mistake } from "../../provider/inputs/validation-error";
+import type { ValidationError } from "../../provider/inputs/validation-error";
 import { resolvePath } from "../../provider/model/home-directory";
 import { invisibleInYamlSyntax, trimInvisible } from "../../provider/model/invisible-characters";
 
@@ -113,7 +113,7 @@ export type Arguments = Readonly<Record<string, unknown>>;
 /** What a stack's settings come to, and which of them cannot be read here. */
 export interface StackArguments {
   readonly given: Arguments;
-  readonly mistakes: readonly Mistake[];
+  readonly validationErrors: readonly ValidationError[];
 }
 
 /** Arguments whose text is a path. */
@@ -156,11 +156,11 @@ export function stackArguments(
   });
   return {
     given: Object.fromEntries(given),
-    mistakes: relevant.flatMap(([name, setting]) => unreadable(name, setting)),
+    validationErrors: relevant.flatMap(([name, setting]) => unreadable(name, setting)),
   };
 }
 
-function unreadable(name: string, { kind }: StackSetting): Mistake[] {
+function unreadable(name: string, { kind }: StackSetting): ValidationError[] {
   const instead = Object.hasOwn(substitutes, name) ? substitutes[name] : undefined;
   const pass = instead === undefined ? "pass a copy of the file without it" : `pass ${instead}`;
   if (name === "clusterStack") {

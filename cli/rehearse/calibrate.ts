@@ -4,7 +4,7 @@ import { defaultDurations } from "../../simulator/cluster/create-cluster";
 import type { Durations } from "../../simulator/cluster/types";
 import type { ClusterCopy } from "./cluster-copy";
 import { sampleWorkloads } from "./sample-workloads";
-import { tellStory } from "./run-scenario";
+import { runScenario } from "./run-scenario";
 
 /** The simulator's durations that make up each phase of a node's upgrade. */
 const nodePhases: Readonly<Record<string, readonly (keyof Durations)[]>> = {
@@ -42,7 +42,7 @@ export async function calibrate(
   // On a single node, Talos 1.12 waits five minutes for any PDB. Scaling that away would shorten the reboot.
   const workloads = copy.nodes.length === 1 ? [] : sampleWorkloads(copy).workloads;
   // If this crashes or fails, so does the simulation proper, which reports it.
-  const baseline = await tellStory(
+  const baseline = await runScenario(
     { ...copy, workloads, durations: {} },
     { seed: 0, faults: [] },
   ).catch(() => undefined);

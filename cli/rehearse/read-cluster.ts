@@ -1,6 +1,6 @@
 import { readDurations } from "../../provider/lifecycle/connect/durations-file";
 import { type Preview, previewUpgrade } from "../../provider/lifecycle/engine/preview";
-import type { Joints } from "../../provider/lifecycle/dependencies";
+import type { Dependencies } from "../../provider/lifecycle/dependencies";
 import { firstWindow } from "../../provider/model/maintenance-window";
 import type { Request } from "../../provider/model/request";
 import { voterCount } from "../../provider/plan/etcd-refusals";
@@ -27,14 +27,17 @@ interface LiveCluster {
 }
 
 /** Runs the preflight checks of a preview, tests the notifications, and copies the cluster for the simulator. */
-export async function readCluster(settings: Settings, joints: Joints): Promise<LiveCluster> {
+export async function readCluster(
+  settings: Settings,
+  dependencies: Dependencies,
+): Promise<LiveCluster> {
   const { request } = settings;
-  const preview = await previewUpgrade(request, joints);
+  const preview = await previewUpgrade(request, dependencies);
   const { snapshot, planned, findings } = preview;
   const { clusterUid } = snapshot;
   const directory = request.backupDirectory;
-  const durations = await readDurations({ directory, clusterUid }, joints.files);
-  const windowMinutes = firstWindow(request.maintenanceWindows, timeOfDay(joints.clock));
+  const durations = await readDurations({ directory, clusterUid }, dependencies.files);
+  const windowMinutes = firstWindow(request.maintenanceWindows, timeOfDay(dependencies.clock));
   const preflight: Preflight = {
     refusals: planned.kind === "refused" ? planned.refusals : [],
     findings,
@@ -46,10 +49,10 @@ export async function readCluster(settings: Settings, joints: Joints): Promise<L
   if (planned.kind === "refused" || planned.plan.hops.length === 0)
     return { clusterUid, preflight, copy: undefined };
 
-  const { copy, tried } = await inspect(preview, settings, joints);
+  const { copy, tried } = await inspect(preview, settings, dependencies);
   const calibrated = await calibrate(copy, {
     durations: paceOf({ snapshot, request, durations }).durations,
-    report: await newestReport(directory, joints.files, clusterUid).catch(() => undefined),
+    report: await newestReport(directory, dependencies.files, clusterUid).catch(() => undefined),
   });
   return {
     clusterUid,
@@ -61,15 +64,15 @@ export async function readCluster(settings: Settings, joints: Joints): Promise<L
 async function inspect(
   { snapshot, planned, matrix }: Preview,
   { request, given }: Settings,
-  joints: Joints,
+  dependencies: Dependencies,
 ): Promise<{ readonly copy: ClusterCopy } & Pick<Preflight, "tried">> {
-  const cluster = await joints.openCluster(request);
+  const cluster = await dependencies.openCluster(request);
   try {
     const { name, kubernetes } = cluster;
-    const now = timeOfDay(joints.clock);
+    const now = timeOfDay(dependencies.clock);
     const [copy, tried] = await Promise.all([
       readCopy(cluster, { snapshot, plan: planned.plan, request, given, matrix }),
-      tryOutside(request, { cluster: name, now, kubernetes, outside: joints.outside }),
+      tryOutside(request, { cluster: name, now, kubernetes, outside: dependencies.outside }),
     ]);
     return { copy, tried };
   } finally {

@@ -65,14 +65,14 @@ export async function rehearseCluster(
   options: RehearsalOptions,
 ): Promise<Answer> {
   // Loaded on demand: a saved cluster needs no API clients.
-  const { joints } = await import("../../provider/lifecycle.js");
+  const { dependencies } = await import("../../provider/lifecycle.js");
   const { readCluster } = await import("./read-cluster.js");
-  const { telling } = options.terminal;
-  telling.status("Running the preflight checks …");
-  const { clusterUid, preflight, copy } = await readCluster(settings, joints);
+  const { progress } = options.terminal;
+  progress.status("Running the preflight checks …");
+  const { clusterUid, preflight, copy } = await readCluster(settings, dependencies);
   if (copy === undefined) {
     if (options.save !== undefined)
-      telling.line("Nothing was saved: there is no upgrade to simulate.");
+      progress.line("Nothing was saved: there is no upgrade to simulate.");
     return respond(assess({ preflight, simulated: undefined }), copy, options);
   }
   await saveCopy(copy, options);
@@ -80,7 +80,7 @@ export async function rehearseCluster(
   const rehearsal = assess({ preflight, simulated: { copy, simulation } });
   if (rehearsal.upgrade !== null) {
     const directory = settings.request.backupDirectory;
-    await keepRehearsal({ directory, clusterUid }, rehearsal.upgrade.report, joints.files);
+    await keepRehearsal({ directory, clusterUid }, rehearsal.upgrade.report, dependencies.files);
   }
   return respond(rehearsal, copy, options);
 }
@@ -101,7 +101,7 @@ async function simulateUntilInterrupted(
 ): Promise<Simulation> {
   const runs = planRuns(copy, count);
   const onProgress = (finished: number): void => {
-    terminal.telling.status(`Simulating: ${finished} of ${runs.length} runs. Ctrl-C stops early.`);
+    terminal.progress.status(`Simulating: ${finished} of ${runs.length} runs. Ctrl-C stops early.`);
   };
   const controller = new AbortController();
   const cancel = (): void => {

@@ -1,7 +1,7 @@
 import { catalogue } from "../../provider/errors/catalogue";
 import type { ErrorEntry } from "../../provider/errors/error-entry";
 import { type UpgradeError, withSingleStops } from "../../provider/errors/upgrade-error";
-import { keepReport } from "../../provider/lifecycle/engine/record-report";
+import { recordReport } from "../../provider/lifecycle/engine/record-report";
 import type { Request } from "../../provider/model/request";
 import type { ClusterSnapshot } from "../../provider/model/snapshot";
 import type { UpgradeReport } from "../../provider/model/state";
@@ -13,26 +13,26 @@ import { pacedClock } from "../../provider/adapters/system/clock";
 import { readEnvironment, readPace } from "../../provider/adapters/system/environment";
 import { createStopping } from "../../provider/run/stopping";
 import { type InProcess, inProcessPorts, runInVirtualTime } from "../../simulator/in-process";
-import { appointReferee } from "../../simulator/invariants";
+import { attachChecker } from "../../simulator/invariants";
 import { neverBelowQuorum } from "../../simulator/invariants/quorum";
 import { virtualClock } from "../../simulator/cluster/clocks";
 import type { Fault, NodeFaultKind } from "../../simulator/cluster/fault";
 import { armFault } from "../../simulator/cluster/faults";
-import type { World } from "../../simulator/cluster/types";
+import type { SimulatedCluster } from "../../simulator/cluster/types";
 import { restoreReleases } from "./saved-releases";
 import { type ClusterCopy, describeChange } from "./cluster-copy";
-import { buildWorld } from "./copy/build-world";
+import { buildSimulated } from "./copy/build-world";
 import { requestOf } from "./copy/copy-request";
 import { leftLabels } from "./copy/install-workloads";
 
 /** What happens to one upgrade of the copy. */
-export interface Story {
+export interface Scenario {
   readonly seed: number;
   readonly faults: readonly { readonly kind: NodeFaultKind; readonly node: string }[];
 }
 
 /** How a story ended. */
-export interface Told extends Story {
+export interface Told extends Scenario {
   readonly report: UpgradeReport;
   /** Code, reason and advice of the error that ended it; undefined where all was done. */
   readonly problem:
@@ -53,16 +53,16 @@ export async function differenceInPlan(copy: ClusterCopy): Promise<string | unde
 }
 
 /** Plays one upgrade in virtual time. */
-export async function tellStory(copy: ClusterCopy, story: Story): Promise<Told> {
-  const { world, ports, request, settle, look, observed } = play(copy, story.seed);
-  for (const fault of story.faults) armFault(world, fault as Fault);
-  const referee = appointReferee(world, [neverBelowQuorum], {});
+export async function runScenario(copy: ClusterCopy, scenario: Scenario): Promise<Told> {
+  const { sim, ports, request, settle, look, observed } = play(copy, scenario.seed);
+  for (const fault of scenario.faults) armFault(sim, fault as Fault);
+  const checker = attachChecker(sim, [neverBelowQuorum], {});
   const snapshot = await settle(look());
   const upgrade = {
     ...{ request, snapshot, cluster: copy.cluster, reporter: ports.reporter },
     ...{ holder: "the simulator", isResumed: false, stored: undefined },
   };
-  const keeping = await settle(keepReport(upgrade, ports));
+  const keeping = await settle(recordReport(upgrade, ports));
   const result = await settle(
     runUpgrade({
       ports: { ...ports, reporter: keeping.reporter },
@@ -78,12 +78,12 @@ export async function tellStory(copy: ClusterCopy, story: Story): Promise<Told> 
     }),
   );
   const report = await settle(keeping.end(result));
-  referee.finish();
+  checker.finish();
   return {
-    ...story,
+    ...scenario,
     report,
     problem: result.kind === "done" ? undefined : describeProblem(result.error),
-    lostQuorum: world.violations.length > 0,
+    lostQuorum: sim.violations.length > 0,
   };
 }
 
@@ -97,7 +97,7 @@ function describeProblem({ code, values }: UpgradeError): Told["problem"] {
 }
 
 interface Stage {
-  readonly world: World;
+  readonly sim: SimulatedCluster;
   readonly ports: InProcess;
   readonly request: Request;
   readonly settle: <T>(promise: Promise<T>) => Promise<T>;
@@ -109,12 +109,12 @@ function play(copy: ClusterCopy, seed: number): Stage {
   const clock = virtualClock();
   const request = simulatedRequest(copy);
   const { matrix, releases } = restoreReleases(copy);
-  const world = buildWorld(copy, { request, releases, seed, clock });
-  const simulated = inProcessPorts(world, {
-    talosctlVersion: request.talosVersion ?? world.options.talosVersion,
+  const sim = buildSimulated(copy, { request, releases, seed, clock });
+  const simulated = inProcessPorts(sim, {
+    talosctlVersion: request.talosVersion ?? sim.options.talosVersion,
   });
   const pace = readPace(readEnvironment().variables["PULUMI_TALOS_UPGRADE_PACE"]);
-  const changed = whereChanged(world);
+  const changed = whereChanged(sim);
   const machineReads = [
     "version",
     "extensions",
@@ -136,7 +136,7 @@ function play(copy: ClusterCopy, seed: number): Stage {
   const ports = { ...simulated, ...reads, clock: quickClock(simulated.clock, pace) };
   const { look } = changed({ look: () => observe(ports, request) }, ["look"]);
   return {
-    ...{ world, ports, request, look },
+    ...{ sim, ports, request, look },
     settle: (promise) => runInVirtualTime({ clock }, promise),
     observed: async () => makePlan(await look(), request, { matrix }),
   };
@@ -146,9 +146,9 @@ function play(copy: ClusterCopy, seed: number): Stage {
  * Has some questions of a port answered again only where something has changed since: a run asks every few seconds, and
  * most of the work are its questions.
  */
-function whereChanged(world: World) {
+function whereChanged(sim: SimulatedCluster) {
   let changes = 0;
-  world.listeners.add(() => {
+  sim.listeners.add(() => {
     changes += 1;
   });
   return <Port extends object>(port: Port, questions: readonly (keyof Port & string)[]): Port => {
@@ -157,7 +157,7 @@ function whereChanged(world: World) {
     const remembered = questions.map((name) => {
       const ask = port[name] as (...about: readonly unknown[]) => unknown;
       const again = (...about: readonly unknown[]): unknown => {
-        const now = `${String(changes)} ${String(world.etcd.revision)}`;
+        const now = `${String(changes)} ${String(sim.etcd.revision)}`;
         if (now !== state) answers.clear();
         state = now;
         const key = [name, ...about].join();

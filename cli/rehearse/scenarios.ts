@@ -1,7 +1,7 @@
 import type { NodeFaultKind } from "../../simulator/cluster/fault";
 import type { ClusterCopy } from "./cluster-copy";
 import type { CopiedNode } from "./copy/schema";
-import type { Story } from "./run-scenario";
+import type { Scenario } from "./run-scenario";
 
 /** The failures that are simulated, each as a predicate of the affected node. */
 export const failures = {
@@ -60,9 +60,9 @@ export function distinctScenarios(copy: ClusterCopy): readonly FailureScenario[]
  * By default one fault-free run with the exact durations (seed 0), then the distinct failures. A higher `count` adds
  * fault-free runs with varied durations, alternating with the same failures on the other nodes.
  */
-export function planRuns(copy: ClusterCopy, count?: number): readonly Story[] {
+export function planRuns(copy: ClusterCopy, count?: number): readonly Scenario[] {
   const distinct = distinctScenarios(copy);
-  const runs: Story[] = [[], ...distinct.map((scenario) => [scenario])].map((faults) => ({
+  const runs: Scenario[] = [[], ...distinct.map((scenario) => [scenario])].map((faults) => ({
     seed: 0,
     faults,
   }));

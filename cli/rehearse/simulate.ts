@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { Worker } from "node:worker_threads";
 import type { ClusterCopy } from "./cluster-copy";
 import { sampleWorkloads } from "./sample-workloads";
-import { differenceInPlan, type Story, type Told } from "./run-scenario";
+import { differenceInPlan, type Scenario, type Told } from "./run-scenario";
 
 /** The results of the runs that finished, and why others did not. */
 export interface Simulation {
@@ -18,7 +18,7 @@ export interface Simulation {
 
 export interface WorkerInput {
   readonly copy: ClusterCopy;
-  readonly runs: readonly Story[];
+  readonly runs: readonly Scenario[];
   /** Shared memory: the index of the first run that no thread has taken. */
   readonly next: Int32Array;
 }
@@ -38,7 +38,7 @@ const maxThreads = 8;
 /** Simulates the runs on all cores. Never throws. Stops early once a fault-free run has failed. */
 export async function simulate(
   copy: ClusterCopy,
-  runs: readonly Story[],
+  runs: readonly Scenario[],
   options: SimulationOptions = {},
 ): Promise<Simulation> {
   try {
@@ -54,7 +54,7 @@ export async function simulate(
 
 async function runOnThreads(
   copy: ClusterCopy,
-  runs: readonly Story[],
+  runs: readonly Scenario[],
   { onProgress, signal }: SimulationOptions,
 ): Promise<Simulation> {
   const finished = new Map<number, Told>();

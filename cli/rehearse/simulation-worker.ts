@@ -1,7 +1,7 @@
 import { parentPort, workerData } from "node:worker_threads";
 import { sampleWorkloads } from "./sample-workloads";
 import type { WorkerInput, WorkerMessage } from "./simulate";
-import { tellStory } from "./run-scenario";
+import { runScenario } from "./run-scenario";
 
 /** Takes the next run from the queue that all threads share, until none is left. */
 async function work({ copy, runs, next }: WorkerInput): Promise<void> {
@@ -13,7 +13,7 @@ async function work({ copy, runs, next }: WorkerInput): Promise<void> {
     if (run === undefined) return;
     const [fault] = run.faults;
     const cluster = fault === undefined ? copy : sampleWorkloads(copy, fault.node);
-    const message: WorkerMessage = await tellStory(cluster, run).then(
+    const message: WorkerMessage = await runScenario(cluster, run).then(
       (result) => ({ index, result }),
       (error: unknown) => ({
         index,

@@ -1,4 +1,4 @@
-import { closestName, type Mistake } from "../../provider/inputs/validation-error";
+import { closestName, type ValidationError } from "../../provider/inputs/validation-error";
 import { parseRequest } from "../../provider/inputs/parse-request";
 import { resolvePath } from "../../provider/model/home-directory";
 import type { Request } from "../../provider/model/request";
@@ -22,7 +22,7 @@ export type Query =
       readonly write: { readonly level: Level; readonly target: StackTarget } | undefined;
     };
 
-type Invalid = { readonly kind: "mistakes"; readonly mistakes: readonly Mistake[] };
+type Invalid = { readonly kind: "invalid"; readonly validationErrors: readonly ValidationError[] };
 
 /** They replace the stack's own versions, which may be missing, invalid or secret. */
 const placeholders = { talos: "1.13.0", kubernetes: "1.35.0" };
@@ -51,11 +51,12 @@ async function readLive(given: Given, terminal: Terminal): Promise<Query | Inval
     text !== undefined && level === undefined && unknownLevel(text),
     text !== undefined && source === undefined && "needs a stack: pass --stack or --stack-file",
   ];
-  const mistakes = [
-    ...(read.kind === "mistakes" ? read.mistakes : []),
+  const validationErrors = [
+    ...(read.kind === "invalid" ? read.validationErrors : []),
     ...problems.flatMap((reason) => (reason === false ? [] : { property: "--write", reason })),
   ];
-  if (read.kind === "mistakes" || mistakes.length > 0) return { kind: "mistakes", mistakes };
+  if (read.kind === "invalid" || validationErrors.length > 0)
+    return { kind: "invalid", validationErrors };
   const { request } = read;
   const isFile = given.texts.has("stack-file");
   const { directory } = terminal;
@@ -86,11 +87,11 @@ function readHypothetical({ texts, lists }: Given, { directory }: Terminal): Que
     { environment: {}, programDirectory: directory, temporaryDirectories: [] },
   );
   const sizeReason = `${JSON.stringify(nodes)} is not a cluster size: with --from, write control-plane nodes and workers, such as 3+2`;
-  const mistakes = [
-    ...(from.kind === "mistakes" ? from.mistakes : []),
+  const validationErrors = [
+    ...(from.kind === "invalid" ? from.validationErrors : []),
     ...(size === undefined ? [{ property: "--nodes", reason: sizeReason }] : []),
-    ...allowed.mistakes,
-    ...(parsed.kind === "mistakes" ? parsed.mistakes : []).map(({ property, reason }) => ({
+    ...allowed.validationErrors,
+    ...(parsed.kind === "invalid" ? parsed.validationErrors : []).map(({ property, reason }) => ({
       property: flagOf(property) ?? property,
       reason,
     })),
@@ -101,8 +102,8 @@ function readHypothetical({ texts, lists }: Given, { directory }: Terminal): Que
         reason: "cannot be combined with --from, which uses no cluster and no stack",
       })),
   ];
-  if (from.kind !== "pair" || !size || parsed.kind !== "request" || mistakes.length > 0)
-    return { kind: "mistakes", mistakes };
+  if (from.kind !== "pair" || !size || parsed.kind !== "request" || validationErrors.length > 0)
+    return { kind: "invalid", validationErrors };
   const matrix = texts.get("matrix");
   const cluster: Hypothetical = {
     from: from.pair,

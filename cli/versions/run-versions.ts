@@ -1,5 +1,5 @@
 import { UpgradeError } from "../../provider/errors/upgrade-error";
-import type { Joints } from "../../provider/lifecycle/dependencies";
+import type { Dependencies } from "../../provider/lifecycle/dependencies";
 import type { Request } from "../../provider/model/request";
 import { systemFiles } from "../../provider/adapters/system/files";
 import type { Answer } from "../command-line/command";
@@ -29,7 +29,8 @@ export async function runVersions(query: Query, options: RunOptions): Promise<An
 
 async function surveyFor(query: Query, { isOffline }: RunOptions): Promise<Survey> {
   // Loaded only here: `--from --offline` needs no network client.
-  const load = async (): Promise<Joints> => (await import("../../provider/lifecycle.js")).joints;
+  const load = async (): Promise<Dependencies> =>
+    (await import("../../provider/lifecycle.js")).dependencies;
   const images = isOffline ? undefined : (await load()).images;
   return query.kind === "live"
     ? surveyCluster(query.request, { ...(await load()), images })

@@ -8,8 +8,8 @@ import {
   type PatchDependencies,
 } from "../../provider/lifecycle/engine/choose-patches";
 import { clusterAdvisories } from "../../provider/lifecycle/engine/cluster-advisories";
-import { explainUnrest } from "../../provider/lifecycle/engine/explain-concurrent-run";
-import type { Joints } from "../../provider/lifecycle/dependencies";
+import { explainConcurrentRun } from "../../provider/lifecycle/engine/explain-concurrent-run";
+import type { Dependencies } from "../../provider/lifecycle/dependencies";
 import type { Finding, VersionPair } from "../../provider/model/plan";
 import type { SupportMatrix } from "../../provider/model/releases";
 import type { Hazard, Request } from "../../provider/model/request";
@@ -18,7 +18,7 @@ import type { Files } from "../../provider/ports";
 import { observeAfterRuns } from "../../provider/lease/earlier-runs";
 import { standingFallbacks } from "../../provider/lease/fallbacks";
 import { matchAdvisories, withAllowedHazards } from "../../provider/releases/advisories";
-import { imaginedCluster, imaginedRequest } from "../path/synthetic-cluster";
+import { syntheticCluster, syntheticRequest } from "../path/synthetic-cluster";
 import type { ClusterSize } from "../path/path-summary";
 import { type Subject, type Survey, surveyVersions } from "./survey";
 
@@ -43,7 +43,7 @@ export async function surveyHypothetical(
   { from, size, allow, upgradeType, supportMatrix, factory }: Hypothetical,
   sources: ReleaseSources,
 ): Promise<Survey> {
-  const snapshot = imaginedCluster(from, size);
+  const snapshot = syntheticCluster(from, size);
   const releases = await readReleases(supportMatrix, () => [factory], sources);
   const { matrix } = releases;
   const nodes = snapshot.nodes.map(({ name, role }) => ({
@@ -57,7 +57,7 @@ export async function surveyHypothetical(
     ...releases,
     snapshot,
     request: {
-      ...imaginedRequest(from, allow),
+      ...syntheticRequest(from, allow),
       upgradeType,
       ...(upgradeType === "k8s" && { talosVersion: undefined }),
       ...(upgradeType === "os" && { kubernetesVersion: undefined }),
@@ -72,7 +72,7 @@ export async function surveyHypothetical(
 /** Observes the cluster once and changes nothing. The request's versions are ignored. Throws UpgradeError. */
 export async function surveyCluster(
   request: Request,
-  dependencies: Pick<Joints, "openCluster" | "clock"> & PatchDependencies,
+  dependencies: Pick<Dependencies, "openCluster" | "clock"> & PatchDependencies,
 ): Promise<Survey> {
   const { clock, files } = dependencies;
   const cluster = await dependencies.openCluster(request);
@@ -104,7 +104,7 @@ export async function surveyCluster(
         const chosen = await choosePatches(upgrade, { ...dependencies, images });
         const planned = makePlan(snapshot, each, { matrix: chosen.matrix, durations, fallbacks });
         const seen = { snapshot, planned, findings: [] as readonly Finding[] };
-        const explained = await explainUnrest(seen, { leases, clock, request });
+        const explained = await explainConcurrentRun(seen, { leases, clock, request });
         for (const { message } of explained.findings) activeRun.add(message);
         return explained.planned;
       },

@@ -1,4 +1,4 @@
-import { findVersionMistake } from "../../provider/inputs/requested-versions";
+import { validateVersion } from "../../provider/inputs/requested-versions";
 import type { VersionPair } from "../../provider/model/plan";
 import type { Minor, SupportMatrix } from "../../provider/model/releases";
 import type { Request } from "../../provider/model/request";
@@ -163,7 +163,7 @@ function candidates(component: Component, level: Level, cluster: Cluster): reado
       isOlder(running, version) && minorDistance(running, version) <= minorsAllowed[level],
   );
   return [running, ...newer]
-    .filter((version) => findVersionMistake(`${component}Version`, version) === undefined)
+    .filter((version) => validateVersion(`${component}Version`, version) === undefined)
     .reverse();
 }
 

@@ -165,17 +165,18 @@ export function readScheduleSettings(name: string, args: EtcdBackupScheduleArgs)
   const backup = backupOf(args);
   const kept = backupArguments.safeParse(backup);
   const issues = [...(read.error?.issues ?? []), ...(kept.error?.issues ?? [])];
-  const mistakes = [...mistakesOfName(name), ...issues.flatMap(mistakesOf)];
-  const unlike = mistakes.filter(
-    ({ property }, index) => mistakes.findIndex((other) => other.property === property) === index,
+  const validationErrors = [...errorsOfName(name), ...issues.flatMap(validationErrorsOf)];
+  const unlike = validationErrors.filter(
+    ({ property }, index) =>
+      validationErrors.findIndex((other) => other.property === property) === index,
   );
   if (read.data === undefined || unlike.length > 0) throw wrong(unlike);
   const { stores, storesRequired, recipients, retention, ...settings } = read.data;
   return { ...settings, backup };
 }
 
-function wrong(mistakes: Parameters<typeof mistakesError>[0]): Error {
-  return programError(mistakesError(mistakes).message);
+function wrong(validationErrors: Parameters<typeof mistakesError>[0]): Error {
+  return programError(mistakesError(validationErrors).message);
 }
 
 /** JavaScript programs can pass anything. */
@@ -206,14 +207,14 @@ function asStore(store: unknown): unknown {
 }
 
 // Kubernetes, "CronJob": adds 11 characters for each Job, whose name may have 63.
-function mistakesOfName(name: string) {
+function errorsOfName(name: string) {
   if (/^[a-z0-9]([a-z0-9-]{0,50}[a-z0-9])?$/.test(name)) return [];
   const reason =
     "must be 1 to 52 lower-case letters, digits and -, because all objects get their names from it";
   return [{ property: "name", reason }];
 }
 
-function mistakesOf(issue: z.core.$ZodIssue) {
+function validationErrorsOf(issue: z.core.$ZodIssue) {
   // Here `recipients` is an argument of its own.
   const path = issue.path[0] === "encryption" ? issue.path.slice(1) : issue.path;
   if (issue.code === "unrecognized_keys") {

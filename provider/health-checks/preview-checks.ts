@@ -1,22 +1,22 @@
 import type { Finding } from "../model/plan";
 import type { HealthCheck, Request } from "../model/request";
 import type { KubernetesApi } from "../ports";
-import type { Outside } from "../ports/external";
+import type { External } from "../ports/external";
 import { describeDuration } from "../model/text";
-import { askHealthChecks, nameOfCheck } from "./run-health-checks";
+import { runHealthChecks, nameOfCheck } from "./run-health-checks";
 
 /** What the user's own checks say now. Commands are not run, since they may change something. */
 export async function previewChecks(
   checks: readonly HealthCheck[],
   asked: {
     readonly kubernetes: Pick<KubernetesApi, "objects">;
-    readonly outside: Pick<Outside, "run" | "send">;
+    readonly outside: Pick<External, "run" | "send">;
   },
 ): Promise<readonly Finding[]> {
   const [commands, others] = [true, false].map((isCommand) =>
     checks.filter(({ kind }) => (kind === "command") === isCommand),
   );
-  const closed = await askHealthChecks(others ?? [], asked);
+  const closed = await runHealthChecks(others ?? [], asked);
   return [
     ...closed.map(({ check, reason }) => ({
       code: "health-check-closed",
@@ -38,7 +38,7 @@ export async function previewChecks(
 /** What hooks and health checks start and is not there. An earlier hook may still bring it, so nothing is refused. */
 export async function previewPrograms(
   { hooks, healthChecks, programDirectory }: Request,
-  outside: Pick<Outside, "problemWithProgram">,
+  outside: Pick<External, "problemWithProgram">,
 ): Promise<readonly Finding[]> {
   const all = [...Object.values(hooks).flat(), ...healthChecks];
   const commands = new Map(

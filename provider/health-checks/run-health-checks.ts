@@ -4,13 +4,13 @@ import { isSelected } from "../model/kubernetes-objects";
 import { programIn } from "../model/text";
 import { type KubernetesApi, type ObjectSelection, PortError } from "../ports";
 import type { ServiceProxy } from "../ports/services";
-import type { Outside } from "../ports/external";
+import type { External } from "../ports/external";
 import { compileExpression, type Expression } from "./expression";
 import { type CheckFailure, runPrometheusCheck } from "./prometheus";
 
 interface Asked {
   readonly kubernetes: Pick<KubernetesApi, "objects"> & Partial<ServiceProxy>;
-  readonly outside: Pick<Outside, "run" | "send">;
+  readonly outside: Pick<External, "run" | "send">;
   /** Interrupts commands; by default nothing does. */
   readonly signal?: AbortSignal;
   /** Whether queries fail while a restarted Prometheus warms up; by default they do not. */
@@ -23,7 +23,7 @@ export interface Closed extends CheckFailure {
 }
 
 /** Asks each of the checks once, with one list for each kind of objects. Never throws. */
-export async function askHealthChecks(
+export async function runHealthChecks(
   checks: readonly HealthCheck[],
   asked: Asked,
 ): Promise<readonly Closed[]> {

@@ -67,11 +67,11 @@ const factory = z
 
 const installerImage = text.superRefine((value, context) => {
   if (value.trim() === "" || parseImageReference(value) !== undefined) return;
-  context.addIssue(imageMistake(value.trim()));
+  context.addIssue(imageError(value.trim()));
 });
 
 /** What is wrong with a text that is no image reference. */
-function imageMistake(value: string): string {
+function imageError(value: string): string {
   const scheme = /^[a-z]+:\/\//i.exec(value)?.[0];
   if (scheme !== undefined) return `is a registry path, not a URL: write it without ${scheme}`;
   if (/\/(?:[:@]|$)/.test(value)) return "ends with a slash: the schematic is missing";
@@ -94,7 +94,7 @@ const labelSelector = text.superRefine((value, context) => {
   if (value.trim() === "") return;
   const parsed = parseLabelSelector(value);
   if (parsed.kind === "selector") return;
-  context.addIssue(`is not a label selector: ${parsed.mistakes.join("; ")}`);
+  context.addIssue(`is not a label selector: ${parsed.validationErrors.join("; ")}`);
 });
 
 const workerGroups = z

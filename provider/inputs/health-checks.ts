@@ -46,7 +46,7 @@ export const chosenLabels = z.union(
     text.transform((value, context): LabelSelector => {
       const parsed = parseLabelSelector(value);
       if (parsed.kind === "selector") return parsed.selector;
-      context.addIssue(`is not a label selector: ${parsed.mistakes.join("; ")}`);
+      context.addIssue(`is not a label selector: ${parsed.validationErrors.join("; ")}`);
       return z.NEVER;
     }),
     z

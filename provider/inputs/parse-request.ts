@@ -8,10 +8,10 @@ import {
   argumentsSchema,
   coerceArguments,
 } from "./arguments-schema";
-import { schemaMistakes } from "./schema-errors";
+import { schemaErrors } from "./schema-errors";
 import {
   backupDirectory,
-  findBackupMistakes,
+  validateBackup,
   type InputContext,
 } from "../backup/directory/validate-directory";
 import { backupKeeping } from "../backup/arguments";
@@ -27,15 +27,15 @@ import {
   defaultWorkersParallel,
 } from "./defaults";
 import { withoutGaps } from "./health-checks";
-import { type Mistake, withInvisibleCharacter } from "./validation-error";
+import { type ValidationError, withInvisibleCharacter } from "./validation-error";
 import type { Allowance } from "./run-arguments";
 import { holdsUnknown, isObject, type Known, knownPart, mayBeUnknown } from "./unknown-values";
-import { isNeeded, versionMistakes } from "./requested-versions";
+import { isNeeded, versionErrors } from "./requested-versions";
 
 type ParsedInputs =
   | { readonly kind: "request"; readonly request: Request }
   /** Everything that is wrong, in the order of the arguments. */
-  | { readonly kind: "mistakes"; readonly mistakes: readonly Mistake[] }
+  | { readonly kind: "invalid"; readonly validationErrors: readonly ValidationError[] }
   /** A preview in which some argument is not known yet; what is known is right. */
   | { readonly kind: "unknown" };
 
@@ -53,23 +53,25 @@ export function parseRequest(
   const tooDeep = Object.keys(given).filter((name) => isDeeperThan(deepest, given[name]));
   if (tooDeep.length > 0) {
     const reason = `is nested in more than ${deepest} levels`;
-    return { kind: "mistakes", mistakes: tooDeep.map((property) => ({ property, reason })) };
+    return { kind: "invalid", validationErrors: tooDeep.map((property) => ({ property, reason })) };
   }
   const known = knownPart(given) as Known;
   const isUnknown = (name: string): boolean => holdsUnknown(given[name]);
   const parsed = argumentsSchema.safeParse(known);
-  const mistakes = [
-    ...(parsed.success ? [] : schemaMistakes(parsed.error.issues)).filter(
+  const validationErrors = [
+    ...(parsed.success ? [] : schemaErrors(parsed.error.issues)).filter(
       ({ property }) => !mayBeUnknown(given, property),
     ),
     ...findConflicts(known, isUnknown),
-    ...versionMistakes(known, isUnknown),
-    ...backupMistakes(known, { isUnknown: isUnknown("backup"), context }),
+    ...versionErrors(known, isUnknown),
+    ...backupErrors(known, { isUnknown: isUnknown("backup"), context }),
   ];
-  if (mistakes.length > 0)
+  if (validationErrors.length > 0)
     return {
-      kind: "mistakes",
-      mistakes: inOrder(mistakes).map((mistake) => withInvisibleCharacter(mistake, known)),
+      kind: "invalid",
+      validationErrors: inOrder(validationErrors).map((invalid) =>
+        withInvisibleCharacter(invalid, known),
+      ),
     };
   if (!parsed.success || Object.keys(given).some(isUnknown)) return { kind: "unknown" };
   return { kind: "request", request: buildRequest(parsed.data, raw["__urn"], context) };
@@ -82,22 +84,22 @@ function isOurs(name: string): boolean {
   return !name.startsWith("__") && name !== "plan";
 }
 
-function backupMistakes(
+function backupErrors(
   known: Known,
   backup: { readonly isUnknown: boolean; readonly context: InputContext },
-): readonly Mistake[] {
+): readonly ValidationError[] {
   const group = known["backup"] ?? {};
   if (backup.isUnknown || !isObject(group)) return [];
-  return findBackupMistakes(group, backup.context);
+  return validateBackup(group, backup.context);
 }
 
-function inOrder(mistakes: readonly Mistake[]): Mistake[] {
+function inOrder(validationErrors: readonly ValidationError[]): ValidationError[] {
   const names = argumentNames[""] ?? [];
-  const place = ({ property }: Mistake): number => {
+  const place = ({ property }: ValidationError): number => {
     const index = names.indexOf(/^[^.[]*/.exec(property)?.[0] ?? "");
     return index === -1 ? names.length : index;
   };
-  return mistakes.toSorted((left, right) => place(left) - place(right));
+  return validationErrors.toSorted((left, right) => place(left) - place(right));
 }
 
 function buildRequest(data: Arguments, urn: unknown, context: InputContext): Request {
@@ -192,11 +194,11 @@ function optionalCredential(
 }
 
 /** Arguments that exclude each other, and missing access. `isUnknown`: the name is given but has no value yet. */
-function findConflicts(known: Known, isUnknown: (name: string) => boolean): Mistake[] {
+function findConflicts(known: Known, isUnknown: (name: string) => boolean): ValidationError[] {
   const isGiven = (name: string): boolean => known[name] !== undefined || isUnknown(name);
-  const mistakes: Mistake[] = [];
+  const validationErrors: ValidationError[] = [];
   if (!isGiven("talosconfig") && !isGiven("talosconfigPath")) {
-    mistakes.push({
+    validationErrors.push({
       property: "talosconfig",
       reason:
         'is required: give its content as talosconfig (pulumi config set --secret talosconfig < talosconfig), or write talosconfigPath: "…" with the path of the file',
@@ -204,13 +206,13 @@ function findConflicts(known: Known, isUnknown: (name: string) => boolean): Mist
   }
   for (const name of ["profileSchematic", "profileCommit"]) {
     if (known[name] !== undefined && !isGiven("profile"))
-      mistakes.push({ property: name, reason: "needs profile: the path of the file" });
+      validationErrors.push({ property: name, reason: "needs profile: the path of the file" });
   }
   for (const [first, second, advice] of exclusions) {
     if (!isGiven(first) || !isGiven(second)) continue;
-    mistakes.push({ property: first, reason: `cannot be used with ${second}: ${advice}` });
+    validationErrors.push({ property: first, reason: `cannot be used with ${second}: ${advice}` });
   }
-  return mistakes;
+  return validationErrors;
 }
 
 const exclusions = [

@@ -2,7 +2,7 @@ import { configSetCommand } from "../errors/config-command";
 import type { UpgradeType } from "../model/request";
 import { isOlder, minorOf, parseBuildVersion, parseVersion, type Version } from "../model/version";
 import releases from "../releases/releases.json";
-import type { Mistake } from "./validation-error";
+import type { ValidationError } from "./validation-error";
 import type { Known } from "./unknown-values";
 import { defaultUpgradeType } from "./defaults";
 
@@ -35,7 +35,10 @@ const examples: Readonly<Record<VersionName, string>> = {
 
 const productNames = { talosVersion: "Talos", kubernetesVersion: "Kubernetes" } as const;
 
-export function versionMistakes(known: Known, isUnknown: (name: string) => boolean): Mistake[] {
+export function versionErrors(
+  known: Known,
+  isUnknown: (name: string) => boolean,
+): ValidationError[] {
   return (["talosVersion", "kubernetesVersion"] as const).flatMap((name) => {
     const upgradeType = requestedUpgradeType(known, isUnknown);
     if (upgradeType !== undefined && !isNeeded(name, upgradeType)) return [];
@@ -44,7 +47,7 @@ export function versionMistakes(known: Known, isUnknown: (name: string) => boole
     if (known[name] === undefined) {
       return upgradeType === undefined ? [] : [missingVersion(name, upgradeType)];
     }
-    return findVersionMistake(name, known[name]) ?? [];
+    return validateVersion(name, known[name]) ?? [];
   });
 }
 
@@ -64,13 +67,13 @@ export function isNeeded(name: VersionName, upgradeType: UpgradeType): boolean {
 }
 
 /** What is wrong with the text of a version; a good one gives nothing. */
-export function findVersionMistake(name: VersionName, value: unknown): Mistake | undefined {
+export function validateVersion(name: VersionName, value: unknown): ValidationError | undefined {
   const problem = versionProblem(name, value);
   return problem === undefined ? undefined : { property: name, reason: problem };
 }
 
 /** The mistake of a version that is absent although the upgrade type needs it. */
-function missingVersion(name: VersionName, upgradeType: UpgradeType): Mistake {
+function missingVersion(name: VersionName, upgradeType: UpgradeType): ValidationError {
   const other = name === "talosVersion" ? "k8s" : "os";
   return {
     property: name,

@@ -1,10 +1,10 @@
 import type { z } from "zod";
 import { describeInvisible } from "../model/invisible-characters";
-import { closestName, type Mistake, nameOfKey } from "./validation-error";
+import { closestName, type ValidationError, nameOfKey } from "./validation-error";
 import { argumentNames } from "./arguments-schema";
 
 /** The mistakes that the schema found, by property path. */
-export function schemaMistakes(issues: readonly z.core.$ZodIssue[]): Mistake[] {
+export function schemaErrors(issues: readonly z.core.$ZodIssue[]): ValidationError[] {
   return issues.flatMap((issue) =>
     issue.code === "unrecognized_keys"
       ? issue.keys.map((key) => unknownName(issue.path, key))
@@ -12,7 +12,7 @@ export function schemaMistakes(issues: readonly z.core.$ZodIssue[]): Mistake[] {
   );
 }
 
-function unknownName(path: readonly PropertyKey[], key: string): Mistake {
+function unknownName(path: readonly PropertyKey[], key: string): ValidationError {
   const group = propertyPath(path.filter((part) => typeof part !== "number"));
   const name = nameOfKey(key);
   const invisible = describeInvisible(key);

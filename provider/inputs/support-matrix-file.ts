@@ -3,7 +3,7 @@ import type { z } from "zod";
 import { fromYaml, longestFile, unreadableYaml, yamlDocument } from "../model/parse-yaml";
 import type { MatrixAdditions } from "../model/releases";
 import { parseReleaseData } from "../releases/schema";
-import { closestName, type Mistake, nameOfKey } from "./validation-error";
+import { closestName, type ValidationError, nameOfKey } from "./validation-error";
 import { propertyPath } from "./schema-errors";
 import { invisibleInYaml } from "../model/invisible-characters";
 
@@ -13,7 +13,10 @@ const property = "supportMatrix";
  * Reads a file with entries of the support matrix. Scalars stay as written, so that 1.30 needs no quotes. `path`
  * names the file in mistakes, and is the default source of its entries. Never throws.
  */
-export function parseMatrixAdditions(text: string, path: string): MatrixAdditions | Mistake[] {
+export function parseMatrixAdditions(
+  text: string,
+  path: string,
+): MatrixAdditions | ValidationError[] {
   const read = fromYaml(text, longestFile, (yaml) => yamlDocument(yaml, { schema: "failsafe" }));
   if (read.kind === "problem") return [{ property, reason: `${path}: ${read.problem}` }];
   const document = read.value;
@@ -30,7 +33,7 @@ export function parseMatrixAdditions(text: string, path: string): MatrixAddition
   const invisible = invisibleInYaml(text);
   return [
     ...(invisible === undefined ? [] : [{ property, reason: `${path}: ${invisible}` }]),
-    ...parsed.flatMap((issue) => mistakes(issue, path)),
+    ...parsed.flatMap((issue) => validationErrors(issue, path)),
   ];
 }
 
@@ -43,7 +46,7 @@ function contentOf(document: Document): { readonly value: unknown } | undefined 
   }
 }
 
-function mistakes(issue: z.core.$ZodIssue, path: string): Mistake[] {
+function validationErrors(issue: z.core.$ZodIssue, path: string): ValidationError[] {
   const place = propertyPath(issue.path);
   if (issue.code !== "unrecognized_keys") {
     return [{ property, reason: `${path}: ${place === "" ? "it" : place} ${issue.message}` }];

@@ -3,7 +3,7 @@ import { UpgradeError } from "../errors/upgrade-error";
 import { describeInvisible, invisibleInYaml } from "../model/invisible-characters";
 
 /** One thing that is wrong with the arguments. */
-export interface Mistake {
+export interface ValidationError {
   /** Path of the argument, such as `workers.parallel`. */
   readonly property: string;
   /** What is wrong and what to write instead. Any value may be a secret: it is quoted only where it is nearly right. */
@@ -11,34 +11,34 @@ export interface Mistake {
 }
 
 /** Names an invisible character in the rejected value, which would otherwise look correct. */
-export function withInvisibleCharacter(mistake: Mistake, given: unknown): Mistake {
-  const value = (mistake.property.match(/[^.[\]]+/g) ?? []).reduce<unknown>(
+export function withInvisibleCharacter(invalid: ValidationError, given: unknown): ValidationError {
+  const value = (invalid.property.match(/[^.[\]]+/g) ?? []).reduce<unknown>(
     (holder, key) => (holder as Readonly<Record<string, unknown>> | undefined)?.[key],
     given,
   );
-  if (typeof value !== "string" || mistake.reason.includes("(U+")) return mistake;
+  if (typeof value !== "string" || invalid.reason.includes("(U+")) return invalid;
   const name = describeInvisible(value);
   const note = value.includes("\n") ? invisibleInYaml(value) : name && `it contains ${name}`;
-  return note === undefined ? mistake : { ...mistake, reason: `${mistake.reason}; ${note}` };
+  return note === undefined ? invalid : { ...invalid, reason: `${invalid.reason}; ${note}` };
 }
 
 /** With more mistakes something else than arguments was given. */
-const mostMistakes = 50;
-const longestMistake = 300;
+const mostErrors = 50;
+const longestError = 300;
 
 /** All mistakes as one error, for the calls in which the engine takes no list of them. */
-export function mistakesError(mistakes: readonly Mistake[]): UpgradeError {
-  const told = mistakes
-    .slice(0, mostMistakes)
+export function mistakesError(validationErrors: readonly ValidationError[]): UpgradeError {
+  const told = validationErrors
+    .slice(0, mostErrors)
     // Before it is cut: half a secret would not be known for one.
     .map(({ property, reason }) => cut(redact(`${property} ${reason}`)));
-  const more = mistakes.length - told.length;
+  const more = validationErrors.length - told.length;
   const list = [...told, ...(more === 0 ? [] : [`and ${String(more)} more`])].join("; ");
-  return new UpgradeError("INPUTS_WRONG", { values: { list, count: mistakes.length } });
+  return new UpgradeError("INPUTS_WRONG", { values: { list, count: validationErrors.length } });
 }
 
 function cut(text: string): string {
-  return text.length <= longestMistake ? text : `${text.slice(0, longestMistake)}…`;
+  return text.length <= longestError ? text : `${text.slice(0, longestError)}…`;
 }
 
 /**

@@ -11,7 +11,7 @@ import type { Clock, Files, KubernetesApi, Reporter, TalosApi, Talosctl } from "
 import type { BackupStores, Restorations } from "../backup/ports";
 import type { KubernetesInspection, TalosInspection } from "../ports/inspection";
 import type { Journals, Leases } from "../ports/leases";
-import type { Outside, Stopping } from "../ports/external";
+import type { External, Stopping } from "../ports/external";
 import type { Activity } from "../report/activity";
 import type { Holder } from "../lease/lease";
 import type { runUpgrade } from "../run/run";
@@ -86,7 +86,7 @@ export interface Rehearsal {
 }
 
 /** Gives a line for people; undefined where there is nothing to say. `by` is what ends the process. */
-export type LastWords = (by: string) => Promise<string | undefined>;
+export type ShutdownHandler = (by: string) => Promise<string | undefined>;
 
 /** Stopping of one run. `end` listens no more to those who may ask. */
 export interface OpenStopping extends Stopping {
@@ -94,7 +94,7 @@ export interface OpenStopping extends Stopping {
 }
 
 /** Where the lifecycle meets the world. */
-export interface Joints {
+export interface Dependencies {
   readonly clock: Clock;
   /** For the lease, which runs out while this machine is suspended; `clock` by default. */
   readonly leaseClock?: Clock;
@@ -123,7 +123,7 @@ export interface Joints {
    * Asks for last words when this process is being ended, within a few seconds, and prints them. Returns the way
    * to take that back.
    */
-  readonly beforeEnd?: (lastWords: LastWords) => () => void;
+  readonly beforeEnd?: (lastWords: ShutdownHandler) => () => void;
   /** This process, in a run that begins now. */
   readonly newHolder: () => Omit<Holder, "stack">;
   /** Whether backups can be written into a folder that need not be there yet. Throws BACKUP_FOLDER_UNWRITABLE. */
@@ -137,7 +137,7 @@ export interface Joints {
   readonly missingMount: (directory: string) => Promise<string | undefined>;
   readonly restorations: Restorations;
   readonly backupStores: BackupStores;
-  readonly outside: Outside;
+  readonly outside: External;
   /** Of this package. */
   readonly toolVersion: string;
   /** Where a file really lies, behind its links. Throws where there is none. */

@@ -56,7 +56,7 @@ export const attemptMark = "talos-upgrade.pulumi.com/upgrade-attempt";
 export type Amounts = Readonly<Record<string, number>>;
 
 /** What a node has, and must have again when its upgrade is over. */
-export interface Belongings {
+export interface WorkloadBaseline {
   /**
    * Ready pods by controller, such as `DaemonSet kube-system/cilium`: on the node, or in the cluster if they can
    * run anywhere. The key of a custom controller ends with its API version: `Cluster db/main postgresql.cnpg.io/v1`.
@@ -68,4 +68,4 @@ export interface Belongings {
 }
 
 /** Annotation of a Node that is being upgraded; its value is the `Belongings` as JSON. */
-export const belongingsMark = "talos-upgrade.pulumi.com/belongings";
+export const baselineAnnotation = "talos-upgrade.pulumi.com/belongings";

@@ -83,12 +83,12 @@ function isMet({ key, operator, values }: LabelExpression, labels: Labels): bool
 type ParsedSelector =
   | { readonly kind: "selector"; readonly selector: LabelSelector }
   /** Everything that is wrong with the text, each a clause without full stop. */
-  | { readonly kind: "mistakes"; readonly mistakes: readonly string[] };
+  | { readonly kind: "invalid"; readonly validationErrors: readonly string[] };
 
 /** Longest selector that is read, in characters: a key and a value have at most 380 together. */
 const longest = 5_000;
 
-type ParsedRequirement = LabelExpression | { readonly mistakes: readonly string[] };
+type ParsedRequirement = LabelExpression | { readonly validationErrors: readonly string[] };
 
 /**
  * Reads a label selector as kubectl's `-l` does, except for `>` and `<` (Kubernetes: apimachinery
@@ -96,12 +96,14 @@ type ParsedRequirement = LabelExpression | { readonly mistakes: readonly string[
  */
 export function parseLabelSelector(text: string): ParsedSelector {
   if (text.length > longest) {
-    return { kind: "mistakes", mistakes: [`is longer than ${longest} characters`] };
+    return { kind: "invalid", validationErrors: [`is longer than ${longest} characters`] };
   }
   const parsed = requirementsIn(text).map(parseRequirement);
-  const mistakes = parsed.flatMap((one) => ("mistakes" in one ? one.mistakes : []));
-  if (mistakes.length > 0) return { kind: "mistakes", mistakes };
-  const matchExpressions = parsed.flatMap((one) => ("mistakes" in one ? [] : [one]));
+  const validationErrors = parsed.flatMap((one) =>
+    "validationErrors" in one ? one.validationErrors : [],
+  );
+  if (validationErrors.length > 0) return { kind: "invalid", validationErrors };
+  const matchExpressions = parsed.flatMap((one) => ("validationErrors" in one ? [] : [one]));
   return { kind: "selector", selector: { matchExpressions } };
 }
 
@@ -111,9 +113,9 @@ function requirementsIn(text: string): readonly string[] {
 }
 
 function parseRequirement(text: string): ParsedRequirement {
-  if (text === "") return { mistakes: ["has an empty requirement: take a comma out"] };
+  if (text === "") return { validationErrors: ["has an empty requirement: take a comma out"] };
   if (/[<>]/.test(text))
-    return { mistakes: [`"${text}" compares numbers, which is not supported`] };
+    return { validationErrors: [`"${text}" compares numbers, which is not supported`] };
   const absent = /^!\s*([^\s=!()]+)$/.exec(text);
   if (absent !== null) return checked({ key: absent[1] ?? "", operator: "DoesNotExist" });
   const set = /^([^\s=!()]+)\s+(in|notin)\s*\(([^()]*)\)$/.exec(text);
@@ -124,7 +126,7 @@ function parseRequirement(text: string): ParsedRequirement {
     return checked({ key: equal[1] ?? "", operator, values: [equal[3] ?? ""] });
   }
   if (/^[^\s=!()]+$/.test(text)) return checked({ key: text, operator: "Exists" });
-  return { mistakes: [`"${text}" is not a requirement: ${forms}`] };
+  return { validationErrors: [`"${text}" is not a requirement: ${forms}`] };
 }
 
 const forms =
@@ -132,17 +134,17 @@ const forms =
 
 function setRequirement(key: string, word: string, list: string): ParsedRequirement {
   const operator = word === "in" ? "In" : "NotIn";
-  if (list.trim() === "") return { mistakes: [`"${key} ${word} ()" lists no value`] };
+  if (list.trim() === "") return { validationErrors: [`"${key} ${word} ()" lists no value`] };
   return checked({ key, operator, values: list.split(",").map((value) => value.trim()) });
 }
 
 function checked(expression: LabelExpression): ParsedRequirement {
   const wrong = (expression.values ?? []).filter((value) => !isLabelValue(value));
-  const mistakes = [
+  const validationErrors = [
     ...(isLabelKey(expression.key) ? [] : [`"${expression.key}" is not a valid label key`]),
     ...wrong.map((value) => `"${value}" is not a valid label value`),
   ];
-  return mistakes.length === 0 ? expression : { mistakes };
+  return validationErrors.length === 0 ? expression : { validationErrors };
 }
 
 const name = /^[A-Za-z0-9](?:[-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$/;

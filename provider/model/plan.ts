@@ -46,7 +46,7 @@ export interface RestoreCordon {
 }
 
 /** A node has a mark of an earlier upgrade that is obsolete, or that `allow` lifts by name. */
-export interface LiftFallback {
+export interface ClearFallback {
   readonly kind: "lift-fallback";
   /** Node name. */
   readonly node: string;
@@ -73,7 +73,7 @@ export interface ProfileMove {
 }
 
 export type PendingChange =
-  RestoreCordon | LiftFallback | UpgradeKubernetes | UpgradeNode | FinishHooks | UpdateProfile;
+  RestoreCordon | ClearFallback | UpgradeKubernetes | UpgradeNode | FinishHooks | UpdateProfile;
 
 /**
  * Kubernetes goes to a version, or Talos to a version and image on every node that waits for it. The cluster stays

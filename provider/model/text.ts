@@ -41,7 +41,7 @@ export function groupBy<Item>(
 const ipAddress = /\d{1,3}(?:\.\d{1,3}){3}|(?:[0-9a-f]{0,4}:){2,7}[0-9a-f]{0,4}/gi;
 
 /** Reports what holds for several nodes once, with all their names. `wordsOf` gives the whole text of a report. */
-export function toldOnce<
+export function mergeByNode<
   Told extends { readonly node?: string | undefined; readonly message: string },
 >(all: readonly Told[], wordsOf: (told: Told) => string): readonly Told[] {
   const groups = groupBy(all, (told) => {

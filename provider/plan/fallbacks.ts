@@ -1,7 +1,7 @@
 import type { Fallback, FallbackKind } from "../model/fallback";
 import { installerContents, runsImage } from "../model/images";
 import type { Node } from "../model/node";
-import type { Hop, LiftFallback, Refusal, UpgradeNode } from "../model/plan";
+import type { Hop, ClearFallback, Refusal, UpgradeNode } from "../model/plan";
 import type { Request } from "../model/request";
 import { type ClusterSnapshot, type NodesOf, unreadNodes } from "../model/snapshot";
 import {
@@ -70,11 +70,11 @@ const clauses: Readonly<Record<FallbackKind, string>> = {
  * The nodes whose mark goes, sorted by name: its upgrade ended well or was given up, or `allow` lifts it by name.
  * A node that is about to get an image keeps its mark until that image is proven.
  */
-export function planLifts(
+export function planFallbackClearing(
   { nodes }: Pick<ClusterSnapshot, "nodes">,
   hops: readonly Hop[],
   { retryFallback }: Pick<Request, "retryFallback">,
-): readonly LiftFallback[] {
+): readonly ClearFallback[] {
   const changed = new Set(hops.flatMap(({ changes }) => changes.flatMap(nameOf)));
   return nodes
     .filter(({ name }) => !changed.has(name))
@@ -105,9 +105,9 @@ export function idleRetries(
   const { nodes } = snapshot;
   const known = new Set([...nodes, ...unreadNodes(snapshot)].map(({ name }) => name));
   const marked = nodes.filter(({ fallback, attempt }) => (fallback ?? attempt) !== undefined);
-  const lifted = new Set([...standing.map(({ node }) => node), ...marked.map(({ name }) => name)]);
+  const cleared = new Set([...standing.map(({ node }) => node), ...marked.map(({ name }) => name)]);
   return retryFallback
-    .filter((name) => !lifted.has(name))
+    .filter((name) => !cleared.has(name))
     .map((name) => {
       const why = known.has(name) ? "that node did not fall back" : "no node has that name";
       return `allow has "retry-fallback:${name}", but ${why}. Remove it, or the next failure of that node is retried at once.`;

@@ -18,7 +18,7 @@ import type { StepDurations } from "../model/state";
 import type { Version } from "../model/version";
 import type { SupportMatrix } from "../model/releases";
 import { builtInMatrix } from "../releases/matrix";
-import { toldOnce } from "../model/text";
+import { mergeByNode } from "../model/text";
 import { etcdRefusals, voterCount } from "./etcd-refusals";
 import { type StandingFallback, standingFallbacks } from "../lease/fallbacks";
 import {
@@ -27,7 +27,12 @@ import {
   strayRefusals,
   unreadableRefusals,
 } from "./cluster-refusals";
-import { fallbackRefusals, holdingFallbacks, planLifts, withFallbacks } from "./fallbacks";
+import {
+  fallbackRefusals,
+  holdingFallbacks,
+  planFallbackClearing,
+  withFallbacks,
+} from "./fallbacks";
 import { allowLine, hazardRefusals, inOrder, missingHazards, refuse } from "./refusal";
 import { describePlan } from "./lines/describe";
 import { isNamed, pathRequest } from "./requested";
@@ -75,7 +80,7 @@ export function makePlan(
     ...lockRefusals(snapshot, hops),
   ];
   const refusals = [
-    ...toldOnce(lasting, ({ message }) => message),
+    ...mergeByNode(lasting, ({ message }) => message),
     ...allowRefusals(hops, { snapshot, request, fallbacks }),
   ];
   const plan: Plan = {
@@ -122,7 +127,7 @@ function allowRefusals(
 function changesOf(hops: readonly Hop[], parts: PlanParts): readonly PendingChange[] {
   return [
     ...planCordons(parts.snapshot),
-    ...planLifts(parts.snapshot, hops, parts.request),
+    ...planFallbackClearing(parts.snapshot, hops, parts.request),
     ...hops.flatMap((hop) => hop.changes),
     ...planHooks(parts.request, parts.context),
     ...planProfile(parts.request, parts.context.profile, everyVersion(parts.snapshot)),

@@ -26,7 +26,7 @@ interface PlannedHops {
 }
 
 /** The requested nodes in their order, as they are when a hop begins, and what was found out on the way. */
-interface Journey {
+interface PathSummary {
   readonly nodes: readonly Node[];
   readonly hops: readonly Hop[];
   readonly refusals: ReadonlyMap<string, Refusal>;
@@ -35,7 +35,7 @@ interface Journey {
 
 /** Each hop of the path with what it changes, where `from` is what a node runs after the hops before. */
 export function planHops(path: readonly PathHop[], setting: PlanSetting): PlannedHops {
-  const start: Journey = {
+  const start: PathSummary = {
     nodes: requestedNodes(setting.snapshot, setting.request),
     hops: [],
     refusals: new Map(),
@@ -51,13 +51,13 @@ export function planHops(path: readonly PathHop[], setting: PlanSetting): Planne
   return { hops, refusals: withoutRepeats([...refusals.values()]) };
 }
 
-function goKubernetes(journey: Journey, path: PathHop, setting: PlanSetting): Journey {
+function goKubernetes(journey: PathSummary, path: PathHop, setting: PlanSetting): PathSummary {
   const changes = [planKubernetes(path, setting.request)];
   const hazards = hopHazards({ path, changes }, new Map(), setting);
   return { ...journey, hops: [...journey.hops, { ...path, hazards, changes }] };
 }
 
-function goTalos(journey: Journey, hop: PathHop, setting: PlanSetting): Journey {
+function goTalos(journey: PathSummary, hop: PathHop, setting: PlanSetting): PathSummary {
   const { request, matrix = builtInMatrix } = setting;
   const isDowngrade = hop.hazards.includes("downgrade");
   const able = journey.nodes.filter(({ name }) => !journey.refusals.has(name));

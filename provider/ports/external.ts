@@ -1,5 +1,5 @@
 /** What a run asks and tells outside of the cluster, because the user wants it to. */
-export interface Outside {
+export interface External {
   /** Runs a program without a shell, with few variables beside those given. However it ended is a value. */
   run(program: OutsideProgram): Promise<ProgramEnd>;
   /**

@@ -1,5 +1,5 @@
 import { type KubernetesApi, PortError } from "../ports";
-import type { Outside, OutsideRequest, OutsideResponse } from "./external";
+import type { External, OutsideRequest, OutsideResponse } from "./external";
 
 /** The API server's proxy to Services, whose names resolve only inside the cluster. */
 export interface ServiceProxy {
@@ -16,7 +16,7 @@ export type ServiceRequest = Omit<OutsideRequest, "deadlineMs">;
 export interface HttpClients {
   /** Without it, every request is sent directly. */
   readonly kubernetes?: Pick<KubernetesApi, "objects"> & Partial<ServiceProxy>;
-  readonly outside: Pick<Outside, "send">;
+  readonly outside: Pick<External, "send">;
 }
 
 /**

@@ -225,7 +225,7 @@ export function minorsWithUnknownGates(plan: Plan, matrix: SupportMatrix): reado
 }
 
 /** What a rehearsal asks of the world. It only reads. */
-export interface RehearsalPorts {
+export interface PreflightPorts {
   readonly talos: Pick<TalosApi, "machineConfiguration"> & TalosInspection;
   readonly kubernetes: Pick<KubernetesApi, "budgets" | "objects"> & KubernetesInspection;
   readonly clock: Pick<Clock, "now">;
@@ -241,13 +241,13 @@ export type ValidateConfiguration = (
 ) => Promise<string | undefined>;
 
 /** What is rehearsed. */
-export interface RehearsalInput {
+export interface PreflightInput {
   readonly snapshot: ClusterSnapshot;
   readonly plan: Plan;
   readonly request: Request;
   /** The release data; the bundled data by default. */
   readonly matrix?: SupportMatrix;
-  readonly ports: RehearsalPorts;
+  readonly ports: PreflightPorts;
   /** Left out, machine configurations are not validated. */
   readonly validate?: ValidateConfiguration;
   /**

@@ -1,7 +1,7 @@
 import { withAddresses } from "../errors/upgrade-error";
 import type { Finding, Severity } from "../model/plan";
 import type { AccessFacts } from "../ports/inspection";
-import { type Facts, kubernetesMoves, nodeMoves, type RehearsalInput } from "./facts";
+import { type Facts, kubernetesMoves, nodeMoves, type PreflightInput } from "./facts";
 import { readFacts } from "./read-facts";
 import {
   expiringCertificates,
@@ -43,7 +43,7 @@ import { failClosedWebhooks } from "./rules/webhooks";
  * Finds everything that would get in the plan's way, and changes nothing. What could not be read is a finding
  * of its own. The same cluster gives the same findings in the same order; none is secret.
  */
-export async function rehearse(input: RehearsalInput): Promise<readonly Finding[]> {
+export async function rehearse(input: PreflightInput): Promise<readonly Finding[]> {
   const { plan } = input;
   if (kubernetesMoves(plan).length === 0 && nodeMoves(plan).length === 0) return [];
   return findingsOf(await readFacts(input));
@@ -53,7 +53,7 @@ export async function rehearse(input: RehearsalInput): Promise<readonly Finding[
  * What is wrong with the access itself, told without any call: a cluster that lets us read nothing cannot be
  * rehearsed. `now` in milliseconds since 1970.
  */
-export function rehearseAccess(access: AccessFacts, now: number): readonly Finding[] {
+export function checkAccess(access: AccessFacts, now: number): readonly Finding[] {
   const facts = { access, now, estimatedMs: undefined, kubeconfigExpiresAt: undefined };
   return sortFindings([...expiringCertificates(facts), ...weakRole(facts)]);
 }

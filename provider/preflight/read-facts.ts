@@ -17,7 +17,7 @@ import {
   minorsWithUnknownGates,
   type LeaseFacts,
   rebootedNodes,
-  type RehearsalInput,
+  type PreflightInput,
   type Unread,
 } from "./facts";
 import { builtInMatrix } from "../releases/matrix";
@@ -28,7 +28,7 @@ import { readRejected } from "./read-rejected";
  * Reads once what the rules judge, and nothing that the plan does not need. A read that fails is noted; only
  * a bug throws.
  */
-export async function readFacts(input: RehearsalInput): Promise<Facts> {
+export async function readFacts(input: PreflightInput): Promise<Facts> {
   const { snapshot, plan, request, ports } = input;
   const unread: Unread[] = [];
   const attempt = attemptsNotedIn(unread);
@@ -83,7 +83,7 @@ interface ClusterFacts {
   readonly customResources: readonly string[] | undefined;
 }
 
-async function readCluster(input: RehearsalInput, attempt: Attempts): Promise<ClusterFacts> {
+async function readCluster(input: PreflightInput, attempt: Attempts): Promise<ClusterFacts> {
   const { kubernetes } = input.ports;
   const movesKubernetes = kubernetesMoves(input.plan).length > 0;
   const [budgets, pods, capacities, persistentVolumes, leases, deprecatedCalls, customResources] =
@@ -109,7 +109,7 @@ async function readCluster(input: RehearsalInput, attempt: Attempts): Promise<Cl
   };
 }
 
-async function readWebhooks(input: RehearsalInput, attempt: Attempts): Promise<Facts["webhooks"]> {
+async function readWebhooks(input: PreflightInput, attempt: Attempts): Promise<Facts["webhooks"]> {
   if (rebootedNodes(input).length === 0) return undefined;
   const { ports, request } = input;
   return attempt({
@@ -118,7 +118,7 @@ async function readWebhooks(input: RehearsalInput, attempt: Attempts): Promise<F
   });
 }
 
-async function readDenied(input: RehearsalInput, attempt: Attempts): Promise<readonly ApiCall[]> {
+async function readDenied(input: PreflightInput, attempt: Attempts): Promise<readonly ApiCall[]> {
   const { kubernetes } = input.ports;
   const what = "what the kubeconfig's user may do";
   const judged = await Promise.all(
@@ -139,7 +139,7 @@ async function readDenied(input: RehearsalInput, attempt: Attempts): Promise<rea
 }
 
 /** Why it does not get there. */
-async function goAsTalosctl({ plan, goAsTalosctl: go }: RehearsalInput) {
+async function goAsTalosctl({ plan, goAsTalosctl: go }: PreflightInput) {
   if (go === undefined || kubernetesMoves(plan).length === 0) return undefined;
   try {
     await go();
@@ -150,14 +150,14 @@ async function goAsTalosctl({ plan, goAsTalosctl: go }: RehearsalInput) {
   }
 }
 
-async function readLeases({ ports }: RehearsalInput): Promise<LeaseFacts> {
+async function readLeases({ ports }: PreflightInput): Promise<LeaseFacts> {
   const askedAt = timeOfDay(ports.clock);
   const renewals = await ports.kubernetes.nodeLeases();
   return { askedAt, answeredAt: timeOfDay(ports.clock), renewals };
 }
 
 async function readVolumes(
-  input: RehearsalInput,
+  input: PreflightInput,
   attempt: Attempts,
 ): Promise<ReadonlyMap<string, readonly VolumeFacts[]>> {
   const { talos } = input.ports;
@@ -171,7 +171,7 @@ async function readVolumes(
   return new Map(read);
 }
 
-async function readStaged(input: RehearsalInput, attempt: Attempts): Promise<readonly string[]> {
+async function readStaged(input: PreflightInput, attempt: Attempts): Promise<readonly string[]> {
   const { talos } = input.ports;
   const read = await Promise.all(
     rebootedNodes(input).map(async ({ name, address }) => {
@@ -185,7 +185,7 @@ async function readStaged(input: RehearsalInput, attempt: Attempts): Promise<rea
 
 /** The changes that the run itself asks of the Kubernetes API: its reads have shown by then that they are permitted. */
 export function neededCalls(
-  input: Pick<RehearsalInput, "snapshot" | "plan" | "request">,
+  input: Pick<PreflightInput, "snapshot" | "plan" | "request">,
 ): readonly ApiCall[] {
   const { lease, allow } = input.request;
   const leases = { group: "coordination.k8s.io", resource: "leases", namespace: lease.namespace };

@@ -3,7 +3,7 @@ import {
   type Attempts,
   kubernetesMoves,
   type ManifestPair,
-  type RehearsalInput,
+  type PreflightInput,
   type StaleObject,
 } from "./facts";
 import { nameOf } from "../model/text";
@@ -30,7 +30,7 @@ interface ManifestsRead {
  * nothing here writes.
  */
 export async function readManifests(
-  input: RehearsalInput,
+  input: PreflightInput,
   attempt: Attempts,
 ): Promise<ManifestsRead> {
   const { talos, kubernetes } = input.ports;
@@ -70,7 +70,7 @@ async function refusalOf(
 
 async function readStale(
   wanted: readonly ObjectReference[],
-  { ports }: RehearsalInput,
+  { ports }: PreflightInput,
   attempt: Attempts,
 ): Promise<readonly StaleObject[] | undefined> {
   const { kubernetes } = ports;

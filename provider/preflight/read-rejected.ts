@@ -1,6 +1,6 @@
 import type {
   Attempts,
-  RehearsalInput,
+  PreflightInput,
   RejectedConfiguration,
   ValidateConfiguration,
 } from "./facts";
@@ -17,7 +17,7 @@ const validationsAtOnce = 4;
  * Where shapes were not observed, nodes of one role and version count as alike.
  */
 export async function readRejected(
-  { snapshot, ports, validate }: RehearsalInput,
+  { snapshot, ports, validate }: PreflightInput,
   attempt: Attempts,
 ): Promise<readonly RejectedConfiguration[]> {
   if (validate === undefined) return [];
@@ -30,7 +30,7 @@ export async function readRejected(
   return judged.flat();
 }
 
-interface Judges extends Pick<RehearsalInput, "ports"> {
+interface Judges extends Pick<PreflightInput, "ports"> {
   readonly validate: ValidateConfiguration;
   readonly attempt: Attempts;
 }

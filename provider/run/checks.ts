@@ -12,7 +12,7 @@ import {
   runChecks,
 } from "../verify/check";
 import { waitFor } from "../verify/wait-for";
-import { askHealthChecks, type Closed, nameOfCheck } from "../health-checks/run-health-checks";
+import { runHealthChecks, type Closed, nameOfCheck } from "../health-checks/run-health-checks";
 import { warmUpMs } from "../health-checks/prometheus";
 import type { HealthCheck } from "../model/request";
 import type { RunState } from "./run-state";
@@ -259,7 +259,7 @@ export async function requireOwnChecks(
     interruption: () => stopError(run, before),
     look: async () => {
       const now = ports.clock.now();
-      const closed = await askHealthChecks(checks, {
+      const closed = await runHealthChecks(checks, {
         ...ports,
         signal: run.stopping.signal,
         detectRestart: true,

@@ -8,7 +8,7 @@ import { programIn } from "../model/text";
 import { lowestVersions } from "../observe/summary";
 import { sendRequest } from "../ports/services";
 import type { RunState } from "./run-state";
-import { requireGoingOn } from "./stopping";
+import { throwIfStopped } from "./stopping";
 
 /** What a hook is told. */
 interface HookFacts {
@@ -101,7 +101,7 @@ async function runCommand(
   endWait?.();
   if (exitCode === 0) return;
   if (isBefore) {
-    requireGoingOn(run, `while the ${what} ran`);
+    throwIfStopped(run, `while the ${what} ran`);
     throw new UpgradeError("HOOK_FAILED", {
       values: { hook: what, outcome, node: facts.node ?? "" },
     });

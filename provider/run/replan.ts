@@ -17,7 +17,7 @@ const leastPatience = 10;
  *
  * @throws UpgradeError CLUSTER_NOT_OBSERVABLE, CLUSTER_KEEPS_CHANGING.
  */
-export async function planAnew(run: RunState): Promise<void> {
+export async function replan(run: RunState): Promise<void> {
   const result = await waitFor(run.ports, {
     what: "the cluster to be readable",
     deadlineMs: readableMs,

@@ -28,7 +28,7 @@ export interface RunFacts {
   /** Nodes that fell back in this run. */
   readonly fallbacks: readonly Fallback[];
   /** Names of the nodes whose earlier fallback this run has lifted. */
-  readonly lifted: readonly string[];
+  readonly cleared: readonly string[];
 }
 
 /** A failed run tells the same truth as a finished one, and why it stopped. */

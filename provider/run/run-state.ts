@@ -1,4 +1,4 @@
-import type { Belongings, Fallback } from "../model/fallback";
+import type { WorkloadBaseline, Fallback } from "../model/fallback";
 import type { Hop, Planned, ProfileVersions, UpgradeKubernetes, UpgradeNode } from "../model/plan";
 import type { Request } from "../model/request";
 import type { ClusterSnapshot } from "../model/snapshot";
@@ -72,11 +72,11 @@ interface RunRecord {
   /** Nodes that fell back in this run, by name. */
   readonly fallbacks: Map<string, Fallback>;
   /** Names of the nodes whose earlier fallback this run has lifted. */
-  readonly lifted: Set<string>;
+  readonly cleared: Set<string>;
   /** By name of the nodes that this run has upgraded, the boot id that each had before. */
   readonly leftBoots: Map<string, string>;
   /** By name of the node, what it must have again when its upgrade is over. */
-  readonly belongings: Map<string, Belongings>;
+  readonly belongings: Map<string, WorkloadBaseline>;
   /** Names of the nodes that are being upgraded right now. */
   readonly inFlight: Set<string>;
   /** Names of workloads whose second replica did not come in time: it is not waited for again. */
@@ -124,7 +124,7 @@ export function newRecord(): RunRecord {
     leftBoots: new Map(),
     belongings: new Map(),
     fallbacks: new Map(),
-    lifted: new Set(),
+    cleared: new Set(),
     inFlight: new Set(),
     withoutSecond: new Set(),
     baseline: undefined,

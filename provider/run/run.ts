@@ -9,7 +9,7 @@ import {
 } from "./run-result";
 import { withoutLeftPods } from "./drain/pods";
 import { factsOfEnd, flushWebhooks, runHooks, tellWebhooks } from "./hooks";
-import { planAnew } from "./replan";
+import { replan } from "./replan";
 import {
   changeKey,
   hasClusterChanges,
@@ -18,7 +18,7 @@ import {
   requireProgress,
 } from "./progress";
 import { keepSilence } from "./silence";
-import { requireGoingOn } from "./stopping";
+import { throwIfStopped } from "./stopping";
 import { oneAtATime } from "./checks";
 import { newRecord, type RunState, type Step, type UpgradeRun } from "./run-state";
 import { steps } from "./steps";
@@ -40,7 +40,7 @@ export async function runUpgrade(upgrade: UpgradeRun): Promise<RunResult> {
   try {
     warnOfLeftManifests(run);
     for (const step of steps.first) {
-      if (step.isDue(run)) requireGoingOn(run, "before it changed anything");
+      if (step.isDue(run)) throwIfStopped(run, "before it changed anything");
       await runStep(run, step);
     }
     await runHops(run);
@@ -84,7 +84,7 @@ function firstHop({ planned }: RunState): Hop | undefined {
 async function runHop(run: RunState, hop: Hop): Promise<void> {
   requireAllowed(run.planned);
   const { plan } = run.planned;
-  requireGoingOn(run, `before the hop to ${nameOf(hop)} ${hop.to}`);
+  throwIfStopped(run, `before the hop to ${nameOf(hop)} ${hop.to}`);
   run.hop = hop;
   tellHop(run, hop);
   for (const step of steps.eachHop) await runStep(run, step);
@@ -119,7 +119,7 @@ async function runStep(run: RunState, step: Step): Promise<void> {
     step.precondition(run);
     await step.action(run, deadlineMs);
     await step.proof(run, deadlineMs);
-    if (step.changesCluster) await planAnew(run);
+    if (step.changesCluster) await replan(run);
     if (step.repeats === "once") return;
     requireAllowed(run.planned);
     requireProgress(step.name, plan, run.planned.plan);
@@ -209,6 +209,6 @@ function factsOf(run: RunState, started: number): RunFacts {
     durations: meanDurations(record.timings),
     checks: record.checks,
     fallbacks: [...record.fallbacks.values()],
-    lifted: [...record.lifted],
+    cleared: [...record.cleared],
   };
 }

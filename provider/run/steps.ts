@@ -1,5 +1,5 @@
 import type { Step } from "./run-state";
-import { awaitBelongings, upgradeControlPlaneNodes, upgradeWorkers } from "./steps/upgrade-nodes";
+import { awaitRecovery, upgradeControlPlaneNodes, upgradeWorkers } from "./steps/upgrade-nodes";
 import {
   askOwnChecks,
   backUpEtcd,
@@ -10,7 +10,7 @@ import {
 import { prepareInstallerImages, pullInstallerImages } from "./steps/images";
 import { checkDrains } from "./steps/check-drains";
 import { checkHealth } from "./steps/check-health";
-import { liftFallbacks, restoreCordons } from "./steps/restore";
+import { clearFallbacks, restoreCordons } from "./steps/restore";
 import { updateProfile, verifyCluster, verifyKubernetes, verifyTalos } from "./steps/finish";
 import { upgradeKubernetes } from "./steps/upgrade-kubernetes";
 
@@ -25,8 +25,8 @@ export const steps = {
     backUpEtcd,
     beginHooks,
     restoreCordons,
-    awaitBelongings,
-    liftFallbacks,
+    awaitRecovery,
+    clearFallbacks,
   ],
   /** For every hop of the plan, until none is left: either Kubernetes moves or Talos does. */
   eachHop: [

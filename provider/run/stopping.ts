@@ -81,7 +81,7 @@ function tooLate(windows: readonly MaintenanceWindow[], doneAt: number): StopRea
  *
  * @throws UpgradeError RUN_STOPPED when the run is asked to stop, LEASE_LOST when another one may be running.
  */
-export function requireGoingOn(run: Pick<UpgradeRun, "stopping">, where: string): void {
+export function throwIfStopped(run: Pick<UpgradeRun, "stopping">, where: string): void {
   const error = stopError(run, where);
   if (error !== undefined) throw error;
 }

@@ -216,7 +216,7 @@ const askAgainMs = 5_000;
  *
  * @throws UpgradeError CLUSTER_CALL_FAILED, and what no further call would change: LEASE_LOST and NODE_LEFT_KUBERNETES.
  */
-export async function patiently<T>(
+export async function withRetry<T>(
   ports: Pick<Ports, "clock" | "reporter">,
   { node, what, ask }: { node: string; what: string; ask: () => Promise<T> },
 ): Promise<T> {

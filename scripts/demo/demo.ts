@@ -1,6 +1,6 @@
-import { currentSurroundings, type Progress } from "../environment";
+import { currentHost, type Progress } from "../environment";
 import { findRealTools, getRealTools } from "./real-tools";
-import { parseStory, usage } from "./scenario";
+import { parseScenario, usage } from "./scenario";
 import { tellRehearsal } from "./run-rehearsal";
 import { tellStorage } from "./run-storage";
 import { tellInMemory } from "./run-in-memory";
@@ -11,18 +11,18 @@ export async function main(
   commandLine: readonly string[],
   say: (text: string) => void,
 ): Promise<number> {
-  const story = parseStory(commandLine);
-  const here = await findRealTools(story, currentSurroundings());
-  const tellReal = tellers[story.name];
-  if (here.kind === "found") return tellReal(story, { tools: here, say });
-  const coming = meanwhile((progress) => getRealTools(story, currentSurroundings(progress)));
+  const scenario = parseScenario(commandLine);
+  const here = await findRealTools(scenario, currentHost());
+  const tellReal = tellers[scenario.name];
+  if (here.kind === "found") return tellReal(scenario, { tools: here, say });
+  const coming = meanwhile((progress) => getRealTools(scenario, currentHost(progress)));
   say("The real pulumi and talosctl are not here yet. While they come, the story IN MEMORY:\n");
-  const exitCode = await tellInMemory(story, say);
+  const exitCode = await tellInMemory(scenario, say);
   say(
     "\nThat was in memory. The same with the real pulumi and the real talosctl, once they are here:",
   );
   const tools = await coming.finish(say);
-  if (tools.kind === "found") return tellReal(story, { tools, say });
+  if (tools.kind === "found") return tellReal(scenario, { tools, say });
   say(`${tools.reason}\n\nSo it stays at the story in memory.`);
   return exitCode;
 }

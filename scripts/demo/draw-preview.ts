@@ -1,11 +1,11 @@
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { projectRoot } from "../project-root";
-import { currentSurroundings } from "../environment";
+import { currentHost } from "../environment";
 import { drawTerminal, withoutColours } from "./draw-terminal";
 import { getRealTools } from "./real-tools";
-import { parseStory } from "./scenario";
-import { openSandbox, openStack } from "./run-with-real-tools";
+import { parseScenario } from "./scenario";
+import { openSimulator, openStack } from "./run-with-real-tools";
 
 const columns = 100;
 
@@ -14,23 +14,23 @@ const told = /^(?:Previewing|Resources:|\s+(?:[~\]]|\+ +(?:plan|\[\d)|\d))/;
 
 /** Draws docs/preview.svg from the real engine's preview of a pending upgrade. */
 async function drawPreview(): Promise<void> {
-  const story = parseStory([]);
-  const tools = await getRealTools(story, currentSurroundings());
+  const scenario = parseScenario([]);
+  const tools = await getRealTools(scenario, currentHost());
   if (tools.kind !== "found") throw new Error(tools.reason);
   const folder = join(projectRoot(), "scratch", "preview");
-  const sandbox = await openSandbox(story, folder);
+  const simulator = await openSimulator(scenario, folder);
   let printed = "";
   const onOutput = (text: string): void => void (printed += text);
-  const stack = openStack(story, sandbox, { tools, folder, onOutput });
+  const stack = openStack(scenario, simulator, { tools, folder, onOutput });
   try {
-    await stack.create(sandbox.talosconfig);
-    await stack.set({ ...story.from });
+    await stack.create(simulator.talosconfig);
+    await stack.set({ ...scenario.from });
     await stack.show("up", "--yes", "--skip-preview");
-    await stack.set({ ...story.to });
+    await stack.set({ ...scenario.to });
     printed = "";
     await stack.show("preview", "--diff", "--color", "always");
   } finally {
-    sandbox.stop();
+    simulator.stop();
   }
   const lines = printed.split("\n").filter((line) => told.test(withoutColours(line)));
   await writeFile(

@@ -1,7 +1,7 @@
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import type { ClusterCopy } from "../../cli/rehearse/cluster-copy";
-import { tellStory } from "../../cli/rehearse/run-scenario";
+import { runScenario } from "../../cli/rehearse/run-scenario";
 import { titleOf } from "../../cli/report/describe-report";
 import { html } from "../../cli/report/html";
 import { pictureOf } from "../../cli/report/picture";
@@ -45,7 +45,7 @@ const cluster: ClusterCopy = {
 
 /** Draws docs/report.svg: the picture that `rehearse` and `report` show, of a simulated upgrade. */
 async function drawReport(): Promise<void> {
-  const { report } = await tellStory(cluster, { seed: 0, faults: [] });
+  const { report } = await runScenario(cluster, { seed: 0, faults: [] });
   const picture = pictureOf(report);
   const height = 135 + 31 * picture.rows.length;
   const { markup } = html`<svg

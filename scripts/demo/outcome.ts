@@ -1,10 +1,10 @@
 import type { ProofLevel } from "../../provider/backup/settings";
-import type { World, WorldNode } from "../../simulator/cluster/types";
-import { describeVersions, type Story } from "./scenario";
+import type { SimulatedCluster, SimulatedNode } from "../../simulator/cluster/types";
+import { describeVersions, type Scenario } from "./scenario";
 
 export interface Ending {
-  readonly world: World;
-  readonly story: Story;
+  readonly sim: SimulatedCluster;
+  readonly scenario: Scenario;
   /** Real time per world time. */
   readonly factor: number;
   /** What changed on the whole cluster, in order. */
@@ -18,12 +18,12 @@ export interface Ending {
 }
 
 /** Describes each hop, the total downtime of each node, and the backups. */
-export function describeEnding({ world, story, factor, hops, backups }: Ending): string {
+export function describeEnding({ sim, scenario, factor, hops, backups }: Ending): string {
   return [
-    `Moved from ${describeVersions(story.from)} to ${describeVersions(story.to)} in ${counted(hops.length, "hop")}.`,
+    `Moved from ${describeVersions(scenario.from)} to ${describeVersions(scenario.to)} in ${counted(hops.length, "hop")}.`,
     ...hops.map((hop, index) => `  ${String(index + 1).padStart(2)}. ${hop}`),
-    ...[...world.nodes.keys()].map(
-      (name) => `  ${name.padEnd(24)} ${describeDowntime(world, name, factor)}`,
+    ...[...sim.nodes.keys()].map(
+      (name) => `  ${name.padEnd(24)} ${describeDowntime(sim, name, factor)}`,
     ),
     ...backups.map(
       ({ path, size, proof }) => `Backup: ${path} (${size} bytes, proven by ${proof})`,
@@ -32,12 +32,12 @@ export function describeEnding({ world, story, factor, hops, backups }: Ending):
   ].join("\n");
 }
 
-function describeDowntime(world: World, name: string, factor: number): string {
-  const downs = world.log.filter(({ node, action }) => node === name && action === "down");
-  const ups = world.log.filter(({ node, action }) => node === name && action === "up");
+function describeDowntime(sim: SimulatedCluster, name: string, factor: number): string {
+  const downs = sim.log.filter(({ node, action }) => node === name && action === "down");
+  const ups = sim.log.filter(({ node, action }) => node === name && action === "up");
   if (downs.length === 0) return "was never down";
   const total = downs.reduce(
-    (sum, { at }, index) => sum + ((ups[index]?.at ?? world.clock.now()) - at),
+    (sum, { at }, index) => sum + ((ups[index]?.at ?? sim.clock.now()) - at),
     0,
   );
   const seconds = Math.round(total / 1000);
@@ -51,8 +51,12 @@ function counted(count: number, what: string): string {
 }
 
 /** Prints whether the sandbox itself confirms the result. Returns the exit code. */
-export function tellVerdict(world: World, story: Story, say: (text: string) => void): number {
-  const complaints = complaintsOf(world, story);
+export function tellVerdict(
+  sim: SimulatedCluster,
+  scenario: Scenario,
+  say: (text: string) => void,
+): number {
+  const complaints = complaintsOf(sim, scenario);
   if (complaints.length === 0) {
     say("The sandbox confirms every version, and no invariant was violated.");
     return 0;
@@ -61,14 +65,14 @@ export function tellVerdict(world: World, story: Story, say: (text: string) => v
   return 1;
 }
 
-function complaintsOf(world: World, { to }: Story): readonly string[] {
-  const versions = [...world.nodes.values()].flatMap((node) => [
+function complaintsOf(sim: SimulatedCluster, { to }: Scenario): readonly string[] {
+  const versions = [...sim.nodes.values()].flatMap((node) => [
     ...differs(`${node.name} runs Talos`, node.running.talosVersion, to.talosVersion),
     ...kubernetesVersionsOf(node).flatMap(({ component, version }) =>
       differs(`${component} on ${node.name} is at`, version, to.kubernetesVersion),
     ),
   ]);
-  const violations = world.violations.map(
+  const violations = sim.violations.map(
     ({ invariant, detail }) => `invariant ${invariant} was violated: ${detail}`,
   );
   return [...versions, ...violations];
@@ -79,12 +83,12 @@ function differs(subject: string, found: string | undefined, wanted: string): re
 }
 
 /** Records from now on. The returned function gives each version change of the whole cluster. */
-export function watchHops(world: World): () => readonly string[] {
+export function watchHops(sim: SimulatedCluster): () => readonly string[] {
   const seen: string[] = [];
-  let last = pairOf(world);
-  world.listeners.add((change) => {
+  let last = pairOf(sim);
+  sim.listeners.add((change) => {
     if (change.kind !== "node") return;
-    const now = pairOf(world);
+    const now = pairOf(sim);
     if (now === undefined) return;
     if (last !== undefined) seen.push(...movesBetween(last, now));
     last = now;
@@ -98,8 +102,8 @@ interface Pair {
 }
 
 /** Undefined unless all nodes run the same versions. */
-function pairOf(world: World): Pair | undefined {
-  const nodes = [...world.nodes.values()];
+function pairOf(sim: SimulatedCluster): Pair | undefined {
+  const nodes = [...sim.nodes.values()];
   const talos = new Set(nodes.map(({ running }) => running.talosVersion));
   const kubernetes = new Set(
     nodes.flatMap(kubernetesVersionsOf).map(({ version }) => version ?? "nothing"),
@@ -118,7 +122,7 @@ function movesBetween(before: Pair, now: Pair): readonly string[] {
 
 /** The Kubernetes versions that a node of the sandbox really runs, by component. */
 export function kubernetesVersionsOf(
-  node: WorldNode,
+  node: SimulatedNode,
 ): readonly { readonly component: string; readonly version: string | undefined }[] {
   const staticPods = [...node.staticPods].map(([component, { image }]) => ({
     component,

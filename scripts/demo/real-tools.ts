@@ -1,9 +1,9 @@
 import { etcd, etcdutl, pulumi, talosctl } from "../catalogue";
 import { allWays, getTool, lookUps } from "../find-tools";
-import type { Surroundings } from "../environment";
+import type { HostEnvironment } from "../environment";
 import { isToolMissing, type Way } from "../tool";
 import { minorOf } from "../../provider/model/version";
-import type { Story } from "./scenario";
+import type { Scenario } from "./scenario";
 
 /** Paths of the real programs, or why they are missing. */
 export type RealTools =
@@ -31,25 +31,25 @@ const talosctlOfMinor: Readonly<Record<string, string>> = {
 };
 
 /** Looks for pulumi and the talosctl of the target minor on this machine. */
-export function findRealTools(story: Story, surroundings: Surroundings): Promise<RealTools> {
-  return realTools(story, lookUps, surroundings);
+export function findRealTools(scenario: Scenario, host: HostEnvironment): Promise<RealTools> {
+  return realTools(scenario, lookUps, host);
 }
 
 /** The same, but downloads or builds what is missing. */
-export function getRealTools(story: Story, surroundings: Surroundings): Promise<RealTools> {
-  return realTools(story, allWays, surroundings);
+export function getRealTools(scenario: Scenario, host: HostEnvironment): Promise<RealTools> {
+  return realTools(scenario, allWays, host);
 }
 
 async function realTools(
-  { to, proof }: Story,
+  { to, proof }: Scenario,
   ways: readonly Way[],
-  surroundings: Surroundings,
+  host: HostEnvironment,
 ): Promise<RealTools> {
   const version = talosctlOfMinor[minorOf(to.talosVersion)] ?? to.talosVersion;
   const pathOf = async (tool: Parameters<typeof getTool>[0]): Promise<string> =>
-    (await getTool(tool, ways, surroundings)).binary;
+    (await getTool(tool, ways, host)).binary;
   try {
-    const { directory } = await getTool(pulumi, ways, surroundings);
+    const { directory } = await getTool(pulumi, ways, host);
     return {
       kind: "found",
       pulumiDirectory: directory,

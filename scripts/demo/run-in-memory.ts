@@ -6,28 +6,31 @@ import { createStopping } from "../../provider/run/stopping";
 import { runUpgrade } from "../../provider/run/run";
 import { inProcessPorts, runInVirtualTime, type InProcess } from "../../simulator/in-process";
 import { watchInvariants } from "../../simulator/invariants";
-import { createWorld } from "../../simulator/cluster/create-cluster";
+import { createCluster } from "../../simulator/cluster/create-cluster";
 import { virtualClock } from "../../simulator/cluster/clocks";
-import { describeVersions, hazardsOf, type Story, workloadsOf } from "./scenario";
+import { describeVersions, hazardsOf, type Scenario, workloadsOf } from "./scenario";
 import { describeEnding, tellVerdict, watchHops } from "./outcome";
 
 const backupDirectory = "/memory/backups";
 
 /** Plays the story without any program: our engine on the world's ports, in virtual time. Returns the exit code. */
-export async function tellInMemory(story: Story, say: (text: string) => void): Promise<number> {
+export async function tellInMemory(
+  scenario: Scenario,
+  say: (text: string) => void,
+): Promise<number> {
   const clock = virtualClock();
-  const { controlPlanes, workers, from, to } = story;
-  const workloads = workloadsOf(story);
-  const world = createWorld({ ...from, controlPlanes, workers, workloads }, clock);
-  const referee = watchInvariants(world);
-  const hops = watchHops(world);
-  const ports = inProcessPorts(world, {
+  const { controlPlanes, workers, from, to } = scenario;
+  const workloads = workloadsOf(scenario);
+  const sim = createCluster({ ...from, controlPlanes, workers, workloads }, clock);
+  const checker = watchInvariants(sim);
+  const hops = watchHops(sim);
+  const ports = inProcessPorts(sim, {
     talosctlVersion: to.talosVersion,
     onLine: ({ text }) => {
       say(`  ${text}`);
     },
   });
-  const request = requestOf(story);
+  const request = requestOf(scenario);
   const planned = async () => makePlan(await observe(ports, request), request);
   const settle = <T>(promise: Promise<T>) => runInVirtualTime({ clock }, promise);
 
@@ -39,24 +42,24 @@ export async function tellInMemory(story: Story, say: (text: string) => void): P
   const after = await settle(planned());
   say(`\nPending now:\n${listLines(after.plan.lines)}`);
 
-  referee.finish();
+  checker.finish();
   const { backup } = result;
   const backups =
     backup === undefined
       ? []
-      : [{ path: `${backup.path} (in memory)`, size: backup.size, proof: story.proof }];
-  say(`\n${describeEnding({ world, story, factor: 1, hops: hops(), backups })}`);
-  const exitCode = tellVerdict(world, story, say);
+      : [{ path: `${backup.path} (in memory)`, size: backup.size, proof: scenario.proof }];
+  say(`\n${describeEnding({ sim, scenario, factor: 1, hops: hops(), backups })}`);
+  const exitCode = tellVerdict(sim, scenario, say);
   return result.kind === "done" && after.plan.lines.length === 0 ? exitCode : 1;
 }
 
-function requestOf(story: Story): Request {
+function requestOf(scenario: Scenario): Request {
   const parsed = parseRequest(
     {
-      ...story.to,
+      ...scenario.to,
       talosconfig: "there is none in memory",
-      backup: { directory: backupDirectory, proof: story.proof },
-      allow: hazardsOf(story),
+      backup: { directory: backupDirectory, proof: scenario.proof },
+      allow: hazardsOf(scenario),
     },
     { environment: {}, programDirectory: "/memory", temporaryDirectories: [] },
   );

@@ -4,19 +4,19 @@ import { join } from "node:path";
 import { isOlder } from "../../provider/model/version";
 import { talosReleases } from "../../simulator/cluster/factory/releases";
 import { projectRoot } from "../project-root";
-import { describeVersions, type Story } from "./scenario";
-import { openSandbox, openStack, type RealStage } from "./run-with-real-tools";
+import { describeVersions, type Scenario } from "./scenario";
+import { openSimulator, openStack, type RealStage } from "./run-with-real-tools";
 import { tellVerdict } from "./outcome";
 
 /**
  * Upgrades a cluster by a patch, which tells how long it takes there. Then rehearses the requested upgrade, does it, and
  * draws both beside each other. Returns the exit code.
  */
-export async function tellRehearsal(story: Story, stage: RealStage): Promise<number> {
+export async function tellRehearsal(scenario: Scenario, stage: RealStage): Promise<number> {
   const { say, folder = join(projectRoot(), "scratch", "demo") } = stage;
-  const sandbox = await openSandbox(story, folder);
+  const simulator = await openSimulator(scenario, folder);
   try {
-    const stack = openStack(story, sandbox, { ...stage, folder });
+    const stack = openStack(scenario, simulator, { ...stage, folder });
     const command = async (...words: readonly string[]) => {
       say(`\n$ npx pulumi-talos-upgrade ${words.join(" ")}`);
       await runCommand(words, { environment: stack.environment, onOutput: stage.onOutput });
@@ -25,16 +25,16 @@ export async function tellRehearsal(story: Story, stage: RealStage): Promise<num
       say("\n$ pulumi up");
       await stack.show("up", "--yes", "--skip-preview", "--suppress-outputs");
     };
-    await stack.create(sandbox.talosconfig);
-    const patch = patchOf(story);
+    await stack.create(simulator.talosconfig);
+    const patch = patchOf(scenario);
     await stack.set({ ...patch });
     say(
       `A patch first, ${describeVersions(patch)}, so that it is known how long this cluster takes:`,
     );
     await up();
-    await stack.set({ ...story.to });
-    say(`\nHow will the upgrade to ${describeVersions(story.to)} go?`);
-    const access = ["--stack-file", stack.configFile, "--talosconfig", sandbox.talosconfigPath];
+    await stack.set({ ...scenario.to });
+    say(`\nHow will the upgrade to ${describeVersions(scenario.to)} go?`);
+    const access = ["--stack-file", stack.configFile, "--talosconfig", simulator.talosconfigPath];
     const rehearsal = join(folder, "rehearsal.html");
     await command("rehearse", ...access, "--page", rehearsal);
     await up();
@@ -42,16 +42,16 @@ export async function tellRehearsal(story: Story, stage: RealStage): Promise<num
     const backups = ["--directory", join(folder, "backups")];
     await command("report", ...backups);
     await command("report", ...backups, "--page", report);
-    sandbox.referee?.finish();
+    simulator.checker?.finish();
     await open(report);
-    return tellVerdict(sandbox.world, story, say);
+    return tellVerdict(simulator.sim, scenario, say);
   } finally {
-    sandbox.stop();
+    simulator.stop();
   }
 }
 
 /** The next patch of both, as far as there is one on the way. */
-export function patchOf({ from, to }: Pick<Story, "from" | "to">): Story["from"] {
+export function patchOf({ from, to }: Pick<Scenario, "from" | "to">): Scenario["from"] {
   const next = (version: string, requested: string): string => {
     const patch = version.replace(/\d+$/, (digits) => String(Number(digits) + 1));
     return isOlder(requested, patch) ? version : patch;

@@ -1,10 +1,10 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { actAs } from "../../simulator/cluster/record";
-import type { World } from "../../simulator/cluster/types";
+import type { SimulatedCluster } from "../../simulator/cluster/types";
 import { projectRoot } from "../project-root";
-import { describeVersions, type Story } from "./scenario";
-import { openSandbox, openStack, type RealStage } from "./run-with-real-tools";
+import { describeVersions, type Scenario } from "./scenario";
+import { openSimulator, openStack, type RealStage } from "./run-with-real-tools";
 import { tellVerdict } from "./outcome";
 
 const rebalanceMs = 10_000;
@@ -13,34 +13,34 @@ const rebalanceMs = 10_000;
  * Upgrades a cluster with Rook Ceph. The run waits for the storage, sets and clears a flag by hooks, is stopped
  * by a health check after the first node, goes on, and lets its first worker soak. Returns the exit code.
  */
-export async function tellStorage(story: Story, stage: RealStage): Promise<number> {
+export async function tellStorage(scenario: Scenario, stage: RealStage): Promise<number> {
   const { say, folder = join(projectRoot(), "scratch", "demo") } = stage;
-  const sandbox = await openSandbox(story, folder);
-  const { world } = sandbox;
+  const simulator = await openSimulator(scenario, folder);
+  const { sim } = simulator;
   const flag = join(folder, "noout");
   const tellFlag = (): void => {
     say(
-      `\nThe flag noout is ${existsSync(flag) ? "set" : "clear"}, and ${upgraded(world, story)}.`,
+      `\nThe flag noout is ${existsSync(flag) ? "set" : "clear"}, and ${upgraded(sim, scenario)}.`,
     );
   };
   try {
     const settings = settingsFor(flag);
-    const stack = openStack(story, sandbox, { ...stage, folder, settings });
-    installCeph(world);
-    await stack.create(sandbox.talosconfig);
-    await stack.set({ ...story.from });
+    const stack = openStack(scenario, simulator, { ...stage, folder, settings });
+    installCeph(sim);
+    await stack.create(simulator.talosconfig);
+    await stack.set({ ...scenario.from });
     say("The stack adopts a cluster with Ceph:");
     await stack.show("up", "--yes", "--skip-preview", "--suppress-outputs");
 
-    await stack.set({ ...story.to });
-    setHealth(world, "HEALTH_WARN");
+    await stack.set({ ...scenario.to });
+    setHealth(sim, "HEALTH_WARN");
     say(
-      `\nCeph rebalances. The upgrade to ${describeVersions(story.to)} waits for it. Once a node is upgraded, a disk breaks:`,
+      `\nCeph rebalances. The upgrade to ${describeVersions(scenario.to)} waits for it. Once a node is upgraded, a disk breaks:`,
     );
     setTimeout(() => {
-      setHealth(world, "HEALTH_OK");
+      setHealth(sim, "HEALTH_OK");
     }, rebalanceMs);
-    const unwatch = breakAfterFirstNode(world);
+    const unwatch = breakAfterFirstNode(sim);
     const isStopped = await stack.show("up", "--yes", "--skip-preview", "--suppress-outputs").then(
       () => false,
       () => true,
@@ -50,13 +50,13 @@ export async function tellStorage(story: Story, stage: RealStage): Promise<numbe
     if (!isStopped) throw new Error("The health check has not stopped the upgrade.");
 
     say("\nThe disk is replaced, and the same command goes on:");
-    setHealth(world, "HEALTH_OK");
+    setHealth(sim, "HEALTH_OK");
     await stack.show("up", "--yes", "--skip-preview", "--suppress-outputs");
     tellFlag();
-    sandbox.referee?.finish();
-    return tellVerdict(world, story, say);
+    simulator.checker?.finish();
+    return tellVerdict(sim, scenario, say);
   } finally {
-    sandbox.stop();
+    simulator.stop();
   }
 }
 
@@ -84,9 +84,9 @@ const group = "ceph.rook.io";
 const names = { kind: "CephCluster", plural: "cephclusters", singular: "cephcluster" };
 const cluster = { namespace: "rook-ceph", name: "rook-ceph" };
 
-function installCeph(world: World): void {
-  const { kubernetes } = world;
-  actAs(world, rook, () => {
+function installCeph(sim: SimulatedCluster): void {
+  const { kubernetes } = sim;
+  actAs(sim, rook, () => {
     kubernetes.create({
       apiVersion: "apiextensions.k8s.io/v1",
       kind: "CustomResourceDefinition",
@@ -103,25 +103,27 @@ function installCeph(world: World): void {
   });
 }
 
-function setHealth(world: World, health: string): void {
-  const { kubernetes } = world;
+function setHealth(sim: SimulatedCluster, health: string): void {
+  const { kubernetes } = sim;
   const found = kubernetes.get(names.kind, cluster.namespace, cluster.name);
   if (found === undefined) return;
-  actAs(world, rook, () => kubernetes.update({ ...found, status: { ceph: { health } } }));
+  actAs(sim, rook, () => kubernetes.update({ ...found, status: { ceph: { health } } }));
 }
 
 /** Returns the function that stops watching. */
-function breakAfterFirstNode(world: World): () => void {
-  const watch = (change: Parameters<Parameters<World["listeners"]["add"]>[0]>[0]): void => {
+function breakAfterFirstNode(sim: SimulatedCluster): () => void {
+  const watch = (
+    change: Parameters<Parameters<SimulatedCluster["listeners"]["add"]>[0]>[0],
+  ): void => {
     if (change.kind !== "log" || change.entry.action !== "uncordon") return;
-    world.listeners.delete(watch);
-    setHealth(world, "HEALTH_ERR");
+    sim.listeners.delete(watch);
+    setHealth(sim, "HEALTH_ERR");
   };
-  world.listeners.add(watch);
-  return () => world.listeners.delete(watch);
+  sim.listeners.add(watch);
+  return () => sim.listeners.delete(watch);
 }
 
-function upgraded({ nodes }: World, { to }: Story): string {
+function upgraded({ nodes }: SimulatedCluster, { to }: Scenario): string {
   const all = [...nodes.values()];
   const done = all.filter(({ running }) => running.talosVersion === to.talosVersion);
   return `Talos ${to.talosVersion} is on ${done.length} of ${all.length} nodes`;

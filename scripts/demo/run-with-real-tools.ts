@@ -3,10 +3,10 @@ import { mkdir, readdir, readFile, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { manifestEnding } from "../../provider/backup/file-names";
 import { parseManifest } from "../../provider/backup/manifest";
-import { type Sandbox, startSandbox } from "../../simulator/start-simulator";
+import { type Simulator, startSimulator } from "../../simulator/start-simulator";
 import { projectRoot } from "../project-root";
 import { pulumiStack, type PulumiStack, type PulumiStackOptions } from "./pulumi-stack";
-import { describeVersions, factor, hazardsOf, type Story, workloadsOf } from "./scenario";
+import { describeVersions, factor, hazardsOf, type Scenario, workloadsOf } from "./scenario";
 import { describeEnding, type Ending, tellVerdict, watchHops } from "./outcome";
 import type { RealTools } from "./real-tools";
 
@@ -20,37 +20,39 @@ export interface RealStage {
 }
 
 /** Plays the story with the real engine and the real talosctl. Returns the exit code. */
-export async function tellWithRealTools(story: Story, stage: RealStage): Promise<number> {
+export async function tellWithRealTools(scenario: Scenario, stage: RealStage): Promise<number> {
   const { tools, say, folder = join(projectRoot(), "scratch", "demo") } = stage;
-  const sandbox = await openSandbox(story, folder);
-  const hops = watchHops(sandbox.world);
+  const simulator = await openSimulator(scenario, folder);
+  const hops = watchHops(simulator.sim);
   try {
-    say(`A simulated cluster is up: ${describeNodes(story)}, ${describeVersions(story.from)}.`);
+    say(
+      `A simulated cluster is up: ${describeNodes(scenario)}, ${describeVersions(scenario.from)}.`,
+    );
     say(`State, backups and logs lie in ${folder}.`);
-    const stack = openStack(story, sandbox, { ...stage, folder });
-    await upgrade(story, { stack, sandbox, say });
-    sandbox.referee?.finish();
-    const { world } = sandbox;
+    const stack = openStack(scenario, simulator, { ...stage, folder });
+    await upgrade(scenario, { stack, simulator, say });
+    simulator.checker?.finish();
+    const { sim } = simulator;
     const ending = {
-      world,
-      story,
+      sim,
+      scenario,
       factor,
       hops: hops(),
       backups: await listBackups(backupsIn(folder)),
     };
     say(`\n${describeEnding(ending)}`);
-    const exitCode = tellVerdict(world, story, say);
-    if (story.keep) await keepRunning(sandbox, { stack, tools, say });
+    const exitCode = tellVerdict(sim, scenario, say);
+    if (scenario.keep) await keepRunning(simulator, { stack, tools, say });
     return exitCode;
   } finally {
-    sandbox.stop();
+    simulator.stop();
   }
 }
 
 /** The stack that upgrades the sandbox, in the same folder. */
 export function openStack(
-  story: Story,
-  { mirrors }: Pick<Sandbox, "mirrors">,
+  scenario: Scenario,
+  { mirrors }: Pick<Simulator, "mirrors">,
   {
     tools,
     folder,
@@ -63,8 +65,8 @@ export function openStack(
     stack: "demo",
     folder,
     backups: backupsIn(folder),
-    proof: story.proof,
-    hazards: hazardsOf(story),
+    proof: scenario.proof,
+    hazards: hazardsOf(scenario),
     variables: {
       PULUMI_TALOS_UPGRADE_MIRRORS: mirrors,
       // The sandbox is faster than a real cluster, so the intervals between looks are shorter too.
@@ -84,21 +86,21 @@ function backupsIn(folder: string): string {
 
 interface Scene {
   readonly stack: PulumiStack;
-  readonly sandbox: Sandbox;
+  readonly simulator: Simulator;
   readonly say: (text: string) => void;
 }
 
-async function upgrade(story: Story, { stack, sandbox, say }: Scene): Promise<void> {
+async function upgrade(scenario: Scenario, { stack, simulator, say }: Scene): Promise<void> {
   const show = async (...command: readonly string[]) => {
     say(`\n$ pulumi ${command.join(" ")}`);
     await stack.show(...command);
   };
-  await stack.create(sandbox.talosconfig);
-  await stack.set({ ...story.from });
+  await stack.create(simulator.talosconfig);
+  await stack.set({ ...scenario.from });
   say("\nThe stack adopts the cluster as it is:");
   await show("up", "--yes", "--skip-preview", "--suppress-outputs");
-  await stack.set({ ...story.to });
-  say(`\nThe stack's configuration now says ${describeVersions(story.to)}:`);
+  await stack.set({ ...scenario.to });
+  say(`\nThe stack's configuration now says ${describeVersions(scenario.to)}:`);
   await show("preview", "--diff");
   await show("up", "--yes", "--skip-preview");
   await show("preview", "--expect-no-changes");
@@ -123,13 +125,13 @@ async function clear(folder: string): Promise<void> {
 }
 
 /** Backups of earlier demos stay in the folder. Everything else is new. */
-export async function openSandbox(story: Story, folder: string): Promise<Sandbox> {
+export async function openSimulator(scenario: Scenario, folder: string): Promise<Simulator> {
   await clear(folder);
-  const { controlPlanes, workers, from } = story;
-  return startSandbox({
-    world: { ...from, controlPlanes, workers, workloads: workloadsOf(story) },
+  const { controlPlanes, workers, from } = scenario;
+  return startSimulator({
+    sim: { ...from, controlPlanes, workers, workloads: workloadsOf(scenario) },
     factor,
-    referee: {},
+    checker: {},
     directory: join(folder, "sandbox"),
   });
 }
@@ -150,13 +152,13 @@ async function listBackups(folder: string): Promise<Ending["backups"]> {
   return [{ path: join(folder, snapshot.name), size: snapshot.size, proof }];
 }
 
-function describeNodes({ controlPlanes, workers }: Story): string {
+function describeNodes({ controlPlanes, workers }: Scenario): string {
   const control = `${controlPlanes} control-plane node${controlPlanes === 1 ? "" : "s"}`;
   return `${control} and ${workers} worker${workers === 1 ? "" : "s"}`;
 }
 
 async function keepRunning(
-  { talosconfigPath, kubeconfigPath, world }: Sandbox,
+  { talosconfigPath, kubeconfigPath, sim }: Simulator,
   { stack, tools, say }: RealStage & { readonly stack: PulumiStack },
 ): Promise<void> {
   const exported = {
@@ -167,7 +169,7 @@ async function keepRunning(
   const lines = Object.entries(exported)
     .filter(([name]) => name !== "PATH")
     .map(([name, value]) => `  export ${name}='${value}'`);
-  const address = [...world.nodes.values()][0]?.address ?? "";
+  const address = [...sim.nodes.values()][0]?.address ?? "";
   say(
     `\nThe cluster stays up until Ctrl-C. In another terminal, in this folder:\n\n${lines.join("\n")}`,
   );

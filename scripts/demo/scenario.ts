@@ -15,11 +15,11 @@ interface Versions {
   readonly kubernetesVersion: string;
 }
 
-const storyNames = ["upgrade", "storage", "rehearse"] as const;
+const scenarioNames = ["upgrade", "storage", "rehearse"] as const;
 
 /** What the demo plays: a cluster, its versions and the requested ones. */
-export interface Story {
-  readonly name: (typeof storyNames)[number];
+export interface Scenario {
+  readonly name: (typeof scenarioNames)[number];
   readonly controlPlanes: number;
   readonly workers: number;
   readonly from: Versions;
@@ -34,10 +34,11 @@ export const usage =
   "npm run demo -- [--story upgrade|storage|rehearse] [--from 1.12.0/1.34.1] [--to 1.13.0/1.35.1] [--nodes 3+2] [--proof read] [--keep]";
 
 /** Reads the command line. @throws Error that names the wrong argument, or why the story cannot be played. */
-export function parseStory(commandLine: readonly string[]): Story {
+export function parseScenario(commandLine: readonly string[]): Scenario {
   const { values } = parseArgs({
     args: [...commandLine],
     options: {
+      scenario: { type: "string" },
       story: { type: "string", default: "upgrade" },
       from: { type: "string", default: "1.12.0/1.34.1" },
       to: { type: "string", default: "1.13.0/1.35.1" },
@@ -46,27 +47,27 @@ export function parseStory(commandLine: readonly string[]): Story {
       keep: { type: "boolean", default: false },
     },
   });
-  const story = {
-    name: parseName(values.story),
+  const scenario = {
+    name: parseName(values.scenario ?? values.story),
     ...parseNodes(values.nodes),
     from: parseVersions("from", values.from),
     to: parseVersions("to", values.to),
     proof: parseProof(values.proof),
     keep: values.keep,
   };
-  const refusals = refusalsOf(story);
-  if (refusals.length === 0) return story;
+  const refusals = refusalsOf(scenario);
+  if (refusals.length === 0) return scenario;
   const way = `--from ${values.from} --to ${values.to} --nodes ${values.nodes}`;
   throw new Error(`${way}: ${refusals.join("\n")}`);
 }
 
-function parseName(text: string): Story["name"] {
-  const name = storyNames.find((each) => each === text);
-  if (name === undefined) throw new Error(`--story ${text}: write ${storyNames.join(" or ")}.`);
+function parseName(text: string): Scenario["name"] {
+  const name = scenarioNames.find((each) => each === text);
+  if (name === undefined) throw new Error(`--story ${text}: write ${scenarioNames.join(" or ")}.`);
   return name;
 }
 
-function parseNodes(text: string): Pick<Story, "controlPlanes" | "workers"> {
+function parseNodes(text: string): Pick<Scenario, "controlPlanes" | "workers"> {
   const match = /^([1-9])(?:\+(\d{1,2}))?$/.exec(text);
   if (match === null) {
     throw new Error(`--nodes ${text}: write control-plane nodes and workers, such as 3+2.`);
@@ -96,19 +97,19 @@ function parseProof(text: string): ProofLevel {
 }
 
 /** Why a story cannot be played. Empty: it can. */
-function refusalsOf(story: Story): readonly string[] {
-  const way = wayOf(story);
+function refusalsOf(scenario: Scenario): readonly string[] {
+  const way = wayOf(scenario);
   if (way.kind === "refused") return way.refusals.map(({ message }) => message);
   const isLegacy = way.hops.some(({ kind, from }) => kind === "talos" && !isAtLeastMinor(from, 13));
-  if (story.controlPlanes !== 2 || !isLegacy) return [];
+  if (scenario.controlPlanes !== 2 || !isLegacy) return [];
   // v1.14.0-rc.1 internal/pkg/etcd/etcd.go ValidateForUpgrade, which nodes before 1.13 ask.
   return ["Talos before 1.13 upgrades no control-plane node of exactly two: take 1 or 3."];
 }
 
 /** The hazards that the stack must allow for this story. */
-export function hazardsOf(story: Story): readonly string[] {
-  const { hops } = wayOf(story);
-  const isSmall = story.controlPlanes < 3 && hops.some(({ kind }) => kind === "talos");
+export function hazardsOf(scenario: Scenario): readonly string[] {
+  const { hops } = wayOf(scenario);
+  const isSmall = scenario.controlPlanes < 3 && hops.some(({ kind }) => kind === "talos");
   return allowed.filter((hazard) =>
     hazard === "control-plane-downtime"
       ? isSmall
@@ -120,8 +121,8 @@ export function hazardsOf(story: Story): readonly string[] {
 const allowed = ["control-plane-downtime", "etcd-minor-crossing"] as const;
 
 /** The hops of a story, or why there is no path. */
-function wayOf(story: Story): Path {
-  const { controlPlanes, workers, from, to } = story;
+function wayOf(scenario: Scenario): Path {
+  const { controlPlanes, workers, from, to } = scenario;
   const node = (role: Role): PathNode => ({
     role,
     talos: from.talosVersion,
@@ -144,7 +145,7 @@ function wayOf(story: Story): Path {
 }
 
 /** If there are enough workers for their pods to move during an upgrade: one with a budget, to rehearse also one that pauses. */
-export function workloadsOf({ name, workers }: Story): readonly WorkloadOptions[] {
+export function workloadsOf({ name, workers }: Scenario): readonly WorkloadOptions[] {
   if (workers < 2) return [];
   const web = { namespace: "default", name: "web", replicas: workers + 1, minAvailable: workers };
   const checkout = { namespace: "shop", name: "checkout", replicas: 1, minAvailable: undefined };

@@ -1,7 +1,7 @@
 import { setImmediate } from "node:timers/promises";
 
 /** Time of the world. Everything in the world waits by `after`; nothing there reads a real clock. */
-export interface WorldClock {
+export interface SimulatedClock {
   /** Milliseconds of world time since the start. */
   now(): number;
   /** Runs the callback once after so many milliseconds of world time. */
@@ -13,7 +13,7 @@ export interface WorldClock {
   repeat(ms: number, look: () => number | undefined): { cancel(): void };
 }
 
-export interface VirtualClock extends WorldClock {
+export interface VirtualClock extends SimulatedClock {
   /** Lets so many milliseconds pass and runs, in order, every callback that falls due in them. */
   advance(ms: number): void;
   /**
@@ -87,7 +87,7 @@ export function virtualClock(): VirtualClock {
   };
 }
 
-interface ScaledClock extends WorldClock {
+interface ScaledClock extends SimulatedClock {
   /** Cancels every callback that waits. */
   close(): void;
 }
@@ -100,7 +100,7 @@ export function scaledClock(factor: number): ScaledClock {
   let reached = 0;
   const now = (): number => Math.max(reached, (performance.now() - start) / factor);
 
-  const after: WorldClock["after"] = (ms, callback) => {
+  const after: SimulatedClock["after"] = (ms, callback) => {
     const due = now() + Math.max(0, ms);
     const timer = setTimeout(
       () => {
@@ -232,7 +232,7 @@ function textOf(second: number): string {
 }
 
 /** World time as RFC 3339 with seconds, as Kubernetes writes it. */
-export function timestampOf({ clock }: { readonly clock: WorldClock }): string {
+export function timestampOf({ clock }: { readonly clock: SimulatedClock }): string {
   const second = Math.floor((beginning + clock.now()) / 1_000);
   if (second !== last.second) last = { second, text: textOf(second) };
   return last.text;
@@ -273,6 +273,6 @@ export function chainsEnd(): Promise<void> {
 }
 
 /** Resolves after so many milliseconds of this clock. */
-export function pause(clock: WorldClock, ms: number): Promise<void> {
+export function pause(clock: SimulatedClock, ms: number): Promise<void> {
   return new Promise((resolve) => clock.after(ms, resolve));
 }

@@ -1,5 +1,5 @@
 /** Refusals of the world, in the words of gRPC and Kubernetes, for the skins to translate. */
-export type WorldErrorCode =
+export type SimulatedErrorCode =
   | "unavailable"
   | "failed-precondition"
   | "invalid-argument"
@@ -12,10 +12,10 @@ export type WorldErrorCode =
   | "internal"
   | "unknown";
 
-export class WorldError extends Error {
-  declare readonly code: WorldErrorCode;
+export class ClusterError extends Error {
+  declare readonly code: SimulatedErrorCode;
 
-  constructor(code: WorldErrorCode, message: string) {
+  constructor(code: SimulatedErrorCode, message: string) {
     super(message);
     this.name = "WorldError";
     this.code = code;

@@ -1,6 +1,6 @@
 import semver from "semver";
 import { remembered } from "../../provider/model/memoize";
-import type { AddedReleases, WorldOptions } from "./types";
+import type { AddedReleases, ClusterOptions } from "./types";
 
 /**
  * From which Talos minors a release may be installed, and which Kubernetes minors it accepts: first, and first that
@@ -93,7 +93,7 @@ const defaults: readonly (readonly [talos: string, etcd: string])[] = [
 /** The etcd of a Talos version, unless the machine configuration names another. */
 export function etcdVersion(
   talosVersion: string,
-  options: Partial<Pick<WorldOptions, "etcdImage" | "releases">> = {},
+  options: Partial<Pick<ClusterOptions, "etcdImage" | "releases">> = {},
 ): { server: string; storage: string } {
   const [, brought = "3.5.17"] = defaults.find(([talos]) => semver.gte(talosVersion, talos)) ?? [];
   const added = addedMinor(talosVersion, options.releases ?? {})?.etcd;
@@ -108,7 +108,7 @@ export function etcdVersion(
  */
 export function takesFlags(
   talosVersion: string,
-  options: Pick<WorldOptions, "etcdImage" | "releases">,
+  options: Pick<ClusterOptions, "etcdImage" | "releases">,
 ): boolean {
   const { server } = etcdVersion(talosVersion, options);
   return semver.gte(talosVersion, "1.14.0-0")

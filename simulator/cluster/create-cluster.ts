@@ -1,6 +1,6 @@
 import type { Role } from "../../provider/model/node";
 import { isAtLeastMinor } from "../../provider/model/version";
-import { timestampOf, type WorldClock } from "./clocks";
+import { timestampOf, type SimulatedClock } from "./clocks";
 import { commitWrite, firstEtcd } from "./etcd/membership";
 import { emptySchematic } from "./factory/registry";
 import { type Internals, requestReconcile, setInternals } from "./internals";
@@ -21,9 +21,9 @@ import type {
   Durations,
   NodeOptions,
   WorkloadOptions,
-  World,
-  WorldNode,
-  WorldOptions,
+  SimulatedCluster,
+  SimulatedNode,
+  ClusterOptions,
 } from "./types";
 
 /** As on a small real cluster with a mirror nearby, in milliseconds. */
@@ -50,7 +50,7 @@ const extensions = [
   { name: "util-linux-tools", version: "2.41.2" },
 ];
 
-export const defaultWorldOptions: WorldOptions = {
+export const defaultSimulatedOptions: ClusterOptions = {
   clusterName: "demo",
   controlPlanes: 3,
   workers: 2,
@@ -80,21 +80,24 @@ export const defaultWorldOptions: WorldOptions = {
 };
 
 /** What is left out comes from `defaultWorldOptions`. */
-export type CreateWorldOptions = Partial<Omit<WorldOptions, "durations">> & {
+export type CreateClusterOptions = Partial<Omit<ClusterOptions, "durations">> & {
   readonly durations?: Partial<Durations>;
 };
 
 /** A cluster that has run for a while. The same options and seed give the same world. */
-export function createWorld(options: CreateWorldOptions, clock: WorldClock): World {
-  const given: WorldOptions = {
-    ...defaultWorldOptions,
+export function createCluster(
+  options: CreateClusterOptions,
+  clock: SimulatedClock,
+): SimulatedCluster {
+  const given: ClusterOptions = {
+    ...defaultSimulatedOptions,
     ...options,
     durations: { ...defaultDurations, ...options.durations },
   };
   const complete = { ...given, bootloader: bootloaderOf(given) };
   const random = seededRandom(complete.seed);
   const nodes = createNodes(complete, random);
-  const world = joinStore({
+  const sim = joinStore({
     options: complete,
     clock,
     random,
@@ -109,28 +112,32 @@ export function createWorld(options: CreateWorldOptions, clock: WorldClock): Wor
     defects: new Set(),
     schematics: schematicsOf(complete),
   });
-  return world;
+  return sim;
 }
 
 /** v1.9.6 internal/app/machined/pkg/runtime/v1alpha1/bootloader/bootloader.go, New; v1.10.0 hack/release.toml. */
-function bootloaderOf(options: WorldOptions): WorldOptions["bootloader"] {
+function bootloaderOf(options: ClusterOptions): ClusterOptions["bootloader"] {
   if (options.secureBoot) return "systemd-boot";
   return isAtLeastMinor(options.talosVersion, 10) ? options.bootloader : "grub";
 }
 
 /** Nodes take the addresses from 10.5.0.2 on, control planes first. The network has room for 65,000. */
-function createNodes(options: WorldOptions, random: Random): Map<string, WorldNode> {
+function createNodes(options: ClusterOptions, random: Random): Map<string, SimulatedNode> {
   const secrets = createSecrets(random);
   const endpoint = options.namedEndpoint ?? "https://10.5.0.2:6443";
   const nodes = (options.nodes ?? namedNodes(options)).map(({ name, role, ...own }, index) => {
-    const world = { ...options, ...own };
+    const sim = { ...options, ...own };
     const address = addressOf(index + 2);
-    return createNode({ world, role, name, address, endpoint, secrets }, random);
+    return createNode({ sim, role, name, address, endpoint, secrets }, random);
   });
   return new Map(nodes.map((node) => [node.name, node]));
 }
 
-function namedNodes({ clusterName, controlPlanes, workers }: WorldOptions): readonly NodeOptions[] {
+function namedNodes({
+  clusterName,
+  controlPlanes,
+  workers,
+}: ClusterOptions): readonly NodeOptions[] {
   const named = (count: number, role: Role, word: string) =>
     Array.from({ length: count }, (_, index) => ({
       name: `${clusterName}-${word}-${String(index + 1)}`,
@@ -148,26 +155,26 @@ function addressOf(host: number): string {
 }
 
 /** Gives the world its Kubernetes: the first objects, and controllers that have already done their first work. */
-function joinStore(parts: Omit<World, "kubernetes">): World {
-  const world = parts as World;
+function joinStore(parts: Omit<SimulatedCluster, "kubernetes">): SimulatedCluster {
+  const sim = parts as SimulatedCluster;
   const store = memoryObjectStore({
-    revision: () => world.etcd.revision,
-    nextRevision: () => commitWrite(world.etcd),
-    uid: () => world.random.uuid(),
-    timestamp: () => timestampOf(world),
+    revision: () => sim.etcd.revision,
+    nextRevision: () => commitWrite(sim.etcd),
+    uid: () => sim.random.uuid(),
+    timestamp: () => timestampOf(sim),
   });
-  Object.assign(parts, { kubernetes: recordingStore(world, store) });
-  const inside = internalsFor(world, store);
-  setInternals(world, inside);
+  Object.assign(parts, { kubernetes: recordingStore(sim, store) });
+  const inside = internalsFor(sim, store);
+  setInternals(sim, inside);
   countWrites(store, inside);
-  changeAtOnce(world, () => {
-    for (const object of firstObjects(world)) store.create(object);
+  changeAtOnce(sim, () => {
+    for (const object of firstObjects(sim)) store.create(object);
   });
-  keepReconciled(world, store);
-  return world;
+  keepReconciled(sim, store);
+  return sim;
 }
 
-function internalsFor(world: World, store: MemoryObjectStore): Internals {
+function internalsFor(sim: SimulatedCluster, store: MemoryObjectStore): Internals {
   return {
     store,
     podReadyAt: new Map(),
@@ -176,7 +183,7 @@ function internalsFor(world: World, store: MemoryObjectStore): Internals {
     changes: indexChanges(store),
     seenBy: new Map(),
     reconcile: () => {
-      reconcile(world);
+      reconcile(sim);
     },
     operators: [],
     isBeginning: false,
@@ -204,30 +211,30 @@ function countWrites(store: MemoryObjectStore, inside: Internals): void {
 }
 
 /** Controllers look again after every change of an object, of a node, of etcd. */
-function keepReconciled(world: World, store: MemoryObjectStore): void {
+function keepReconciled(sim: SimulatedCluster, store: MemoryObjectStore): void {
   store.onChange(() => {
-    requestReconcile(world);
+    requestReconcile(sim);
   });
-  world.listeners.add((change) => {
-    if (change.kind === "node" || change.kind === "etcd") requestReconcile(world);
+  sim.listeners.add((change) => {
+    if (change.kind === "node" || change.kind === "etcd") requestReconcile(sim);
   });
 }
 
-function schematicsOf({ schematic, nodes = [] }: WorldOptions): World["schematics"] {
-  const schematics: World["schematics"] = new Map([[emptySchematic, []]]);
+function schematicsOf({ schematic, nodes = [] }: ClusterOptions): SimulatedCluster["schematics"] {
+  const schematics: SimulatedCluster["schematics"] = new Map([[emptySchematic, []]]);
   for (const built of [schematic, ...nodes.map((node) => node.schematic)])
     if (built !== undefined) schematics.set(built.id, built.extensions);
   return schematics;
 }
 
 /** What stands in Kubernetes when the world begins, before any controller has looked at it. */
-export function firstObjects(world: World): KubernetesObject[] {
-  const workloads = world.options.workloads;
+export function firstObjects(sim: SimulatedCluster): KubernetesObject[] {
+  const workloads = sim.options.workloads;
   const own = workloads.map(({ namespace }) => namespace);
   const names = ["default", "kube-system", "kube-public", "kube-node-lease", ...own];
   return [
     ...[...new Set(names)].map(namespaceObject),
-    ...talosObjects(world),
+    ...talosObjects(sim),
     ...workloads.flatMap(workloadObjects),
   ];
 }
@@ -243,9 +250,9 @@ function namespaceObject(name: string): KubernetesObject {
 }
 
 /** From 1.13 on Talos keeps an inventory of what it applies (v1.13.0 …/controllers/k8s/manifest_apply.go). */
-function talosObjects(world: World): KubernetesObject[] {
-  const manifests = bootstrapManifests(world);
-  if (!isAtLeastMinor(world.options.talosVersion, 13)) return manifests;
+function talosObjects(sim: SimulatedCluster): KubernetesObject[] {
+  const manifests = bootstrapManifests(sim);
+  if (!isAtLeastMinor(sim.options.talosVersion, 13)) return manifests;
   return [...manifests.map(withInventoryMark), inventoryOf(manifests)];
 }
 

@@ -1,7 +1,7 @@
 /** What can go wrong while it is armed; `faults.ts` lists it. Durations are in milliseconds. */
 export type Fault =
   | NodeFault
-  | TalosctlFaultOfWorld
+  | TalosctlFaultOfSimulated
   /** The registry does not know this reference. */
   | { readonly kind: "image-missing"; readonly reference: string }
   /** Factory and registries cannot be reached from where the upgrader runs; the nodes still pull from them. */
@@ -107,7 +107,7 @@ export type TalosctlCommand =
   | "validate"
   | "forfeit-leadership";
 
-type TalosctlFaultOfWorld =
+type TalosctlFaultOfSimulated =
   /** Exit code 0, and nothing was asked of any node. */
   | { readonly kind: "talosctl-exits-without-doing"; readonly command: TalosctlCommand }
   /** Exit code 1 after all has been done well. */
@@ -149,6 +149,6 @@ export type KindOnNode = NodeFault["kind"];
 
 /** The faults of talosctl that strike one of its commands. */
 export type TalosctlFaultKind = Extract<
-  TalosctlFaultOfWorld,
+  TalosctlFaultOfSimulated,
   { readonly command: TalosctlCommand }
 >["kind"];

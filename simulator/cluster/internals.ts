@@ -1,13 +1,13 @@
 import type { ChangeIndex } from "./kubernetes/change-index";
 import type { MemoryObjectStore } from "./object-store";
-import type { EtcdData, World, WorldChange, WorldNode } from "./types";
+import type { EtcdData, SimulatedCluster, SimulatedChange, SimulatedNode } from "./types";
 
-export function etcdDataOf(world: World, node: WorldNode): EtcdData {
-  return internalsOf(world).etcdData.get(node.name) ?? "sound";
+export function etcdDataOf(sim: SimulatedCluster, node: SimulatedNode): EtcdData {
+  return internalsOf(sim).etcdData.get(node.name) ?? "sound";
 }
 
-export function setEtcdData(world: World, node: WorldNode, data: EtcdData): void {
-  internalsOf(world).etcdData.set(node.name, data);
+export function setEtcdData(sim: SimulatedCluster, node: SimulatedNode, data: EtcdData): void {
+  internalsOf(sim).etcdData.set(node.name, data);
 }
 
 /** What the world keeps to itself. */
@@ -22,11 +22,11 @@ export interface Internals {
   writes: number;
   readonly changes: ChangeIndex;
   /** How many writes there had been when a controller began its last look. */
-  readonly seenBy: Map<(world: World) => void, number>;
+  readonly seenBy: Map<(sim: SimulatedCluster) => void, number>;
   /** Lets every controller look at everything. Without etcd quorum they catch up later. */
   readonly reconcile: () => void;
   /** Controllers of add-ons. They run after those of Kubernetes. */
-  readonly operators: ((world: World) => void)[];
+  readonly operators: ((sim: SimulatedCluster) => void)[];
   /** True while the first state is made, when everything is ready at once. */
   isBeginning: boolean;
   isReconcileDue: boolean;
@@ -35,7 +35,7 @@ export interface Internals {
   /** Who acts just now; undefined is the caller whose acts the referee judges. */
   actor: string | undefined;
   /** Changes that listeners have still to be told, in order; empty while none is being told. */
-  readonly untold: WorldChange[];
+  readonly untold: SimulatedChange[];
   /** Starts the etcd member that a fault keeps from starting, by node name. */
   readonly heldMembers: Map<string, () => void>;
   /** The sequence that may go on, by node name: a takeover replaces it. */
@@ -49,42 +49,42 @@ export interface Internals {
   /** Snapshots that wait on their nodes for a recovery, by node name. */
   readonly uploadedSnapshots: Map<string, Uint8Array>;
   /** Machines that were taken away, with the world time when that was. */
-  readonly departed: Map<WorldNode, number>;
+  readonly departed: Map<SimulatedNode, number>;
 }
 
-const internals = new WeakMap<World, Internals>();
+const internals = new WeakMap<SimulatedCluster, Internals>();
 
-export function setInternals(world: World, value: Internals): void {
-  internals.set(world, value);
+export function setInternals(sim: SimulatedCluster, value: Internals): void {
+  internals.set(sim, value);
 }
 
-export function internalsOf(world: World): Internals {
-  const value = internals.get(world);
-  if (value === undefined) throw new Error("This world was not made by createWorld.");
+export function internalsOf(sim: SimulatedCluster): Internals {
+  const value = internals.get(sim);
+  if (value === undefined) throw new Error("This cluster was not made by createCluster.");
   return value;
 }
 
 /** Lets the controllers look at everything once, as soon as what goes on now is over. */
-export function requestReconcile(world: World): void {
-  const inside = internalsOf(world);
+export function requestReconcile(sim: SimulatedCluster): void {
+  const inside = internalsOf(sim);
   if (inside.isReconcileDue) return;
   inside.isReconcileDue = true;
-  world.clock.after(world.options.controllerLagMs, () => {
+  sim.clock.after(sim.options.controllerLagMs, () => {
     inside.isReconcileDue = false;
     inside.reconcile();
   });
 }
 
 /** Runs the controllers once after a delay in milliseconds. */
-export function reconcileAfter(world: World, delayMs: number): void {
-  world.clock.after(delayMs, () => {
-    requestReconcile(world);
+export function reconcileAfter(sim: SimulatedCluster, delayMs: number): void {
+  sim.clock.after(delayMs, () => {
+    requestReconcile(sim);
   });
 }
 
 /** Lets a machine boot that a fault holds down. Another fault that is armed may hold it again. */
-export function releaseBoot(world: World, node: string): void {
-  const { heldBoots } = internalsOf(world);
+export function releaseBoot(sim: SimulatedCluster, node: string): void {
+  const { heldBoots } = internalsOf(sim);
   const boot = heldBoots.get(node);
   heldBoots.delete(node);
   boot?.();

@@ -1,5 +1,5 @@
 import { copyJson, copyOver } from "./json";
-import { WorldError } from "./cluster-error";
+import { ClusterError } from "./cluster-error";
 
 export interface MemoryObjectStore extends ObjectStore {
   /** Not copied: only to read. */
@@ -131,8 +131,8 @@ function kindIn(kinds: Map<string, ObjectsOfKind>, kind: string): ObjectsOfKind 
   return first;
 }
 
-function notFound({ kind, metadata }: KubernetesObject): WorldError {
-  return new WorldError("not-found", `${kind} "${metadata.name}" not found`);
+function notFound({ kind, metadata }: KubernetesObject): ClusterError {
+  return new ClusterError("not-found", `${kind} "${metadata.name}" not found`);
 }
 
 /** The existing object itself where nothing changes. */
@@ -153,8 +153,8 @@ function isStale(object: KubernetesObject, existing: KubernetesObject): boolean 
   return given !== undefined && given !== "" && given !== existing.metadata.resourceVersion;
 }
 
-function conflict({ kind, metadata }: KubernetesObject): WorldError {
-  return new WorldError(
+function conflict({ kind, metadata }: KubernetesObject): ClusterError {
+  return new ClusterError(
     "conflict",
     `Operation cannot be fulfilled on ${kind} "${metadata.name}": the object has been modified; please apply your changes to the latest version and try again`,
   );
@@ -174,8 +174,8 @@ function isFinished(object: KubernetesObject, existing: KubernetesObject | undef
   return wasDeleted && isHeld(existing) && !isHeld(object);
 }
 
-function alreadyExists({ kind, metadata }: KubernetesObject): WorldError {
-  return new WorldError("already-exists", `${kind} "${metadata.name}" already exists`);
+function alreadyExists({ kind, metadata }: KubernetesObject): ClusterError {
+  return new ClusterError("already-exists", `${kind} "${metadata.name}" already exists`);
 }
 
 /** Kinds whose metadata.generation counts the changes of `spec`. */

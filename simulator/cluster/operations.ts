@@ -22,15 +22,15 @@ export const operations = {
   upgradeLifecycle,
 };
 
-type WorldOperations = typeof operations;
+type SimulatedOperations = typeof operations;
 
 type OfEtcd = "snapshotEtcd" | "forfeitLeadership";
 
 /** A real etcd, which may answer in place of the world's, takes its time. */
-export type Operations = Omit<WorldOperations, OfEtcd> & {
+export type Operations = Omit<SimulatedOperations, OfEtcd> & {
   readonly [Name in OfEtcd]: (
-    ...given: Parameters<WorldOperations[Name]>
-  ) => ReturnType<WorldOperations[Name]> | Promise<ReturnType<WorldOperations[Name]>>;
+    ...given: Parameters<SimulatedOperations[Name]>
+  ) => ReturnType<SimulatedOperations[Name]> | Promise<ReturnType<SimulatedOperations[Name]>>;
 };
 
 /** A call to one of the world's APIs, as it arrives. */

@@ -1,41 +1,45 @@
 import { actAs, actorOf } from "./record";
-import type { World, WorldNode } from "./types";
-import { WorldError } from "./cluster-error";
+import type { SimulatedCluster, SimulatedNode } from "./types";
+import { ClusterError } from "./cluster-error";
 
 /** What happens over time: each yielded number is a wait in milliseconds. */
-export type Story<T = void> = Generator<number, T, undefined>;
+export type Procedure<T = void> = Generator<number, T, undefined>;
 
 /** Plays a story to its end in the name of the present actor. It does not depend on any node being up. */
-export function play<T>(world: World, story: Story<T>, onEnd?: (result: T) => void): void {
-  const next = story.next();
+export function play<T>(
+  sim: SimulatedCluster,
+  procedure: Procedure<T>,
+  onEnd?: (result: T) => void,
+): void {
+  const next = procedure.next();
   if (next.done === true) {
     onEnd?.(next.value);
     return;
   }
-  const actor = actorOf(world);
-  world.clock.after(next.value, () => {
-    actAs(world, actor, () => {
-      play(world, story, onEnd);
+  const actor = actorOf(sim);
+  sim.clock.after(next.value, () => {
+    actAs(sim, actor, () => {
+      play(sim, procedure, onEnd);
     });
   });
 }
 
 /** Plays a story on a node until that goes down or boots, or `isCurrent` says no. */
 export function playOn(
-  world: World,
-  node: WorldNode,
-  story: Story,
+  sim: SimulatedCluster,
+  node: SimulatedNode,
+  procedure: Procedure,
   isCurrent: () => boolean = () => true,
 ): void {
   const { bootId } = node;
   play(
-    world,
-    during(story, () => node.isUp && node.bootId === bootId && isCurrent()),
+    sim,
+    during(procedure, () => node.isUp && node.bootId === bootId && isCurrent()),
   );
 }
 
-function* during(story: Story, isCurrent: () => boolean): Story {
-  for (let next = story.next(); next.done !== true; next = story.next()) {
+function* during(procedure: Procedure, isCurrent: () => boolean): Procedure {
+  for (let next = procedure.next(); next.done !== true; next = procedure.next()) {
     yield next.value;
     if (!isCurrent()) return;
   }
@@ -45,42 +49,46 @@ function* during(story: Story, isCurrent: () => boolean): Story {
  * Plays what a caller waits for on a node. Rejects with WorldError `unavailable` when the node goes down, and with
  * what the story throws.
  */
-export function answer<T>(world: World, node: WorldNode, story: Story<T>): Promise<T> {
+export function answer<T>(
+  sim: SimulatedCluster,
+  node: SimulatedNode,
+  procedure: Procedure<T>,
+): Promise<T> {
   return new Promise((resolve, reject) => {
-    const told = function* (): Story {
+    const told = function* (): Procedure {
       try {
-        resolve(yield* unlessDown(node, story));
+        resolve(yield* unlessDown(node, procedure));
       } catch (error) {
         reject(error instanceof Error ? error : new Error(String(error)));
       }
     };
-    play(world, told());
+    play(sim, told());
   });
 }
 
-function* unlessDown<T>(node: WorldNode, story: Story<T>): Story<T> {
+function* unlessDown<T>(node: SimulatedNode, procedure: Procedure<T>): Procedure<T> {
   const { bootId } = node;
   demandUp(node);
-  let next = story.next();
+  let next = procedure.next();
   while (next.done !== true) {
     yield next.value;
     if (!node.isUp || node.bootId !== bootId) {
-      story.return(undefined as T);
+      procedure.return(undefined as T);
       throw unavailable(node);
     }
-    next = story.next();
+    next = procedure.next();
   }
   return next.value;
 }
 
-function unavailable(node: WorldNode): WorldError {
-  return new WorldError(
+function unavailable(node: SimulatedNode): ClusterError {
+  return new ClusterError(
     "unavailable",
     `connection error: desc = "transport: Error while dialing: dial tcp ${node.address}:50000: connect: connection refused"`,
   );
 }
 
 /** Throws WorldError `unavailable` for a node on which nothing answers. */
-export function demandUp(node: WorldNode): void {
+export function demandUp(node: SimulatedNode): void {
   if (!node.isUp) throw unavailable(node);
 }

@@ -9,99 +9,99 @@ import { reconcileScheduling } from "./kubernetes/schedule";
 import { reconcileDaemonSets, reconcileStatefulSets } from "./kubernetes/sets";
 import { reconcileStaticPods } from "./kubernetes/static-pods";
 import { judgeMachine, setService } from "./node/services";
-import { playOn, type Story } from "./play";
+import { playOn, type Procedure } from "./play";
 import { announce } from "./record";
-import type { World, WorldNode } from "./types";
+import type { SimulatedCluster, SimulatedNode } from "./types";
 
 /**
  * Lets a node whose etcd has no data join as a learner, one at a time (etcd v3.6.8
  * server/etcdserver/api/membership/cluster.go, ErrTooManyLearners).
  */
-export function admitWaitingMember(world: World): void {
-  if (internalsOf(world).etcdData.size === 0) return;
-  const { etcd, nodes } = world;
+export function admitWaitingMember(sim: SimulatedCluster): void {
+  if (internalsOf(sim).etcdData.size === 0) return;
+  const { etcd, nodes } = sim;
   if (!hasQuorum(etcd) || etcd.members.some(({ isLearner }) => isLearner)) return;
-  const waiting = [...nodes.values()].find((node) => isWaiting(world, node));
-  if (waiting !== undefined) join(world, waiting);
+  const waiting = [...nodes.values()].find((node) => isWaiting(sim, node));
+  if (waiting !== undefined) join(sim, waiting);
 }
 
-function isWaiting(world: World, node: WorldNode): boolean {
+function isWaiting(sim: SimulatedCluster, node: SimulatedNode): boolean {
   const state = node.services.get("etcd")?.state;
-  return node.isUp && state === "Preparing" && etcdDataOf(world, node) === "empty";
+  return node.isUp && state === "Preparing" && etcdDataOf(sim, node) === "empty";
 }
 
 /** A member of the same name is removed first (services/etcd.go addMember). */
-function join(world: World, node: WorldNode): void {
-  const { etcd } = world;
-  removeMember(world, node);
+function join(sim: SimulatedCluster, node: SimulatedNode): void {
+  const { etcd } = sim;
+  removeMember(sim, node);
   const index = Math.max(...etcd.members.map(({ raftIndex }) => raftIndex));
-  etcd.members.push({ ...newMember(node, index, world.random), isLearner: true });
-  setEtcdData(world, node, "sound");
-  setService(world, node, { id: "etcd", state: "Running" });
-  announce(world, { kind: "etcd" });
-  playOn(world, node, promotion(world, node));
+  etcd.members.push({ ...newMember(node, index, sim.random), isLearner: true });
+  setEtcdData(sim, node, "sound");
+  setService(sim, node, { id: "etcd", state: "Running" });
+  announce(sim, { kind: "etcd" });
+  playOn(sim, node, promotion(sim, node));
 }
 
 /** How often Talos asks for the promotion of a learner (v1.13.0 …/system/services/etcd.go promoteMember). */
 const promotionAfter = 15_000;
 
-function* promotion(world: World, { name }: WorldNode): Story {
+function* promotion(sim: SimulatedCluster, { name }: SimulatedNode): Procedure {
   do yield promotionAfter;
-  while (!hasQuorum(world.etcd));
-  const member = world.etcd.members.find((one) => one.node === name);
+  while (!hasQuorum(sim.etcd));
+  const member = sim.etcd.members.find((one) => one.node === name);
   if (member === undefined) return;
   member.isLearner = false;
-  announce(world, { kind: "etcd" });
+  announce(sim, { kind: "etcd" });
 }
 
 /** The service etcd answers its health check only while its member serves and there is quorum. */
-export function reconcileEtcdHealth(world: World): void {
-  for (const node of world.nodes.values()) {
+export function reconcileEtcdHealth(sim: SimulatedCluster): void {
+  for (const node of sim.nodes.values()) {
     const service = node.services.get("etcd");
     if (!node.isUp || service?.state !== "Running") continue;
-    const healthy = memberOf(world, node.name)?.isStarted === true && hasQuorum(world.etcd);
+    const healthy = memberOf(sim, node.name)?.isStarted === true && hasQuorum(sim.etcd);
     if (service.healthy !== healthy)
-      setService(world, node, { id: "etcd", state: "Running", healthy });
+      setService(sim, node, { id: "etcd", state: "Running", healthy });
   }
 }
 
 /** Lets every controller look at everything. Without etcd quorum they catch up later. */
-export function reconcile(world: World): void {
-  admitWaitingMember(world);
-  reconcileEtcdHealth(world);
-  if (hasQuorum(world.etcd)) {
-    reconcileNodes(world);
-    reconcileCordons(world);
-    unlessSeen(world, reconcileTaints);
-    reconcileStaticPods(world);
-    unlessSeen(world, reconcileOrphans, internalsOf(world).changes.orphaning());
-    unlessSeen(world, reconcileDaemonSets);
-    unlessSeen(world, reconcileDeployments);
-    unlessSeen(world, reconcileStatefulSets);
-    unlessSeen(world, reconcileJobs);
-    unlessSeen(world, reconcileScheduling);
-    reconcilePods(world);
-    for (const operator of internalsOf(world).operators) operator(world);
-    unlessSeen(world, reconcileBudgets);
+export function reconcile(sim: SimulatedCluster): void {
+  admitWaitingMember(sim);
+  reconcileEtcdHealth(sim);
+  if (hasQuorum(sim.etcd)) {
+    reconcileNodes(sim);
+    reconcileCordons(sim);
+    unlessSeen(sim, reconcileTaints);
+    reconcileStaticPods(sim);
+    unlessSeen(sim, reconcileOrphans, internalsOf(sim).changes.orphaning());
+    unlessSeen(sim, reconcileDaemonSets);
+    unlessSeen(sim, reconcileDeployments);
+    unlessSeen(sim, reconcileStatefulSets);
+    unlessSeen(sim, reconcileJobs);
+    unlessSeen(sim, reconcileScheduling);
+    reconcilePods(sim);
+    for (const operator of internalsOf(sim).operators) operator(sim);
+    unlessSeen(sim, reconcileBudgets);
   }
-  for (const node of world.nodes.values()) judgeMachine(world, node);
+  for (const node of sim.nodes.values()) judgeMachine(sim, node);
 }
 
 /** Skips a controller that only looks at objects while none was written. */
 function unlessSeen(
-  world: World,
-  controller: (world: World) => void,
-  writes = internalsOf(world).writes,
+  sim: SimulatedCluster,
+  controller: (sim: SimulatedCluster) => void,
+  writes = internalsOf(sim).writes,
 ): void {
-  const { seenBy } = internalsOf(world);
+  const { seenBy } = internalsOf(sim);
   if (seenBy.get(controller) === writes) return;
   seenBy.set(controller, writes);
-  controller(world);
+  controller(sim);
 }
 
 /** Makes a change and lets the controllers finish. What starts in that is ready at once. */
-export function changeAtOnce(world: World, change: () => void): void {
-  const inside = internalsOf(world);
+export function changeAtOnce(sim: SimulatedCluster, change: () => void): void {
+  const inside = internalsOf(sim);
   inside.isBeginning = true;
   change();
   // Controllers build on each other's work.
@@ -113,6 +113,9 @@ export function changeAtOnce(world: World, change: () => void): void {
 }
 
 /** Registers the controller of an add-on. It runs after every change while etcd has quorum, and must be idempotent. */
-export function addOperator(world: World, operator: (world: World) => void): void {
-  internalsOf(world).operators.push(operator);
+export function addOperator(
+  sim: SimulatedCluster,
+  operator: (sim: SimulatedCluster) => void,
+): void {
+  internalsOf(sim).operators.push(operator);
 }

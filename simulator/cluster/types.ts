@@ -1,6 +1,6 @@
 import type { TalosMinor } from "../../provider/model/releases";
 import type { MachineStage, Role } from "../../provider/model/node";
-import type { WorldClock } from "./clocks";
+import type { SimulatedClock } from "./clocks";
 import type { Defect } from "./defects/defect";
 import type { Fault, FaultKind } from "./fault";
 import type { ObjectStore } from "./object-store";
@@ -41,7 +41,7 @@ export interface Durations {
 }
 
 /** A system extension baked into an image. */
-export interface WorldExtension {
+export interface SimulatedExtension {
   readonly name: string;
   readonly version: string;
 }
@@ -74,7 +74,10 @@ export interface AddedReleases {
 
 /** A node of a world that copies another cluster. What it leaves out is as in the whole world. */
 export interface NodeOptions extends Partial<
-  Pick<WorldOptions, "talosVersion" | "kubernetesVersion" | "schematic" | "platform" | "bootloader">
+  Pick<
+    ClusterOptions,
+    "talosVersion" | "kubernetesVersion" | "schematic" | "platform" | "bootloader"
+  >
 > {
   readonly name: string;
   readonly role: Role;
@@ -88,7 +91,7 @@ interface ClientAccess {
   readonly validForMs: number;
 }
 
-export interface WorldOptions {
+export interface ClusterOptions {
   readonly clusterName: string;
   readonly controlPlanes: number;
   readonly workers: number;
@@ -110,7 +113,7 @@ export interface WorldOptions {
     | {
         readonly id: string;
         readonly factory: string;
-        readonly extensions: readonly WorldExtension[];
+        readonly extensions: readonly SimulatedExtension[];
       }
     | undefined;
   /** `cluster.controlPlane.endpoint` where it is a name that the nodes alone resolve, by their `extraHostEntries`. */
@@ -144,12 +147,12 @@ export interface InstalledSystem {
   readonly overlay?: string;
   readonly schematicId: string | undefined;
   readonly factory: string | undefined;
-  readonly extensions: readonly WorldExtension[];
+  readonly extensions: readonly SimulatedExtension[];
   /** Lost on the lifecycle path of GRUB nodes without grubUseUKICmdline (talos#13967). */
   readonly extraKernelArgs: readonly string[];
 }
 
-export interface WorldService {
+export interface SimulatedService {
   readonly id: string;
   state: "Preparing" | "Running" | "Finished" | "Failed" | "Stopping" | "Waiting";
   healthy: boolean;
@@ -219,7 +222,7 @@ export const controlPlaneComponents = [
 export type ControlPlaneComponentName = (typeof controlPlaneComponents)[number];
 
 /** A static pod as the kubelet of its node runs it. */
-export interface WorldStaticPod {
+export interface SimulatedStaticPod {
   image: string;
   /** The version of the config resource that this pod was made from. */
   configVersion: number;
@@ -227,7 +230,7 @@ export interface WorldStaticPod {
 }
 
 /** One machine. Mutable: the operations of the world change it and announce each change. */
-export interface WorldNode {
+export interface SimulatedNode {
   readonly name: string;
   /** Such as `10.5.0.2`: the routing key of `node` metadata and the Node's InternalIP. */
   address: string;
@@ -287,17 +290,17 @@ export interface WorldNode {
     silentSince: number | undefined;
   };
   /** Empty on workers. */
-  readonly staticPods: Map<ControlPlaneComponentName, WorldStaticPod>;
+  readonly staticPods: Map<ControlPlaneComponentName, SimulatedStaticPod>;
   /** Image reference that the next boot installs (`talosctl upgrade --stage`, META tags 7 and 8). */
   stagedImage: string | undefined;
-  readonly services: Map<string, WorldService>;
+  readonly services: Map<string, SimulatedService>;
   events: NodeEvent[];
   memoryKiB: number;
   /** Open problems that `Diagnostics.runtime.talos.dev` lists. */
   diagnostics: { readonly message: string; readonly details: readonly string[] }[];
 }
 
-export interface WorldEtcdMember {
+export interface SimulatedEtcdMember {
   readonly id: bigint;
   /** Node name; empty while it has not started. */
   name: string;
@@ -314,8 +317,8 @@ export interface WorldEtcdMember {
   databaseSizeBytes: number;
 }
 
-export interface WorldEtcd {
-  readonly members: WorldEtcdMember[];
+export interface SimulatedEtcd {
+  readonly members: SimulatedEtcdMember[];
   /** Undefined while there is no quorum. */
   leader: bigint | undefined;
   term: number;
@@ -347,19 +350,19 @@ export interface Violation {
 }
 
 /** Announced after every mutation of the world's state. */
-export type WorldChange =
+export type SimulatedChange =
   | { readonly kind: "node"; readonly node: string }
   | { readonly kind: "event"; readonly node: string; readonly event: NodeEvent }
   | { readonly kind: "etcd" }
   | { readonly kind: "log"; readonly entry: LogEntry };
 
 /** The simulated cluster: the truth behind every skin. Knows no input or output. */
-export interface World {
-  readonly options: WorldOptions;
-  readonly clock: WorldClock;
+export interface SimulatedCluster {
+  readonly options: ClusterOptions;
+  readonly clock: SimulatedClock;
   readonly random: Random;
-  readonly nodes: Map<string, WorldNode>;
-  readonly etcd: WorldEtcd;
+  readonly nodes: Map<string, SimulatedNode>;
+  readonly etcd: SimulatedEtcd;
   /** Kubernetes objects; see object-store.ts. */
   readonly kubernetes: ObjectStore;
   readonly log: LogEntry[];
@@ -373,6 +376,6 @@ export interface World {
   /** Planted by `plantDefect`. */
   readonly defects: Set<Defect>;
   /** What the image factory can build: extensions by schematic id. */
-  readonly schematics: Map<string, readonly WorldExtension[]>;
-  readonly listeners: Set<(change: WorldChange) => void>;
+  readonly schematics: Map<string, readonly SimulatedExtension[]>;
+  readonly listeners: Set<(change: SimulatedChange) => void>;
 }

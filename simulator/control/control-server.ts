@@ -1,16 +1,16 @@
 import { writeFile } from "node:fs/promises";
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
 import { join } from "node:path";
-import type { Sandbox } from "../start-simulator";
+import type { Simulator } from "../start-simulator";
 import { plantDefect } from "../cluster/defects/plant-defect";
 import { armFault } from "../cluster/faults";
 import { findNode } from "../cluster/nodes";
 import { loseEtcd } from "../cluster/operations/etcd";
 import { upgradeOutOfBand } from "../cluster/operations/upgrade";
-import type { World, WorldNode } from "../cluster/types";
-import { WorldError } from "../cluster/cluster-error";
+import type { SimulatedCluster, SimulatedNode } from "../cluster/types";
+import { ClusterError } from "../cluster/cluster-error";
 import { checkedDefect, checkedFault } from "./simulator-arguments";
-import { sandboxState } from "./simulator-state";
+import { simulatorState } from "./simulator-state";
 
 /** A way for other processes to ask a sandbox for its truth and to let things go wrong in it. */
 interface ControlServer {
@@ -21,10 +21,10 @@ interface ControlServer {
 
 /** Opens the control endpoint on loopback. `routesOf` lists what it answers. */
 export async function openControlServer(
-  sandbox: Sandbox,
+  simulator: Simulator,
   stop: () => void,
 ): Promise<ControlServer> {
-  const routes = routesOf(sandbox);
+  const routes = routesOf(simulator);
   const server = createServer((request, response) => {
     if (request.url === "/stop") response.once("finish", stop);
     void answer(routes, request, response);
@@ -35,10 +35,10 @@ export async function openControlServer(
   const address = `http://127.0.0.1:${port}`;
   const description = {
     address,
-    talosconfig: sandbox.talosconfigPath,
-    kubeconfig: sandbox.kubeconfigPath,
+    talosconfig: simulator.talosconfigPath,
+    kubeconfig: simulator.kubeconfigPath,
   };
-  await writeFile(join(sandbox.directory, "control.json"), JSON.stringify(description), {
+  await writeFile(join(simulator.directory, "control.json"), JSON.stringify(description), {
     mode: 0o600,
   });
   return {
@@ -58,24 +58,24 @@ interface SignBody {
   readonly isByStranger?: boolean;
 }
 
-function routesOf(sandbox: Sandbox): ReadonlyMap<string, Route> {
-  const { world } = sandbox;
-  const faults = keepLifts((body) => armFault(world, checkedFault(body)));
-  const defects = keepLifts((body) => plantDefect(world, checkedDefect(body)));
+function routesOf(simulator: Simulator): ReadonlyMap<string, Route> {
+  const { sim } = simulator;
+  const faults = keepLifts((body) => armFault(sim, checkedFault(body)));
+  const defects = keepLifts((body) => plantDefect(sim, checkedDefect(body)));
   return new Map<string, Route>([
-    ["GET /state", () => sandboxState(sandbox)],
-    ["GET /calls", () => sandbox.calls()],
+    ["GET /state", () => simulatorState(simulator)],
+    ["GET /calls", () => simulator.calls()],
     [
       "POST /out-of-band",
       (body) => {
-        changeOutOfBand(world, body as { node: string; talosVersion: string });
+        changeOutOfBand(sim, body as { node: string; talosVersion: string });
         return { changed: true };
       },
     ],
     [
       "POST /lose-etcd",
       (body) => {
-        loseEtcdOf(world, body as { node: string });
+        loseEtcdOf(sim, body as { node: string });
         return { lost: true };
       },
     ],
@@ -83,24 +83,24 @@ function routesOf(sandbox: Sandbox): ReadonlyMap<string, Route> {
     ["DELETE /fault", (body) => ({ armed: faults.end(body) })],
     ["POST /defect", (body) => ({ planted: defects.begin(body) })],
     ["DELETE /defect", (body) => ({ planted: defects.end(body) })],
-    ["POST /finish", () => ({ violations: sandbox.referee?.finish() ?? [] })],
+    ["POST /finish", () => ({ violations: simulator.checker?.finish() ?? [] })],
     ["POST /stop", () => ({ stopping: true })],
-    ["POST /sign", (body) => sign(sandbox, body as SignBody)],
+    ["POST /sign", (body) => sign(simulator, body as SignBody)],
   ]);
 }
 
-async function sign(sandbox: Sandbox, body: SignBody): Promise<{ talosconfig: string }> {
+async function sign(simulator: Simulator, body: SignBody): Promise<{ talosconfig: string }> {
   const { roles, expired, isByStranger } = body;
-  const talosconfig = await sandbox.sign({
+  const talosconfig = await simulator.sign({
     ...(roles ? { roles } : {}),
-    ...(expired ? { validity: expiredValidity(sandbox) } : {}),
+    ...(expired ? { validity: expiredValidity(simulator) } : {}),
     ...(isByStranger ? { isByStranger } : {}),
   });
   return { talosconfig };
 }
 
 /** An hour that ended an hour before the sandbox began. */
-function expiredValidity({ calendar }: Sandbox): { notBefore: Date; notAfter: Date } {
+function expiredValidity({ calendar }: Simulator): { notBefore: Date; notAfter: Date } {
   const beginning = calendar(0).getTime();
   const hour = 3_600_000;
   return { notBefore: new Date(beginning - 2 * hour), notAfter: new Date(beginning - hour) };
@@ -123,7 +123,7 @@ async function answer(
   try {
     respond(200, await route(await readJson(request)));
   } catch (error) {
-    const isRefusal = error instanceof WorldError || error instanceof SyntaxError;
+    const isRefusal = error instanceof ClusterError || error instanceof SyntaxError;
     respond(isRefusal ? 400 : 500, { error: error instanceof Error ? error.message : "failed" });
   }
 }
@@ -141,25 +141,25 @@ async function readJson(request: IncomingMessage): Promise<unknown> {
  * @throws WorldError `not-found`, or `invalid-argument` without a version.
  */
 export function changeOutOfBand(
-  world: World,
+  sim: SimulatedCluster,
   { node: name, talosVersion }: { node: string; talosVersion: string },
 ): void {
-  const node = foundNode(world, name);
+  const node = foundNode(sim, name);
   if (!/^\d+\.\d+\.\d+/.test(talosVersion)) {
-    throw new WorldError("invalid-argument", `talosVersion ${talosVersion} is no version`);
+    throw new ClusterError("invalid-argument", `talosVersion ${talosVersion} is no version`);
   }
-  upgradeOutOfBand(world, node, talosVersion);
+  upgradeOutOfBand(sim, node, talosVersion);
 }
 
-function foundNode(world: World, name: string): WorldNode {
-  const node = findNode(world, name);
-  if (node === undefined) throw new WorldError("not-found", `node ${name} does not exist`);
+function foundNode(sim: SimulatedCluster, name: string): SimulatedNode {
+  const node = findNode(sim, name);
+  if (node === undefined) throw new ClusterError("not-found", `node ${name} does not exist`);
   return node;
 }
 
 /** Damages the etcd data of a node. @throws WorldError `not-found`. */
-export function loseEtcdOf(world: World, { node }: { node: string }): void {
-  loseEtcd(world, foundNode(world, node));
+export function loseEtcdOf(sim: SimulatedCluster, { node }: { node: string }): void {
+  loseEtcd(sim, foundNode(sim, node));
 }
 
 /** Things that begin and end by request, known by their content. */
@@ -172,17 +172,17 @@ interface KeptLifts {
 
 /** Keeps the way back of each thing that was begun. */
 export function keepLifts(start: (what: unknown) => () => void): KeptLifts {
-  const lifts = new Map<string, () => void>();
+  const clears = new Map<string, () => void>();
   return {
     begin: (what) => {
-      lifts.set(JSON.stringify(what), start(what));
-      return lifts.size;
+      clears.set(JSON.stringify(what), start(what));
+      return clears.size;
     },
     end: (what) => {
       const key = JSON.stringify(what);
-      lifts.get(key)?.();
-      lifts.delete(key);
-      return lifts.size;
+      clears.get(key)?.();
+      clears.delete(key);
+      return clears.size;
     },
   };
 }

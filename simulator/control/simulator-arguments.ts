@@ -1,17 +1,19 @@
 import { parseArgs } from "node:util";
-import type { SandboxOptions } from "../start-simulator";
-import type { CreateWorldOptions } from "../cluster/create-cluster";
+import type { SimulatorOptions } from "../start-simulator";
+import type { CreateClusterOptions } from "../cluster/create-cluster";
 import { withAccessDefect } from "../cluster/defects/cluster-defects";
 import type { AccessDefect, Defect } from "../cluster/defects/defect";
 import { defectKinds } from "../cluster/defects/plant-defect";
 import type { Fault } from "../cluster/fault";
 import { faultCatalogue } from "../cluster/faults";
-import { WorldError } from "../cluster/cluster-error";
+import { ClusterError } from "../cluster/cluster-error";
 
 /** What `npm run sandbox` was asked for. */
-export interface SandboxArguments {
+export interface SimulatorArguments {
   /** Without a directory, the caller makes a scratch folder. */
-  readonly sandbox: Omit<SandboxOptions, "directory"> & { readonly directory: string | undefined };
+  readonly simulator: Omit<SimulatorOptions, "directory"> & {
+    readonly directory: string | undefined;
+  };
   /** One line of JSON for programs instead of text for people. */
   readonly json: boolean;
   /** To be planted once the sandbox runs. */
@@ -28,7 +30,7 @@ export const usage = `npm run sandbox -- [--nodes 3+2] [--talos 1.12.0] [--kuber
  *
  * @throws Error that names the wrong argument.
  */
-export function parseSandboxArguments(argv: readonly string[]): SandboxArguments {
+export function parseSimulatorArguments(argv: readonly string[]): SimulatorArguments {
   const { values } = parseArgs({
     args: [...argv],
     options: {
@@ -43,7 +45,7 @@ export function parseSandboxArguments(argv: readonly string[]): SandboxArguments
       defect: { type: "string", multiple: true, default: [] },
     },
   });
-  const world = {
+  const sim = {
     ...nodeCounts(values.nodes),
     ...(values.talos === undefined ? {} : { talosVersion: version("talos", values.talos) }),
     ...(values.kubernetes === undefined
@@ -55,13 +57,13 @@ export function parseSandboxArguments(argv: readonly string[]): SandboxArguments
   const latencyMs =
     values.latency === undefined ? {} : { latencyMs: positive("latency", values.latency) };
   const { ofAccess, ofCluster } = sortDefects(values.defect.map(parseDefect));
-  const sandbox = {
-    world: ofAccess.reduce<CreateWorldOptions>(withAccessDefect, world),
+  const simulator = {
+    sim: ofAccess.reduce<CreateClusterOptions>(withAccessDefect, sim),
     ...factor,
     ...latencyMs,
     directory: values.directory,
   };
-  return { sandbox, json: values.json, defects: ofCluster };
+  return { simulator, json: values.json, defects: ofCluster };
 }
 
 function nodeCounts(text: string): { controlPlanes: number; workers: number } {
@@ -115,7 +117,7 @@ export function checkedDefect(value: unknown): Defect {
   const isKnown =
     typeof value === "object" && value !== null && "kind" in value && kinds.includes(value.kind);
   if (isKnown) return value as Defect;
-  throw new WorldError(
+  throw new ClusterError(
     "invalid-argument",
     `a defect has one of the kinds ${defectKinds.join(", ")}`,
   );
@@ -131,7 +133,7 @@ export function checkedFault(value: unknown): Fault {
   const isKnown =
     typeof value === "object" && value !== null && "kind" in value && kinds.includes(value.kind);
   if (isKnown) return value as Fault;
-  throw new WorldError("invalid-argument", `a fault has one of the kinds ${kinds.join(", ")}`);
+  throw new ClusterError("invalid-argument", `a fault has one of the kinds ${kinds.join(", ")}`);
 }
 
 /**

@@ -1,13 +1,13 @@
-import type { Sandbox } from "../start-simulator";
+import type { Simulator } from "../start-simulator";
 import { imageVersion } from "../cluster/compatibility";
 import { isCordoned } from "../cluster/kubernetes/read-objects";
 import type {
   InstalledSystem,
   LogEntry,
   Violation,
-  World,
-  WorldEtcdMember,
-  WorldNode,
+  SimulatedCluster,
+  SimulatedEtcdMember,
+  SimulatedNode,
 } from "../cluster/types";
 
 interface NodeState {
@@ -41,7 +41,7 @@ interface Downtime {
 }
 
 /** The truth about a sandbox as JSON, for programs that judge from outside what was done to it. */
-export interface SandboxState {
+export interface SimulatorState {
   /** World time, ms since the start. */
   readonly now: number;
   readonly nodes: readonly NodeState[];
@@ -65,28 +65,28 @@ export interface SandboxState {
 }
 
 interface StateSource {
-  readonly world: World;
+  readonly sim: SimulatedCluster;
   readonly factor: number;
-  readonly calendar: (worldTime: number) => Date;
+  readonly calendar: (simulatedTime: number) => Date;
 }
 
 /** Takes the state as it is now. */
-export function sandboxState({ world, factor, calendar }: StateSource): SandboxState {
-  const leader = world.etcd.members.find(({ id }) => id === world.etcd.leader);
+export function simulatorState({ sim, factor, calendar }: StateSource): SimulatorState {
+  const leader = sim.etcd.members.find(({ id }) => id === sim.etcd.leader);
   return {
-    now: world.clock.now(),
-    nodes: [...world.nodes.values()].map((node) => nodeState(world, node)),
-    etcd: { leader: leader?.node, members: world.etcd.members.map(memberState) },
-    log: world.log.map((entry) => ({ ...entry, realTime: calendar(entry.at).toISOString() })),
-    violations: world.violations,
-    downtimes: downtimes(world.log, factor),
-    faults: [...world.faults],
-    fired: Object.fromEntries(world.fired),
-    defects: [...world.defects],
+    now: sim.clock.now(),
+    nodes: [...sim.nodes.values()].map((node) => nodeState(sim, node)),
+    etcd: { leader: leader?.node, members: sim.etcd.members.map(memberState) },
+    log: sim.log.map((entry) => ({ ...entry, realTime: calendar(entry.at).toISOString() })),
+    violations: sim.violations,
+    downtimes: downtimes(sim.log, factor),
+    faults: [...sim.faults],
+    fired: Object.fromEntries(sim.fired),
+    defects: [...sim.defects],
   };
 }
 
-function nodeState(world: World, node: WorldNode): NodeState {
+function nodeState(sim: SimulatedCluster, node: SimulatedNode): NodeState {
   const components = [...node.staticPods].map(([name, { image }]) => [name, imageVersion(image)]);
   return {
     name: node.name,
@@ -100,19 +100,19 @@ function nodeState(world: World, node: WorldNode): NodeState {
     ready: node.ready,
     bootId: node.bootId,
     bootCount: node.bootCount,
-    unschedulable: isUnschedulable(world, node),
+    unschedulable: isUnschedulable(sim, node),
     slots: { running: node.running, fallback: node.fallback, bootTarget: node.bootTarget },
   };
 }
 
 /** False while etcd has no quorum: then it is unknown. */
-function isUnschedulable(world: World, { name }: WorldNode): boolean {
-  if (world.etcd.leader === undefined) return false;
-  const object = world.kubernetes.get("Node", undefined, name);
+function isUnschedulable(sim: SimulatedCluster, { name }: SimulatedNode): boolean {
+  if (sim.etcd.leader === undefined) return false;
+  const object = sim.kubernetes.get("Node", undefined, name);
   return object !== undefined && isCordoned(object);
 }
 
-function memberState({ name, isStarted, alarms }: WorldEtcdMember) {
+function memberState({ name, isStarted, alarms }: SimulatedEtcdMember) {
   return { name, isStarted, alarms: [...alarms] };
 }
 
@@ -132,27 +132,27 @@ export function downtimes(log: readonly LogEntry[], factor: number): Record<stri
 }
 
 /** What is told of a sandbox. */
-type DescribedSandbox = Pick<
-  Sandbox,
-  "world" | "endpoints" | "factor" | "talosconfigPath" | "kubeconfigPath"
+type DescribedSimulator = Pick<
+  Simulator,
+  "sim" | "endpoints" | "factor" | "talosconfigPath" | "kubeconfigPath"
 >;
 
 /** What a person types to talk to a sandbox. */
-export function describeSandbox(sandbox: DescribedSandbox, control: string): string {
-  const nodes = [...sandbox.world.nodes.values()];
+export function describeSimulator(simulator: DescribedSimulator, control: string): string {
+  const nodes = [...simulator.sim.nodes.values()];
   const [first] = nodes;
-  const { options } = sandbox.world;
+  const { options } = simulator.sim;
   const lines = [
-    `Sandbox ${options.clusterName}: Talos ${options.talosVersion}, Kubernetes ${options.kubernetesVersion}, ${60 * sandbox.factor} s a minute`,
+    `Sandbox ${options.clusterName}: Talos ${options.talosVersion}, Kubernetes ${options.kubernetesVersion}, ${60 * simulator.factor} s a minute`,
     "",
     ...nodes.map(({ name, address, role }) => {
-      const endpoint = sandbox.endpoints.get(name);
+      const endpoint = simulator.endpoints.get(name);
       return `  ${address.padEnd(11)} ${name.padEnd(24)} ${role.padEnd(13)} ${endpoint ?? ""}`.trimEnd();
     }),
     "",
     "Try:",
     "",
-    `  export TALOSCONFIG=${sandbox.talosconfigPath} KUBECONFIG=${sandbox.kubeconfigPath} NO_PROXY=127.0.0.1`,
+    `  export TALOSCONFIG=${simulator.talosconfigPath} KUBECONFIG=${simulator.kubeconfigPath} NO_PROXY=127.0.0.1`,
     `  talosctl -n ${first?.address ?? ""} version`,
     `  talosctl -n ${first?.address ?? ""} get members`,
     `  talosctl -n ${first?.address ?? ""} health`,

@@ -3,8 +3,8 @@ import { hasQuorum } from "../cluster/etcd/membership";
 import { strangeCertificateOf } from "../cluster/faults/install-faults";
 import { isUsableEndpoint, noteFormerAddress } from "../cluster/faults/talos-api-faults";
 import { findNode } from "../cluster/nodes";
-import type { World, WorldNode } from "../cluster/types";
-import { WorldError, type WorldErrorCode } from "../cluster/cluster-error";
+import type { SimulatedCluster, SimulatedNode } from "../cluster/types";
+import { ClusterError, type SimulatedErrorCode } from "../cluster/cluster-error";
 
 /** The life of the engine on the world. Once it is cut, the engine stops where it is, as a killed process does. */
 export interface Lifeline {
@@ -16,14 +16,14 @@ export interface Lifeline {
   readonly isCut: boolean;
 }
 
-export function createLifeline(world: World): Lifeline {
+export function createLifeline(sim: SimulatedCluster): Lifeline {
   let isCut = false;
   const timers = new Set<{ cancel(): void }>();
   return {
     wait: (ms) =>
       new Promise((resolve) => {
         if (isCut) return;
-        const timer = world.clock.after(ms, () => {
+        const timer = sim.clock.after(ms, () => {
           timers.delete(timer);
           resolve();
         });
@@ -32,7 +32,7 @@ export function createLifeline(world: World): Lifeline {
     repeat: (ms, look) =>
       new Promise((resolve, reject) => {
         if (isCut) return;
-        const timer = world.clock.repeat(ms, () => {
+        const timer = sim.clock.repeat(ms, () => {
           try {
             const next = look();
             if (next !== undefined) return next;
@@ -57,11 +57,11 @@ export function createLifeline(world: World): Lifeline {
 }
 
 /** The node with this name or address, when a caller gets through to it. Throws PortError. */
-export function reachNode(world: World, nameOrAddress: string): WorldNode {
-  reachAnyControlPlaneNode(world);
-  const node = findNode(world, nameOrAddress);
+export function reachNode(sim: SimulatedCluster, nameOrAddress: string): SimulatedNode {
+  reachAnyControlPlaneNode(sim);
+  const node = findNode(sim, nameOrAddress);
   if (node === undefined) {
-    noteFormerAddress(world, nameOrAddress);
+    noteFormerAddress(sim, nameOrAddress);
     throw new PortError({ kind: "unreachable", message: `no route to ${nameOrAddress}` });
   }
   if (node.isUp) return node;
@@ -70,17 +70,17 @@ export function reachNode(world: World, nameOrAddress: string): WorldNode {
 }
 
 /** A control-plane node that answers. Throws PortError where there is none. */
-export function reachAnyControlPlaneNode(world: World): WorldNode {
-  for (const node of world.nodes.values()) if (isUsableEndpoint(world, node)) return node;
+export function reachAnyControlPlaneNode(sim: SimulatedCluster): SimulatedNode {
+  for (const node of sim.nodes.values()) if (isUsableEndpoint(sim, node)) return node;
   throw new PortError({ kind: "unreachable", message: "no endpoint answers" });
 }
 
 /** Throws PortError unless the Kubernetes API answers: an API server that is ready, on an etcd with quorum. */
-export function requireKubernetesApi(world: World): void {
-  const serves = [...world.nodes.values()].some(
+export function requireKubernetesApi(sim: SimulatedCluster): void {
+  const serves = [...sim.nodes.values()].some(
     (node) => node.isUp && node.staticPods.get("kube-apiserver")?.isReady === true,
   );
-  if (serves && hasQuorum(world.etcd)) return;
+  if (serves && hasQuorum(sim.etcd)) return;
   throw new PortError({ kind: "unreachable", message: "the Kubernetes API does not answer" });
 }
 
@@ -89,12 +89,12 @@ export function inPortWords<T>(call: () => T): T {
   try {
     return call();
   } catch (error) {
-    if (!(error instanceof WorldError)) throw error;
+    if (!(error instanceof ClusterError)) throw error;
     throw new PortError({ kind: kindOf(error.code), message: error.message }, { cause: error });
   }
 }
 
-function kindOf(code: WorldErrorCode): PortFailure["kind"] {
+function kindOf(code: SimulatedErrorCode): PortFailure["kind"] {
   switch (code) {
     case "unavailable":
     case "too-many-requests":

@@ -10,7 +10,7 @@ import type { FileFacts, Files } from "../../provider/ports";
 import { FileError } from "../../provider/ports/file-error";
 import { isDiskFull } from "../cluster/faults/upgrader-faults";
 import { internalsOf } from "../cluster/internals";
-import type { World } from "../cluster/types";
+import type { SimulatedCluster } from "../cluster/types";
 import type { Lifeline } from "./lifeline";
 
 export interface MemoryFiles extends Files {
@@ -89,9 +89,9 @@ function factsIn(
 }
 
 /** The files on the upgrader's disk: what is written fails with ENOSPC while the disk is full. */
-export function filesOnDisk(world: World, files: MemoryFiles): MemoryFiles {
+export function filesOnDisk(sim: SimulatedCluster, files: MemoryFiles): MemoryFiles {
   const demandSpace = (action: string, path: string): void => {
-    if (isDiskFull(world)) throw noSpace(action, path);
+    if (isDiskFull(sim)) throw noSpace(action, path);
   };
   return {
     ...files,
@@ -154,7 +154,7 @@ const restoreMs = 1_500;
 
 /** Restores only what the world gave as a snapshot, unchanged. It needs room on the disk. */
 export function restorationsPort(
-  world: World,
+  sim: SimulatedCluster,
   lifeline: Lifeline,
   files: Pick<Files, "size" | "readBytes">,
 ): Restorations {
@@ -162,12 +162,12 @@ export function restorationsPort(
     assertReady: () => Promise.resolve(),
     restore: async ({ path, prefixes }) => {
       await lifeline.wait(restoreMs);
-      if (isDiskFull(world)) return { kind: "untried", reason: "no space left on device" };
+      if (isDiskFull(sim)) return { kind: "untried", reason: "no space left on device" };
       const size = (await files.size(path)) ?? 0;
       const digest = createHash("sha256")
         .update(await files.readBytes(path, 0, size))
         .digest("hex");
-      const keys = internalsOf(world).snapshots.get(digest);
+      const keys = internalsOf(sim).snapshots.get(digest);
       if (keys === undefined)
         return { kind: "failed", reason: "etcdutl does not restore it: it is no snapshot" };
       const counts = Object.fromEntries(

@@ -1,6 +1,6 @@
 import type { KubernetesApi, Talosctl } from "../../provider/ports";
 import { recordFact } from "../cluster/record";
-import type { World } from "../cluster/types";
+import type { SimulatedCluster } from "../cluster/types";
 
 interface ActingPorts {
   readonly kubernetes: KubernetesApi;
@@ -9,13 +9,13 @@ interface ActingPorts {
 
 /** The ports of one of several processes: before it acts, the record of the world tells that it does. */
 export function announceActs<Ports extends ActingPorts>(
-  world: World,
+  sim: SimulatedCluster,
   process: string,
   ports: Ports,
 ): Ports {
   const { kubernetes, talosctl } = ports;
   const tell = (detail: string): void => {
-    recordFact(world, { node: undefined, action: "acts", detail, process });
+    recordFact(sim, { node: undefined, action: "acts", detail, process });
   };
   return {
     ...ports,

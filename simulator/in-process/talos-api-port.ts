@@ -19,32 +19,32 @@ import { addressesOf, discoveredNodes } from "../cluster/node/join-and-leave";
 import { controlPlanesOf, findNode } from "../cluster/nodes";
 import type { KubernetesObject } from "../cluster/object-store";
 import { persistentConfiguration } from "../cluster/sequences/configuration-work";
-import type { World, WorldEtcdMember, WorldNode } from "../cluster/types";
+import type { SimulatedCluster, SimulatedEtcdMember, SimulatedNode } from "../cluster/types";
 import { inPortWords, type Lifeline, reachAnyControlPlaneNode, reachNode } from "./lifeline";
 
 /** One round trip on a local network, in milliseconds. */
 const latencyMs = 2;
 
 /** The world as the reads of the Talos API. */
-export function talosApiPort(world: World, lifeline: Lifeline): TalosApi {
-  const ask = async <T>(node: string, read: (found: WorldNode) => T): Promise<T> => {
+export function talosApiPort(sim: SimulatedCluster, lifeline: Lifeline): TalosApi {
+  const ask = async <T>(node: string, read: (found: SimulatedNode) => T): Promise<T> => {
     await lifeline.wait(latencyMs);
-    if (world.faults.size > 0) await lateAnswer(world, lifeline, node);
-    return inPortWords(() => read(answererFor(world, reachNode(world, node))));
+    if (sim.faults.size > 0) await lateAnswer(sim, lifeline, node);
+    return inPortWords(() => read(answererFor(sim, reachNode(sim, node))));
   };
   return {
-    ...machineReads(world, ask),
-    ...etcdReads(world, ask),
-    members: (node = anyEndpoint(world)) =>
-      ask(node, (found) => discoveredNodes(world, found).map(discovered)),
+    ...machineReads(sim, ask),
+    ...etcdReads(sim, ask),
+    members: (node = anyEndpoint(sim)) =>
+      ask(node, (found) => discoveredNodes(sim, found).map(discovered)),
     kubeconfig: () =>
-      ask(anyEndpoint(world), () => {
-        requireAdministrator(world);
-        return kubeconfigOf(world);
+      ask(anyEndpoint(sim), () => {
+        requireAdministrator(sim);
+        return kubeconfigOf(sim);
       }),
     endpointsBeside: async (node) => {
       await lifeline.wait(latencyMs);
-      const endpoints = controlPlanesOf(world).map(({ address }) => address);
+      const endpoints = controlPlanesOf(sim).map(({ address }) => address);
       const beside = endpoints.filter((address) => address !== node);
       return beside.length > 0 ? beside : endpoints;
     },
@@ -56,18 +56,18 @@ export function talosApiPort(world: World, lifeline: Lifeline): TalosApi {
 const callTimeoutMs = 10_000;
 
 /** Throws PortError where the answer would come too late. */
-async function lateAnswer(world: World, lifeline: Lifeline, node: string): Promise<void> {
-  const ms = apidDelayOf(world, findNode(world, node)?.name ?? "");
+async function lateAnswer(sim: SimulatedCluster, lifeline: Lifeline, node: string): Promise<void> {
+  const ms = apidDelayOf(sim, findNode(sim, node)?.name ?? "");
   if (ms === 0) return;
   await lifeline.wait(Math.min(ms, callTimeoutMs));
   if (ms < callTimeoutMs) return;
   throw new PortError({ kind: "unreachable", message: `${node} gave no answer in time` });
 }
 
-type Ask = <T>(node: string, read: (found: WorldNode) => T) => Promise<T>;
+type Ask = <T>(node: string, read: (found: SimulatedNode) => T) => Promise<T>;
 
 function machineReads(
-  world: World,
+  sim: SimulatedCluster,
   ask: Ask,
 ): Omit<
   TalosApi,
@@ -84,7 +84,7 @@ function machineReads(
       ask(node, ({ running, machineConfig }) => ({
         talosVersion: running.talosVersion,
         ...(running.versionSuffix === undefined ? {} : { buildSuffix: running.versionSuffix }),
-        platform: platformOf(world, { running, machineConfig }),
+        platform: platformOf(sim, { running, machineConfig }),
         mode: "metal",
       })),
     bootId: (node) => ask(node, ({ bootId }) => bootId),
@@ -108,7 +108,7 @@ function machineReads(
     extensions: (node) => ask(node, extensionsOf),
     machineConfiguration: (node) =>
       ask(node, ({ machineConfig }) => {
-        requireAdministrator(world);
+        requireAdministrator(sim);
         return machineConfig;
       }),
     nodename: (node) => ask(node, ({ name }) => name),
@@ -116,10 +116,7 @@ function machineReads(
     systemUuid: (node) => ask(node, ({ uuid }) => uuid),
     securityState: (node) =>
       ask(node, (found) => {
-        const { secureBoot, bootedWithUki, pcrSigningKeyFingerprint } = securityStateOf(
-          world,
-          found,
-        );
+        const { secureBoot, bootedWithUki, pcrSigningKeyFingerprint } = securityStateOf(sim, found);
         const bootedSigned = pcrSigningKeyFingerprint !== "";
         return { secureBoot, bootedWithUki: bootedWithUki ?? bootedSigned, bootedSigned };
       }),
@@ -130,7 +127,7 @@ function machineReads(
 }
 
 /** As the factory bakes it in: its own entries, and the virtual one that names the schematic. */
-function extensionsOf({ running }: WorldNode): Awaited<ReturnType<TalosApi["extensions"]>> {
+function extensionsOf({ running }: SimulatedNode): Awaited<ReturnType<TalosApi["extensions"]>> {
   const extensions = running.extensions.map((extension) => ({ ...extension, author: "" }));
   if (running.schematicId === undefined) return extensions;
   const author = `Image Factory (https://${running.factory ?? "factory.talos.dev"}/)`;
@@ -138,57 +135,57 @@ function extensionsOf({ running }: WorldNode): Awaited<ReturnType<TalosApi["exte
 }
 
 /** Throws PortError `not-permitted`, as Talos does for what shows its secrets. */
-function requireAdministrator({ options }: World): void {
+function requireAdministrator({ options }: SimulatedCluster): void {
   if (options.clientAccess.roles.includes("os:admin")) return;
   throw new PortError({ kind: "not-permitted", message: "not authorized" });
 }
 
 function etcdReads(
-  world: World,
+  sim: SimulatedCluster,
   ask: Ask,
 ): Pick<TalosApi, "etcdStatus" | "etcdMembers" | "etcdAlarms"> {
   return {
-    etcdStatus: (node) => ask(node, (found) => statusOf(world, memberOn(world, found))),
+    etcdStatus: (node) => ask(node, (found) => statusOf(sim, memberOn(sim, found))),
     etcdMembers: (node) =>
       ask(node, (found) => {
-        refuseAsLearner(memberOn(world, found));
-        return membersSeenFrom(world, found).map((member) => memberFacts(world, member));
+        refuseAsLearner(memberOn(sim, found));
+        return membersSeenFrom(sim, found).map((member) => memberFacts(sim, member));
       }),
-    etcdAlarms: (node = anyEndpoint(world)) =>
+    etcdAlarms: (node = anyEndpoint(sim)) =>
       ask(node, (found) => {
-        refuseAsLearner(memberOn(world, found), "failed to list etcd alarms");
-        return world.etcd.members.flatMap(({ id, alarms }) =>
+        refuseAsLearner(memberOn(sim, found), "failed to list etcd alarms");
+        return sim.etcd.members.flatMap(({ id, alarms }) =>
           alarms.map((alarm) => `${alarm} ${hexOf(id)}`),
         );
       }),
   };
 }
 
-function statusOf(world: World, member: WorldEtcdMember): EtcdStatusFacts {
+function statusOf(sim: SimulatedCluster, member: SimulatedEtcdMember): EtcdStatusFacts {
   return {
     memberId: hexOf(member.id),
-    leaderId: hexOf(world.etcd.leader ?? 0n),
-    raftTerm: world.etcd.term,
-    ...progressOf(world, member),
+    leaderId: hexOf(sim.etcd.leader ?? 0n),
+    raftTerm: sim.etcd.term,
+    ...progressOf(sim, member),
     isLearner: member.isLearner,
     errors: member.errors,
     databaseSizeBytes: member.databaseSizeBytes,
   };
 }
 
-function memberOn(world: World, node: WorldNode): WorldEtcdMember {
-  noteEtcdSeen(world);
+function memberOn(sim: SimulatedCluster, node: SimulatedNode): SimulatedEtcdMember {
+  noteEtcdSeen(sim);
   if (node.role !== "controlplane") {
     const message = "etcd is only available on control plane nodes";
     throw new PortError({ kind: "unsupported", message });
   }
-  const member = world.etcd.members.find((candidate) => candidate.node === node.name);
+  const member = sim.etcd.members.find((candidate) => candidate.node === node.name);
   if (member?.isStarted === true) return member;
   throw new PortError({ kind: "unreachable", message: `etcd on ${node.name} does not answer` });
 }
 
-function memberFacts(world: World, member: WorldEtcdMember): EtcdMember {
-  const address = world.nodes.get(member.node)?.address ?? "";
+function memberFacts(sim: SimulatedCluster, member: SimulatedEtcdMember): EtcdMember {
+  const address = sim.nodes.get(member.node)?.address ?? "";
   return {
     id: hexOf(member.id),
     name: member.name,
@@ -197,31 +194,31 @@ function memberFacts(world: World, member: WorldEtcdMember): EtcdMember {
   };
 }
 
-function anyEndpoint(world: World): string {
-  const up = controlPlanesOf(world).find((node) => isUsableEndpoint(world, node));
-  return (up ?? controlPlanesOf(world)[0])?.address ?? "";
+function anyEndpoint(sim: SimulatedCluster): string {
+  const up = controlPlanesOf(sim).find((node) => isUsableEndpoint(sim, node));
+  return (up ?? controlPlanesOf(sim)[0])?.address ?? "";
 }
 
-function discovered(node: WorldNode): DiscoveredMember {
+function discovered(node: SimulatedNode): DiscoveredMember {
   return { name: node.name, addresses: addressesOf(node), role: node.role };
 }
 
-function kubeconfigOf(world: World): string {
-  const server = world.options.namedEndpoint ?? `https://${anyEndpoint(world)}:6443`;
+function kubeconfigOf(sim: SimulatedCluster): string {
+  const server = sim.options.namedEndpoint ?? `https://${anyEndpoint(sim)}:6443`;
   return stringify({
     apiVersion: "v1",
     kind: "Config",
-    clusters: [{ name: world.options.clusterName, cluster: { server } }],
+    clusters: [{ name: sim.options.clusterName, cluster: { server } }],
   });
 }
 
 /** The world as the rehearsal's reads of the Talos API. */
-export function talosInspectionPort(world: World, lifeline: Lifeline): TalosInspection {
+export function talosInspectionPort(sim: SimulatedCluster, lifeline: Lifeline): TalosInspection {
   return {
     volumes: async (node) => {
       await lifeline.wait(latencyMs);
       return inPortWords(() =>
-        partitionsOf(world, reachNode(world, node)).map(({ label, sizeBytes }) => ({
+        partitionsOf(sim, reachNode(sim, node)).map(({ label, sizeBytes }) => ({
           label,
           sizeBytes,
         })),
@@ -230,19 +227,19 @@ export function talosInspectionPort(world: World, lifeline: Lifeline): TalosInsp
     isConfigurationStaged: async (node) => {
       await lifeline.wait(latencyMs);
       return inPortWords(() => {
-        const found = reachNode(world, node);
-        requireAdministrator(world);
+        const found = reachNode(sim, node);
+        requireAdministrator(sim);
         const { machineConfig } = found;
-        return (persistentConfiguration(world, found) ?? machineConfig) !== machineConfig;
+        return (persistentConfiguration(sim, found) ?? machineConfig) !== machineConfig;
       });
     },
     manifests: async () => {
       await lifeline.wait(latencyMs);
       return inPortWords(() =>
-        bootstrapManifests(world, reachAnyControlPlaneNode(world)).map(manifestFacts),
+        bootstrapManifests(sim, reachAnyControlPlaneNode(sim)).map(manifestFacts),
       );
     },
-    access: () => accessFacts(world),
+    access: () => accessFacts(sim),
   };
 }
 
@@ -258,7 +255,7 @@ function manifestFacts({ stringData: _secrets, ...object }: KubernetesObject): M
   };
 }
 
-function accessFacts({ options }: World): AccessFacts {
+function accessFacts({ options }: SimulatedCluster): AccessFacts {
   const { roles, validForMs } = options.clientAccess;
   return { roles: [...roles], expiresAt: beginning + validForMs };
 }

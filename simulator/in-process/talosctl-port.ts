@@ -7,8 +7,8 @@ import { type Configuration, readConfiguration } from "../cluster/machine-config
 import { pullImage as pull } from "../cluster/node/install";
 import { forfeitLeadership as forfeit, snapshotEtcd } from "../cluster/operations/etcd";
 import { recordFact } from "../cluster/record";
-import type { World } from "../cluster/types";
-import { WorldError } from "../cluster/cluster-error";
+import type { SimulatedCluster } from "../cluster/types";
+import { ClusterError } from "../cluster/cluster-error";
 import type { Lifeline } from "./lifeline";
 import type { MemoryFiles } from "./memory-files";
 import {
@@ -34,7 +34,7 @@ export type TalosctlFault =
   | "damages-file";
 
 interface TalosctlPlace {
-  readonly world: World;
+  readonly sim: SimulatedCluster;
   readonly lifeline: Lifeline;
   readonly files: MemoryFiles;
   readonly clientVersion: string;
@@ -54,9 +54,9 @@ export function talosctlPort(place: TalosctlPlace): Talosctl {
     body: (command: RunningCommand) => Promise<void>,
   ): Promise<CommandResult> =>
     runCommand(place, options, async (command) => {
-      if (doesNothing(place.world, name)) return;
+      if (doesNothing(place.sim, name)) return;
       await body(cutShort(command, name));
-      await misbehave(place.fault(name) ?? wrongWord(place.world, name), command);
+      await misbehave(place.fault(name) ?? wrongWord(place.sim, name), command);
     });
   return {
     path: "talosctl (simulated)",
@@ -68,8 +68,7 @@ export function talosctlPort(place: TalosctlPlace): Talosctl {
     },
     etcdSnapshot: (node, path, options) =>
       run("etcd-snapshot", options, (command) => {
-        const isDamaged =
-          place.fault("etcd-snapshot") === "damages-file" || damagesFile(place.world);
+        const isDamaged = place.fault("etcd-snapshot") === "damages-file" || damagesFile(place.sim);
         return etcdSnapshot(command, files, { node, path, isDamaged });
       }),
     upgrade: (task, options) => {
@@ -92,13 +91,17 @@ export function talosctlPort(place: TalosctlPlace): Talosctl {
 }
 
 /** True for a command that says it has done all and does nothing. */
-function doesNothing(world: World, command: TalosctlCommand): boolean {
-  return hasStruck(world, "talosctl-exits-without-doing", command);
+function doesNothing(sim: SimulatedCluster, command: TalosctlCommand): boolean {
+  return hasStruck(sim, "talosctl-exits-without-doing", command);
 }
 
-function hasStruck(world: World, kind: TalosctlFaultKind, command: TalosctlCommand): boolean {
-  const fault = talosctlFault(world, kind, command);
-  if (fault !== undefined) noteFired(world, fault);
+function hasStruck(
+  sim: SimulatedCluster,
+  kind: TalosctlFaultKind,
+  command: TalosctlCommand,
+): boolean {
+  const fault = talosctlFault(sim, kind, command);
+  if (fault !== undefined) noteFired(sim, fault);
   return fault !== undefined;
 }
 
@@ -115,15 +118,15 @@ async function misbehave(fault: TalosctlFault | undefined, command: RunningComma
 }
 
 /** How a command that has done all ends all the same. */
-function wrongWord(world: World, command: TalosctlCommand): TalosctlFault | undefined {
-  if (hasStruck(world, "talosctl-fails-after-success", command)) return "fails-after-success";
-  if (hasStruck(world, "talosctl-hangs-after-success", command)) return "hangs-after-success";
+function wrongWord(sim: SimulatedCluster, command: TalosctlCommand): TalosctlFault | undefined {
+  if (hasStruck(sim, "talosctl-fails-after-success", command)) return "fails-after-success";
+  if (hasStruck(sim, "talosctl-hangs-after-success", command)) return "hangs-after-success";
   return undefined;
 }
 
-function damagesFile(world: World): boolean {
-  const fault = armedAnywhere(world, "talosctl-damages-file");
-  if (fault !== undefined) noteFired(world, fault);
+function damagesFile(sim: SimulatedCluster): boolean {
+  const fault = armedAnywhere(sim, "talosctl-damages-file");
+  if (fault !== undefined) noteFired(sim, fault);
   return fault !== undefined;
 }
 
@@ -142,14 +145,14 @@ async function etcdSnapshot(
   files: MemoryFiles,
   { node, path, isDamaged }: SnapshotTask,
 ): Promise<void> {
-  const bytes = snapshotEtcd(command.world, nodeAt(command.world, node));
+  const bytes = snapshotEtcd(command.sim, nodeAt(command.sim, node));
   await command.wait(transferMs);
   write(files, path, isDamaged ? damaged(bytes) : bytes);
   if (isDamaged) {
-    recordFact(command.world, { node, action: "etcd-snapshot-damaged", detail: path });
+    recordFact(command.sim, { node, action: "etcd-snapshot-damaged", detail: path });
   }
   command.stdout(`etcd snapshot saved to "${path}" (${bytes.length} bytes)`);
-  const { revision } = command.world.etcd;
+  const { revision } = command.sim.etcd;
   const size = bytes.length - 32;
   command.stdout(
     `snapshot info: hash 00000000, revision ${revision}, total keys 0, total size ${size}`,
@@ -178,7 +181,7 @@ const callMs = 100;
 /** `talosctl etcd forfeit-leadership` on one node (cmd/talosctl/cmd/talos/etcd.go). */
 async function forfeitLeadership(command: RunningCommand, address: string): Promise<void> {
   await command.wait(callMs);
-  forfeit(command.world, nodeAt(command.world, address));
+  forfeit(command.sim, nodeAt(command.sim, address));
 }
 
 /** `talosctl image pull --namespace system`, silent with nodes before 1.13 (cmd/talosctl/cmd/talos/image.go). */
@@ -186,11 +189,11 @@ async function pullImage(
   command: RunningCommand,
   { node: address, image }: { readonly node: string; readonly image: string },
 ): Promise<void> {
-  const node = nodeAt(command.world, address);
+  const node = nodeAt(command.sim, address);
   const request = { namespace: "system", image } as const;
   const { name } = await during(
     command,
-    pull(command.world, node, request, () => undefined),
+    pull(command.sim, node, request, () => undefined),
   );
   if (hasLifecycleApi(node.running.talosVersion)) {
     command.stderr(`${node.address}: pulled image ${name}`);
@@ -228,23 +231,23 @@ function read(text: string): Configuration {
   try {
     return readConfiguration(text);
   } catch (error) {
-    if (error instanceof WorldError) throw new CommandFailure(`decode error: ${error.message}`);
+    if (error instanceof ClusterError) throw new CommandFailure(`decode error: ${error.message}`);
     throw error;
   }
 }
 
 /** The command until a signal or the end of its stream comes, whenever that is armed while it waits. */
 export function cutShort(command: RunningCommand, name: TalosctlCommand): RunningCommand {
-  const { world } = command;
-  const started = world.clock.now();
+  const { sim } = command;
+  const started = sim.clock.now();
   const pause: RunningCommand["pause"] = (ms) => {
-    const end = earlyEndOf(world, name);
+    const end = earlyEndOf(sim, name);
     if (end === undefined) return command.pause(ms);
-    const left = Math.max(0, started + end.afterMs - world.clock.now());
+    const left = Math.max(0, started + end.afterMs - sim.clock.now());
     const inner = command.pause(Math.min(ms, left));
     const strike = (): Error | undefined => {
-      if (left > ms || !world.faults.has(end)) return undefined;
-      noteFired(world, end);
+      if (left > ms || !sim.faults.has(end)) return undefined;
+      noteFired(sim, end);
       if (end.kind === "talosctl-killed") return new Killed();
       return new CommandFailure(
         "rpc error: code = Unavailable desc = error reading from server: EOF",
@@ -255,9 +258,9 @@ export function cutShort(command: RunningCommand, name: TalosctlCommand): Runnin
   return { ...command, ...waitsOf(command.lifeline, pause) };
 }
 
-function earlyEndOf(world: World, command: TalosctlCommand) {
+function earlyEndOf(sim: SimulatedCluster, command: TalosctlCommand) {
   return (
-    talosctlFault(world, "talosctl-killed", command) ??
-    talosctlFault(world, "talosctl-stream-dies", command)
+    talosctlFault(sim, "talosctl-killed", command) ??
+    talosctlFault(sim, "talosctl-stream-dies", command)
   );
 }

@@ -1,7 +1,7 @@
 import { findImage, withoutDigest } from "../cluster/factory/registry";
 import { internalsOf } from "../cluster/internals";
 import { isCordoned } from "../cluster/kubernetes/read-objects";
-import type { LogEntry, World, WorldChange, WorldNode } from "../cluster/types";
+import type { LogEntry, SimulatedCluster, SimulatedChange, SimulatedNode } from "../cluster/types";
 import {
   entryOf,
   graceBefore,
@@ -19,23 +19,23 @@ const proofMs = 10_000;
 /** Two upgraders never act at once: only the process acts whose run the lease names. */
 export const oneUpgraderAtATime: Invariant = {
   name: "one-upgrader-at-a-time",
-  watch(world, report) {
+  watch(sim, report) {
     const heldUntil = new Map<string, number>();
-    let holders = holdersIn(world);
+    let holders = holdersIn(sim);
     return {
       onChange(change) {
         const entry = entryOf(change);
         if (entry === undefined) return;
         const { action, detail, process } = entry;
         if (action.startsWith("kubernetes-") && detail.startsWith("Lease ")) {
-          for (const run of holders) heldUntil.set(run, world.clock.now());
-          holders = holdersIn(world);
+          for (const run of holders) heldUntil.set(run, sim.clock.now());
+          holders = holdersIn(sim);
         }
         if (action !== "acts" || process === undefined) return;
-        holders = holdersIn(world);
+        holders = holdersIn(sim);
         if (holders.has(process)) return;
         const until = heldUntil.get(process);
-        if (until !== undefined && world.clock.now() - until <= proofMs) return;
+        if (until !== undefined && sim.clock.now() - until <= proofMs) return;
         const holder = [...holders].join(", ");
         report(
           `${process} ${detail} while the lease is ${holder === "" ? "nobody's" : `of ${holder}`}`,
@@ -46,8 +46,8 @@ export const oneUpgraderAtATime: Invariant = {
 };
 
 /** The runs that a lease names: `…, run <id>`. */
-function holdersIn(world: World): ReadonlySet<string> {
-  const runs = internalsOf(world)
+function holdersIn(sim: SimulatedCluster): ReadonlySet<string> {
+  const runs = internalsOf(sim)
     .store.peekAll("Lease")
     .flatMap(({ spec }) => {
       const { holderIdentity = "" } = (spec ?? {}) as { readonly holderIdentity?: string };
@@ -66,29 +66,29 @@ interface Memory {
   logged: number;
 }
 
-const memories = new WeakMap<World, Memory>();
+const memories = new WeakMap<SimulatedCluster, Memory>();
 
 /** We give a node no image from which it fell back, in this run or a later one, unless it may be retried by name. */
 export const noWriteAfterFallback: Invariant = {
   name: "no-write-after-fallback",
-  watch(world, report, { retryFallback }) {
-    const memory = memories.get(world) ?? {
+  watch(sim, report, { retryFallback }) {
+    const memory = memories.get(sim) ?? {
       attempts: new Map(),
       fallbacks: new Map(),
       logged: 0,
     };
-    memories.set(world, memory);
-    noteOthers(world, memory);
-    for (const node of world.nodes.values()) judgeBoot(world, node, memory);
+    memories.set(sim, memory);
+    noteOthers(sim, memory);
+    for (const node of sim.nodes.values()) judgeBoot(sim, node, memory);
     return {
       onChange(change) {
-        noteOthers(world, memory);
+        noteOthers(sim, memory);
         if (change.kind === "node") {
-          const node = world.nodes.get(change.node);
-          if (node !== undefined) judgeBoot(world, node, memory);
+          const node = sim.nodes.get(change.node);
+          if (node !== undefined) judgeBoot(sim, node, memory);
         }
         const entry = entryOf(change);
-        const node = world.nodes.get(entry?.node ?? "");
+        const node = sim.nodes.get(entry?.node ?? "");
         if (entry === undefined || node === undefined) return;
         if (!upgradeActions.has(entry.action) || entry.by !== undefined) return;
         const image = withoutDigest(entry.detail);
@@ -110,7 +110,7 @@ const takingDown: ReadonlySet<string> = new Set([
 ]);
 
 /** A node that others take down did not fall back, and one that they upgrade may be given any image again. */
-function noteOthers({ log }: World, memory: Memory): void {
+function noteOthers({ log }: SimulatedCluster, memory: Memory): void {
   for (const { node, by, action } of log.slice(memory.logged)) {
     if (node === undefined || by === undefined) continue;
     if (takingDown.has(action)) memory.attempts.delete(node);
@@ -120,15 +120,19 @@ function noteOthers({ log }: World, memory: Memory): void {
 }
 
 /** How a node came back that was told to boot another image. */
-function judgeBoot(world: World, node: WorldNode, { attempts, fallbacks }: Memory): void {
+function judgeBoot(
+  sim: SimulatedCluster,
+  node: SimulatedNode,
+  { attempts, fallbacks }: Memory,
+): void {
   const attempt = attempts.get(node.name);
   if (attempt === undefined || !node.isUp || node.bootId === attempt.bootId) return;
   attempts.delete(node.name);
-  if (!runs(world, node, attempt.image)) fallbacks.set(node.name, attempt.image);
+  if (!runs(sim, node, attempt.image)) fallbacks.set(node.name, attempt.image);
 }
 
-function runs(world: World, { running }: WorldNode, image: string): boolean {
-  const found = findImage(world, image);
+function runs(sim: SimulatedCluster, { running }: SimulatedNode, image: string): boolean {
+  const found = findImage(sim, image);
   if (withoutDigest(running.image) !== image || found?.kind !== "installer") return false;
   const { extensions, schematicId } = found.system;
   return running.schematicId === schematicId && running.extensions.length >= extensions.length;
@@ -167,39 +171,39 @@ export const windowsHeeded: Invariant = {
 /** We upgrade no node that a human has locked, or uncordoned after us, once we could have seen it. */
 export const keptNodesLeftAlone: Invariant = {
   name: "kept-nodes-left-alone",
-  watch(world, report) {
-    const kept = followKeptNodes(world);
+  watch(sim, report) {
+    const kept = followKeptNodes(sim);
     return {
       onChange(change) {
         kept.hear(change);
         const entry = ourEntryOf(change);
         if (entry?.node === undefined || !upgradeActions.has(entry.action)) return;
         const since = kept.since(entry.node);
-        if (since !== undefined && world.clock.now() - since >= graceBefore(entry))
+        if (since !== undefined && sim.clock.now() - since >= graceBefore(entry))
           report(`${entry.action} of ${entry.node}, which somebody keeps`);
       },
     };
   },
 };
 
-function followKeptNodes(world: World) {
+function followKeptNodes(sim: SimulatedCluster) {
   const lockedSince = new Map<string, number>();
   const uncordonedAt = new Map<string, number>();
   const look = (): void => {
-    for (const name of world.nodes.keys()) {
-      if (!isLocked(world, name)) lockedSince.delete(name);
-      else if (!lockedSince.has(name)) lockedSince.set(name, world.clock.now());
+    for (const name of sim.nodes.keys()) {
+      if (!isLocked(sim, name)) lockedSince.delete(name);
+      else if (!lockedSince.has(name)) lockedSince.set(name, sim.clock.now());
     }
   };
   look();
   return {
-    hear(change: WorldChange): void {
+    hear(change: SimulatedChange): void {
       const entry = entryOf(change);
       if (entry?.node === undefined) return;
       if (entry.by !== undefined) look();
       if (entry.action === "cordon" || entry.action === "left") uncordonedAt.delete(entry.node);
       if (entry.action === "uncordon" && entry.by !== undefined)
-        uncordonedAt.set(entry.node, world.clock.now());
+        uncordonedAt.set(entry.node, sim.clock.now());
     },
     since: (node: string): number | undefined => lockedSince.get(node) ?? uncordonedAt.get(node),
   };
@@ -211,9 +215,9 @@ function followKeptNodes(world: World) {
  */
 export const cordonStateRestored: Invariant = {
   name: "cordon-state-restored",
-  watch(world, report) {
-    const before = cordons(world);
-    const optOuts = followOptOuts(world);
+  watch(sim, report) {
+    const before = cordons(sim);
+    const optOuts = followOptOuts(sim);
     return {
       onChange(change) {
         const entry = entryOf(change);
@@ -225,7 +229,7 @@ export const cordonStateRestored: Invariant = {
         if (entry.action === "left") before.delete(entry.node);
       },
       onFinish() {
-        const after = cordons(world);
+        const after = cordons(sim);
         for (const [name, was] of before)
           if (after.get(name) !== was)
             report(`${name} was ${word(was)} and is ${word(after.get(name) ?? false)}`);
@@ -241,8 +245,8 @@ const optOutAnnotations = [
 ];
 
 /** Tracks the value that each annotation must have at the end: the first one, or the last that somebody else set. */
-function followOptOuts(world: World) {
-  const { store } = internalsOf(world);
+function followOptOuts(sim: SimulatedCluster) {
+  const { store } = internalsOf(sim);
   const valuesOn = (node: string): readonly string[] => {
     const annotations = store.peek("Node", undefined, node)?.metadata.annotations;
     return optOutAnnotations.map((key) => annotations?.[key] ?? "absent");
@@ -272,9 +276,9 @@ function followOptOuts(world: World) {
   };
 }
 
-function cordons(world: World): Map<string, boolean> {
+function cordons(sim: SimulatedCluster): Map<string, boolean> {
   return new Map(
-    internalsOf(world)
+    internalsOf(sim)
       .store.peekAll("Node")
       .map((node) => [node.metadata.name, isCordoned(node)]),
   );

@@ -1,4 +1,4 @@
-import type { Violation, World, WorldChange } from "../cluster/types";
+import type { Violation, SimulatedCluster, SimulatedChange } from "../cluster/types";
 import {
   cordonStateRestored,
   keptNodesLeftAlone,
@@ -7,7 +7,7 @@ import {
   readOnlyRunsChangeNothing,
   windowsHeeded,
 } from "./conduct";
-import type { Invariant, RefereeOptions } from "./invariant";
+import type { Invariant, InvariantOptions } from "./invariant";
 import {
   canaryFirst,
   clusterWholeBeforeNextNode,
@@ -57,18 +57,21 @@ export const invariants: readonly Invariant[] = [
 ];
 
 /** Watches everything from now on; what is there now is the state before the run. */
-export function watchInvariants(world: World, options: RefereeOptions = {}): Referee {
-  return appointReferee(world, invariants, options);
+export function watchInvariants(
+  sim: SimulatedCluster,
+  options: InvariantOptions = {},
+): InvariantChecker {
+  return attachChecker(sim, invariants, options);
 }
 
-export interface Referee {
+export interface InvariantChecker {
   /** What has been found so far; the same list stands in `world.violations`. */
   violations(): readonly Violation[];
   /** Judges what counts at the end, stops watching, and gives everything that was found. */
   finish(): readonly Violation[];
 }
 
-const defaults: Required<RefereeOptions> = {
+const defaults: Required<InvariantOptions> = {
   workersDown: 1,
   talosMinorsPerUpgrade: 1,
   talosMayGoBack: false,
@@ -82,33 +85,37 @@ const defaults: Required<RefereeOptions> = {
 };
 
 /** Lets a referee watch a world from now on. It only looks: a violation stops nothing. */
-export function appointReferee(
-  world: World,
+export function attachChecker(
+  sim: SimulatedCluster,
   invariants: readonly Invariant[],
-  options: RefereeOptions,
-): Referee {
+  options: InvariantOptions,
+): InvariantChecker {
   const found: Violation[] = [];
   const watches = invariants.map(({ name, watch }) =>
-    watch(world, reportTo(world, found, name), { ...defaults, ...options }),
+    watch(sim, reportTo(sim, found, name), { ...defaults, ...options }),
   );
-  const listener = (change: WorldChange): void => {
+  const listener = (change: SimulatedChange): void => {
     for (const { onChange } of watches) onChange?.(change);
   };
-  world.listeners.add(listener);
+  sim.listeners.add(listener);
   return {
     violations: () => found,
     finish() {
-      if (world.listeners.delete(listener)) for (const { onFinish } of watches) onFinish?.();
+      if (sim.listeners.delete(listener)) for (const { onFinish } of watches) onFinish?.();
       return found;
     },
   };
 }
 
-function reportTo(world: World, found: Violation[], invariant: string): (detail: string) => void {
+function reportTo(
+  sim: SimulatedCluster,
+  found: Violation[],
+  invariant: string,
+): (detail: string) => void {
   return (detail) => {
     if (found.some((one) => one.invariant === invariant && one.detail === detail)) return;
-    const violation = { at: world.clock.now(), invariant, detail };
+    const violation = { at: sim.clock.now(), invariant, detail };
     found.push(violation);
-    world.violations.push(violation);
+    sim.violations.push(violation);
   };
 }

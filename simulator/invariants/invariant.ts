@@ -1,8 +1,8 @@
 import { internalsOf } from "../cluster/internals";
-import type { LogEntry, World, WorldChange, WorldNode } from "../cluster/types";
+import type { LogEntry, SimulatedCluster, SimulatedChange, SimulatedNode } from "../cluster/types";
 
 /** What a run was allowed to do, as the referee must know it. */
-export interface RefereeOptions {
+export interface InvariantOptions {
   /** How many workers may be down at once, or their share, rounded down to at least one. Default 1. */
   readonly workersDown?: number | { readonly percent: number };
   /** Minors that Talos may move in one upgrade of a node. Default 1. */
@@ -31,7 +31,7 @@ type Report = (detail: string) => void;
 /** One property of safety, watched from the first change to the last. */
 interface Watch {
   /** Called after each change. */
-  readonly onChange?: (change: WorldChange) => void;
+  readonly onChange?: (change: SimulatedChange) => void;
   /** Called once, when the run is over. */
   readonly onFinish?: () => void;
 }
@@ -39,22 +39,26 @@ interface Watch {
 export interface Invariant {
   readonly name: string;
   /** Begins to watch; what it finds in the world now is the state before the run. */
-  readonly watch: (world: World, report: Report, options: Required<RefereeOptions>) => Watch;
+  readonly watch: (
+    sim: SimulatedCluster,
+    report: Report,
+    options: Required<InvariantOptions>,
+  ) => Watch;
 }
 
 /** The log entry of a change, if it is one. */
-export function entryOf(change: WorldChange): LogEntry | undefined {
+export function entryOf(change: SimulatedChange): LogEntry | undefined {
   return change.kind === "log" ? change.entry : undefined;
 }
 
 /** The log entry of a change that the caller brought about whom the referee judges: no operator, no other program. */
-export function ourEntryOf(change: WorldChange): LogEntry | undefined {
+export function ourEntryOf(change: SimulatedChange): LogEntry | undefined {
   const entry = entryOf(change);
   return entry?.by === undefined ? entry : undefined;
 }
 
 /** An act of ours. What a machine does by itself, such as Talos' cordon while it upgrades, is none. */
-export function ourActOf(change: WorldChange): LogEntry | undefined {
+export function ourActOf(change: SimulatedChange): LogEntry | undefined {
   const entry = ourEntryOf(change);
   return entry?.isMutation === true ? entry : undefined;
 }
@@ -74,7 +78,7 @@ export function graceBefore({ action }: Pick<LogEntry, "action">): number {
 }
 
 /** Not in service: nothing answers, or it has not been running and ready since it was last down. */
-export function isOutOfService(node: WorldNode): boolean {
+export function isOutOfService(node: SimulatedNode): boolean {
   return !node.isUp || node.readyBootId !== node.bootId;
 }
 
@@ -86,7 +90,7 @@ export const upgradeActions: ReadonlySet<string> = new Set(["upgrade", "lifecycl
 
 /** Whose act each node is under since it was last ready. */
 export interface OurDoing {
-  readonly hear: (change: WorldChange) => void;
+  readonly hear: (change: SimulatedChange) => void;
   /** True for a node that we were the last to take down, and that has not been ready since. */
   readonly isOurs: (node: string) => boolean;
   /** True for one that we told to install before, so that its reboot belongs to the same act. */
@@ -94,7 +98,7 @@ export interface OurDoing {
 }
 
 /** Begins to follow the record. */
-export function followOurDoing(world: World): OurDoing {
+export function followOurDoing(sim: SimulatedCluster): OurDoing {
   const ours = new Set<string>();
   return {
     hear(change) {
@@ -107,7 +111,7 @@ export function followOurDoing(world: World): OurDoing {
       else ours.delete(node);
     },
     isOurs: (name) => {
-      const node = world.nodes.get(name);
+      const node = sim.nodes.get(name);
       return (
         node !== undefined &&
         ours.has(name) &&
@@ -122,7 +126,7 @@ export function followOurDoing(world: World): OurDoing {
 const lock = "talos-upgrade.pulumi.com/locked";
 
 /** Whether a human keeps the node out of upgrades now. */
-export function isLocked(world: World, name: string): boolean {
-  const node = internalsOf(world).store.peek("Node", undefined, name);
+export function isLocked(sim: SimulatedCluster, name: string): boolean {
+  const node = internalsOf(sim).store.peek("Node", undefined, name);
   return node?.metadata.annotations?.[lock] !== undefined;
 }

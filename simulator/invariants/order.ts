@@ -1,6 +1,6 @@
 import { findImage, type RegistryImage, withoutDigest } from "../cluster/factory/registry";
-import type { InstalledSystem, LogEntry, World, WorldNode } from "../cluster/types";
-import { followIlls, followSickness } from "./degradations";
+import type { InstalledSystem, LogEntry, SimulatedCluster, SimulatedNode } from "../cluster/types";
+import { followDegradations, followSickness } from "./degradations";
 import {
   entryOf,
   followOurDoing,
@@ -15,7 +15,7 @@ import {
 /** We start no second worker of a run before a first one has come back with the target, where none ran it. */
 export const canaryFirst: Invariant = {
   name: "canary-first",
-  watch(world, report) {
+  watch(sim, report) {
     /** Workers that were started and have not come back with what they were given, and its version. */
     const started = new Map<string, string>();
     /** Systems with which a worker has come back: it may have left since. */
@@ -23,7 +23,7 @@ export const canaryFirst: Invariant = {
     return {
       onChange(change) {
         const entry = entryOf(change);
-        const node = world.nodes.get(entry?.node ?? "");
+        const node = sim.nodes.get(entry?.node ?? "");
         if (entry?.action === "left") started.delete(entry.node ?? "");
         if (entry?.action === "ready" && node !== undefined) {
           const isBack = node.running.talosVersion === started.get(node.name);
@@ -35,11 +35,11 @@ export const canaryFirst: Invariant = {
           started.delete(node.name);
           return;
         }
-        const image = findImage(world, entry.detail);
+        const image = findImage(sim, entry.detail);
         if (image?.kind !== "installer") return;
         const others = [...started.keys()].filter((name) => name !== node.name);
         started.set(node.name, image.system.talosVersion);
-        if (others.length === 0 || isProven(world, node, { target: image.system, seen })) return;
+        if (others.length === 0 || isProven(sim, node, { target: image.system, seen })) return;
         report(
           `${node.name} is started before ${others.join(", ")} has come back with ${image.system.talosVersion}`,
         );
@@ -52,12 +52,12 @@ type Target = Extract<RegistryImage, { readonly kind: "installer" }>["system"];
 
 /** Whether a worker runs the target version well, or the schematic where the version stays, or did in this run. */
 function isProven(
-  world: World,
-  node: WorldNode,
+  sim: SimulatedCluster,
+  node: SimulatedNode,
   { target, seen }: { readonly target: Target; readonly seen: readonly InstalledSystem[] },
 ): boolean {
   const isSchematicOnly = node.running.talosVersion === target.talosVersion;
-  const well = [...world.nodes.values()].filter(
+  const well = [...sim.nodes.values()].filter(
     ({ role, readyBootId, bootId, isUp }) => role === "worker" && isUp && readyBootId === bootId,
   );
   return [...well.map(({ running }) => running), ...seen].some(
@@ -74,21 +74,21 @@ function isProven(
  */
 export const clusterWholeBeforeNextNode: Invariant = {
   name: "cluster-whole-before-next-node",
-  watch(world, report) {
-    const doing = followOurDoing(world);
-    const ills = followIlls(world);
-    let lookedAt = world.clock.now();
+  watch(sim, report) {
+    const doing = followOurDoing(sim);
+    const degradations = followDegradations(sim);
+    let lookedAt = sim.clock.now();
     return {
       onChange(change) {
-        ills.hear(change);
+        degradations.hear(change);
         const entry = ourEntryOf(change);
         if (entry?.action === "ready" && doing.isUnderOurUpgrade(entry.node ?? ""))
-          lookedAt = world.clock.now();
-        const isAlone = [...world.nodes.keys()].every((node) => !doing.isOurs(node));
+          lookedAt = sim.clock.now();
+        const isAlone = [...sim.nodes.keys()].every((node) => !doing.isOurs(node));
         const act = ourActOf(change);
         if (act?.action === "cordon" && isAlone)
-          for (const ill of ills.lasting(world.clock.now() - lookedAt))
-            report(`${act.action} of ${act.node ?? ""} while ill: ${ill}`);
+          for (const degradation of degradations.lasting(sim.clock.now() - lookedAt))
+            report(`${act.action} of ${act.node ?? ""} while ill: ${degradation}`);
         doing.hear(change);
       },
     };
@@ -102,10 +102,10 @@ export const clusterWholeBeforeNextNode: Invariant = {
  */
 export const noUpgradeWhileAnotherIsUnhealthy: Invariant = {
   name: "no-upgrade-while-another-is-unhealthy",
-  watch(world, report) {
+  watch(sim, report) {
     const touched = new Set<string>();
-    const sickness = followSickness(world);
-    const isOurConcern = (node: WorldNode, worthMs: number): boolean => {
+    const sickness = followSickness(sim);
+    const isOurConcern = (node: SimulatedNode, worthMs: number): boolean => {
       if (touched.has(node.name)) return node.role === "controlplane";
       return (sickness.sickFor(node) ?? 0) >= worthMs;
     };
@@ -120,7 +120,7 @@ export const noUpgradeWhileAnotherIsUnhealthy: Invariant = {
           touched.delete(entry.node);
           return;
         }
-        const sick = [...world.nodes.values()].filter(
+        const sick = [...sim.nodes.values()].filter(
           (node) =>
             node.name !== entry.node &&
             sickness.sickFor(node) !== undefined &&
@@ -139,7 +139,7 @@ export const noUpgradeWhileAnotherIsUnhealthy: Invariant = {
 /** A node has fetched the image that it is given when we cordon it: one that cannot be had costs no pod its place. */
 export const imageBeforeDrain: Invariant = {
   name: "image-before-drain",
-  watch(world, report) {
+  watch(sim, report) {
     /** By node that we have cordoned: the images that lay there then. */
     const atCordon = new Map<string, ReadonlySet<string>>();
     return {
@@ -150,8 +150,8 @@ export const imageBeforeDrain: Invariant = {
         const act = ourActOf(change);
         if (act === undefined) return;
         if (act.action === "cordon")
-          atCordon.set(node, new Set(world.nodes.get(node)?.images.system));
-        if (!upgradeActions.has(act.action) || world.fired.has("talosctl-exits-without-doing"))
+          atCordon.set(node, new Set(sim.nodes.get(node)?.images.system));
+        if (!upgradeActions.has(act.action) || sim.fired.has("talosctl-exits-without-doing"))
           return;
         const image = withoutDigest(act.detail.split(" ").at(-1) ?? "");
         if (atCordon.get(node)?.has(image) === false)
@@ -168,12 +168,12 @@ export const imageBeforeDrain: Invariant = {
  */
 export const imagesBeforeFirstNode: Invariant = {
   name: "images-before-first-node",
-  watch(world, report) {
-    const machines = new Set([...world.nodes.values()].map(({ uuid }) => uuid));
+  watch(sim, report) {
+    const machines = new Set([...sim.nodes.values()].map(({ uuid }) => uuid));
     /** Names of the nodes that were locked since we watch. */
-    const locked = new Set([...world.nodes.keys()].filter((name) => isLocked(world, name)));
+    const locked = new Set([...sim.nodes.keys()].filter((name) => isLocked(sim, name)));
     const holders = new Map<string, Set<string>>();
-    for (const { name, images } of world.nodes.values())
+    for (const { name, images } of sim.nodes.values())
       for (const image of [...images.system, ...images.cri, ...images.inmem])
         hold(holders, withoutDigest(image), name);
     /** By image: the nodes that had not fetched it when the first one was given it. */
@@ -182,15 +182,15 @@ export const imagesBeforeFirstNode: Invariant = {
       onChange(change) {
         const entry = entryOf(change);
         if (entry?.node === undefined) return;
-        if (entry.by !== undefined && isLocked(world, entry.node)) locked.add(entry.node);
+        if (entry.by !== undefined && isLocked(sim, entry.node)) locked.add(entry.node);
         const image = withoutDigest(entry.detail.split(" ").at(-1) ?? "");
         if (entry.action === "pull-image") hold(holders, image, entry.node);
         if (entry.by !== undefined || !upgradeActions.has(entry.action)) return;
         const lacking =
           without.get(image) ??
-          lackingNow(world, entry.node, { machines, locked, holders: holders.get(image) });
+          lackingNow(sim, entry.node, { machines, locked, holders: holders.get(image) });
         without.set(image, lacking);
-        if (lacking.has(entry.node) && !world.fired.has("talosctl-exits-without-doing"))
+        if (lacking.has(entry.node) && !sim.fired.has("talosctl-exits-without-doing"))
           report(`${entry.node} is given ${image}, which it had not fetched before the first node`);
       },
     };
@@ -203,7 +203,7 @@ function hold(holders: Map<string, Set<string>>, image: string, node: string): v
 
 /** Nodes that run another version than the first one are given the image by another move. */
 function lackingNow(
-  { nodes }: World,
+  { nodes }: SimulatedCluster,
   first: string,
   known: {
     readonly machines: ReadonlySet<string>;

@@ -1,5 +1,5 @@
-import type { World, WorldEtcdMember } from "../cluster/types";
-import { etcdIlls, followSickness } from "./degradations";
+import type { SimulatedCluster, SimulatedEtcdMember } from "../cluster/types";
+import { etcdDegradations, followSickness } from "./degradations";
 import {
   disruptiveActions,
   followOurDoing,
@@ -22,9 +22,9 @@ const installingGraceMs = 15_000;
  */
 export const neverBelowQuorum: Invariant = {
   name: "never-below-quorum",
-  watch(world, report, { controlPlaneMayStop }) {
-    const doing = followOurDoing(world);
-    const past = followVoters(world);
+  watch(sim, report, { controlPlaneMayStop }) {
+    const doing = followOurDoing(sim);
+    const past = followVoters(sim);
     const rash = new Set<string>();
     return {
       onChange(change) {
@@ -41,9 +41,9 @@ export const neverBelowQuorum: Invariant = {
         doing.hear(change);
         if (change.kind !== "etcd") return;
         past.look();
-        const now = votersNow(world);
+        const now = votersNow(sim);
         if (now.voters < 2 || now.started.length >= quorum(now)) return;
-        const isOurLoss = world.etcd.members.some(
+        const isOurLoss = sim.etcd.members.some(
           ({ node, isStarted }) => !isStarted && rash.has(node) && doing.isOurs(node),
         );
         if (isOurLoss)
@@ -61,10 +61,10 @@ interface Voters {
 }
 
 /** The voters as they were in the time that a look is worth. */
-function followVoters(world: World) {
-  let states: Voters[] = [votersNow(world)];
+function followVoters(sim: SimulatedCluster) {
+  let states: Voters[] = [votersNow(sim)];
   const look = (): void => {
-    const now = votersNow(world);
+    const now = votersNow(sim);
     states = [...since(states, now.at - graceMs), now];
   };
   return {
@@ -75,7 +75,7 @@ function followVoters(world: World) {
       mayStop: boolean,
     ): boolean {
       look();
-      return since(states, world.clock.now() - lookMs).some((state) => {
+      return since(states, sim.clock.now() - lookMs).some((state) => {
         const left = state.started.filter((one) => one !== node && !doing.isOurs(one));
         return left.length >= leastLeft(state, mayStop);
       });
@@ -83,9 +83,9 @@ function followVoters(world: World) {
   };
 }
 
-function votersNow({ clock, etcd }: World): Voters {
+function votersNow({ clock, etcd }: SimulatedCluster): Voters {
   const voters = etcd.members.filter(({ isLearner }) => !isLearner);
-  const started = voters.filter(({ isStarted }: WorldEtcdMember) => isStarted);
+  const started = voters.filter(({ isStarted }: SimulatedEtcdMember) => isStarted);
   return { at: clock.now(), voters: voters.length, started: started.map(({ node }) => node) };
 }
 
@@ -107,16 +107,15 @@ function quorum({ voters }: Voters): number {
 /** We take no control-plane node down while etcd has a problem that we could have seen. */
 export const etcdWellBeforeDisruption: Invariant = {
   name: "etcd-well-before-disruption",
-  watch(world, report) {
-    const doing = followOurDoing(world);
+  watch(sim, report) {
+    const doing = followOurDoing(sim);
     const since = new Map(
-      etcdIlls(world).map((complaint) => [complaint, Number.NEGATIVE_INFINITY]),
+      etcdDegradations(sim).map((complaint) => [complaint, Number.NEGATIVE_INFINITY]),
     );
     const look = (): void => {
-      const now = etcdIlls(world);
+      const now = etcdDegradations(sim);
       for (const known of [...since.keys()]) if (!now.includes(known)) since.delete(known);
-      for (const complaint of now)
-        if (!since.has(complaint)) since.set(complaint, world.clock.now());
+      for (const complaint of now) if (!since.has(complaint)) since.set(complaint, sim.clock.now());
     };
     return {
       onChange(change) {
@@ -127,9 +126,9 @@ export const etcdWellBeforeDisruption: Invariant = {
           (disruptiveActions.has(entry.action) || upgradeActions.has(entry.action));
         const isNew = isAsked && !doing.isUnderOurUpgrade(entry.node ?? "");
         doing.hear(change);
-        if (!isNew || world.nodes.get(entry.node ?? "")?.role !== "controlplane") return;
+        if (!isNew || sim.nodes.get(entry.node ?? "")?.role !== "controlplane") return;
         for (const [complaint, began] of since)
-          if (world.clock.now() - began >= graceBefore(entry))
+          if (sim.clock.now() - began >= graceBefore(entry))
             report(`${entry.action} of ${entry.node ?? ""} while ${complaint}`);
       },
     };
@@ -142,13 +141,13 @@ export const etcdWellBeforeDisruption: Invariant = {
  */
 export const atMostOneControlPlaneNodeDown: Invariant = {
   name: "at-most-one-control-plane-node-down",
-  watch(world, report) {
-    const doing = followOurDoing(world);
-    const sickness = followSickness(world);
+  watch(sim, report) {
+    const doing = followOurDoing(sim);
+    const sickness = followSickness(sim);
     return {
       onChange(change) {
         const entry = ourEntryOf(change);
-        const node = world.nodes.get(entry?.node ?? "");
+        const node = sim.nodes.get(entry?.node ?? "");
         const isAsked =
           entry !== undefined &&
           (disruptiveActions.has(entry.action) || upgradeActions.has(entry.action));
@@ -159,7 +158,7 @@ export const atMostOneControlPlaneNodeDown: Invariant = {
           entry !== undefined &&
           (isAsked || entry.action === "down")
         ) {
-          const others = [...world.nodes.values()].filter(
+          const others = [...sim.nodes.values()].filter(
             (other) =>
               other.role === "controlplane" &&
               other !== node &&

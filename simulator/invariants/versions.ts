@@ -5,16 +5,16 @@ import { findImage } from "../cluster/factory/registry";
 import { presentName } from "../cluster/factory/schematics";
 import { armedOn } from "../cluster/faults/armed";
 import { configurationOf } from "../cluster/machine-configuration/read";
-import type { LogEntry, World, WorldNode } from "../cluster/types";
+import type { LogEntry, SimulatedCluster, SimulatedNode } from "../cluster/types";
 import { entryOf, type Invariant, ourEntryOf, upgradeActions } from "./invariant";
 
 /** Neither Talos nor a part of Kubernetes goes back to an older version by us, unless it may. */
 export const noUnaskedDowngrade: Invariant = {
   name: "no-unasked-downgrade",
-  watch: (world, report, { talosMayGoBack }) => ({
+  watch: (sim, report, { talosMayGoBack }) => ({
     onChange(change) {
       const entry = ourEntryOf(change);
-      const node = world.nodes.get(entry?.node ?? "");
+      const node = sim.nodes.get(entry?.node ?? "");
       if (entry === undefined || node === undefined) return;
       const { talosVersion } = node.running;
       if (
@@ -43,7 +43,7 @@ function versionOf(image: string): string | undefined {
   return imageVersion(image.replace(/@sha256:[0-9a-f]+$/, ""));
 }
 
-function olderImages(node: WorldNode, { detail }: LogEntry): string[] {
+function olderImages(node: SimulatedNode, { detail }: LogEntry): string[] {
   const { componentImages, kubeletImage, proxyImage } = configurationOf(node);
   const former = [...Object.values(componentImages), kubeletImage, proxyImage];
   return detail
@@ -65,18 +65,18 @@ function repositoryOf(image: string): string {
 /** No node comes to run a Kubernetes that its Talos does not support. A pair from before the run is not ours. */
 export const noUnsupportedPair: Invariant = {
   name: "no-unsupported-pair",
-  watch(world, report) {
-    const before = new Set([...world.nodes.values()].flatMap(unsupportedPairs));
+  watch(sim, report) {
+    const before = new Set([...sim.nodes.values()].flatMap(unsupportedPairs));
     return {
       onChange(change) {
         if (change.kind !== "node") return;
-        for (const pair of pairsOf(world, change.node)) if (!before.has(pair)) report(pair);
+        for (const pair of pairsOf(sim, change.node)) if (!before.has(pair)) report(pair);
       },
     };
   },
 };
 
-function unsupportedPairs(node: WorldNode): string[] {
+function unsupportedPairs(node: SimulatedNode): string[] {
   const images = [node.kubelet.image, ...[...node.staticPods.values()].map(({ image }) => image)];
   const versions = new Set(images.map((image) => image.replace(/^.*:v/, "")));
   const talos = node.running.talosVersion;
@@ -85,16 +85,16 @@ function unsupportedPairs(node: WorldNode): string[] {
     .map((kubernetes) => `${node.name} runs Talos ${talos} with Kubernetes ${kubernetes}`);
 }
 
-function pairsOf(world: World, name: string): string[] {
-  const node = world.nodes.get(name);
+function pairsOf(sim: SimulatedCluster, name: string): string[] {
+  const node = sim.nodes.get(name);
   return node === undefined ? [] : unsupportedPairs(node);
 }
 
 /** Neither Kubernetes nor the Talos of a node skips a minor or goes back one because of us, unless Talos may. */
 export const oneMinorAtATime: Invariant = {
   name: "one-minor-at-a-time",
-  watch(world, report, { talosMinorsPerUpgrade, talosMayGoBack }) {
-    const known = new Map([...world.nodes.keys()].flatMap((name) => versionsOf(world, name)));
+  watch(sim, report, { talosMinorsPerUpgrade, talosMayGoBack }) {
+    const known = new Map([...sim.nodes.keys()].flatMap((name) => versionsOf(sim, name)));
     const givenByOthers = new Set<string>();
     return {
       onChange(change) {
@@ -104,12 +104,12 @@ export const oneMinorAtATime: Invariant = {
           else givenByOthers.add(entry.node);
         }
         if (change.kind !== "node") return;
-        for (const [what, version] of versionsOf(world, change.node)) {
+        for (const [what, version] of versionsOf(sim, change.node)) {
           const former = known.get(what) ?? version;
           known.set(what, version);
           if (former === version) continue;
           if (what.endsWith(" Talos") && givenByOthers.has(change.node)) continue;
-          if (what.endsWith(" kubelet") && armedOn(world, "kubelet-other-version", change.node))
+          if (what.endsWith(" kubelet") && armedOn(sim, "kubelet-other-version", change.node))
             continue;
           const isTalos = what.endsWith(" Talos");
           const most = isTalos ? talosMinorsPerUpgrade : 1;
@@ -125,8 +125,8 @@ export const oneMinorAtATime: Invariant = {
 
 const tagVersion = remembered(100, (image) => image.replace(/^.*:v/, ""));
 
-function versionsOf(world: World, name: string): [string, string][] {
-  const node = world.nodes.get(name);
+function versionsOf(sim: SimulatedCluster, name: string): [string, string][] {
+  const node = sim.nodes.get(name);
   if (node === undefined) return [];
   const images: [string, string][] = [
     ["kubelet", node.kubelet.image],
@@ -168,14 +168,14 @@ export function minorNumber(version: string): number {
 /** Every image that a node boots has the extensions that it had before the run, maybe under new names, and its overlay. */
 export const noExtensionLost: Invariant = {
   name: "no-extension-lost",
-  watch(world, report) {
-    const before = new Map([...world.nodes.values()].map((node) => [node.name, extensions(node)]));
+  watch(sim, report) {
+    const before = new Map([...sim.nodes.values()].map((node) => [node.name, extensions(node)]));
     return {
       onChange(change) {
         if (change.kind !== "node") return;
-        const node = world.nodes.get(change.node);
+        const node = sim.nodes.get(change.node);
         if (node === undefined) return;
-        const has = extensionsOfImage(world, node).map(presentName);
+        const has = extensionsOfImage(sim, node).map(presentName);
         const lost =
           before.get(node.name)?.filter((name) => !has.includes(presentName(name))) ?? [];
         if (lost.length > 0) report(`${node.name} lost ${lost.join(", ")}`);
@@ -187,13 +187,13 @@ export const noExtensionLost: Invariant = {
   },
 };
 
-function extensions(node: WorldNode): string[] {
+function extensions(node: SimulatedNode): string[] {
   return node.running.extensions.map(({ name }) => name);
 }
 
 /** What the image of the running system is meant to hold. */
-function extensionsOfImage(world: World, node: WorldNode): string[] {
-  const image = findImage(world, node.running.image);
+function extensionsOfImage(sim: SimulatedCluster, node: SimulatedNode): string[] {
+  const image = findImage(sim, node.running.image);
   return image?.kind === "installer"
     ? image.system.extensions.map(({ name }) => name)
     : extensions(node);

@@ -12,7 +12,7 @@ import {
   nodeNameOf,
 } from "../cluster/kubernetes/read-objects";
 import type { KubernetesObject } from "../cluster/object-store";
-import type { LogEntry, World, WorldChange } from "../cluster/types";
+import type { LogEntry, SimulatedCluster, SimulatedChange } from "../cluster/types";
 import { followSickness } from "./degradations";
 import {
   entryOf,
@@ -22,7 +22,7 @@ import {
   isOutOfService,
   ourActOf,
   ourEntryOf,
-  type RefereeOptions,
+  type InvariantOptions,
 } from "./invariant";
 
 /**
@@ -31,21 +31,21 @@ import {
  */
 export const budgetsRespected: Invariant = {
   name: "budgets-respected",
-  watch(world, report, { budgetsMayBreak }) {
+  watch(sim, report, { budgetsMayBreak }) {
     /** By node. Pods end when the shutdown begins, but only the later log entry says whose reboot it is. */
     const atShutdown = new Map<string, readonly string[]>();
     const breachesOf = (entry: LogEntry): readonly string[] => {
-      if (entry.action === "kubernetes-delete") return breaches(world, deletedPods(world, entry));
+      if (entry.action === "kubernetes-delete") return breaches(sim, deletedPods(sim, entry));
       if (entry.action !== "down" || entry.node === undefined) return [];
-      return atShutdown.get(entry.node) ?? breachesOn(world, entry.node);
+      return atShutdown.get(entry.node) ?? breachesOn(sim, entry.node);
     };
     return {
       onChange(change) {
         if (budgetsMayBreak) return;
-        const node = change.kind === "node" ? world.nodes.get(change.node) : undefined;
+        const node = change.kind === "node" ? sim.nodes.get(change.node) : undefined;
         if (node !== undefined && !isShuttingDown(node)) atShutdown.delete(node.name);
         else if (node !== undefined && !atShutdown.has(node.name))
-          atShutdown.set(node.name, breachesOn(world, node.name));
+          atShutdown.set(node.name, breachesOn(sim, node.name));
         const entry = ourEntryOf(change);
         if (entry === undefined) return;
         for (const breach of breachesOf(entry)) report(`${entry.action} takes ${breach}`);
@@ -55,27 +55,27 @@ export const budgetsRespected: Invariant = {
 };
 
 /** A budget loses nothing with a pod that is not Ready. */
-function breaches(world: World, pods: readonly KubernetesObject[]): readonly string[] {
+function breaches(sim: SimulatedCluster, pods: readonly KubernetesObject[]): readonly string[] {
   return pods.filter(isPodReady).flatMap((pod) => {
-    const budget = budgetThatForbids(world, pod)?.metadata.name;
+    const budget = budgetThatForbids(sim, pod)?.metadata.name;
     const { namespace = "default", name } = pod.metadata;
     return budget === undefined ? [] : `pod ${namespace}/${name} from budget ${budget}`;
   });
 }
 
-function deletedPods(world: World, { detail }: LogEntry): readonly KubernetesObject[] {
+function deletedPods(sim: SimulatedCluster, { detail }: LogEntry): readonly KubernetesObject[] {
   const [, namespace, name = ""] = /^Pod ([^/]+)\/(.+)$/.exec(detail) ?? [];
-  const pod = internalsOf(world).store.peek("Pod", namespace, name);
+  const pod = internalsOf(sim).store.peek("Pod", namespace, name);
   return pod === undefined ? [] : [pod];
 }
 
 /** DaemonSet pods and static pods go down and up with their node. */
-function breachesOn(world: World, node: string): readonly string[] {
-  if (world.nodes.size === 1) return [];
-  const pods = internalsOf(world)
+function breachesOn(sim: SimulatedCluster, node: string): readonly string[] {
+  if (sim.nodes.size === 1) return [];
+  const pods = internalsOf(sim)
     .store.peekAll("Pod")
     .filter((pod) => nodeNameOf(pod) === node && !isTerminating(pod) && mayMove(pod));
-  return breaches(world, pods);
+  return breaches(sim, pods);
 }
 
 /** The node from which we took ready replicas of a workload that had others, and since when we wait for them. */
@@ -90,7 +90,7 @@ const worthMs = 240_000;
 /** We do not empty the node with the last ready replica while we wait for another one that we took away. */
 export const oneReplicaStays: Invariant = {
   name: "one-replica-stays",
-  watch(world, report) {
+  watch(sim, report) {
     /** By uid of the Deployment, ReplicaSet or StatefulSet. */
     const losses = new Map<string, Loss>();
     const givenUp = new Set<string>();
@@ -98,13 +98,13 @@ export const oneReplicaStays: Invariant = {
     const judge = (node: string, set: KubernetesObject): void => {
       const { kind, metadata } = set;
       const { uid = "" } = metadata;
-      const ready = readyNodes(world, set).filter((name) => !emptied.has(name));
+      const ready = readyNodes(sim, set).filter((name) => !emptied.has(name));
       if (new Set(ready).size > 1) losses.delete(uid);
       if (!ready.includes(node)) return;
       const loss = losses.get(uid);
-      const now = world.clock.now();
+      const now = sim.clock.now();
       if (ready.some((other) => other !== node)) losses.set(uid, { node, at: now });
-      else if (loss !== undefined && loss.node !== node && wantsMore(world, set, node)) {
+      else if (loss !== undefined && loss.node !== node && wantsMore(sim, set, node)) {
         if (now - loss.at >= worthMs) givenUp.add(uid);
         if (givenUp.has(uid)) return;
         report(
@@ -123,29 +123,25 @@ export const oneReplicaStays: Invariant = {
         // What went with a removed machine is no loss of ours.
         if (action === "left") losses.clear();
         if (action !== "cordon" || ourActOf(change) === undefined) return;
-        for (const set of setsOf(world)) judge(node, set);
+        for (const set of setsOf(sim)) judge(node, set);
         emptied.add(node);
       },
     };
   },
 };
 
-function readyNodes(world: World, set: KubernetesObject): readonly string[] {
-  return activePodsOf(world, set).flatMap((pod) =>
-    isPodReady(pod) ? (nodeNameOf(pod) ?? []) : [],
-  );
+function readyNodes(sim: SimulatedCluster, set: KubernetesObject): readonly string[] {
+  return activePodsOf(sim, set).flatMap((pod) => (isPodReady(pod) ? (nodeNameOf(pod) ?? []) : []));
 }
 
 /** Whether more replicas are wanted than are on this node. */
-function wantsMore(world: World, set: KubernetesObject, node: string): boolean {
-  return (
-    activePodsOf(world, set).filter((pod) => nodeNameOf(pod) === node).length < replicasOf(set)
-  );
+function wantsMore(sim: SimulatedCluster, set: KubernetesObject, node: string): boolean {
+  return activePodsOf(sim, set).filter((pod) => nodeNameOf(pod) === node).length < replicasOf(set);
 }
 
 /** What keeps so many pods ready. During a rollout the ReplicaSets of a Deployment count together. */
-function setsOf(world: World): readonly KubernetesObject[] {
-  const { store } = internalsOf(world);
+function setsOf(sim: SimulatedCluster): readonly KubernetesObject[] {
+  const { store } = internalsOf(sim);
   const standalone = store
     .peekAll("ReplicaSet")
     .filter((set) => controllerOf(set)?.kind !== "Deployment");
@@ -155,13 +151,13 @@ function setsOf(world: World): readonly KubernetesObject[] {
 /** We do not empty a node with the last good copy of a volume that is to have more. */
 export const lastCopyStays: Invariant = {
   name: "last-copy-stays",
-  watch(world, report, { volumesWait }) {
+  watch(sim, report, { volumesWait }) {
     const emptied = new Set<string>();
     // The Longhorn add-on writes dates like Kubernetes; `installLonghorn` of the core counts from 1970.
     const isGone = (failedAt: string): boolean =>
-      failedAt !== "" && world.clock.now() - (Date.parse(failedAt) % beginning) > graceMs;
+      failedAt !== "" && sim.clock.now() - (Date.parse(failedAt) % beginning) > graceMs;
     const judge = (node: string): void => {
-      const copies = volumeCopies(world);
+      const copies = volumeCopies(sim);
       const here = copies.filter(
         ({ nodeID, failedAt, wanted }) => nodeID === node && failedAt === "" && wanted > 1,
       );
@@ -192,19 +188,18 @@ export const lastCopyStays: Invariant = {
 /** Never more workers out of service than allowed, with those of others once we could have seen them. */
 export const workersDownLimit: Invariant = {
   name: "workers-down-limit",
-  watch(world, report, { workersDown }) {
-    const doing = followOurDoing(world);
-    const sickness = followSickness(world);
-    const counts = followWorkers(world);
+  watch(sim, report, { workersDown }) {
+    const doing = followOurDoing(sim);
+    const sickness = followSickness(sim);
+    const counts = followWorkers(sim);
     return {
       onChange(change) {
         doing.hear(change);
         sickness.hear(change);
         counts.hear(change);
         const entry = ourEntryOf(change);
-        if (entry?.action !== "down" || world.nodes.get(entry.node ?? "")?.role !== "worker")
-          return;
-        const down = [...world.nodes.values()].filter(
+        if (entry?.action !== "down" || sim.nodes.get(entry.node ?? "")?.role !== "worker") return;
+        const down = [...sim.nodes.values()].filter(
           (node) =>
             node.role === "worker" &&
             isOutOfService(node) &&
@@ -221,18 +216,18 @@ export const workersDownLimit: Invariant = {
 };
 
 /** How many workers there were when we began with each: that is when its turn was given. */
-function followWorkers(world: World) {
-  let states = [{ at: world.clock.now(), workers: workersIn(world) }];
+function followWorkers(sim: SimulatedCluster) {
+  let states = [{ at: sim.clock.now(), workers: workersIn(sim) }];
   const begun = new Map<string, number>();
   const mostLately = (): number => {
-    const first = states.findLastIndex(({ at }) => at <= world.clock.now() - graceMs);
+    const first = states.findLastIndex(({ at }) => at <= sim.clock.now() - graceMs);
     return Math.max(...states.slice(Math.max(0, first)).map(({ workers }) => workers));
   };
   return {
-    hear(change: WorldChange): void {
-      const workers = workersIn(world);
+    hear(change: SimulatedChange): void {
+      const workers = workersIn(sim);
       if (states.at(-1)?.workers !== workers)
-        states = [...states, { at: world.clock.now(), workers }];
+        states = [...states, { at: sim.clock.now(), workers }];
       const entry = ourActOf(change);
       if (entry?.action === "cordon" && entry.node !== undefined)
         begun.set(entry.node, mostLately());
@@ -241,13 +236,13 @@ function followWorkers(world: World) {
   };
 }
 
-function workersIn({ nodes }: World): number {
+function workersIn({ nodes }: SimulatedCluster): number {
   let workers = 0;
   for (const { role } of nodes.values()) if (role === "worker") workers += 1;
   return workers;
 }
 
-function mostDown(allowed: Required<RefereeOptions>["workersDown"], workers: number): number {
+function mostDown(allowed: Required<InvariantOptions>["workersDown"], workers: number): number {
   if (typeof allowed === "number") return allowed;
   return Math.max(1, Math.floor((workers * allowed.percent) / 100));
 }

@@ -1,5 +1,5 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
-import type { WorldClock } from "../cluster/clocks";
+import type { SimulatedClock } from "../cluster/clocks";
 import { demandPermission } from "../cluster/defects/seen-defects";
 import { demandCapacity } from "../cluster/faults/kubernetes-faults";
 import { isJsonObject } from "../cluster/json";
@@ -7,7 +7,7 @@ import { demandAdmission } from "../cluster/kubernetes/admission";
 import { checkEviction } from "../cluster/kubernetes/budgets";
 import type { KubernetesObject } from "../cluster/object-store";
 import type { Operations } from "../cluster/operations";
-import type { World } from "../cluster/types";
+import type { SimulatedCluster } from "../cluster/types";
 import { ApiError, statusOf, toApiError } from "./api-error";
 import { type ApiResource, servedResources } from "./api-resources";
 import { accessReviewPath, callOf, discover, metricsOf, reviewAccess } from "./discovery";
@@ -26,12 +26,12 @@ import {
 
 /** What answering needs. */
 export interface KubernetesApiSetting {
-  readonly world: World;
+  readonly sim: SimulatedCluster;
   readonly operations: Pick<Operations, "evictPod">;
   /** Real time, for the time limits of watches. */
-  readonly realClock: WorldClock;
+  readonly realClock: SimulatedClock;
   /** The date of a moment of the world, given in its milliseconds, for what kubelets write by their clocks. */
-  readonly calendar: (worldTime: number) => Date;
+  readonly calendar: (simulatedTime: number) => Date;
 }
 
 /** What answering needs of all but watches. */
@@ -52,9 +52,9 @@ export async function answerRequest(
   const url = new URL(request.url ?? "/", "https://kubernetes");
   const method = request.method ?? "GET";
   try {
-    const target = parseObjectPath(url.pathname, servedResources(setting.world));
+    const target = parseObjectPath(url.pathname, servedResources(setting.sim));
     if (target !== undefined && isWatch(method, url, target)) {
-      demandCapacity(setting.world);
+      demandCapacity(setting.sim);
       streamWatch(setting, { ...target, query: url.searchParams }, response);
       return;
     }
@@ -102,12 +102,12 @@ function streamWatch(
 
 /** An expired version is told in the stream, which then ends (run: kube-apiserver 1.35.0). */
 function startWatch(
-  { world, history }: AnswerSetting,
+  { sim, history }: AnswerSetting,
   target: ObjectRequest & { query: URLSearchParams },
   send: (line: object) => void,
 ): (() => void) | undefined {
   try {
-    return watchObjects({ store: world.kubernetes, history }, target, send);
+    return watchObjects({ store: sim.kubernetes, history }, target, send);
   } catch (error) {
     const refusal = toApiError(error);
     if (refusal.code !== 410) throw refusal;
@@ -131,15 +131,15 @@ interface Answer {
 /** Answers all but watches. @throws ApiError, or WorldError, for a refusal. */
 export function answer(setting: ChangeSetting, request: ApiRequest): Answer {
   const { method, url } = request;
-  demandCapacity(setting.world);
-  const resources = servedResources(setting.world);
+  demandCapacity(setting.sim);
+  const resources = servedResources(setting.sim);
   const target = parseObjectPath(url.pathname, resources);
   if (target !== undefined) {
-    demandPermission(setting.world, callOf(method, target));
+    demandPermission(setting.sim, callOf(method, target));
     return answerObject(setting, { ...request, target });
   }
   if (method === "POST" && url.pathname === accessReviewPath) {
-    return { code: 201, body: reviewAccess(setting.world, request.body.value) };
+    return { code: 201, body: reviewAccess(setting.sim, request.body.value) };
   }
   return answerPath(setting, url.pathname, resources);
 }
@@ -153,10 +153,10 @@ function answerObject(
   const isDryRun = url.searchParams.has("dryRun");
   if (name === undefined) return answerCollection(setting, asked, isDryRun);
   const named: NamedRequest = { ...target, name };
-  const store = setting.world.kubernetes;
+  const store = setting.sim.kubernetes;
   // A dry run never reaches the store, but it does call webhooks.
   const updated = (object: KubernetesObject): Answer => {
-    if (isDryRun) demandAdmission(setting.world, { operation: "UPDATE", object });
+    if (isDryRun) demandAdmission(setting.sim, { operation: "UPDATE", object });
     return { code: 200, body: object };
   };
   switch (method) {
@@ -192,8 +192,8 @@ function answerCollection(
   }
   if (method === "POST") {
     const asked = { body: body.value, isDryRun };
-    const object = createObject(setting.world.kubernetes, target, asked);
-    if (isDryRun) demandAdmission(setting.world, { operation: "CREATE", object });
+    const object = createObject(setting.sim.kubernetes, target, asked);
+    if (isDryRun) demandAdmission(setting.sim, { operation: "CREATE", object });
     return { code: 201, body: object };
   }
   throw methodNotAllowed();
@@ -207,17 +207,17 @@ function methodNotAllowed(): ApiError {
 }
 
 function evict(
-  { world, operations }: ChangeSetting,
+  { sim, operations }: ChangeSetting,
   named: NamedRequest,
   asked: { readonly body: unknown; readonly isDryRun: boolean },
 ): Answer {
-  readObject(world.kubernetes, named);
+  readObject(sim.kubernetes, named);
   const isDryRun = asked.isDryRun || isEvictionDryRun(asked.body);
   const uid = wantedUid(asked.body);
   const body = evictPod((namespace, name) => {
     const eviction = { namespace, name, ...(uid === undefined ? {} : { uid }) };
-    if (isDryRun) checkEviction(world, eviction);
-    else operations.evictPod(world, eviction);
+    if (isDryRun) checkEviction(sim, eviction);
+    else operations.evictPod(sim, eviction);
   }, named);
   return { code: 201, body };
 }
@@ -237,13 +237,13 @@ function wantedUid(body: unknown): string | undefined {
 }
 
 function answerPath(
-  { world }: ChangeSetting,
+  { sim }: ChangeSetting,
   path: string,
   resources: readonly ApiResource[],
 ): Answer {
   if (/^\/(healthz|livez|readyz)$/.test(path)) return { code: 200, body: "ok" };
-  if (path === "/version") return { code: 200, body: versionOf(world) };
-  if (path === "/metrics") return { code: 200, body: metricsOf(world) };
+  if (path === "/version") return { code: 200, body: versionOf(sim) };
+  if (path === "/metrics") return { code: 200, body: metricsOf(sim) };
   const found = discover(path, resources);
   if (found === undefined) {
     throw new ApiError(
@@ -255,8 +255,8 @@ function answerPath(
 }
 
 /** The version of the API server that runs on the first control-plane node which has one. */
-function versionOf(world: World): object {
-  const images = [...world.nodes.values()].map(
+function versionOf(sim: SimulatedCluster): object {
+  const images = [...sim.nodes.values()].map(
     (node) => node.staticPods.get("kube-apiserver")?.image,
   );
   const gitVersion =

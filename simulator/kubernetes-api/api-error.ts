@@ -1,4 +1,4 @@
-import { WorldError, type WorldErrorCode } from "../cluster/cluster-error";
+import { ClusterError, type SimulatedErrorCode } from "../cluster/cluster-error";
 
 interface StatusCause {
   readonly reason: string;
@@ -23,7 +23,7 @@ export class ApiError extends Error {
   }
 }
 
-const refusals: Record<WorldErrorCode, { code: number; reason: string }> = {
+const refusals: Record<SimulatedErrorCode, { code: number; reason: string }> = {
   unavailable: { code: 503, reason: "ServiceUnavailable" },
   "failed-precondition": { code: 422, reason: "Invalid" },
   "invalid-argument": { code: 400, reason: "BadRequest" },
@@ -40,7 +40,7 @@ const refusals: Record<WorldErrorCode, { code: number; reason: string }> = {
 /** Any thrown value as a refusal. */
 export function toApiError(error: unknown): ApiError {
   if (error instanceof ApiError) return error;
-  if (error instanceof WorldError) return new ApiError(refusals[error.code], error.message);
+  if (error instanceof ClusterError) return new ApiError(refusals[error.code], error.message);
   return new ApiError(refusals.internal, error instanceof Error ? error.message : String(error));
 }
 

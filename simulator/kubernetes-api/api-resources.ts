@@ -1,7 +1,7 @@
 import { removedResourcesOf } from "../cluster/defects/seen-defects";
 import { internalsOf } from "../cluster/internals";
 import type { KubernetesObject } from "../cluster/object-store";
-import type { World } from "../cluster/types";
+import type { SimulatedCluster } from "../cluster/types";
 
 /** A resource that the API serves, and the kind under which the world stores its objects. */
 export interface ApiResource {
@@ -133,13 +133,13 @@ export function groupVersionOf({ group, version }: Pick<ApiResource, "group" | "
 }
 
 /** What the API of a world serves: the usual, what CustomResourceDefinitions add, and what has outlived its time. */
-export function servedResources(world: World): readonly ApiResource[] {
-  const definitions = internalsOf(world).store.peekAll("CustomResourceDefinition");
-  return [...outlivedResources(world), ...apiResources, ...definitions.flatMap(definedResources)];
+export function servedResources(sim: SimulatedCluster): readonly ApiResource[] {
+  const definitions = internalsOf(sim).store.peekAll("CustomResourceDefinition");
+  return [...outlivedResources(sim), ...apiResources, ...definitions.flatMap(definedResources)];
 }
 
-function outlivedResources(world: World): ApiResource[] {
-  return removedResourcesOf(world).map(({ apiVersion, objectKind, resource }) => {
+function outlivedResources(sim: SimulatedCluster): ApiResource[] {
+  return removedResourcesOf(sim).map(({ apiVersion, objectKind, resource }) => {
     const [version = "", group = ""] = apiVersion.split("/").toReversed();
     return resourceOf({ group, version, kind: objectKind, plural: resource });
   });

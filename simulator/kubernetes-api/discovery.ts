@@ -1,7 +1,7 @@
 import type { DeprecatedApi } from "../cluster/defects/defect";
 import { deprecatedApisOf, isDenied, type KubernetesCall } from "../cluster/defects/seen-defects";
 import { isJsonObject } from "../cluster/json";
-import type { World } from "../cluster/types";
+import type { SimulatedCluster } from "../cluster/types";
 import { badRequest } from "./api-error";
 import { type ApiResource, apiResources, groupVersionOf } from "./api-resources";
 import type { ObjectRequest } from "./request";
@@ -87,7 +87,7 @@ function groupNamed(resources: readonly ApiResource[], name: string): object | u
 export const accessReviewPath = "/apis/authorization.k8s.io/v1/selfsubjectaccessreviews";
 
 /** Answers a SelfSubjectAccessReview: all is allowed but what the world denies (authorization.k8s.io/v1). */
-export function reviewAccess(world: World, body: unknown): object {
+export function reviewAccess(sim: SimulatedCluster, body: unknown): object {
   const spec = isJsonObject(body) ? body.spec : undefined;
   const asked = isJsonObject(spec) ? spec.resourceAttributes : undefined;
   if (!isJsonObject(asked)) throw badRequest("spec.resourceAttributes is required");
@@ -96,7 +96,7 @@ export function reviewAccess(world: World, body: unknown): object {
     return typeof value === "string" ? value : "";
   });
   const whole = subresource === "" ? resource : `${resource ?? ""}/${subresource ?? ""}`;
-  const denied = isDenied(world, { verb: verb ?? "", resource: whole ?? "" });
+  const denied = isDenied(sim, { verb: verb ?? "", resource: whole ?? "" });
   return {
     apiVersion: "authorization.k8s.io/v1",
     kind: "SelfSubjectAccessReview",
@@ -137,12 +137,12 @@ const featureStages = {
  * The metrics of kube-apiserver, shortened to a few feature gates and the deprecated APIs in use (Kubernetes:
  * staging/src/k8s.io/apiserver/pkg/endpoints/metrics/metrics.go).
  */
-export function metricsOf(world: World): string {
+export function metricsOf(sim: SimulatedCluster): string {
   const name = "apiserver_requested_deprecated_apis";
   return [
     `# HELP ${name} [STABLE] Gauge of deprecated APIs that have been requested, broken out by API group, version, resource, subresource, and removed_release.`,
     `# TYPE ${name} gauge`,
-    ...deprecatedApisOf(world).map((api) => `${name}{${labelsOf(api)}} 1`),
+    ...deprecatedApisOf(sim).map((api) => `${name}{${labelsOf(api)}} 1`),
     "# TYPE kubernetes_feature_enabled gauge",
     ...Object.entries(featureStages).map(
       ([gate, stage]) => `kubernetes_feature_enabled{name="${gate}",stage="${stage}"} 1`,

@@ -3,13 +3,13 @@ import { internalsOf } from "../cluster/internals";
 import { silenceOf, withHeartbeat } from "../cluster/kubernetes/node-objects";
 import { demandQuorum } from "../cluster/kubernetes/recording-store";
 import type { KubernetesObject } from "../cluster/object-store";
-import type { World, WorldNode } from "../cluster/types";
+import type { SimulatedCluster, SimulatedNode } from "../cluster/types";
 
 /** What dates the leases. */
 export interface LeaseSetting {
-  readonly world: World;
+  readonly sim: SimulatedCluster;
   /** The date of a moment of the world, given in its milliseconds. */
-  readonly calendar: (worldTime: number) => Date;
+  readonly calendar: (simulatedTime: number) => Date;
 }
 
 /** Objects to read, not copied. */
@@ -21,19 +21,19 @@ export interface ReadableObjects {
 
 /** The world's objects and the kubelets' leases. @throws WorldError while etcd does not answer. */
 export function readableObjects(setting: LeaseSetting): ReadableObjects {
-  const { store } = internalsOf(setting.world);
-  demandQuorum(setting.world);
+  const { store } = internalsOf(setting.sim);
+  demandQuorum(setting.sim);
   return {
     resourceVersion: store.resourceVersion,
     get: (kind, within, name) => {
       const stored = store.peek(kind, within, name);
       if (stored === undefined)
         return leasesFor(setting, kind, within).find(({ metadata }) => metadata.name === name);
-      return kind === "Node" ? withHeartbeat(setting.world, stored) : stored;
+      return kind === "Node" ? withHeartbeat(setting.sim, stored) : stored;
     },
     list: (kind, within) => {
       if (kind === "Node")
-        return store.peekAll(kind).map((node) => withHeartbeat(setting.world, node));
+        return store.peekAll(kind).map((node) => withHeartbeat(setting.sim, node));
       const leases = leasesFor(setting, kind, within);
       const stored = store.peekAll(kind, within);
       return leases.length === 0 ? stored : [...stored, ...leases];
@@ -54,7 +54,7 @@ function leasesFor(
 
 /** The leases of all kubelets at this moment. */
 export function nodeLeaseObjects(setting: LeaseSetting): KubernetesObject[] {
-  return nodeLeases(setting.world).map((lease) => leaseObject(setting, lease));
+  return nodeLeases(setting.sim).map((lease) => leaseObject(setting, lease));
 }
 
 /** The lease of one kubelet. */
@@ -88,22 +88,22 @@ function leaseObject({ calendar }: LeaseSetting, lease: NodeLease): KubernetesOb
 }
 
 /** The lease of every registered node, computed on demand: renewals are no writes of the world. */
-export function nodeLeases(world: World): NodeLease[] {
-  return [...world.nodes.values()].flatMap((node) => {
-    const object = internalsOf(world).store.peek("Node", undefined, node.name);
+export function nodeLeases(sim: SimulatedCluster): NodeLease[] {
+  return [...sim.nodes.values()].flatMap((node) => {
+    const object = internalsOf(sim).store.peek("Node", undefined, node.name);
     if (object === undefined) return [];
     const { uid = "" } = object.metadata;
-    const skewMs = clockSkewOf(world, node.name);
-    return [{ node: node.name, uid, renewedAt: renewedAt(world, node), skewMs }];
+    const skewMs = clockSkewOf(sim, node.name);
+    return [{ node: node.name, uid, renewedAt: renewedAt(sim, node), skewMs }];
   });
 }
 
 /** How often a kubelet renews its lease, in milliseconds (Kubernetes: pkg/kubelet/kubelet.go). */
 const renewInterval = 10_000;
 
-function renewedAt(world: World, node: WorldNode): number {
-  const now = world.clock.now();
-  const heard = silenceOf(world, node) === "reporting" ? now : (node.kubelet.silentSince ?? now);
+function renewedAt(sim: SimulatedCluster, node: SimulatedNode): number {
+  const now = sim.clock.now();
+  const heard = silenceOf(sim, node) === "reporting" ? now : (node.kubelet.silentSince ?? now);
   const sinceStart = Math.max(0, heard - node.lastUpAt);
   return heard - (sinceStart % renewInterval);
 }

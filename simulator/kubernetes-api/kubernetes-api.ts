@@ -2,10 +2,10 @@ import type { IncomingMessage } from "node:http";
 import { createServer, type Server } from "node:https";
 import type { Socket, Server as TcpServer } from "node:net";
 import { TLSSocket } from "node:tls";
-import { pause, type WorldClock } from "../cluster/clocks";
+import { pause, type SimulatedClock } from "../cluster/clocks";
 import { kubernetesDelay } from "../cluster/faults/kubernetes-faults";
 import type { Admit } from "../cluster/operations";
-import type { World, WorldNode } from "../cluster/types";
+import type { SimulatedCluster, SimulatedNode } from "../cluster/types";
 import {
   answerRequest,
   type AnswerSetting,
@@ -41,29 +41,29 @@ export async function openKubernetesApi(
   identity: ServerIdentity,
   admit: Admit = () => undefined,
 ): Promise<KubernetesApi> {
-  const { world } = setting;
-  const history = recordEvents(world.kubernetes);
+  const { sim } = setting;
+  const history = recordEvents(sim.kubernetes);
   const answering: AnswerSetting = { ...setting, history, applied: new Map() };
   const connections = new Map<Socket, string>();
   const server = newServer(answering, identity, admit);
   server.on("connection", (socket: Socket) => {
-    assign(world, connections, socket);
+    assign(sim, connections, socket);
   });
   const gate = await openGate(server, setting.realClock);
   const follow = (): void => {
-    const live = new Set(liveApiServers(world).map(({ name }) => name));
+    const live = new Set(liveApiServers(sim).map(({ name }) => name));
     for (const [socket, node] of connections) if (!live.has(node)) socket.destroy();
     if (live.size > 0) gate.open();
     else gate.shut();
   };
-  world.listeners.add(follow);
+  sim.listeners.add(follow);
   return {
     address: `https://127.0.0.1:${gate.port}`,
     forgetChanges: () => {
       history.forget();
     },
     close: () => {
-      world.listeners.delete(follow);
+      sim.listeners.delete(follow);
       history.close();
       gate.shut();
       for (const socket of connections.keys()) socket.destroy();
@@ -87,7 +87,7 @@ function newServer(setting: AnswerSetting, identity: ServerIdentity, admit: Admi
       sendJson(response, refusal.code, statusOf(refusal));
       return;
     }
-    const waits = [admit({ method: methodOf(request), node: "" }), slowness(setting.world)].filter(
+    const waits = [admit({ method: methodOf(request), node: "" }), slowness(setting.sim)].filter(
       (wait) => wait !== undefined,
     );
     if (waits.length === 0) void answerRequest(setting, request, response);
@@ -117,14 +117,14 @@ function methodOf({ method = "", url = "" }: IncomingMessage): string {
   return `${method} ${url.replace(/\?.*$/, "")}`;
 }
 
-function slowness(world: World): Promise<void> | undefined {
-  const ms = kubernetesDelay(world);
-  return ms === 0 ? undefined : pause(world.clock, ms);
+function slowness(sim: SimulatedCluster): Promise<void> | undefined {
+  const ms = kubernetesDelay(sim);
+  return ms === 0 ? undefined : pause(sim.clock, ms);
 }
 
 /** Spreads connections evenly over the API servers that answer. */
-function assign(world: World, connections: Map<Socket, string>, socket: Socket): void {
-  const live = liveApiServers(world);
+function assign(sim: SimulatedCluster, connections: Map<Socket, string>, socket: Socket): void {
+  const live = liveApiServers(sim);
   const node = live[connections.size % Math.max(1, live.length)];
   if (node === undefined) {
     socket.destroy();
@@ -147,7 +147,7 @@ interface Gate {
 const retry = 20;
 
 /** Lets a server listen on a free port. The clock tells the pauses between attempts to get it back later. */
-export async function openGate(server: TcpServer, clock: WorldClock): Promise<Gate> {
+export async function openGate(server: TcpServer, clock: SimulatedClock): Promise<Gate> {
   await listen(server, 0);
   const address = server.address();
   const port = typeof address === "object" && address !== null ? address.port : 0;
@@ -190,13 +190,13 @@ function listen(server: TcpServer, port: number): Promise<void> {
 }
 
 /** The nodes whose kube-apiserver answers. */
-export function liveApiServers(world: World): readonly WorldNode[] {
-  return [...world.nodes.values()].filter(
+export function liveApiServers(sim: SimulatedCluster): readonly SimulatedNode[] {
+  return [...sim.nodes.values()].filter(
     (node) => node.isUp && node.staticPods.get("kube-apiserver")?.isReady === true,
   );
 }
 
 /** Whether Kubernetes can be reached and has etcd behind it. */
-export function isKubernetesUp(world: World): boolean {
-  return liveApiServers(world).length > 0 && world.etcd.leader !== undefined;
+export function isKubernetesUp(sim: SimulatedCluster): boolean {
+  return liveApiServers(sim).length > 0 && sim.etcd.leader !== undefined;
 }

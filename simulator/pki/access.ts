@@ -1,5 +1,5 @@
 import { stringify } from "yaml";
-import type { World } from "../cluster/types";
+import type { SimulatedCluster } from "../cluster/types";
 import {
   base64Of,
   type CertificateAuthority,
@@ -123,12 +123,12 @@ export function clientBy(authority: CertificateAuthority): Promise<KeyPair> {
 }
 
 export async function kubeconfigFor(
-  world: World,
+  sim: SimulatedCluster,
   authority: CertificateAuthority,
   server: string,
 ): Promise<string> {
   return renderKubeconfig({
-    clusterName: world.options.clusterName,
+    clusterName: sim.options.clusterName,
     server,
     authority: authority.certificate,
     client: await clientBy(authority),
@@ -146,14 +146,14 @@ export interface Signing {
 const serviceAccountContext = "default";
 
 export function signingFor({
-  world,
+  sim,
   ...cluster
 }: {
-  readonly world: World;
+  readonly sim: SimulatedCluster;
   readonly authorities: Authorities;
   readonly endpoints: readonly string[];
 }): Signing {
-  const context = world.options.clusterName;
+  const context = sim.options.clusterName;
   return {
     sign: (request) => talosconfigFor(request, { ...cluster, context }),
     signServiceAccount: (roles) =>
@@ -176,7 +176,7 @@ async function talosconfigFor(
 }
 
 /** What the world says of the access of its users. */
-export function ownAccess({ options }: World): SignRequest {
+export function ownAccess({ options }: SimulatedCluster): SignRequest {
   const { roles, validForMs } = options.clientAccess;
   const now = today();
   return {

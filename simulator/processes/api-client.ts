@@ -1,5 +1,5 @@
 import { Agent, request, type RequestOptions } from "node:https";
-import type { WorldClock } from "../cluster/clocks";
+import type { SimulatedClock } from "../cluster/clocks";
 import { isJsonObject } from "../cluster/json";
 import type { KubernetesObject } from "../cluster/object-store";
 
@@ -103,7 +103,7 @@ const retryMs = 100;
 
 /** Tells every object of a collection and each change, also after a break. Gives the way to stop. */
 export function watchKind(
-  { api, clock }: { readonly api: ApiClient; readonly clock: WorldClock },
+  { api, clock }: { readonly api: ApiClient; readonly clock: SimulatedClock },
   path: string,
   onEvent: (event: KindEvent) => void,
 ): () => void {

@@ -1,10 +1,15 @@
-import type { WorldClock } from "../cluster/clocks";
+import type { SimulatedClock } from "../cluster/clocks";
 import { ownErrors } from "../cluster/etcd/status";
 import type { Operations } from "../cluster/operations";
 import { demandUp } from "../cluster/play";
 import { announce, recordFact, recordMutation } from "../cluster/record";
-import type { World, WorldEtcd, WorldEtcdMember, WorldNode } from "../cluster/types";
-import { WorldError } from "../cluster/cluster-error";
+import type {
+  SimulatedCluster,
+  SimulatedEtcd,
+  SimulatedEtcdMember,
+  SimulatedNode,
+} from "../cluster/types";
+import { ClusterError } from "../cluster/cluster-error";
 import {
   etcdGateway,
   type EtcdGateway,
@@ -34,9 +39,9 @@ const interval = 100;
 
 /** Writes into the world what the members tell. Returns after the first look. */
 export async function followMembers(
-  world: World,
+  sim: SimulatedCluster,
   real: RealEtcd,
-  clock: WorldClock,
+  clock: SimulatedClock,
 ): Promise<FollowedMembers> {
   const views = new Map<string, MemberView>();
   const busy = new Set<string>();
@@ -47,7 +52,7 @@ export async function followMembers(
     busy.delete(name);
     if (view === undefined) views.delete(name);
     else views.set(name, view);
-    if (!isOver) adopt(world, real, views);
+    if (!isOver) adopt(sim, real, views);
   };
   const look = (): Promise<unknown> =>
     Promise.all(
@@ -71,14 +76,18 @@ export async function followMembers(
 }
 
 /** The member in the newest term knows the list best; the others only tell of themselves. */
-function adopt(world: World, real: RealEtcd, views: ReadonlyMap<string, MemberView>): void {
+function adopt(
+  sim: SimulatedCluster,
+  real: RealEtcd,
+  views: ReadonlyMap<string, MemberView>,
+): void {
   const answers = [...views.values()];
   const newest = answers
     .filter(({ list }) => list.length > 0)
     .toSorted((a, b) => b.status.raftTerm - a.status.raftTerm);
   const view = newest.find(({ status }) => status.leaderId !== 0n) ?? newest[0];
   if (view === undefined) {
-    tell(world, { ...world.etcd, leader: undefined, members: silent(world.etcd) });
+    tell(sim, { ...sim.etcd, leader: undefined, members: silent(sim.etcd) });
     return;
   }
   const started = new Set(
@@ -86,35 +95,35 @@ function adopt(world: World, real: RealEtcd, views: ReadonlyMap<string, MemberVi
   );
   const placeOf = placesIn(real, answers);
   const isStarted = (id: bigint): boolean => started.has(id);
-  const etcd = etcdFrom(world, { view, placeOf, isStarted });
+  const etcd = etcdFrom(sim, { view, placeOf, isStarted });
   const members = etcd.members.map((member) => {
     const own = answers.find(({ status }) => status.memberId === member.id);
     if (own === undefined) return member;
     const listing = own.list.length > 0 ? own : { ...own, list: view.list };
-    const told = etcdFrom(world, { view: listing, placeOf, isStarted }).members;
+    const told = etcdFrom(sim, { view: listing, placeOf, isStarted }).members;
     return told.find(({ id }) => id === member.id) ?? member;
   });
-  tell(world, { ...etcd, members });
+  tell(sim, { ...etcd, members });
 }
 
-function tell(world: World, next: WorldEtcd): void {
-  const before = markOf(world.etcd);
-  const { etcd } = world;
+function tell(sim: SimulatedCluster, next: SimulatedEtcd): void {
+  const before = markOf(sim.etcd);
+  const { etcd } = sim;
   etcd.members.splice(0, etcd.members.length, ...next.members);
   etcd.leader = next.leader;
   etcd.term = next.term;
-  if (markOf(etcd) !== before) announce(world, { kind: "etcd" });
+  if (markOf(etcd) !== before) announce(sim, { kind: "etcd" });
 }
 
 /** What others react to: indices grow all the time. */
-function markOf({ members, leader, term }: WorldEtcd): string {
+function markOf({ members, leader, term }: SimulatedEtcd): string {
   const marks = members.map(({ id, name, isLearner, isStarted, alarms }) =>
     [id, name, isLearner, isStarted, ...alarms].join("/"),
   );
   return [leader ?? 0n, term, ...marks].join(" ");
 }
 
-function silent(etcd: WorldEtcd): WorldEtcd["members"] {
+function silent(etcd: SimulatedEtcd): SimulatedEtcd["members"] {
   return etcd.members.map((member) => ({ ...member, isStarted: false }));
 }
 
@@ -136,13 +145,13 @@ export async function viewOf(gateway: EtcdGateway): Promise<MemberView> {
  */
 export async function etcdSeenFrom(
   real: RealEtcd,
-  world: World,
-  node: WorldNode,
-): Promise<WorldEtcd> {
+  sim: SimulatedCluster,
+  node: SimulatedNode,
+): Promise<SimulatedEtcd> {
   const member = realMemberOn(real, node);
   const told = await orUnavailable(() => viewOf(member.gateway));
   const view = told.status.isLearner ? { ...told, list: [learnerAlone(member, told)] } : told;
-  return etcdFrom(world, { view, placeOf: placesIn(real, [view]), isStarted: () => true });
+  return etcdFrom(sim, { view, placeOf: placesIn(real, [view]), isStarted: () => true });
 }
 
 /** All that a learner is sure of is itself. */
@@ -151,10 +160,10 @@ function learnerAlone({ name, peerUrl }: RealMember, { status }: MemberView): Et
 }
 
 /** The process on a node. Throws WorldError `unimplemented` on a worker. */
-export function realMemberOn(real: RealEtcd, node: WorldNode): RealMember {
+export function realMemberOn(real: RealEtcd, node: SimulatedNode): RealMember {
   const member = real.members.get(node.name);
   if (member !== undefined) return member;
-  throw new WorldError("unimplemented", "etcd is only available on control plane nodes");
+  throw new ClusterError("unimplemented", "etcd is only available on control plane nodes");
 }
 
 /** What Talos answers where its etcd does not. */
@@ -163,7 +172,7 @@ export async function orUnavailable<T>(ask: () => Promise<T>): Promise<T> {
     return await ask();
   } catch (error) {
     const reason = error instanceof Error ? error.message : String(error);
-    throw new WorldError("unavailable", `connection error: desc = "transport: ${reason}"`);
+    throw new ClusterError("unavailable", `connection error: desc = "transport: ${reason}"`);
   }
 }
 
@@ -178,7 +187,7 @@ export function placesIn(real: RealEtcd, views: readonly MemberView[]): (id: big
 
 /** The facts in the form of the world. */
 export function etcdFrom(
-  { etcd }: World,
+  { etcd }: SimulatedCluster,
   {
     view,
     placeOf,
@@ -188,9 +197,9 @@ export function etcdFrom(
     readonly placeOf: (id: bigint) => string;
     readonly isStarted: (id: bigint) => boolean;
   },
-): WorldEtcd {
+): SimulatedEtcd {
   const { status, list, alarms } = view;
-  const members = list.map(({ id, name, isLearner }): WorldEtcdMember => {
+  const members = list.map(({ id, name, isLearner }): SimulatedEtcdMember => {
     const own = id === status.memberId ? status : undefined;
     return {
       id,
@@ -227,17 +236,17 @@ export function etcdOperations(
     resetNode: refuseRecovery,
     uploadSnapshot: refuseRecovery,
     bootstrapEtcd: refuseRecovery,
-    snapshotEtcd: async (world, node) => {
+    snapshotEtcd: async (sim, node) => {
       demandUp(node);
       const { gateway } = realMemberOn(real, node);
       const { revision } = await orUnavailable(() => gateway.status());
       const file = await orUnavailable(() => gateway.snapshot());
       const detail = `revision ${String(revision)}`;
-      recordFact(world, { node: node.name, action: "etcd-snapshot", detail });
+      recordFact(sim, { node: node.name, action: "etcd-snapshot", detail });
       return file;
     },
     // v1.12.0 internal/pkg/etcd/etcd.go, ForfeitLeadership: the first other member of the list takes over.
-    forfeitLeadership: async (world, node) => {
+    forfeitLeadership: async (sim, node) => {
       demandUp(node);
       const { gateway } = realMemberOn(real, node);
       const { leaderId, memberId } = await orUnavailable(() => gateway.status());
@@ -245,12 +254,12 @@ export function etcdOperations(
       const list = await orUnavailable(() => gateway.members());
       const next = list.find(({ id }) => id !== memberId);
       if (next === undefined)
-        throw new WorldError(
+        throw new ClusterError(
           "unknown",
           "failed to forfeit leadership: cannot forfeit leadership, only one member",
         );
       await orUnavailable(() => gateway.moveLeader(next.id));
-      recordMutation(world, { node: node.name, action: "forfeit-leadership", detail: next.name });
+      recordMutation(sim, { node: node.name, action: "forfeit-leadership", detail: next.name });
       return { member: next.name };
     },
   };
@@ -258,5 +267,5 @@ export function etcdOperations(
 
 /** The processes keep their data: what the world would forget, they would not. */
 function refuseRecovery(): never {
-  throw new WorldError("unimplemented", "a real etcd behind the sandbox is not recovered");
+  throw new ClusterError("unimplemented", "a real etcd behind the sandbox is not recovered");
 }

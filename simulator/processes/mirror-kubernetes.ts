@@ -1,10 +1,10 @@
 import { groupVersionOf } from "../kubernetes-api/api-resources";
 import { type LeaseSetting, nodeLeaseObjects } from "../kubernetes-api/kubelet-leases";
 import { mergePatch } from "../kubernetes-api/patches";
-import type { WorldClock } from "../cluster/clocks";
+import type { SimulatedClock } from "../cluster/clocks";
 import { internalsOf } from "../cluster/internals";
 import type { KubernetesObject } from "../cluster/object-store";
-import type { World } from "../cluster/types";
+import type { SimulatedCluster } from "../cluster/types";
 import { type ApiClient, watchKind } from "./api-client";
 import {
   type Agreed,
@@ -26,10 +26,10 @@ import {
 
 /** The two sides of a mirror, and the time in which they are kept in step. */
 interface MirrorSetting {
-  readonly world: World;
+  readonly sim: SimulatedCluster;
   readonly api: ApiClient;
   /** Real time. */
-  readonly clock: WorldClock;
+  readonly clock: SimulatedClock;
 }
 
 /** What both sides of a mirror last agreed on, object by object. */
@@ -44,7 +44,7 @@ interface Agreement {
 const retryMs = 100;
 
 export function agreement(setting: MirrorSetting): Agreement {
-  const { world, clock } = setting;
+  const { sim, clock } = setting;
   const agreed = new Map<string, Agreed>();
   /** Uids of what the world has taken away; late news of them are none. */
   const gone = new Set<string>();
@@ -79,7 +79,7 @@ export function agreement(setting: MirrorSetting): Agreement {
       writing = id;
       try {
         const known = agreed.get(id);
-        const object = internalsOf(world).store.get(key.kind, key.namespace, key.name);
+        const object = internalsOf(sim).store.get(key.kind, key.namespace, key.name);
         const next = await afterWrite(setting, known, { key, object });
         if (next === undefined) agreed.delete(id);
         else agreed.set(id, next);
@@ -106,22 +106,22 @@ function isItsOwn({ metadata }: KubernetesObject): boolean {
 
 /** Throws WorldError where the world cannot take it now. */
 function afterEvent(
-  { world }: MirrorSetting,
+  { sim }: MirrorSetting,
   known: Agreed | undefined,
   { type, real }: { readonly type: string; readonly real: KubernetesObject },
 ): Agreed | undefined {
   const { kind, metadata } = real;
   if (type === "DELETED") {
     if (known?.real.metadata.uid !== metadata.uid) return known;
-    pullRemoval(world, real);
+    pullRemoval(sim, real);
     return undefined;
   }
   if (known !== undefined)
-    return versionOf(real) > versionOf(known.real) ? pullChange(world, known, real) : known;
-  const { store } = internalsOf(world);
+    return versionOf(real) > versionOf(known.real) ? pullChange(sim, known, real) : known;
+  const { store } = internalsOf(sim);
   // What the world has made too is written soon, over what is there.
   if (store.peek(kind, metadata.namespace, metadata.name) !== undefined) return undefined;
-  return pullCreation(world, real);
+  return pullCreation(sim, real);
 }
 
 function versionOf({ metadata }: KubernetesObject): number {
@@ -129,12 +129,12 @@ function versionOf({ metadata }: KubernetesObject): number {
 }
 
 async function afterWrite(
-  { world, api }: MirrorSetting,
+  { sim, api }: MirrorSetting,
   known: Agreed | undefined,
   { key, object }: { readonly key: ObjectKey; readonly object: KubernetesObject | undefined },
 ): Promise<Agreed | undefined> {
   if (known !== undefined && isSame(known, object))
-    return afterAnswer(world, known, await changeReal(api, object, known));
+    return afterAnswer(sim, known, await changeReal(api, object, known));
   if (known !== undefined) await removeReal(api, key);
   if (object !== undefined) return createReal(api, object);
   return undefined;
@@ -142,14 +142,14 @@ async function afterWrite(
 
 /** An object of the same name may be another one: a mirror pod whose manifest has changed. */
 function isSame(known: Agreed, object: KubernetesObject | undefined): object is KubernetesObject {
-  return known.world.metadata.uid === object?.metadata.uid;
+  return known.sim.metadata.uid === object?.metadata.uid;
 }
 
 /** The answer also has what others changed meanwhile, of which the world hears here. @throws WorldError */
-function afterAnswer(world: World, known: Agreed, written: Agreed): Agreed {
-  const ours = mergePatchOf(changeableOf(known.world), changeableOf(written.world)) ?? {};
+function afterAnswer(sim: SimulatedCluster, known: Agreed, written: Agreed): Agreed {
+  const ours = mergePatchOf(changeableOf(known.sim), changeableOf(written.sim)) ?? {};
   const expected = mergePatch(known.real, ours) as KubernetesObject;
-  return pullChange(world, { world: written.world, real: expected }, written.real);
+  return pullChange(sim, { sim: written.sim, real: expected }, written.real);
 }
 
 export interface Mirror {
@@ -160,8 +160,8 @@ export interface Mirror {
 
 /** Keeps a real API server and the world in step. Returns when all that the world holds is there. */
 export async function mirrorKubernetes(setting: MirrorSetting): Promise<Mirror> {
-  const { world, clock } = setting;
-  const { store } = internalsOf(world);
+  const { sim, clock } = setting;
+  const { store } = internalsOf(sim);
   const sides = agreement(setting);
   const refusals: string[] = [];
   const writes = writeInTurn({
@@ -192,7 +192,7 @@ export async function mirrorKubernetes(setting: MirrorSetting): Promise<Mirror> 
 }
 
 interface Writing {
-  readonly clock: WorldClock;
+  readonly clock: SimulatedClock;
   readonly write: (key: ObjectKey) => Promise<void>;
   readonly onRefusal: (text: string) => void;
 }
@@ -238,7 +238,11 @@ function writeInTurn({ clock, write, onRefusal }: Writing) {
 const interval = 1_000;
 
 /** Writes the leases of the kubelets, each second of real time. Gives the way to stop. */
-export function renewLeases(setting: LeaseSetting, api: ApiClient, clock: WorldClock): () => void {
+export function renewLeases(
+  setting: LeaseSetting,
+  api: ApiClient,
+  clock: SimulatedClock,
+): () => void {
   let isOver = false;
   const renew = async (): Promise<void> => {
     for (const lease of nodeLeaseObjects(setting)) {

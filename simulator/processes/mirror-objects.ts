@@ -5,19 +5,19 @@ import { terminatePod } from "../cluster/kubernetes/pods";
 import { nodeNameOf } from "../cluster/kubernetes/read-objects";
 import type { KubernetesObject } from "../cluster/object-store";
 import { recordMutation } from "../cluster/record";
-import type { World } from "../cluster/types";
+import type { SimulatedCluster } from "../cluster/types";
 import type { ApiAnswer, ApiClient } from "./api-client";
 
 /** Tells the world what others have changed at the API server. @throws WorldError where it cannot take it now. */
-export function pullChange(world: World, agreed: Agreed, real: KubernetesObject): Agreed {
+export function pullChange(sim: SimulatedCluster, agreed: Agreed, real: KubernetesObject): Agreed {
   const patch = mergePatchOf(saidOf(agreed.real), saidOf(real));
-  const base = patch === undefined ? agreed.world : patched(agreed.world, patch);
+  const base = patch === undefined ? agreed.sim : patched(agreed.sim, patch);
   const { kind, metadata } = real;
-  const current = world.kubernetes.get(kind, metadata.namespace, metadata.name);
-  if (current === undefined) return { world: base, real };
-  if (patch !== undefined) world.kubernetes.update(patched(current, patch));
-  if (isTerminating(real) && !isTerminating(current)) end(world, real);
-  return { world: base, real };
+  const current = sim.kubernetes.get(kind, metadata.namespace, metadata.name);
+  if (current === undefined) return { sim: base, real };
+  if (patch !== undefined) sim.kubernetes.update(patched(current, patch));
+  if (isTerminating(real) && !isTerminating(current)) end(sim, real);
+  return { sim: base, real };
 }
 
 function patched(object: KubernetesObject, patch: JsonObject): KubernetesObject {
@@ -25,16 +25,16 @@ function patched(object: KubernetesObject, patch: JsonObject): KubernetesObject 
   return mergePatch({ ...object, metadata }, patch) as KubernetesObject;
 }
 
-function end(world: World, real: KubernetesObject): void {
+function end(sim: SimulatedCluster, real: KubernetesObject): void {
   const { kind, metadata } = real;
   if (kind !== "Pod" || !isEvicted(real)) {
-    pullRemoval(world, real);
+    pullRemoval(sim, real);
     return;
   }
   const node = (real.spec as { nodeName?: string } | undefined)?.nodeName;
   const detail = `${metadata.namespace ?? ""}/${metadata.name}`;
-  recordMutation(world, { node, action: "evict", detail });
-  terminatePod(world, real);
+  recordMutation(sim, { node, action: "evict", detail });
+  terminatePod(sim, real);
 }
 
 /** The API server marks what it evicts (Kubernetes 1.35: pkg/registry/core/pod/storage/eviction.go). */
@@ -48,19 +48,19 @@ function isEvicted({ status }: KubernetesObject): boolean {
 }
 
 /** Tells the world of an object that others have made. */
-export function pullCreation(world: World, real: KubernetesObject): Agreed {
-  const made = world.kubernetes.create(saidOf(real) as unknown as KubernetesObject);
-  return { world: made, real };
+export function pullCreation(sim: SimulatedCluster, real: KubernetesObject): Agreed {
+  const made = sim.kubernetes.create(saidOf(real) as unknown as KubernetesObject);
+  return { sim: made, real };
 }
 
 /** Tells the world of an object that others have deleted. */
-export function pullRemoval(world: World, { kind, metadata }: KubernetesObject): void {
-  world.kubernetes.delete(kind, metadata.namespace, metadata.name);
+export function pullRemoval(sim: SimulatedCluster, { kind, metadata }: KubernetesObject): void {
+  sim.kubernetes.delete(kind, metadata.namespace, metadata.name);
 }
 
 /** An object as it stood on both sides when they last agreed. */
 export interface Agreed {
-  readonly world: KubernetesObject;
+  readonly sim: KubernetesObject;
   readonly real: KubernetesObject;
 }
 
@@ -68,13 +68,13 @@ export interface Agreed {
 export class PushRefused extends Error {}
 
 /** Creates an object that the world has; one that is there already is brought to what the world says. */
-export async function createReal(api: ApiClient, world: KubernetesObject): Promise<Agreed> {
-  const collection = collectionPath(world.kind, world.metadata.namespace);
-  const sent = await api.send({ method: "POST", path: collection, body: saidOf(world) });
-  if (sent.code !== 409) return withStatus(api, world, objectIn(sent));
-  const path = `${collection}/${world.metadata.name}`;
+export async function createReal(api: ApiClient, sim: KubernetesObject): Promise<Agreed> {
+  const collection = collectionPath(sim.kind, sim.metadata.namespace);
+  const sent = await api.send({ method: "POST", path: collection, body: saidOf(sim) });
+  if (sent.code !== 409) return withStatus(api, sim, objectIn(sent));
+  const path = `${collection}/${sim.metadata.name}`;
   const found = objectIn(await api.send({ method: "GET", path }));
-  return changeReal(api, world, { world: { ...found, kind: world.kind }, real: found });
+  return changeReal(api, sim, { sim: { ...found, kind: sim.kind }, real: found });
 }
 
 function collectionPath(kind: string, namespace: string | undefined): string {
@@ -87,22 +87,22 @@ const patchType = "application/merge-patch+json";
 
 async function withStatus(
   api: ApiClient,
-  world: KubernetesObject,
+  sim: KubernetesObject,
   real: KubernetesObject,
 ): Promise<Agreed> {
-  if (world.status === undefined || !hasStatus(world.kind)) return { world, real };
-  const status = statusFor(world, real);
-  const path = `${pathOf(world)}/status`;
+  if (sim.status === undefined || !hasStatus(sim.kind)) return { sim, real };
+  const status = statusFor(sim, real);
+  const path = `${pathOf(sim)}/status`;
   const sent = await api.send({ method: "PATCH", path, body: { status }, contentType: patchType });
-  return { world, real: objectIn(sent) };
+  return { sim, real: objectIn(sent) };
 }
 
 /** Generations are counted on each side; what matters is whether the last one has been seen. */
-function statusFor(world: KubernetesObject, real: KubernetesObject): JsonObject {
-  const status = world.status as JsonObject;
+function statusFor(sim: KubernetesObject, real: KubernetesObject): JsonObject {
+  const status = sim.status as JsonObject;
   const { observedGeneration } = status;
   if (typeof observedGeneration !== "number") return status;
-  const behind = (world.metadata.generation ?? 1) - observedGeneration;
+  const behind = (sim.metadata.generation ?? 1) - observedGeneration;
   return { ...status, observedGeneration: Math.max(0, (real.metadata.generation ?? 1) - behind) };
 }
 
@@ -122,31 +122,31 @@ function objectIn({ code, body }: ApiAnswer): KubernetesObject {
 /** Writes what the world has changed since both sides agreed, and nothing else. */
 export async function changeReal(
   api: ApiClient,
-  world: KubernetesObject,
+  sim: KubernetesObject,
   agreed: Agreed,
 ): Promise<Agreed> {
-  const path = pathOf(world);
-  const patch = mergePatchOf(changeableOf(agreed.world), changeableOf(world));
-  const bound = await bindReal(api, world, agreed.real);
+  const path = pathOf(sim);
+  const patch = mergePatchOf(changeableOf(agreed.sim), changeableOf(sim));
+  const bound = await bindReal(api, sim, agreed.real);
   const real =
     patch === undefined
       ? bound
       : objectIn(await api.send({ method: "PATCH", path, body: patch, contentType: patchType }));
-  const isLeaving = isTerminating(world) && !isTerminating(real);
+  const isLeaving = isTerminating(sim) && !isTerminating(real);
   const left = isLeaving ? objectIn(await api.send({ method: "DELETE", path })) : real;
-  return isSameStatus(world, agreed.world) ? { world, real: left } : withStatus(api, world, left);
+  return isSameStatus(sim, agreed.sim) ? { sim, real: left } : withStatus(api, sim, left);
 }
 
 /** A pod's `spec.nodeName` can be set only through its binding subresource. */
 async function bindReal(
   api: ApiClient,
-  world: KubernetesObject,
+  sim: KubernetesObject,
   real: KubernetesObject,
 ): Promise<KubernetesObject> {
-  const node = world.kind === "Pod" ? nodeNameOf(world) : undefined;
+  const node = sim.kind === "Pod" ? nodeNameOf(sim) : undefined;
   if (node === undefined || nodeNameOf(real) !== undefined) return real;
-  const path = pathOf(world);
-  const metadata = { name: world.metadata.name };
+  const path = pathOf(sim);
+  const metadata = { name: sim.metadata.name };
   const body = {
     apiVersion: "v1",
     kind: "Binding",

@@ -1,7 +1,7 @@
 import { mkdir } from "node:fs/promises";
 import { join } from "node:path";
-import type { WorldClock } from "../cluster/clocks";
-import type { World, WorldNode } from "../cluster/types";
+import type { SimulatedClock } from "../cluster/clocks";
+import type { SimulatedCluster, SimulatedNode } from "../cluster/types";
 import { type EtcdGateway, etcdGateway } from "./etcd-gateway";
 import { freePorts, type RealProcess, realProcess } from "./real-process";
 
@@ -32,7 +32,7 @@ interface RealEtcdOptions {
   /** Names of the members. */
   readonly names: readonly string[];
   /** Real time. */
-  readonly clock: WorldClock;
+  readonly clock: SimulatedClock;
 }
 
 /** Starts real etcd servers as one cluster and waits until each of them knows the leader. */
@@ -112,7 +112,7 @@ async function createMember(
 const patienceMs = 120_000;
 
 /** Resolves when the member answers and knows a leader. */
-export async function untilItLeads(clock: WorldClock, gateway: EtcdGateway): Promise<void> {
+export async function untilItLeads(clock: SimulatedClock, gateway: EtcdGateway): Promise<void> {
   const latest = clock.now() + patienceMs;
   let last: unknown;
   while (clock.now() < latest) {
@@ -130,22 +130,22 @@ export async function untilItLeads(clock: WorldClock, gateway: EtcdGateway): Pro
  * Runs the process of each member while Talos runs the service etcd on its node. It is killed when the service stops,
  * and keeps its data. Gives the way to stop following.
  */
-export function etcdAsService(world: World, real: RealEtcd): () => void {
+export function etcdAsService(sim: SimulatedCluster, real: RealEtcd): () => void {
   const follow = (): void => {
-    for (const node of world.nodes.values()) {
+    for (const node of sim.nodes.values()) {
       const process = real.members.get(node.name)?.process;
       if (process === undefined || process.isRunning() === isWanted(node)) continue;
       if (isWanted(node)) process.start();
       else void process.kill().then(follow);
     }
   };
-  world.listeners.add(follow);
+  sim.listeners.add(follow);
   return () => {
-    world.listeners.delete(follow);
+    sim.listeners.delete(follow);
   };
 }
 
-function isWanted(node: WorldNode): boolean {
+function isWanted(node: SimulatedNode): boolean {
   const state = node.services.get("etcd")?.state;
   return node.isUp && (state === "Preparing" || state === "Running");
 }

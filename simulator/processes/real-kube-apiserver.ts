@@ -3,8 +3,8 @@ import { mkdir, writeFile } from "node:fs/promises";
 import { request } from "node:https";
 import { join } from "node:path";
 import { liveApiServers } from "../kubernetes-api/kubernetes-api";
-import type { WorldClock } from "../cluster/clocks";
-import type { World } from "../cluster/types";
+import type { SimulatedClock } from "../cluster/clocks";
+import type { SimulatedCluster } from "../cluster/types";
 import { freePorts, type RealProcess, realProcess } from "./real-process";
 
 export interface RealKubeApiserver {
@@ -30,7 +30,7 @@ interface RealKubeApiserverOptions {
   /** Beside those that it needs to run. */
   readonly flags?: readonly string[];
   /** Real time. */
-  readonly clock: WorldClock;
+  readonly clock: SimulatedClock;
 }
 
 /** Starts a real API server on loopback, without controllers, and waits until it serves. */
@@ -124,25 +124,25 @@ function statusOf(url: string, authority: string): Promise<number | undefined> {
  * to stop following.
  */
 export function apiserverOnNode(
-  world: World,
+  sim: SimulatedCluster,
   { process }: Pick<RealKubeApiserver, "process">,
 ): () => void {
-  let holder = liveApiServers(world)[0]?.name;
+  let holder = liveApiServers(sim)[0]?.name;
   let isOver = false;
   const follow = (): void => {
     if (isOver) return;
-    if (world.nodes.get(holder ?? "")?.isUp !== true) {
+    if (sim.nodes.get(holder ?? "")?.isUp !== true) {
       if (process.isRunning()) {
         void process.kill().then(follow);
         return;
       }
-      holder = liveApiServers(world)[0]?.name;
+      holder = liveApiServers(sim)[0]?.name;
     }
     if (holder !== undefined) process.start();
   };
-  world.listeners.add(follow);
+  sim.listeners.add(follow);
   return () => {
     isOver = true;
-    world.listeners.delete(follow);
+    sim.listeners.delete(follow);
   };
 }

@@ -1,8 +1,8 @@
 import { join } from "node:path";
 import type { KubernetesApi } from "../kubernetes-api/kubernetes-api";
-import type { WorldClock } from "../cluster/clocks";
+import type { SimulatedClock } from "../cluster/clocks";
 import { controlPlanesOf } from "../cluster/nodes";
-import type { World, WorldEtcd, WorldNode } from "../cluster/types";
+import type { SimulatedCluster, SimulatedEtcd, SimulatedNode } from "../cluster/types";
 import { apiClient } from "./api-client";
 import {
   etcdOperations,
@@ -35,7 +35,7 @@ export interface RealServers {
   readonly members: FollowedMembers;
   readonly mirror: Mirror;
   readonly operations: ReturnType<typeof etcdOperations>;
-  readonly seeEtcd: (node: WorldNode) => Promise<WorldEtcd>;
+  readonly seeEtcd: (node: SimulatedNode) => Promise<SimulatedEtcd>;
   /** Kills every server; resolves when all are gone. */
   stop(): Promise<void>;
 }
@@ -47,7 +47,7 @@ interface PemIdentity {
 }
 
 interface RealServersSetting {
-  readonly world: World;
+  readonly sim: SimulatedCluster;
   readonly programs: RealPrograms;
   /** An empty folder for data, keys and logs. */
   readonly directory: string;
@@ -56,22 +56,22 @@ interface RealServersSetting {
   /** Of the kubelets and controllers, as a member of system:masters. */
   readonly client: Omit<PemIdentity, "authority">;
   /** Real time. */
-  readonly clock: WorldClock;
-  readonly calendar: (worldTime: number) => Date;
+  readonly clock: SimulatedClock;
+  readonly calendar: (simulatedTime: number) => Date;
 }
 
 /** Starts an etcd member for every control-plane node and an API server, and fills them from the world. */
 export async function startRealServers(setting: RealServersSetting): Promise<RealServers> {
-  const { world, clock, directory } = setting;
+  const { sim, clock, directory } = setting;
   const etcd = await startRealEtcd({
     program: setting.programs.etcd,
     directory: join(directory, "etcd"),
-    names: controlPlanesOf(world).map(({ name }) => name),
+    names: controlPlanesOf(sim).map(({ name }) => name),
     clock,
   });
   try {
-    const members = await followMembers(world, etcd, clock);
-    const stopService = etcdAsService(world, etcd);
+    const members = await followMembers(sim, etcd, clock);
+    const stopService = etcdAsService(sim, etcd);
     const kubernetes = await startKubernetes(setting, etcd);
     return {
       etcd,
@@ -83,7 +83,7 @@ export async function startRealServers(setting: RealServersSetting): Promise<Rea
       },
       members,
       operations: etcdOperations(etcd),
-      seeEtcd: (node) => etcdSeenFrom(etcd, world, node),
+      seeEtcd: (node) => etcdSeenFrom(etcd, sim, node),
       stop: async () => {
         members.stop();
         stopService();
@@ -120,13 +120,13 @@ async function startKubernetes(setting: RealServersSetting, etcd: RealEtcd) {
 }
 
 async function keepInStep(setting: RealServersSetting, apiserver: RealKubeApiserver) {
-  const { world, clock } = setting;
+  const { sim, clock } = setting;
   const { certificate, privateKey } = setting.client;
   const { authority } = setting.identity;
   const api = apiClient({ server: apiserver.server, authority, certificate, privateKey });
-  const mirror = await mirrorKubernetes({ world, api, clock });
+  const mirror = await mirrorKubernetes({ sim, api, clock });
   const stops = [
-    apiserverOnNode(world, apiserver),
+    apiserverOnNode(sim, apiserver),
     mirror.stop,
     renewLeases(setting, api, clock),
     api.close,

@@ -18,7 +18,7 @@ import { pause } from "../cluster/clocks";
 import { isUsableEndpoint } from "../cluster/faults/talos-api-faults";
 import { controlPlanesOf } from "../cluster/nodes";
 import type { Admit } from "../cluster/operations";
-import type { WorldNode } from "../cluster/types";
+import type { SimulatedNode } from "../cluster/types";
 import { clusterService } from "./health/cluster-service";
 import {
   bootstrap,
@@ -113,9 +113,9 @@ export async function openTalosApi(
   identity: ServerIdentity,
   admit: Admit = () => undefined,
 ): Promise<TalosApi> {
-  const history = createResourceHistory(setting.world, setting.calendar);
+  const history = createResourceHistory(setting.sim, setting.calendar);
   const opened = await Promise.all(
-    controlPlanesOf(setting.world).map(async (node) => {
+    controlPlanesOf(setting.sim).map(async (node) => {
       const endpoint = await openTalosEndpoint({ node, setting, identity, history, admit });
       return { name: node.name, endpoint };
     }),
@@ -136,7 +136,7 @@ export interface ServerIdentity {
 }
 
 interface TalosEndpointOptions {
-  readonly node: WorldNode;
+  readonly node: SimulatedNode;
   readonly setting: TalosApiSetting;
   readonly identity: ServerIdentity;
   readonly history: ResourceHistory;
@@ -175,19 +175,19 @@ export async function openTalosEndpoint(options: TalosEndpointOptions): Promise<
     }
   };
   const follow = (): void => {
-    const isUsable = isUsableEndpoint(setting.world, node);
+    const isUsable = isUsableEndpoint(setting.sim, node);
     if (!isUsable && server !== undefined) {
       server.forceShutdown();
       server = undefined;
     }
     if (isUsable && server === undefined && !isClosed) void comeBack();
   };
-  setting.world.listeners.add(follow);
+  setting.sim.listeners.add(follow);
   return {
     address,
     close: () => {
       isClosed = true;
-      setting.world.listeners.delete(follow);
+      setting.sim.listeners.delete(follow);
       server?.forceShutdown();
       server = undefined;
     },

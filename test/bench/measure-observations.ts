@@ -5,7 +5,7 @@ import { systemClock } from "../../provider/adapters/system/clock";
 import { findTalosctl } from "../../scripts/find-tools";
 import type { MeasuredCalls } from "./bare-calls-process";
 import type { MeasuredLook, MeasuredLooks } from "./observation-process";
-import { runProgram, type SandboxProcess, startSandboxProcess } from "./programs";
+import { runProgram, type SimulatorProcess, startSimulatorProcess } from "./programs";
 import { milliseconds, ratio, type Table } from "./table";
 
 const sizes = [5, 50, 500];
@@ -44,23 +44,23 @@ interface MeasuredCommands {
 }
 
 async function measureSize(nodes: number): Promise<MeasuredSize> {
-  const sandbox = await startSandboxProcess({ workers: nodes - 3, latencyMs });
+  const simulator = await startSimulatorProcess({ workers: nodes - 3, latencyMs });
   try {
     const talosctl = await findTalosctl("1.13.0");
-    const commands = await measureCommands(sandbox, talosctl);
-    const { talosconfigPath, control } = sandbox;
+    const commands = await measureCommands(simulator, talosctl);
+    const { talosconfigPath, control } = simulator;
     const argv = [lookProgram, talosconfigPath, control, String(looksEach)];
-    const environment = { ...sandbox.environment, PULUMI_TALOS_UPGRADE_TALOSCTL: talosctl };
+    const environment = { ...simulator.environment, PULUMI_TALOS_UPGRADE_TALOSCTL: talosctl };
     const { stdout } = await runProgram(process.execPath, argv, environment);
     const { looks, peakBytes } = JSON.parse(stdout) as MeasuredLooks;
     const [look] = looks.toSorted(
       (left, right) => left.whole.milliseconds - right.whole.milliseconds,
     );
     if (look?.nodes !== nodes) throw new Error(`Not all of ${String(nodes)} nodes were read.`);
-    const bare = await measureBareCalls(sandbox, look.whole.calls);
-    return { startedIn: sandbox.startedIn, look, peakBytes, commands, bare };
+    const bare = await measureBareCalls(simulator, look.whole.calls);
+    return { startedIn: simulator.startedIn, look, peakBytes, commands, bare };
   } finally {
-    await sandbox.stop();
+    await simulator.stop();
   }
 }
 
@@ -71,23 +71,26 @@ const lookProgram = join(__dirname, "observation-process.js");
 
 const bareProgram = join(__dirname, "bare-calls-process.js");
 
-async function measureBareCalls(sandbox: SandboxProcess, calls: number): Promise<MeasuredCalls> {
-  const { nodes } = await sandbox.state();
+async function measureBareCalls(
+  simulator: SimulatorProcess,
+  calls: number,
+): Promise<MeasuredCalls> {
+  const { nodes } = await simulator.state();
   const counts = [calls, inFlight, looksEach].map(String);
   const addresses = nodes.map(({ address }) => address);
-  const argv = [bareProgram, sandbox.talosconfigPath, ...counts, ...addresses];
+  const argv = [bareProgram, simulator.talosconfigPath, ...counts, ...addresses];
   return JSON.parse((await runProgram(process.execPath, argv)).stdout) as MeasuredCalls;
 }
 
 async function measureCommands(
-  sandbox: SandboxProcess,
+  simulator: SimulatorProcess,
   talosctl: string,
 ): Promise<MeasuredCommands> {
-  const { nodes } = await sandbox.state();
+  const { nodes } = await simulator.state();
   const addresses = nodes.map(({ address }) => address);
   const run = async (...argv: string[]): Promise<number> => {
-    const access = ["--talosconfig", sandbox.talosconfigPath];
-    return (await runProgram(talosctl, [...access, ...argv], sandbox.environment)).milliseconds;
+    const access = ["--talosconfig", simulator.talosconfigPath];
+    return (await runProgram(talosctl, [...access, ...argv], simulator.environment)).milliseconds;
   };
   let version = 0;
   for (let at = 0; at < addresses.length; at += nodesAtOnce) {
@@ -95,7 +98,7 @@ async function measureCommands(
     version += await run("--nodes", some.join(","), "version");
   }
   const health = await run("--nodes", addresses[0] ?? "", "health");
-  const kubeconfig = await readFile(sandbox.kubeconfigPath, "utf8");
+  const kubeconfig = await readFile(simulator.kubeconfigPath, "utf8");
   const started = performance.now();
   await kubernetesApi(kubeconfig, { clock: systemClock }).nodes();
   return { version, health, listNodes: performance.now() - started };
@@ -209,11 +212,11 @@ const checks = 50;
 
 /** Compares a look with many health checks of the user on every Node with one that has none. */
 export async function measureChecks(): Promise<readonly Table[]> {
-  const sandbox = await startSandboxProcess({ workers: nodes - 3, latencyMs: 20 });
+  const simulator = await startSimulatorProcess({ workers: nodes - 3, latencyMs: 20 });
   try {
     const lookWith = async (count: number): Promise<MeasuredLook> => {
       const program = join(__dirname, "observation-process.js");
-      const { talosconfigPath, control, environment } = sandbox;
+      const { talosconfigPath, control, environment } = simulator;
       const argv = [program, talosconfigPath, control, String(looksEach), String(count)];
       const { stdout } = await runProgram(process.execPath, argv, environment);
       const { looks } = JSON.parse(stdout) as MeasuredLooks;
@@ -234,6 +237,6 @@ export async function measureChecks(): Promise<readonly Table[]> {
     const columns = ["health checks", "look", "beside none", "processor", "calls"];
     return [{ title: `Health checks on ${nodes} nodes`, columns, rows }];
   } finally {
-    await sandbox.stop();
+    await simulator.stop();
   }
 }

@@ -1,7 +1,12 @@
 import { join } from "node:path";
-import { type Engine, makeProgram, openEngine, succeed } from "../integration/engine/support/engine";
+import {
+  type Engine,
+  makeProgram,
+  openEngine,
+  succeed,
+} from "../integration/engine/support/engine";
 import { findTalosctl } from "../../scripts/find-tools";
-import { type SandboxProcess, startSandboxProcess } from "./programs";
+import { type SimulatorProcess, startSimulatorProcess } from "./programs";
 import { milliseconds, ratio, type Table } from "./table";
 
 const nodes = 5;
@@ -41,24 +46,28 @@ export async function measurePreviews(): Promise<readonly Table[]> {
   const talosctl = await findTalosctl("1.13.0");
   const host = await openEngine();
   try {
-    return [await withSandbox((sandbox) => measure(sandbox, host.folder, talosctl))];
+    return [await withSimulator((simulator) => measure(simulator, host.folder, talosctl))];
   } finally {
     host.remove();
   }
 }
 
-async function withSandbox<T>(work: (sandbox: SandboxProcess) => Promise<T>): Promise<T> {
-  const sandbox = await startSandboxProcess({ workers: nodes - 3 });
+async function withSimulator<T>(work: (simulator: SimulatorProcess) => Promise<T>): Promise<T> {
+  const simulator = await startSimulatorProcess({ workers: nodes - 3 });
   try {
-    return await work(sandbox);
+    return await work(simulator);
   } finally {
-    await sandbox.stop();
+    await simulator.stop();
   }
 }
 
-async function measure(sandbox: SandboxProcess, folder: string, talosctl: string): Promise<Table> {
-  const { talosconfigPath } = sandbox;
-  const environment = { ...sandbox.environment, PULUMI_TALOS_UPGRADE_TALOSCTL: talosctl };
+async function measure(
+  simulator: SimulatorProcess,
+  folder: string,
+  talosctl: string,
+): Promise<Table> {
+  const { talosconfigPath } = simulator;
+  const environment = { ...simulator.environment, PULUMI_TALOS_UPGRADE_TALOSCTL: talosctl };
   const open = (name: string, source: string): Promise<Engine> =>
     openProgram(join(folder, name), source, environment);
   return table({

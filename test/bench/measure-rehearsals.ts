@@ -1,7 +1,7 @@
 import { mkdtemp, rm } from "node:fs/promises";
 import { availableParallelism, tmpdir } from "node:os";
 import { join } from "node:path";
-import { startSandbox } from "../../simulator/start-simulator";
+import { startSimulator } from "../../simulator/start-simulator";
 import { findTalosctl } from "../../scripts/find-tools";
 import { runProgram } from "./programs";
 import type { MeasuredRehearsal } from "./rehearse-process";
@@ -22,16 +22,16 @@ const workloads = Array.from({ length: 200 }, (_, index) => ({
 export async function measureRehearsals(): Promise<readonly Table[]> {
   const talosctl = await findTalosctl("1.13.0");
   const directory = await mkdtemp(join(tmpdir(), "bench-rehearse-"));
-  const sandbox = await startSandbox({
+  const simulator = await startSimulator({
     directory,
-    world: { workers, workloads, talosVersion: "1.12.0", kubernetesVersion: "1.34.1" },
+    sim: { workers, workloads, talosVersion: "1.12.0", kubernetesVersion: "1.34.1" },
   });
   const measure = async (name: string, flags: readonly string[]): Promise<readonly string[]> => {
     const { milliseconds, stdout } = await runProgram(
       process.execPath,
       [join(__dirname, "rehearse-process.js"), directory, ...flags],
       {
-        PULUMI_TALOS_UPGRADE_MIRRORS: sandbox.mirrors,
+        PULUMI_TALOS_UPGRADE_MIRRORS: simulator.mirrors,
         PULUMI_TALOS_UPGRADE_TALOSCTL: talosctl,
         PULUMI_TALOS_UPGRADE_TEMPORARY_FOLDERS: directory,
         NO_PROXY: "127.0.0.1",
@@ -45,7 +45,7 @@ export async function measureRehearsals(): Promise<readonly Table[]> {
       );
     return [name, String(rehearsal.runs), seconds(milliseconds), seconds(cpuMs)];
   };
-  const live = ["--talosconfig", sandbox.talosconfigPath, "--talos", "1.13.0", "--kubernetes"];
+  const live = ["--talosconfig", simulator.talosconfigPath, "--talos", "1.13.0", "--kubernetes"];
   try {
     return [
       {
@@ -59,7 +59,7 @@ export async function measureRehearsals(): Promise<readonly Table[]> {
       },
     ];
   } finally {
-    sandbox.stop();
+    simulator.stop();
     await rm(directory, { recursive: true, force: true });
   }
 }

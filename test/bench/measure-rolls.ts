@@ -7,9 +7,9 @@ import { defaultDurations } from "../../simulator/cluster/create-cluster";
 import type { LoopRequest, MeasuredLoop } from "./polling-loop";
 import {
   runProgram,
-  type SandboxProcess,
-  type SandboxRequest,
-  startSandboxProcess,
+  type SimulatorProcess,
+  type SimulatorRequest,
+  startSimulatorProcess,
 } from "./programs";
 import { ratio, type Table } from "./table";
 import type { MeasuredUpgrade } from "./upgrade-process";
@@ -65,11 +65,11 @@ export async function measureRolls(): Promise<readonly Table[]> {
 async function measureSize(size: MeasuredRoll, talosctl: string): Promise<string[]> {
   const { controlPlanes, workers, parallel, factor } = size;
   const request = { controlPlanes, workers, talosVersion: from };
-  const ours = await withSandbox({ ...request, factor }, (sandbox) =>
-    roll(sandbox, talosctl, size),
+  const ours = await withSimulator({ ...request, factor }, (simulator) =>
+    roll(simulator, talosctl, size),
   );
-  const loop = await withSandbox({ ...request, factor: loopFactor }, (sandbox) =>
-    loopOver(sandbox, talosctl),
+  const loop = await withSimulator({ ...request, factor: loopFactor }, (simulator) =>
+    loopOver(simulator, talosctl),
   );
   const bound = criticalPath(size);
   const [ourTime, loopTime] = [ours.milliseconds / factor, loop.milliseconds / loopFactor];
@@ -86,43 +86,43 @@ async function measureSize(size: MeasuredRoll, talosctl: string): Promise<string
   ];
 }
 
-async function withSandbox<T>(
-  request: SandboxRequest,
-  work: (sandbox: SandboxProcess) => Promise<T>,
+async function withSimulator<T>(
+  request: SimulatorRequest,
+  work: (simulator: SimulatorProcess) => Promise<T>,
 ): Promise<T> {
-  const sandbox = await startSandboxProcess(request);
+  const simulator = await startSimulatorProcess(request);
   try {
-    const result = await work(sandbox);
-    await requireUpgraded(sandbox);
+    const result = await work(simulator);
+    await requireUpgraded(simulator);
     return result;
   } finally {
-    await sandbox.stop();
+    await simulator.stop();
   }
 }
 
-async function requireUpgraded(sandbox: SandboxProcess): Promise<void> {
-  const { nodes } = await sandbox.state();
+async function requireUpgraded(simulator: SimulatorProcess): Promise<void> {
+  const { nodes } = await simulator.state();
   const left = nodes.filter(({ talosVersion, ready }) => talosVersion !== to || !ready);
   if (left.length > 0) throw new Error(`Not upgraded: ${left.map(({ name }) => name).join(", ")}.`);
 }
 
 async function roll(
-  sandbox: SandboxProcess,
+  simulator: SimulatorProcess,
   talosctl: string,
   { parallel, factor }: MeasuredRoll,
 ): Promise<MeasuredUpgrade> {
   const inputs = {
-    talosconfigPath: sandbox.talosconfigPath,
+    talosconfigPath: simulator.talosconfigPath,
     talosVersion: to,
     upgradeType: "os",
     workers: { parallel },
-    backup: { directory: join(sandbox.directory, "backups") },
+    backup: { directory: join(simulator.directory, "backups") },
   };
   const { stdout } = await runProgram(
     process.execPath,
     [join(__dirname, "upgrade-process.js"), JSON.stringify(inputs)],
     {
-      ...sandbox.environment,
+      ...simulator.environment,
       PULUMI_TALOS_UPGRADE_TALOSCTL: talosctl,
       // Files beside the sandbox are deleted with it.
       PULUMI_TALOS_UPGRADE_TEMPORARY_FOLDERS: "",
@@ -132,13 +132,13 @@ async function roll(
   return JSON.parse(stdout) as MeasuredUpgrade;
 }
 
-async function loopOver(sandbox: SandboxProcess, talosctl: string): Promise<MeasuredLoop> {
-  const { nodes } = await sandbox.state();
+async function loopOver(simulator: SimulatorProcess, talosctl: string): Promise<MeasuredLoop> {
+  const { nodes } = await simulator.state();
   const [first] = nodes;
   const request: LoopRequest = {
     talosctl,
-    talosconfigPath: sandbox.talosconfigPath,
-    kubeconfigPath: sandbox.kubeconfigPath,
+    talosconfigPath: simulator.talosconfigPath,
+    kubeconfigPath: simulator.kubeconfigPath,
     image: first?.slots.running.image.replace(/:[^:]*$/, `:v${to}`) ?? "",
     nodes: nodes.map(({ name, address }) => ({ name, address })),
     pollMs: pollMs * loopFactor,

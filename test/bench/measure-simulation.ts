@@ -44,17 +44,17 @@ async function measureRuns(): Promise<Table> {
 /** One whole run with world, engine and referee. Returns the kinds of faults that fired. */
 async function play(seed: number): Promise<number> {
   const isLifecycle = seed % 2 === 0;
-  const { world, start } = simulate({
-    world: { seed, talosVersion: isLifecycle ? "1.13.0" : "1.12.0", kubernetesVersion: "1.34.1" },
+  const { sim, start } = simulate({
+    sim: { seed, talosVersion: isLifecycle ? "1.13.0" : "1.12.0", kubernetesVersion: "1.34.1" },
     request: { talosVersion: isLifecycle ? "1.13.9" : "1.13.0", kubernetesVersion: "1.35.1" },
   });
-  for (const fault of faultsOf(seed)) armFault(world, fault);
-  const referee = watchInvariants(world);
+  for (const fault of faultsOf(seed)) armFault(sim, fault);
+  const checker = watchInvariants(sim);
   const result = await start().run();
-  const [violation] = referee.finish();
+  const [violation] = checker.finish();
   if (violation !== undefined) throw new Error(`seed ${String(seed)}: ${violation.detail}`);
   if (result.kind === "failed") throw result.error;
-  return world.fired.size;
+  return sim.fired.size;
 }
 
 /** Two faults that a run survives, so that every run reaches its end. */

@@ -1,5 +1,5 @@
 import { parseRequest } from "../../provider/inputs/parse-request";
-import { joints } from "../../provider/lifecycle";
+import { dependencies } from "../../provider/lifecycle";
 import { previewUpgrade } from "../../provider/lifecycle/engine/preview";
 import type { Request } from "../../provider/model/request";
 import { type CallCounts } from "../../simulator/admission";
@@ -59,7 +59,7 @@ function requestFor(talosconfigPath: string, checks: number): Request {
   const given = { talosconfigPath, talosVersion: "1.13.0", kubernetesVersion: "1.35.1" };
   const parsed = parseRequest(
     checks === 0 ? given : { ...given, healthChecks },
-    joints.inputContext(),
+    dependencies.inputContext(),
   );
   if (parsed.kind === "request") return parsed.request;
   throw new Error(`The request is not taken: ${JSON.stringify(parsed)}`);
@@ -75,9 +75,9 @@ async function look(request: Request, control: string): Promise<MeasuredLook> {
   let observed = began;
   let planned = 0;
   const { snapshot, findings } = await previewUpgrade(request, {
-    ...joints,
+    ...dependencies,
     openCluster: async (asked) => {
-      const cluster = await joints.openCluster(asked);
+      const cluster = await dependencies.openCluster(asked);
       const observe = async (...told: Parameters<typeof cluster.observe>) => {
         const seen = await cluster.observe(...told);
         observed = await edge(control);
@@ -87,7 +87,7 @@ async function look(request: Request, control: string): Promise<MeasuredLook> {
     },
     rehearse: (rehearsal) => {
       planned = performance.now();
-      return joints.rehearse(rehearsal);
+      return dependencies.rehearse(rehearsal);
     },
   });
   const ended = await edge(control);

@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import type { CallCounts } from "../../simulator/admission";
-import type { SandboxState } from "../../simulator/control/simulator-state";
+import type { SimulatorState } from "../../simulator/control/simulator-state";
 
 interface ProgramRun {
   readonly milliseconds: number;
@@ -40,7 +40,7 @@ export function runProgram(
 }
 
 /** A sandbox in its own process, so that it does not block the measured one. */
-export interface SandboxProcess {
+export interface SimulatorProcess {
   readonly directory: string;
   readonly talosconfigPath: string;
   readonly kubeconfigPath: string;
@@ -49,7 +49,7 @@ export interface SandboxProcess {
   readonly environment: NodeJS.ProcessEnv;
   /** Milliseconds until it accepted connections. */
   readonly startedIn: number;
-  state(): Promise<SandboxState>;
+  state(): Promise<SimulatorState>;
   stop(): Promise<void>;
 }
 
@@ -60,7 +60,7 @@ interface Description {
   readonly mirrors: string;
 }
 
-export interface SandboxRequest {
+export interface SimulatorRequest {
   readonly controlPlanes?: number;
   readonly workers: number;
   /** Delay of every answer in milliseconds. Default: 0. */
@@ -71,7 +71,7 @@ export interface SandboxRequest {
 }
 
 /** Starts a cluster, with 3 control-plane nodes by default. */
-export async function startSandboxProcess(request: SandboxRequest): Promise<SandboxProcess> {
+export async function startSimulatorProcess(request: SimulatorRequest): Promise<SimulatorProcess> {
   const directory = await mkdtemp(join(tmpdir(), "bench-sandbox-"));
   const { controlPlanes = 3, workers, latencyMs = 0, factor, talosVersion } = request;
   const argv = [
@@ -82,7 +82,7 @@ export async function startSandboxProcess(request: SandboxRequest): Promise<Sand
     ...(talosVersion === undefined ? [] : ["--talos", talosVersion]),
   ];
   const started = performance.now();
-  const child = spawn(process.execPath, [sandboxProgram, ...argv], {
+  const child = spawn(process.execPath, [simulatorProgram, ...argv], {
     stdio: ["ignore", "pipe", "inherit"],
   });
   const ended = once(child, "exit");
@@ -103,7 +103,7 @@ export async function startSandboxProcess(request: SandboxRequest): Promise<Sand
       NO_PROXY: "127.0.0.1",
     },
     startedIn,
-    state: () => ask<SandboxState>(control, "/state"),
+    state: () => ask<SimulatorState>(control, "/state"),
     stop: async () => {
       child.kill();
       await ended;
@@ -112,7 +112,7 @@ export async function startSandboxProcess(request: SandboxRequest): Promise<Sand
   };
 }
 
-const sandboxProgram = join(__dirname, "../../simulator/cli.js");
+const simulatorProgram = join(__dirname, "../../simulator/cli.js");
 
 /** The calls that the sandbox has counted so far. */
 export function callsOf(control: string): Promise<CallCounts> {

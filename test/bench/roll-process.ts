@@ -16,7 +16,7 @@ const millisecondsBetweenLooks = 60_000;
 /** Upgrades 3 + <workers> nodes, ten percent of the workers in parallel. Needs node --expose-gc. */
 async function roll(workers: number): Promise<LargeRoll> {
   const simulation = simulate({
-    world: { seed: 1, controlPlanes: 3, workers, talosVersion: "1.13.0" },
+    sim: { seed: 1, controlPlanes: 3, workers, talosVersion: "1.13.0" },
     request: {
       upgradeType: "os",
       kubernetesVersion: undefined,

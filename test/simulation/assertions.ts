@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import type { RunResult } from "../../provider/run/run-result";
-import { appointReferee, invariants, type Referee } from "../../simulator/invariants";
-import type { Invariant, RefereeOptions } from "../../simulator/invariants/invariant";
-import type { World } from "../../simulator/cluster/types";
+import { attachChecker, invariants, type InvariantChecker } from "../../simulator/invariants";
+import type { Invariant, InvariantOptions } from "../../simulator/invariants/invariant";
+import type { SimulatedCluster } from "../../simulator/cluster/types";
 import type { Request } from "../../provider/model/request";
 import type { Simulation } from "./simulate";
 
@@ -12,8 +12,8 @@ const withoutCordons: readonly Invariant[] = invariants.filter(
 );
 
 /** The referee for one of several runs. */
-export function watchOneRun(world: World, options: RefereeOptions): Referee {
-  return appointReferee(world, withoutCordons, options);
+export function watchOneRun(sim: SimulatedCluster, options: InvariantOptions): InvariantChecker {
+  return attachChecker(sim, withoutCordons, options);
 }
 
 export function assertDone(result: RunResult): void {
@@ -22,10 +22,10 @@ export function assertDone(result: RunResult): void {
 
 /** Checks the versions in the world itself, not in our snapshot. */
 export function assertRuns(
-  world: World,
+  sim: SimulatedCluster,
   request: { readonly talosVersion: string; readonly kubernetesVersion: string },
 ): void {
-  for (const { name, running, kubelet, staticPods } of world.nodes.values()) {
+  for (const { name, running, kubelet, staticPods } of sim.nodes.values()) {
     assert.equal(`${name} ${running.talosVersion}`, `${name} ${request.talosVersion}`);
     const images = [kubelet.image, ...[...staticPods.values()].map(({ image }) => image)];
     for (const image of images) {
@@ -34,22 +34,22 @@ export function assertRuns(
   }
 }
 
-export function assertNoViolation(world: World): void {
-  assert.deepEqual(world.violations, []);
+export function assertNoViolation(sim: SimulatedCluster): void {
+  assert.deepEqual(sim.violations, []);
 }
 
 /** The finished cluster must have nothing pending, and another run must write nothing. */
 export async function assertSettled(simulation: Simulation): Promise<void> {
   const { plan } = await simulation.start().plan();
   assert.deepEqual(plan.lines, []);
-  const before = mutations(simulation.world).length;
+  const before = mutations(simulation.sim).length;
   assertDone(await simulation.start().run());
-  assert.deepEqual(mutations(simulation.world).slice(before), []);
+  assert.deepEqual(mutations(simulation.sim).slice(before), []);
 }
 
 /** All log entries that changed the cluster. */
-export function mutations(world: World): readonly string[] {
-  return world.log
+export function mutations(sim: SimulatedCluster): readonly string[] {
+  return sim.log
     .filter(({ isMutation }) => isMutation)
     .map(({ node, action, detail }) => `${node ?? ""} ${action} ${detail}`);
 }
@@ -62,9 +62,9 @@ export async function resume(
   request: Partial<Request> = {},
 ): Promise<void> {
   let last: unknown;
-  const options = refereeOptionsOf({ ...simulation.request, ...request });
+  const options = invariantOptionsOf({ ...simulation.request, ...request });
   for (let attempt = 0; attempt < attempts; attempt += 1) {
-    const watch = watchOneRun(simulation.world, options);
+    const watch = watchOneRun(simulation.sim, options);
     try {
       const result = await simulation.start({}, request).run();
       if (result.kind === "done") return;
@@ -80,7 +80,7 @@ export async function resume(
 }
 
 /** What the request allows. */
-export function refereeOptionsOf(request: Request): RefereeOptions {
+export function invariantOptionsOf(request: Request): InvariantOptions {
   const { workersParallel, allow, retryFallback } = request;
   return {
     workersDown: workersParallel.kind === "count" ? workersParallel.count : workersParallel,

@@ -10,7 +10,7 @@ import { watchInvariants } from "../../simulator/invariants";
 import { type Bucket, writeDatabase } from "../../simulator/cluster/etcd/bbolt";
 import { etcdBuckets } from "../../simulator/cluster/etcd/snapshot";
 import { snapshotEtcd } from "../../simulator/cluster/operations/etcd";
-import type { World } from "../../simulator/cluster/types";
+import type { SimulatedCluster } from "../../simulator/cluster/types";
 import { projectRoot } from "../../scripts/project-root";
 import { brokenLease } from "../support/bbolt-builder";
 import { assertNoViolation } from "./assertions";
@@ -22,7 +22,7 @@ const noticedDefects = JSON.parse(
 ) as Readonly<Record<string, readonly ProofLevel[]>>;
 
 /** Damages the snapshot, as if talosctl had written it so. */
-type Defect = (snapshot: Uint8Array, world: World, number: number) => Uint8Array;
+type Defect = (snapshot: Uint8Array, sim: SimulatedCluster, number: number) => Uint8Array;
 
 interface Row {
   readonly defect: Defect;
@@ -53,27 +53,27 @@ const rows: Readonly<Record<string, Row>> = {
   },
   "an empty file": { defect: () => new Uint8Array(), times: 1 },
   "a snapshot of another cluster": {
-    defect: () => snapshotOf(simulate({ world: { seed: 99 } }).world),
+    defect: () => snapshotOf(simulate({ sim: { seed: 99 } }).sim),
     times: 1,
   },
   "one of this cluster that is a single write older": {
-    defect: (_snapshot, world) => withEntries(world, (entries) => entries.slice(0, -1)),
+    defect: (_snapshot, sim) => withEntries(sim, (entries) => entries.slice(0, -1)),
     times: 1,
   },
   "one that lacks what was written last": {
-    defect: (_snapshot, world) => withEntries(world, (entries) => entries.slice(0, -40)),
+    defect: (_snapshot, sim) => withEntries(sim, (entries) => entries.slice(0, -40)),
     times: 1,
   },
   "a write that is none, below a checksum that is right": {
-    defect: (_snapshot, world) =>
-      withEntries(world, ([first, ...others]) =>
+    defect: (_snapshot, sim) =>
+      withEntries(sim, ([first, ...others]) =>
         first === undefined ? [] : [{ ...first, value: Buffer.alloc(40, 255) }, ...others],
       ),
     times: 1,
   },
   // test/unit/provider/backup/verify/restore-snapshot.slow.test.ts shows what a real etcd says.
   "a lease that is none, below a checksum that is right": {
-    defect: (_snapshot, world) => summedUp([...etcdBuckets(world), brokenLease]),
+    defect: (_snapshot, sim) => summedUp([...etcdBuckets(sim), brokenLease]),
     times: 1,
   },
 };
@@ -93,9 +93,7 @@ describe("a backup that is none", function () {
       const end = shouldNotice ? "stops the run with nothing touched" : "lets the run go on";
       it(`${level}: ${name} (${times}) ${end}`, async () => {
         for (let number = 0; number < times; number += 1) {
-          const found = await isNoticed(level, (snapshot, world) =>
-            defect(snapshot, world, number),
-          );
+          const found = await isNoticed(level, (snapshot, sim) => defect(snapshot, sim, number));
           assert.equal(found, shouldNotice, `${name} ${number}`);
         }
       });
@@ -106,17 +104,17 @@ describe("a backup that is none", function () {
 /** True if the run stops at the backup without touching the cluster. Otherwise it must succeed. */
 async function isNoticed(
   backupProof: ProofLevel,
-  defect: (snapshot: Uint8Array, world: World) => Uint8Array,
+  defect: (snapshot: Uint8Array, sim: SimulatedCluster) => Uint8Array,
 ): Promise<boolean> {
   const simulation = simulate({ request: { backupProof } });
-  const { world } = simulation;
-  const referee = watchInvariants(world);
-  const { result, changes } = await runWith(simulation, (snapshot) => defect(snapshot, world));
-  referee.finish();
+  const { sim } = simulation;
+  const checker = watchInvariants(sim);
+  const { result, changes } = await runWith(simulation, (snapshot) => defect(snapshot, sim));
+  checker.finish();
   if (result.kind !== "failed") return false;
   assert.equal(result.error.code, "BACKUP_UNPROVEN", result.error.message);
   assert.deepEqual(changes, []);
-  assertNoViolation(world);
+  assertNoViolation(sim);
   return true;
 }
 
@@ -127,11 +125,11 @@ interface Ran {
 }
 
 async function runWith(
-  { world, start, settle }: Simulation,
+  { sim, start, settle }: Simulation,
   defect: (snapshot: Uint8Array) => Uint8Array,
 ): Promise<Ran> {
   const { upgrade, ports } = start();
-  const begun = world.log.length;
+  const begun = sim.log.length;
   const talosctl: Ports["talosctl"] = {
     ...ports.talosctl,
     etcdSnapshot: async (node, path, options) => {
@@ -141,25 +139,25 @@ async function runWith(
     },
   };
   const result = await settle(runUpgrade({ ...upgrade, ports: { ...ports, talosctl } }));
-  const changes = world.log
+  const changes = sim.log
     .slice(begun)
     .filter(({ isMutation }) => isMutation)
     .map(({ action, detail }) => `${action} ${detail}`);
   return { result, changes };
 }
 
-function snapshotOf(world: World): Uint8Array {
-  const [node] = world.nodes.values();
+function snapshotOf(sim: SimulatedCluster): Uint8Array {
+  const [node] = sim.nodes.values();
   assert.ok(node !== undefined);
-  return snapshotEtcd(world, node);
+  return snapshotEtcd(sim, node);
 }
 
 /** A snapshot of this cluster with other entries and correct checksums. */
 function withEntries(
-  world: World,
+  sim: SimulatedCluster,
   change: (entries: Bucket["entries"]) => Bucket["entries"],
 ): Uint8Array {
-  const buckets = etcdBuckets(world).map((bucket) =>
+  const buckets = etcdBuckets(sim).map((bucket) =>
     bucket.name === "key" ? { ...bucket, entries: change(bucket.entries) } : bucket,
   );
   return summedUp(buckets);

@@ -7,10 +7,10 @@ import { playCell } from "./interrupts/cell";
 import { interruptionNamed } from "./interrupts/interruptions";
 import { rowNamed } from "./interrupts/rows";
 import { playRow, tableLines } from "./interrupts/table";
-import { playStory, tryStory } from "./runner/run-scenario";
+import { runScenario, tryScenario } from "./runner/run-scenario";
 import { timelineOf, type Told } from "./runner/timeline";
-import { drawStory } from "./scenario/generate-scenario";
-import type { Story } from "./scenario/scenario";
+import { generateScenario } from "./scenario/generate-scenario";
+import type { Scenario } from "./scenario/scenario";
 
 const usage = `Upgrades of simulated clusters, told from seeds.
 
@@ -30,6 +30,7 @@ function say(text: string): void {
 
 const options = {
   seed: { type: "string" },
+  scenario: { type: "string" },
   story: { type: "string" },
   reference: { type: "string" },
   runs: { type: "string" },
@@ -61,7 +62,8 @@ async function main(): Promise<number> {
   if (values?.interrupt !== undefined) return interrupt(values.interrupt, values.by, values.event);
   if (values?.reference !== undefined)
     return reference(Number(values.from), Number(values.reference));
-  if (values?.story !== undefined) return replay(JSON.parse(values.story) as Story);
+  const scenario = values?.scenario ?? values?.story;
+  if (scenario !== undefined) return replay(JSON.parse(scenario) as Scenario);
   if (values?.seed !== undefined) return replaySeed(Number(values.seed), values.shrink);
   if (values?.runs === undefined && values?.minutes === undefined) {
     say(usage);
@@ -75,16 +77,16 @@ async function main(): Promise<number> {
 }
 
 async function replaySeed(seed: number, shrinks: boolean): Promise<number> {
-  const story = drawStory(seed);
-  const code = await replay(story);
-  if (code !== 0 && shrinks) await sayShrunk(story);
+  const scenario = generateScenario(seed);
+  const code = await replay(scenario);
+  if (code !== 0 && shrinks) await sayShrunk(scenario);
   return code;
 }
 
-async function replay(story: Story): Promise<number> {
-  say(`the story: ${JSON.stringify(story)}\n`);
+async function replay(scenario: Scenario): Promise<number> {
+  say(`the story: ${JSON.stringify(scenario)}\n`);
   try {
-    const { ends } = await playStory(story, sayTold);
+    const { ends } = await runScenario(scenario, sayTold);
     say(
       `\nIt went as it must: ${ends.map(({ kind, codes }) => [kind, ...codes].join(" ")).join(" → ")}.`,
     );
@@ -99,8 +101,8 @@ function sayTold(told: Told): void {
   say(timelineOf(told));
 }
 
-async function sayShrunk(story: Story): Promise<void> {
-  const smallest = await shrink(story, async (each) => (await tryStory(each)).failure);
+async function sayShrunk(scenario: Scenario): Promise<void> {
+  const smallest = await shrink(scenario, async (each) => (await tryScenario(each)).failure);
   say(`\nThe simplest story that fails in the same way:\n${commandFor(smallest)}`);
 }
 
@@ -128,7 +130,7 @@ async function search({ first, runs, minutes }: Search): Promise<number> {
   if (bad === undefined) return 0;
   say(`\nSeed ${bad.seed} fails: ${bad.tried.failure ?? ""}`);
   say(`npm run simulate -- --seed ${bad.seed}`);
-  await sayShrunk(drawStory(bad.seed));
+  await sayShrunk(generateScenario(bad.seed));
   return 1;
 }
 

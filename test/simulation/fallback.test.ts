@@ -1,7 +1,13 @@
 import assert from "node:assert/strict";
 import { attemptMark, fallbackMark } from "../../provider/model/fallback";
 import { armFault } from "../../simulator/cluster/faults";
-import { assertDone, assertNoViolation, assertRuns, assertSettled, watchOneRun } from "./assertions";
+import {
+  assertDone,
+  assertNoViolation,
+  assertRuns,
+  assertSettled,
+  watchOneRun,
+} from "./assertions";
 import { nodeAnnotations } from "./node-objects";
 import { simulate, type Simulation } from "./simulate";
 
@@ -11,8 +17,8 @@ const request = { talosVersion: "1.13.0", kubernetesVersion: "1.35.1" };
 const requested = "ab".repeat(32);
 
 /** Number of writes to the machine or to its Node object. */
-function writesTo({ world }: Simulation): number {
-  return world.log.filter((entry) => entry.isMutation && entry.node === node).length;
+function writesTo({ sim }: Simulation): number {
+  return sim.log.filter((entry) => entry.isMutation && entry.node === node).length;
 }
 
 /** Three runs with the same request must all be refused with this code. */
@@ -21,9 +27,9 @@ async function assertThreePlainRunsLeaveItAlone(
   code: string,
 ): Promise<void> {
   const writes = writesTo(simulation);
-  const marks = nodeAnnotations(simulation.world, node);
+  const marks = nodeAnnotations(simulation.sim, node);
   for (let time = 0; time < 3; time += 1) {
-    const watch = watchOneRun(simulation.world, {});
+    const watch = watchOneRun(simulation.sim, {});
     const result = await simulation.start().run();
     watch.finish();
     assert.equal(result.kind, "failed");
@@ -32,18 +38,18 @@ async function assertThreePlainRunsLeaveItAlone(
     simulation.clock.advance(300_000);
   }
   assert.equal(writesTo(simulation), writes);
-  assert.deepEqual(nodeAnnotations(simulation.world, node), marks);
-  assertNoViolation(simulation.world);
+  assert.deepEqual(nodeAnnotations(simulation.sim, node), marks);
+  assertNoViolation(simulation.sim);
 }
 
 async function assertConverges(simulation: Simulation): Promise<void> {
-  const watch = watchOneRun(simulation.world, {});
+  const watch = watchOneRun(simulation.sim, {});
   assertDone(await simulation.start({}, { retryFallback: [node] }).run());
   watch.finish();
-  assert.equal(nodeAnnotations(simulation.world, node)[fallbackMark], undefined);
-  assert.equal(nodeAnnotations(simulation.world, node)[attemptMark], undefined);
-  assertNoViolation(simulation.world);
-  assertRuns(simulation.world, request);
+  assert.equal(nodeAnnotations(simulation.sim, node)[fallbackMark], undefined);
+  assert.equal(nodeAnnotations(simulation.sim, node)[attemptMark], undefined);
+  assertNoViolation(simulation.sim);
+  assertRuns(simulation.sim, request);
   await assertSettled(simulation);
 }
 
@@ -57,10 +63,10 @@ async function assertFails(simulation: Simulation, code: string): Promise<void> 
 }
 
 /** Calls `then` at the next boot of the machine. */
-function onNextBoot({ world, clock }: Simulation, then: () => void): void {
-  const boots = world.nodes.get(node)?.bootCount ?? 0;
+function onNextBoot({ sim, clock }: Simulation, then: () => void): void {
+  const boots = sim.nodes.get(node)?.bootCount ?? 0;
   const look = (): void => {
-    if ((world.nodes.get(node)?.bootCount ?? 0) > boots) {
+    if ((sim.nodes.get(node)?.bootCount ?? 0) > boots) {
       then();
       return;
     }
@@ -85,31 +91,31 @@ async function runUntilKilledByBoot(simulation: Simulation): Promise<void> {
 describe("a node that fell back", () => {
   it("to its old slot is left alone by three plain runs, and tried again by its name", async function () {
     const simulation = simulate();
-    const lift = armFault(simulation.world, { kind: "boot-fallback", node });
+    const clear = armFault(simulation.sim, { kind: "boot-fallback", node });
     await assertFails(simulation, "NODE_FELL_BACK");
-    lift();
+    clear();
     await assertThreePlainRunsLeaveItAlone(simulation, "NODE_FELL_BACK_BEFORE");
     await assertConverges(simulation);
   });
 
   it("is tried with another image without being named", async function () {
     const simulation = simulate();
-    const lift = armFault(simulation.world, { kind: "boot-fallback", node });
+    const clear = armFault(simulation.sim, { kind: "boot-fallback", node });
     await assertFails(simulation, "NODE_FELL_BACK");
-    lift();
-    const { clock, world } = simulation;
+    clear();
+    const { clock, sim } = simulation;
     clock.advance(60_000);
     assertDone(await simulation.start({}, { talosVersion: "1.13.9" }).run());
-    assert.equal(nodeAnnotations(world, node)[fallbackMark], undefined);
-    assertRuns(world, { ...request, talosVersion: "1.13.9" });
+    assert.equal(nodeAnnotations(sim, node)[fallbackMark], undefined);
+    assertRuns(sim, { ...request, talosVersion: "1.13.9" });
   });
 
   it("with another schematic is left alone", async function () {
     const simulation = simulate({ request: { schematicId: requested } });
-    const machine = simulation.world.nodes.get(node);
+    const machine = simulation.sim.nodes.get(node);
     assert.ok(machine);
     const { schematicId, extensions } = machine.running;
-    simulation.world.schematics.set(requested, extensions);
+    simulation.sim.schematics.set(requested, extensions);
     onNextBoot(simulation, () => {
       machine.running = { ...machine.running, schematicId, extensions };
     });
@@ -120,45 +126,45 @@ describe("a node that fell back", () => {
 
   it("without its extensions is left alone, and its retry brings them back", async function () {
     const simulation = simulate();
-    const lift = armFault(simulation.world, { kind: "extensions-lost", node });
-    const had = simulation.world.nodes.get(node)?.running.extensions;
+    const clear = armFault(simulation.sim, { kind: "extensions-lost", node });
+    const had = simulation.sim.nodes.get(node)?.running.extensions;
     await assertFails(simulation, "NODE_CAME_BACK_DIFFERENT");
-    lift();
+    clear();
     await assertThreePlainRunsLeaveItAlone(simulation, "NODE_FELL_BACK_BEFORE");
-    assert.notDeepEqual(simulation.world.nodes.get(node)?.running.extensions, had);
+    assert.notDeepEqual(simulation.sim.nodes.get(node)?.running.extensions, had);
     await assertConverges(simulation);
-    assert.deepEqual(simulation.world.nodes.get(node)?.running.extensions, had);
+    assert.deepEqual(simulation.sim.nodes.get(node)?.running.extensions, had);
   });
 
   it("without its extensions is known where the run was killed before it could see it", async function () {
     const simulation = simulate();
-    const { world } = simulation;
-    const lift = armFault(world, { kind: "extensions-lost", node });
-    const had = world.nodes.get(node)?.running.extensions;
+    const { sim } = simulation;
+    const clear = armFault(sim, { kind: "extensions-lost", node });
+    const had = sim.nodes.get(node)?.running.extensions;
     await runUntilKilledByBoot(simulation);
-    lift();
+    clear();
     await assertThreePlainRunsLeaveItAlone(simulation, "NODE_FELL_BACK_BEFORE");
     await assertConverges(simulation);
-    assert.deepEqual(world.nodes.get(node)?.running.extensions, had);
+    assert.deepEqual(sim.nodes.get(node)?.running.extensions, had);
   });
 
   it("or did not come back at all is left alone, and its mark goes when it runs its image", async function () {
     const simulation = simulate();
-    const lift = armFault(simulation.world, { kind: "node-stays-down", node });
+    const clear = armFault(simulation.sim, { kind: "node-stays-down", node });
     await assertFails(simulation, "NODE_NOT_BACK");
     await assertThreePlainRunsLeaveItAlone(simulation, "NODE_UNREADABLE");
-    lift();
+    clear();
     simulation.clock.advance(600_000);
     assertDone(await simulation.start().run());
-    assert.equal(nodeAnnotations(simulation.world, node)[fallbackMark], undefined);
-    assertRuns(simulation.world, request);
+    assert.equal(nodeAnnotations(simulation.sim, node)[fallbackMark], undefined);
+    assertRuns(simulation.sim, request);
     await assertSettled(simulation);
   });
 
   it("and came back late on its old slot is left alone as well", async function () {
     const simulation = simulate();
-    const returns = armFault(simulation.world, { kind: "node-stays-down", node });
-    const boots = armFault(simulation.world, { kind: "boot-fallback", node });
+    const returns = armFault(simulation.sim, { kind: "node-stays-down", node });
+    const boots = armFault(simulation.sim, { kind: "boot-fallback", node });
     await assertFails(simulation, "NODE_NOT_BACK");
     returns();
     simulation.clock.advance(600_000);
@@ -169,11 +175,11 @@ describe("a node that fell back", () => {
 
   it("is known as one where the run was killed before it could see it", async function () {
     const simulation = simulate();
-    const { world } = simulation;
-    const lift = armFault(world, { kind: "boot-fallback", node });
+    const { sim } = simulation;
+    const clear = armFault(sim, { kind: "boot-fallback", node });
     await runUntilKilledByBoot(simulation);
-    lift();
-    assert.equal(nodeAnnotations(world, node)[fallbackMark], undefined);
+    clear();
+    assert.equal(nodeAnnotations(sim, node)[fallbackMark], undefined);
     await assertThreePlainRunsLeaveItAlone(simulation, "NODE_FELL_BACK_BEFORE");
     await assertConverges(simulation);
   });

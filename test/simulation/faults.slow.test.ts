@@ -2,7 +2,13 @@ import assert from "node:assert/strict";
 import type { ErrorCode } from "../../provider/errors/catalogue";
 import { armFault } from "../../simulator/cluster/faults";
 import type { Fault, NodeFaultKind } from "../../simulator/cluster/fault";
-import { assertDone, assertNoViolation, assertRuns, assertSettled, watchOneRun } from "./assertions";
+import {
+  assertDone,
+  assertNoViolation,
+  assertRuns,
+  assertSettled,
+  watchOneRun,
+} from "./assertions";
 import { cordonedNodes } from "./node-objects";
 import { simulate, type Simulation } from "./simulate";
 
@@ -57,17 +63,17 @@ describe("simulated faults", () => {
 
     it(`an image that the registry does not have, ${move.api} API: nothing is drained`, async () => {
       const simulation = simulateMove(move);
-      const { schematic } = simulation.world.options;
+      const { schematic } = simulation.sim.options;
       const reference = `factory.talos.dev/metal-installer/${schematic?.id ?? ""}:v${move.to}`;
       await playOn(simulation, { kind: "image-missing", reference }, "IMAGE_NOT_PULLED");
-      assertRuns(simulation.world, { talosVersion: move.to, kubernetesVersion: "1.35.1" });
+      assertRuns(simulation.sim, { talosVersion: move.to, kubernetesVersion: "1.35.1" });
     });
   }
 });
 
 function simulateMove(move: Move): Simulation {
   return simulate({
-    world: { seed: 11, talosVersion: move.from },
+    sim: { seed: 11, talosVersion: move.from },
     request: { talosVersion: move.to },
   });
 }
@@ -75,14 +81,14 @@ function simulateMove(move: Move): Simulation {
 async function play(fault: Fault, move: Move, code: ErrorCode): Promise<void> {
   const simulation = simulateMove(move);
   await playOn(simulation, fault, code);
-  assertRuns(simulation.world, { talosVersion: move.to, kubernetesVersion: "1.35.1" });
+  assertRuns(simulation.sim, { talosVersion: move.to, kubernetesVersion: "1.35.1" });
 }
 
 async function playOn(simulation: Simulation, fault: Fault, code: ErrorCode): Promise<void> {
-  const { world, clock } = simulation;
-  const lift = armFault(world, fault);
+  const { sim, clock } = simulation;
+  const clear = armFault(sim, fault);
   clock.advance(60_000);
-  const first = watchOneRun(world, {});
+  const first = watchOneRun(sim, {});
   const failed = await simulation.start().run();
   first.finish();
   assert.equal(failed.kind, "failed", `${JSON.stringify(fault)} was not noticed`);
@@ -91,13 +97,13 @@ async function playOn(simulation: Simulation, fault: Fault, code: ErrorCode): Pr
     const told = code === "HEALTH_CHECK_FAILED" || failed.error.message.includes(fault.node);
     assert.ok(told, failed.error.message);
   }
-  assert.deepEqual(cordonedNodes(world), []);
-  lift();
+  assert.deepEqual(cordonedNodes(sim), []);
+  clear();
   clock.advance(600_000);
   const retryFallback = "node" in fault ? [fault.node] : [];
-  const second = watchOneRun(world, { retryFallback });
+  const second = watchOneRun(sim, { retryFallback });
   assertDone(await simulation.start({}, { retryFallback }).run());
   second.finish();
-  assertNoViolation(world);
+  assertNoViolation(sim);
   await assertSettled(simulation);
 }

@@ -1,11 +1,11 @@
 import type { Properties } from "../../provider/lifecycle/engine/outputs";
 import { defaultDurations } from "../../simulator/cluster/create-cluster";
-import { playStory } from "./runner/run-scenario";
-import { storyOf, type Occasion, type PlannedFault, type Story } from "./scenario/scenario";
+import { runScenario } from "./runner/run-scenario";
+import { scenarioOf, type Occasion, type PlannedFault, type Scenario } from "./scenario/scenario";
 
 /** What a story has in addition to its nodes and versions. */
-interface Details extends Partial<Pick<Story, "defects" | "faults" | "deeds" | "kills">> {
-  readonly world?: Story["world"];
+interface Details extends Partial<Pick<Scenario, "defects" | "faults" | "deeds" | "kills">> {
+  readonly sim?: Scenario["sim"];
   readonly request?: Properties;
 }
 
@@ -90,7 +90,7 @@ const fixedSeeds: readonly (readonly [bug: string, cluster: string, Details])[] 
     "a node that an operator uncordoned during its upgrade kept the mark of Talos and failed all later checks",
     "2522 1+2 1.12.0/1.34.1 1.13.0/1.35.1",
     {
-      world: {
+      sim: {
         workloads: [
           { ...web, minAvailable: undefined },
           { ...api, replicas: 2, minAvailable: 1 },
@@ -134,7 +134,7 @@ const fixedSeeds: readonly (readonly [bug: string, cluster: string, Details])[] 
     "a control-plane node broke quorum by its reboot because etcd was not checked after the installer had run",
     "9001 3+0 1.13.0/1.34.1 1.13.9/1.34.1",
     {
-      world: { durations: { ...defaultDurations, install: 120_000 } },
+      sim: { durations: { ...defaultDurations, install: 120_000 } },
       faults: [
         plan({ kind: "node-stays-down", node: "demo-control-plane-3" }, { lastsMs: 600_000 }),
         plan(
@@ -148,7 +148,7 @@ const fixedSeeds: readonly (readonly [bug: string, cluster: string, Details])[] 
     "two workers took down both replicas of a database because a terminating pod counted as ready",
     "9002 1+3 1.13.0/1.34.1 1.13.9",
     {
-      world: {
+      sim: {
         workloads: [{ ...database, kind: "StatefulSet" }],
         durations: { podTermination: 30_000 },
       },
@@ -158,13 +158,13 @@ const fixedSeeds: readonly (readonly [bug: string, cluster: string, Details])[] 
   [
     "a worker took down the last ready replica while the other one was still starting",
     "9003 1+3 1.13.0/1.34.1 1.13.9",
-    { world: { workloads: [{ ...database, readinessDelaySeconds: 300 }] } },
+    { sim: { workloads: [{ ...database, readinessDelaySeconds: 300 }] } },
   ],
   [
     "a node that was locked while images were pulled was later drained without its image",
     "3771 5+1 1.13.0/1.34.1 1.13.9/1.34.3",
     {
-      world: { durations: { boot: 101_814, install: 58_861, pullImage: 30_688 } },
+      sim: { durations: { boot: 101_814, install: 58_861, pullImage: 30_688 } },
       deeds: [
         {
           deed: { kind: "lock", node: "demo-control-plane-2", reason: "a long job" },
@@ -188,7 +188,7 @@ const fixedSeeds: readonly (readonly [bug: string, cluster: string, Details])[] 
     "the public installer turned a cloud node without a schematic into a metal one",
     "9005 1+1 1.12.0/1.34.1 1.13.9",
     {
-      world: { platform: "hcloud", schematic: undefined },
+      sim: { platform: "hcloud", schematic: undefined },
       request: { allow: ["control-plane-downtime"] },
     },
   ],
@@ -196,7 +196,7 @@ const fixedSeeds: readonly (readonly [bug: string, cluster: string, Details])[] 
     "the only node was never drained because a pod that tolerates every taint came back after each eviction",
     "9006 1+0 1.13.0/1.34.1 1.13.9",
     {
-      world: { workloads: [{ ...tolerant, replicas: 1, minAvailable: undefined }] },
+      sim: { workloads: [{ ...tolerant, replicas: 1, minAvailable: undefined }] },
       request: { allow: ["control-plane-downtime"] },
     },
   ],
@@ -204,7 +204,7 @@ const fixedSeeds: readonly (readonly [bug: string, cluster: string, Details])[] 
     "a drain waited forever for a pod that tolerates every taint, although its other replica was ready",
     "9007 1+2 1.12.0/1.34.1 1.12.4",
     {
-      world: { workloads: [{ ...tolerant, replicas: 2, minAvailable: 1 }] },
+      sim: { workloads: [{ ...tolerant, replicas: 2, minAvailable: 1 }] },
       request: { allow: ["control-plane-downtime"] },
     },
   ],
@@ -251,7 +251,7 @@ const fixedSeeds: readonly (readonly [bug: string, cluster: string, Details])[] 
     "a new machine with the name of a drained node had its pods evicted again and again",
     "6189 1+2 1.13.9/1.35.3 1.13.0/1.35.1",
     {
-      world: {
+      sim: {
         workloads: [
           { ...web, minAvailable: 1 },
           { ...api, replicas: 3, minAvailable: undefined },
@@ -288,13 +288,13 @@ function requestFor(to: string): Properties {
   return { talosVersion, ...(kubernetesVersion ? { kubernetesVersion } : { upgradeType: "os" }) };
 }
 
-function storyFor(cluster: string, { world, request, ...events }: Details): Story {
+function scenarioFor(cluster: string, { sim, request, ...events }: Details): Scenario {
   const [seed, nodes = "", from = "", to = ""] = cluster.split(" ");
   const [controlPlanes, workers] = nodes.split("+").map(Number);
   const [talosVersion, kubernetesVersion] = from.split("/");
-  return storyOf({
+  return scenarioOf({
     seed: Number(seed),
-    world: { controlPlanes, workers, talosVersion, kubernetesVersion, ...world },
+    sim: { controlPlanes, workers, talosVersion, kubernetesVersion, ...sim },
     request: { ...requestFor(to), ...request },
     ...events,
   });
@@ -302,5 +302,5 @@ function storyFor(cluster: string, { world, request, ...events }: Details): Stor
 
 describe("stories that once failed", () => {
   for (const [bug, cluster, details] of fixedSeeds)
-    it(bug, () => playStory(storyFor(cluster, details)));
+    it(bug, () => runScenario(scenarioFor(cluster, details)));
 });

@@ -10,26 +10,26 @@ describe("upgrades that need a hazard", () => {
   const schematicId = "376567988ad370138ad8b2698212367b8edcb69b5fd68c80be1f2ec7d603b4ba";
   const none: readonly Hazard[] = [];
 
-  async function run(options: Parameters<typeof simulate>[0], referee = {}) {
+  async function run(options: Parameters<typeof simulate>[0], checker = {}) {
     const simulation = simulate(options);
-    const watch = watchInvariants(simulation.world, referee);
+    const watch = watchInvariants(simulation.sim, checker);
     const engine = simulation.start();
     const result = await engine.run();
     assertDone(result);
     watch.finish();
-    assertNoViolation(simulation.world);
+    assertNoViolation(simulation.sim);
     await assertSettled(simulation);
     return { ...simulation, engine, result };
   }
 
   it("a schematic alone is a hop that the booted schematic proves", async () => {
-    const world = {
+    const sim = {
       talosVersion: "1.13.0",
       kubernetesVersion: "1.35.1",
       schematic: { id: "a".repeat(64), factory: "factory.talos.dev", extensions: [] },
     };
-    const done = await run({ world, request: { schematicId, allow: none } });
-    for (const node of done.world.nodes.values()) {
+    const done = await run({ sim, request: { schematicId, allow: none } });
+    for (const node of done.sim.nodes.values()) {
       assert.equal(node.running.schematicId, schematicId);
       assert.equal(node.running.talosVersion, "1.13.0");
       assert.equal(node.bootCount, 2);
@@ -45,7 +45,7 @@ describe("upgrades that need a hazard", () => {
     it(`Talos goes back from ${from} to ${to} where that is allowed`, async () => {
       const done = await run(
         {
-          world: { talosVersion: from, kubernetesVersion: "1.34.1" },
+          sim: { talosVersion: from, kubernetesVersion: "1.34.1" },
           request: {
             talosVersion: to,
             kubernetesVersion: "1.34.1",
@@ -54,14 +54,14 @@ describe("upgrades that need a hazard", () => {
         },
         { talosMayGoBack: true },
       );
-      assertRuns(done.world, { talosVersion: to, kubernetesVersion: "1.34.1" });
+      assertRuns(done.sim, { talosVersion: to, kubernetesVersion: "1.34.1" });
     });
   }
 
   it("Talos skips a minor where that is allowed", async () => {
     const done = await run(
       {
-        world: { talosVersion: "1.11.6", kubernetesVersion: "1.34.1" },
+        sim: { talosVersion: "1.11.6", kubernetesVersion: "1.34.1" },
         request: {
           talosVersion: "1.13.0",
           kubernetesVersion: "1.34.1",
@@ -70,13 +70,13 @@ describe("upgrades that need a hazard", () => {
       },
       { talosMinorsPerUpgrade: 2 },
     );
-    assertRuns(done.world, { talosVersion: "1.13.0", kubernetesVersion: "1.34.1" });
+    assertRuns(done.sim, { talosVersion: "1.13.0", kubernetesVersion: "1.34.1" });
   });
 
   it("guarded pods are deleted at the deadline, told and noted, where that is allowed", async () => {
     const web = { namespace: "default", name: "web", replicas: 2, minAvailable: 2 };
     const options = {
-      world: { kubernetesVersion: "1.35.1", workloads: [web] },
+      sim: { kubernetesVersion: "1.35.1", workloads: [web] },
       request: { allow: ["force-drain"] as const },
     };
     const { result, engine } = await run(options, { budgetsMayBreak: true });
@@ -90,14 +90,14 @@ describe("upgrades that need a hazard", () => {
 
   it("a damaged backup is told and noted, and no end, where that is allowed", async () => {
     const simulation = simulate({ request: { allow: ["unproven-backup"] } });
-    const referee = watchInvariants(simulation.world, { backupMayBeDamaged: true });
+    const checker = watchInvariants(simulation.sim, { backupMayBeDamaged: true });
     const engine = simulation.start({
       talosctlFault: (name) => (name === "etcd-snapshot" ? "damages-file" : undefined),
     });
     const result = await engine.run();
     assertDone(result);
-    referee.finish();
-    assertNoViolation(simulation.world);
+    checker.finish();
+    assertNoViolation(simulation.sim);
     assert.ok(result.changed.some((line) => /etcd snapshot .* was not proven/.test(line)));
     assert.match(result.backup?.problem ?? "", /checksum/);
   });
@@ -114,19 +114,19 @@ describe("a talosctl that misbehaves", () => {
         ["1.13.0", "1.13.9"],
       ] as const) {
         it(`${command} ${fault} from ${from}: what is seen decides, and the run is done`, async () => {
-          const { world, start, clock, ...simulation } = simulate({
-            world: { seed: 5, talosVersion: from },
+          const { sim, start, clock, ...simulation } = simulate({
+            sim: { seed: 5, talosVersion: from },
             request: { talosVersion: to },
           });
-          const referee = watchInvariants(world);
+          const checker = watchInvariants(sim);
           const engine = start({ talosctlFault: (name) => (name === command ? fault : undefined) });
           assertDone(await engine.run());
-          referee.finish();
-          assertNoViolation(world);
-          assertRuns(world, { talosVersion: to, kubernetesVersion: "1.35.1" });
+          checker.finish();
+          assertNoViolation(sim);
+          assertRuns(sim, { talosVersion: to, kubernetesVersion: "1.35.1" });
           // A hanging talosctl costs minutes per node, not the whole deadline of half an hour.
           assert.ok(clock.now() < 3_600_000, `took ${clock.now()} ms`);
-          await assertSettled({ world, start, clock, ...simulation });
+          await assertSettled({ sim, start, clock, ...simulation });
         });
       }
     }

@@ -2,12 +2,12 @@ import assert from "node:assert/strict";
 import { newStack, type StackState } from "./runner/pulumi";
 import { drive, startUp } from "./runner/runs";
 import { openStage, type Stage } from "./runner/stage";
-import { storyOf } from "./scenario/scenario";
+import { scenarioOf } from "./scenario/scenario";
 
 const command = (name: string) => [{ command: [name] }];
-const story = storyOf({
+const scenario = scenarioOf({
   seed: 1,
-  world: {
+  sim: {
     controlPlanes: 1,
     workers: 1,
     talosVersion: "1.12.0",
@@ -58,7 +58,7 @@ describe("hooks of a run that is killed", () => {
     "afterRun hook",
   ]) {
     it(`are made up for by the next one: killed at "${until}"`, async () => {
-      const stage = await openStage(story);
+      const stage = await openStage(scenario);
       const stack = newStack();
       const calls: string[] = [];
       assert.equal(await runUp(stage, { name: "killed", stack, calls, until }), false);

@@ -32,25 +32,25 @@ describe("simulated journeys from Talos 1.9.5 with Kubernetes 1.30.4 to 1.13.0 w
   ] as const) {
     for (const seed of seeds) {
       it(`${shape.controlPlanes}+${shape.workers}, seed ${seed}: all the hops in one run with one backup`, async () => {
-        const simulation = simulateJourney(seed, shape);
-        const { world } = simulation;
-        const referee = watchInvariants(world);
+        const simulation = simulateMultiHop(seed, shape);
+        const { sim } = simulation;
+        const checker = watchInvariants(sim);
         const engine = simulation.start();
         const result = await engine.run();
         assertDone(result);
-        referee.finish();
+        checker.finish();
         await assertArrived(simulation);
         const told = engine.ports.reporter.lines.filter(({ text }) => /^Hop \d/.test(text));
         assert.deepEqual(
           told.map(({ text }) => text.replace(/ \(.*/, "")),
           farHops.map((hop, index) => `Hop ${index + 1} of ${farHops.length}: ${hop}`),
         );
-        const snapshots = world.log.filter(({ action }) => action === "etcd-snapshot");
+        const snapshots = sim.log.filter(({ action }) => action === "etcd-snapshot");
         assert.equal(snapshots.length, 1);
-        const reboots = world.log.filter(({ action }) => action === "down");
+        const reboots = sim.log.filter(({ action }) => action === "down");
         const down = new Set(reboots.map(({ node }) => node));
-        assert.deepEqual([...down].toSorted(), [...world.nodes.keys()].toSorted());
-        assert.equal(reboots.length, 4 * world.nodes.size);
+        assert.deepEqual([...down].toSorted(), [...sim.nodes.keys()].toSorted());
+        assert.equal(reboots.length, 4 * sim.nodes.size);
       });
     }
   }
@@ -59,7 +59,7 @@ describe("simulated journeys from Talos 1.9.5 with Kubernetes 1.30.4 to 1.13.0 w
 describe("journeys that are interrupted at a hop", () => {
   for (const [index, hop] of farHops.entries()) {
     it(`killed as it begins, they arrive when run again: ${hop}`, async () => {
-      const simulation = simulateJourney(index + 1, small);
+      const simulation = simulateMultiHop(index + 1, small);
       await interruptAt(simulation, index + 1, (kill) => {
         kill();
       });
@@ -70,7 +70,7 @@ describe("journeys that are interrupted at a hop", () => {
 
   for (const seed of [1, 2, 3, 4, 5, 6, 7, 8]) {
     it(`killed somewhere within a hop, they arrive when run again: seed ${seed}`, async () => {
-      const simulation = simulateJourney(seed, seed % 4 === 0 ? usual : small);
+      const simulation = simulateMultiHop(seed, seed % 4 === 0 ? usual : small);
       const random = seededRandom(seed * 13);
       await interruptAt(simulation, 1 + random.integer(farHops.length), (kill) => {
         simulation.clock.after(random.integer(400_000), kill);
@@ -91,15 +91,15 @@ describe("journeys that are interrupted at a hop", () => {
   for (const [index, kind] of kinds.entries()) {
     for (const seed of [1, 2]) {
       it(`stopped by ${kind}, they arrive when it is lifted: seed ${seed}`, async () => {
-        const simulation = simulateJourney(seed, small);
+        const simulation = simulateMultiHop(seed, small);
         const node = "demo-control-plane-1";
         const hop = 2 + seededRandom(seed * 19 + index).integer(farHops.length - 3);
-        let lift = (): void => undefined;
+        let clear = (): void => undefined;
         const result = await interruptAt(simulation, hop, () => {
-          lift = armFault(simulation.world, { kind, node });
+          clear = armFault(simulation.sim, { kind, node });
         });
         assert.equal(result?.kind, "failed", `not noticed at hop ${hop}`);
-        lift();
+        clear();
         simulation.clock.advance(600_000);
         await resume(simulation, { retryFallback: [node] });
         await assertArrived(simulation);
@@ -109,7 +109,7 @@ describe("journeys that are interrupted at a hop", () => {
 });
 
 /** A cluster at the start of the journey, drawn from the seed. */
-function simulateJourney(seed: number, shape: Shape): Simulation {
+function simulateMultiHop(seed: number, shape: Shape): Simulation {
   const random = seededRandom(seed);
   // A single voter loses quorum with each reboot, and etcd cannot go back across a minor.
   const allow: Request["allow"] =
@@ -122,7 +122,7 @@ function simulateJourney(seed: number, shape: Shape): Simulation {
     install: 5_000 + random.integer(60_000),
   };
   return simulate({
-    world: { ...shape, ...farStart, seed, workloads, durations },
+    sim: { ...shape, ...farStart, seed, workloads, durations },
     request: { ...farRequest, allow },
   });
 }
@@ -143,7 +143,7 @@ async function interruptAt(
   hop: number,
   interrupt: (kill: () => void) => void,
 ): Promise<RunResult | undefined> {
-  const watch = watchOneRun(simulation.world, {});
+  const watch = watchOneRun(simulation.sim, {});
   const result = await simulation.settle(
     new Promise<RunResult | undefined>((resolve, reject) => {
       const engine = simulation.start({
@@ -165,8 +165,8 @@ async function interruptAt(
 }
 
 async function assertArrived(simulation: Simulation): Promise<void> {
-  assertNoViolation(simulation.world);
-  assertRuns(simulation.world, farRequest);
-  assert.deepEqual(cordonedNodes(simulation.world), []);
+  assertNoViolation(simulation.sim);
+  assertRuns(simulation.sim, farRequest);
+  assert.deepEqual(cordonedNodes(simulation.sim), []);
   await assertSettled(simulation);
 }

@@ -6,13 +6,13 @@ import { podToken } from "../../simulator/cluster/kubernetes/pods";
 import type { KubernetesObject } from "../../simulator/cluster/object-store";
 import { drive, startUp, type Running } from "./runner/runs";
 import { openStage, type Stage } from "./runner/stage";
-import { storyOf } from "./scenario/scenario";
+import { scenarioOf } from "./scenario/scenario";
 import { assertReached } from "./oracle/check-success";
 
 /** A cluster with a workspace as the Pulumi Kubernetes Operator creates it: a StatefulSet of one pod. */
-const story = storyOf({
+const scenario = scenarioOf({
   seed: 1,
-  world: {
+  sim: {
     talosVersion: "1.12.0",
     kubernetesVersion: "1.35.1",
     controlPlanes: 1,
@@ -31,8 +31,8 @@ const story = storyOf({
 });
 
 /** Works without an API server. */
-const workspaceIn = ({ world }: Stage): KubernetesObject | undefined =>
-  internalsOf(world)
+const workspaceIn = ({ sim }: Stage): KubernetesObject | undefined =>
+  internalsOf(sim)
     .store.peekAll("Pod")
     .find(({ metadata }) => metadata.name === "prod-workspace-0");
 
@@ -69,7 +69,7 @@ async function runUp(
 
 describe("a run that lives on the cluster which it upgrades", () => {
   it("is refused while its own node is due, by the names of pod and node", async () => {
-    const stage = await openStage(story);
+    const stage = await openStage(scenario);
     const node = nodeOf(workspaceOf(stage));
     const { outcome } = await runUp(stage, { where: "pod" });
     assert.ok(outcome?.kind === "refused");
@@ -77,15 +77,15 @@ describe("a run that lives on the cluster which it upgrades", () => {
     assert.ok(text.startsWith(`[${node}] This run is in the pod pulumi/prod-`));
     assert.match(text, /Run pulumi up from outside this cluster, .*\(run-on-own-node\)$/);
     assert.deepEqual(
-      stage.world.log.filter(({ isMutation }) => isMutation),
+      stage.sim.log.filter(({ isMutation }) => isMutation),
       [],
     );
   });
 
   it("goes round its own node, and upgrades that one after the pod has moved", async () => {
-    const stage = await openStage(story);
-    const { world } = stage;
-    const all = [...world.nodes.keys()];
+    const stage = await openStage(scenario);
+    const { sim } = stage;
+    const all = [...sim.nodes.keys()];
     const own = nodeOf(workspaceOf(stage));
     const others = all.filter((name) => name !== own);
     const first = await runUp(stage, { where: "pod", nodes: others });
@@ -93,17 +93,17 @@ describe("a run that lives on the cluster which it upgrades", () => {
     assert.equal(nodeOf(workspaceOf(stage)), own, "nothing has moved it");
     const last = await runUp(stage, { where: "outside" });
     assert.equal(last.outcome?.kind, "done");
-    assertReached(world, stage.request, all);
+    assertReached(sim, stage.request, all);
   });
 
   it("is warned where nothing proves which pod it is; what its drain ends is taken up from outside", async () => {
-    const stage = await openStage(story);
+    const stage = await openStage(scenario);
     const { outcome, lines } = await runUp(stage, { where: "pod without token" });
     assert.equal(outcome, undefined, "it was evicted by itself");
     assert.match(lines.join("\n"), /which may be on this cluster/);
     stage.clock.advance(600_000);
     const next = await runUp(stage, { where: "outside" });
     assert.equal(next.outcome?.kind, "done", JSON.stringify(next.outcome));
-    assertReached(stage.world, stage.request, [...stage.world.nodes.keys()]);
+    assertReached(stage.sim, stage.request, [...stage.sim.nodes.keys()]);
   });
 });

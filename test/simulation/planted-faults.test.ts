@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import type { Fault } from "../../simulator/cluster/fault";
-import { playStory } from "./runner/run-scenario";
-import { storyOf, type Deed, type Occasion, type PlannedFault } from "./scenario/scenario";
+import { runScenario } from "./runner/run-scenario";
+import { scenarioOf, type Deed, type Occasion, type PlannedFault } from "./scenario/scenario";
 
 /** Short, because every timeout that runs out costs simulation time. */
 const timeouts = {
@@ -19,11 +19,11 @@ const clusters = {
 };
 
 function upgradeOf(upgradeType: string, ...fromTo: [string, string]) {
-  const [world, request] = fromTo.map((pair) => {
+  const [sim, request] = fromTo.map((pair) => {
     const [talosVersion = "", kubernetesVersion = ""] = pair.split("/");
     return { talosVersion, kubernetesVersion };
   });
-  return { world: { ...world }, request: { ...request, upgradeType, timeouts } };
+  return { sim: { ...sim }, request: { ...request, upgradeType, timeouts } };
 }
 
 const member = "demo-control-plane-2";
@@ -111,23 +111,23 @@ describe("one problem in a quiet cluster delays the upgrade, but does not break 
     it(`${cluster}: ${problem} ${moment}`, async () => {
       const { begins, drained }: Moment = moments[moment];
       const { fault, deed }: Problem = problems[problem];
-      const story = storyOf({
+      const scenario = scenarioOf({
         seed: 1,
         ...clusters[cluster],
         faults: [...(drained ? [drained] : []), ...(fault ? [{ fault, begins }] : [])],
         deeds: deed ? [{ deed, begins }] : [],
       });
-      const { fired, ends } = await playStory(story);
+      const { fired, ends } = await runScenario(scenario);
       if (fault) assert.ok(fault.kind in fired, "it never struck");
       assert.equal(ends.at(-1)?.kind, "done");
     });
   }
 
   it("etcd has two members, neither of which may be missing", async () => {
-    const world = { controlPlanes: 2, workers: 1, talosVersion: "1.13.0" } as const;
+    const sim = { controlPlanes: 2, workers: 1, talosVersion: "1.13.0" } as const;
     const request = { talosVersion: "1.13.9", kubernetesVersion: "1.34.1", upgradeType: "os" };
-    await playStory(
-      storyOf({ seed: 1, world: { ...world, kubernetesVersion: "1.34.1" }, request }),
+    await runScenario(
+      scenarioOf({ seed: 1, sim: { ...sim, kubernetesVersion: "1.34.1" }, request }),
     );
   });
 });

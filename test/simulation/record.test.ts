@@ -4,45 +4,45 @@ import type { Properties } from "../../provider/lifecycle/engine/outputs";
 import { attemptMark, fallbackMark } from "../../provider/model/fallback";
 import { recordMark } from "../../provider/lease/lease";
 import { parseRecord, recordText } from "../../provider/lease/lease-record";
-import { appointReferee } from "../../simulator/invariants";
+import { attachChecker } from "../../simulator/invariants";
 import { armFault } from "../../simulator/cluster/faults";
-import type { World } from "../../simulator/cluster/types";
+import type { SimulatedCluster } from "../../simulator/cluster/types";
 import { buildMarkedNode, buildRecord } from "../unit/provider/lease/build-record";
 import { programDirectory } from "./runner/engine-process";
 import { drive, reasonsOf, startUp, type Running } from "./runner/runs";
 import { openStage, type Stage } from "./runner/stage";
 import { cordonByHuman, nodeAnnotations } from "./node-objects";
-import { storyOf, type Story } from "./scenario/scenario";
+import { scenarioOf, type Scenario } from "./scenario/scenario";
 import {
   assertReached,
   assertWhole,
   invariantsOfOneRun,
-  refereeOptions,
+  invariantOptions,
 } from "./oracle/check-success";
 
 const node = "demo-worker-1";
 const requested = "1.13.0";
 const place = { namespace: "kube-system", name: "pulumi-talos-upgrade" };
 
-function openFive(request: Properties = {}, world: Story["world"] = {}): Promise<Stage> {
+function openFive(request: Properties = {}, sim: Scenario["sim"] = {}): Promise<Stage> {
   const from = { talosVersion: "1.12.0", kubernetesVersion: "1.34.1" };
   const to = { talosVersion: requested, kubernetesVersion: "1.35.1" };
   return openStage(
-    storyOf({
+    scenarioOf({
       seed: 1,
-      world: { controlPlanes: 3, workers: 2, ...from, ...world },
+      sim: { controlPlanes: 3, workers: 2, ...from, ...sim },
       request: { ...to, ...request },
     }),
   );
 }
 
-const uidOf = ({ world }: Stage): string =>
-  world.kubernetes.get("Namespace", undefined, "kube-system")?.metadata.uid ?? "";
+const uidOf = ({ sim }: Stage): string =>
+  sim.kubernetes.get("Namespace", undefined, "kube-system")?.metadata.uid ?? "";
 const pathOf = (stage: Stage): string =>
   join(programDirectory, "talos-backups", `journal-${uidOf(stage)}.json`);
 
-function recordIn({ world }: Stage): string | undefined {
-  const lease = world.kubernetes.get("Lease", place.namespace, place.name);
+function recordIn({ sim }: Stage): string | undefined {
+  const lease = sim.kubernetes.get("Lease", place.namespace, place.name);
   return lease?.metadata.annotations?.[recordMark];
 }
 
@@ -50,12 +50,12 @@ function recordIn({ world }: Stage): string | undefined {
 function leave(stage: Stage, text: string): void {
   const metadata = { ...place, annotations: { [recordMark]: text } };
   const lease = { apiVersion: "coordination.k8s.io/v1", kind: "Lease", metadata, spec: {} };
-  stage.world.kubernetes.create(lease);
-  stage.world.log.length = 0;
+  stage.sim.kubernetes.create(lease);
+  stage.sim.log.length = 0;
 }
 
-function removeLease({ world }: Stage): void {
-  world.kubernetes.delete("Lease", place.namespace, place.name);
+function removeLease({ sim }: Stage): void {
+  sim.kubernetes.delete("Lease", place.namespace, place.name);
 }
 
 /** A journal of an earlier release, which used a ConfigMap or a file. */
@@ -63,7 +63,7 @@ function leaveJournal(stage: Stage, where: "ConfigMap" | "file", text: string): 
   const metadata = { ...place, name: `${place.name}-journal` };
   const data = { "journal.json": text };
   if (where === "file") stage.files.writeBytes(pathOf(stage), Buffer.from(text, "utf8"));
-  else stage.world.kubernetes.create({ apiVersion: "v1", kind: "ConfigMap", metadata, data });
+  else stage.sim.kubernetes.create({ apiVersion: "v1", kind: "ConfigMap", metadata, data });
 }
 
 interface How {
@@ -79,17 +79,17 @@ async function runUp(
   { name = "run", request = {}, isKilled = () => false }: How = {},
 ): Promise<Running> {
   const wanted = { ...stage.request, ...request };
-  const referee = appointReferee(stage.world, invariantsOfOneRun(wanted), refereeOptions(wanted));
+  const checker = attachChecker(stage.sim, invariantsOfOneRun(wanted), invariantOptions(wanted));
   const run = startUp(stage, { name, request });
   await drive(stage.clock, () => isKilled(run.lines) || run.isOver());
   run.kill();
   if (run.outcome === undefined) stage.clock.advance(120_000);
-  assert.deepEqual(referee.finish(), []);
+  assert.deepEqual(checker.finish(), []);
   return run;
 }
 
 /** All changes of the cluster in order, without lease and journal. */
-function changesOf({ log }: World): readonly string[] {
+function changesOf({ log }: SimulatedCluster): readonly string[] {
   return log
     .filter(({ isMutation, detail }) => isMutation && !/^(?:Lease|ConfigMap) /.test(detail))
     .map(({ node: at, action, detail }) => `${at ?? ""} ${action} ${detail}`);
@@ -102,19 +102,19 @@ const told = ({ lines }: Running): readonly string[] =>
 
 function assertDone(stage: Stage, ran: Running): void {
   assert.deepEqual([ran.outcome?.kind, ...codesOf(ran)], ["done"]);
-  assertReached(stage.world, stage.request, [...stage.world.nodes.keys()]);
+  assertReached(stage.sim, stage.request, [...stage.sim.nodes.keys()]);
 }
 
 function assertNothingLeft(stage: Stage): void {
-  const { kubernetes } = stage.world;
+  const { kubernetes } = stage.sim;
   const map = kubernetes.get("ConfigMap", place.namespace, `${place.name}-journal`);
   const file = stage.files.contents.get(pathOf(stage));
   assert.deepEqual([recordIn(stage), map, file], [undefined, undefined, undefined]);
 }
 
 /** The image that upgrades the nodes to this version. */
-function imageOf({ world }: Stage, version: string): string {
-  const { id, factory } = world.options.schematic ?? { id: "", factory: "" };
+function imageOf({ sim }: Stage, version: string): string {
+  const { id, factory } = sim.options.schematic ?? { id: "", factory: "" };
   return `${factory}/metal-installer/${id}:v${version}`;
 }
 
@@ -126,7 +126,7 @@ function fallbackFrom(stage: Stage, version: string, facts: object = { kind: "ol
 /** A record that says that every node of this cluster fell back. */
 function allFellBack(stage: Stage): string {
   const fallback = fallbackFrom(stage, requested);
-  const nodes = [...stage.world.nodes.keys()].map((name) =>
+  const nodes = [...stage.sim.nodes.keys()].map((name) =>
     buildMarkedNode({ node: name, fallback, cordon: "false" }),
   );
   return recordText(buildRecord({ clusterUid: uidOf(stage), nodes }));
@@ -134,7 +134,7 @@ function allFellBack(stage: Stage): string {
 
 /** Records that must be ignored, by what is wrong with them. */
 function recordsFor(stage: Stage): Readonly<Record<string, string>> {
-  const names = [...stage.world.nodes.keys()];
+  const names = [...stage.sim.nodes.keys()];
   const clusterUid = uidOf(stage);
   const fellBack = fallbackFrom(stage, requested);
   const stale = buildRecord({
@@ -162,7 +162,7 @@ function recordsFor(stage: Stage): Readonly<Record<string, string>> {
           cordon: "false",
           attempt: JSON.stringify({
             image: imageOf(stage, requested),
-            bootId: stage.world.nodes.get(name)?.bootId,
+            bootId: stage.sim.nodes.get(name)?.bootId,
           }),
           fallback: fallbackFrom(stage, "1.12.0", otherSchematic),
         }),
@@ -192,7 +192,7 @@ describe("the record of a run", () => {
     const plain = await openFive();
     leave(plain, "{}");
     assertDone(plain, await runUp(plain));
-    const expected = changesOf(plain.world);
+    const expected = changesOf(plain.sim);
     assert.ok(expected.length > 50, String(expected.length));
     const kinds = Object.keys(recordsFor(await openFive()));
     for (const kind of kinds) {
@@ -200,8 +200,8 @@ describe("the record of a run", () => {
       leave(stage, recordsFor(stage)[kind] ?? "");
       const ran = await runUp(stage);
       assertDone(stage, ran);
-      assert.deepEqual(changesOf(stage.world), expected, kind);
-      assertWhole(stage.world);
+      assert.deepEqual(changesOf(stage.sim), expected, kind);
+      assertWhole(stage.sim);
       assertNothingLeft(stage);
       // Only the final summary has several lines.
       const lines = ran.lines.flatMap((line) =>
@@ -218,7 +218,7 @@ describe("the record of a run", () => {
     const stage = await openFive();
     leave(stage, allFellBack(stage));
     assert.deepEqual([...new Set(codesOf(await runUp(stage)))], ["NODE_FELL_BACK_BEFORE"]);
-    assert.deepEqual(changesOf(stage.world), []);
+    assert.deepEqual(changesOf(stage.sim), []);
     assert.equal(recordIn(stage), allFellBack(stage));
   });
 
@@ -253,19 +253,19 @@ describe("the record of a run", () => {
 
   it("cannot claim an operator's cordon", async () => {
     const stage = await openFive({}, { workloads: [] });
-    cordonByHuman(stage.world, node);
+    cordonByHuman(stage.sim, node);
     const nodes = [buildMarkedNode({ node, cordon: "false" })];
     leave(stage, recordText(buildRecord({ clusterUid: uidOf(stage), nodes })));
     assertDone(stage, await runUp(stage));
-    const cordoned = stage.world.kubernetes.get("Node", undefined, node);
+    const cordoned = stage.sim.kubernetes.get("Node", undefined, node);
     assert.equal((cordoned?.["spec"] as { unschedulable?: boolean }).unschedulable, true);
   });
 
   async function fallBack(): Promise<Stage> {
     const stage = await openFive();
-    const lift = armFault(stage.world, { kind: "boot-fallback", node });
+    const clear = armFault(stage.sim, { kind: "boot-fallback", node });
     assert.deepEqual(codesOf(await runUp(stage)), ["NODE_FELL_BACK"]);
-    lift();
+    clear();
     return stage;
   }
 
@@ -277,7 +277,7 @@ describe("the record of a run", () => {
         removeLease(stage);
         leaveJournal(stage, where, text);
       }
-      wipeMarks(stage.world);
+      wipeMarks(stage.sim);
       await assertHeldBack(stage);
     });
   }
@@ -292,16 +292,16 @@ describe("the record of a run", () => {
 
   it("holds back a node that fell back after the run was killed, even if its Node is new", async function () {
     const stage = await openFive();
-    const lift = armFault(stage.world, { kind: "boot-fallback", node });
-    const boots = stage.world.nodes.get(node)?.bootCount ?? 0;
+    const clear = armFault(stage.sim, { kind: "boot-fallback", node });
+    const boots = stage.sim.nodes.get(node)?.bootCount ?? 0;
     await runUp(stage, {
-      isKilled: () => (stage.world.nodes.get(node)?.bootCount ?? 0) > boots,
+      isKilled: () => (stage.sim.nodes.get(node)?.bootCount ?? 0) > boots,
     });
-    lift();
+    clear();
     stage.clock.advance(900_000);
-    assert.ok(nodeAnnotations(stage.world, node)[attemptMark] !== undefined);
-    wipeMarks(stage.world);
-    uncordon(stage.world);
+    assert.ok(nodeAnnotations(stage.sim, node)[attemptMark] !== undefined);
+    wipeMarks(stage.sim);
+    uncordon(stage.sim);
     await assertHeldBack(stage);
   });
 
@@ -343,16 +343,16 @@ describe("the record of a run", () => {
       lease: { waitSeconds: 3_600 },
     });
     const unproven = () => filesOf(stage, ".untried");
-    const disk: { lift?: () => void } = {};
+    const disk: { clear?: () => void } = {};
     await runUp(stage, {
       name: "killed",
       isKilled: (lines) => {
         if (lines.some((line) => line.startsWith("reading the etcd snapshot back")))
-          disk.lift ??= armFault(stage.world, { kind: "disk-full" });
+          disk.clear ??= armFault(stage.sim, { kind: "disk-full" });
         return lines.some((line) => line.startsWith("Upgrade the workers."));
       },
     });
-    disk.lift?.();
+    disk.clear?.();
     const accepted = unproven();
     assert.deepEqual(accepted, [parseRecord(recordIn(stage))?.backup]);
     stage.clock.advance(day);
@@ -362,7 +362,7 @@ describe("the record of a run", () => {
 
   it("still names a node that fell back after later runs succeeded", async () => {
     const stage = await fallBack();
-    wipeMarks(stage.world);
+    wipeMarks(stage.sim);
     for (const [kubernetesVersion, failures] of [
       ["1.35.2", 1],
       ["1.35.3", 0],
@@ -388,32 +388,32 @@ function filesOf({ files }: Stage, ending: string): readonly string[] {
 }
 
 /** A Node that was deleted and registered again has no marks. */
-function wipeMarks(world: World): void {
-  for (const each of world.kubernetes.list("Node")) {
+function wipeMarks(sim: SimulatedCluster): void {
+  for (const each of sim.kubernetes.list("Node")) {
     const {
       [fallbackMark]: _fallback,
       [attemptMark]: _attempt,
       ...others
     } = each.metadata.annotations ?? {};
-    world.kubernetes.update({ ...each, metadata: { ...each.metadata, annotations: others } });
+    sim.kubernetes.update({ ...each, metadata: { ...each.metadata, annotations: others } });
   }
 }
 
-function uncordon(world: World): void {
-  for (const each of world.kubernetes.list("Node"))
-    world.kubernetes.update({ ...each, spec: { ...(each.spec as object), unschedulable: false } });
+function uncordon(sim: SimulatedCluster): void {
+  for (const each of sim.kubernetes.list("Node"))
+    sim.kubernetes.update({ ...each, spec: { ...(each.spec as object), unschedulable: false } });
 }
 
 /** Runs without permission must write nothing, and a run that allows the retry must succeed. */
 async function assertHeldBack(stage: Stage): Promise<void> {
-  const { world, clock } = stage;
-  const before = changesOf(world).length;
+  const { sim, clock } = stage;
+  const before = changesOf(sim).length;
   for (let time = 0; time < 3; time += 1) {
     const refused = await runUp(stage);
     assert.deepEqual(codesOf(refused), ["NODE_FELL_BACK_BEFORE"]);
     clock.advance(300_000);
   }
-  assert.equal(changesOf(world).length, before);
+  assert.equal(changesOf(sim).length, before);
   const named = await runUp(stage, {
     request: { allow: [`retry-fallback:${node}`], lease: { waitSeconds: 3_600 } },
   });

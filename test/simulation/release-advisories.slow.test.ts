@@ -4,14 +4,14 @@ import { isFields } from "../../provider/model/fields";
 import type { Properties } from "../../provider/lifecycle/engine/outputs";
 import { watchInvariants } from "../../simulator/invariants";
 import { addExtensionService } from "../../simulator/cluster/add-ons/boards";
-import type { CreateWorldOptions } from "../../simulator/cluster/create-cluster";
+import type { CreateClusterOptions } from "../../simulator/cluster/create-cluster";
 import { setConfigurationValue } from "../../simulator/cluster/machine-configuration/set-value";
 import { platformOf } from "../../simulator/cluster/node/hardware";
 import { controlPlanesOf } from "../../simulator/cluster/nodes";
 import { applyConfiguration } from "../../simulator/cluster/operations/apply-configuration";
 import { actAs } from "../../simulator/cluster/record";
-import type { World, WorldNode } from "../../simulator/cluster/types";
-import { WorldError } from "../../simulator/cluster/cluster-error";
+import type { SimulatedCluster, SimulatedNode } from "../../simulator/cluster/types";
+import { ClusterError } from "../../simulator/cluster/cluster-error";
 import { caseCluster, type CaseCluster } from "./cases/case-cluster";
 import { hasChanged } from "./reference-clusters/upgrade-cluster";
 import { withConfigCommands } from "./runner/config-commands";
@@ -33,49 +33,49 @@ function codesOf(outcome: Outcome): string {
 
 /** Runs the upgrade on a cluster that changes only when the preview has passed and the run takes its Lease. */
 function upWithoutPreflight(
-  { world, up }: CaseCluster,
+  { sim, up }: CaseCluster,
   request: Properties,
-  change: (world: World) => void,
+  change: (sim: SimulatedCluster) => void,
 ): Promise<Outcome> {
   const listener = (): void => {
-    if (!world.log.some(({ detail }) => detail.startsWith("Lease "))) return;
-    world.listeners.delete(listener);
-    change(world);
+    if (!sim.log.some(({ detail }) => detail.startsWith("Lease "))) return;
+    sim.listeners.delete(listener);
+    change(sim);
   };
-  world.listeners.add(listener);
+  sim.listeners.add(listener);
   return up(request);
 }
 
 /** Returns the text of the refusal, after checking its code and that nothing was changed. */
 async function refusal(
-  { world, up }: CaseCluster,
+  { sim, up }: CaseCluster,
   request: Properties,
   code: string,
 ): Promise<string> {
   const outcome = await up(request);
   assert.equal(codesOf(outcome), `refused ${code}`);
-  assert.ok(outcome.kind === "refused" && !hasChanged(world));
+  assert.ok(outcome.kind === "refused" && !hasChanged(sim));
   return outcome.reasons.map(({ text }) => text).join("\n");
 }
 
 async function assertCompletes(
-  { world, up, preview }: CaseCluster,
+  { sim, up, preview }: CaseCluster,
   request: Properties,
 ): Promise<void> {
-  const invariants = watchInvariants(world);
+  const invariants = watchInvariants(sim);
   const outcome = await up(request);
   assert.equal(codesOf(outcome), "done", JSON.stringify(outcome));
   assert.deepEqual(invariants.finish(), []);
   assert.equal(await preview(request), "");
 }
 
-function nodeAt({ nodes }: World, address: string): WorldNode {
+function nodeAt({ nodes }: SimulatedCluster, address: string): SimulatedNode {
   return [...nodes.values()].find((node) => node.address === address) ?? assert.fail(address);
 }
 
-function apply(world: World, node: WorldNode, yaml: string): void {
-  actAs(world, "operator", () =>
-    applyConfiguration(world, node, { yaml, mode: "auto", dryRun: false }),
+function apply(sim: SimulatedCluster, node: SimulatedNode, yaml: string): void {
+  actAs(sim, "operator", () =>
+    applyConfiguration(sim, node, { yaml, mode: "auto", dryRun: false }),
   );
 }
 
@@ -90,24 +90,24 @@ function patched(live: unknown, patch: unknown): unknown {
 }
 
 /** Runs the `talosctl patch machineconfig` commands in a text, and lets the cluster settle. */
-function pastePatches({ world, clock }: CaseCluster, text: string): void {
+function pastePatches({ sim, clock }: CaseCluster, text: string): void {
   for (const [, addresses = "", patch = ""] of text.matchAll(
     /patch machineconfig -n (\S+) -p '([^']+)'/g,
   ))
-    for (const node of addresses.split(",").map((address) => nodeAt(world, address)))
-      apply(world, node, stringify(patched(parse(node.machineConfig), JSON.parse(patch))));
+    for (const node of addresses.split(",").map((address) => nodeAt(sim, address)))
+      apply(sim, node, stringify(patched(parse(node.machineConfig), JSON.parse(patch))));
   while (clock.advanceToNext());
 }
 
-function setOnControlPlanes(path: string, value: unknown): (world: World) => void {
-  return (world) => {
-    for (const node of controlPlanesOf(world)) setConfigurationValue(node, path.split("."), value);
+function setOnControlPlanes(path: string, value: unknown): (sim: SimulatedCluster) => void {
+  return (sim) => {
+    for (const node of controlPlanesOf(sim)) setConfigurationValue(node, path.split("."), value);
   };
 }
 
-function removeEverywhere(...paths: string[]): (world: World) => void {
-  return (world) => {
-    for (const node of world.nodes.values()) {
+function removeEverywhere(...paths: string[]): (sim: SimulatedCluster) => void {
+  return (sim) => {
+    for (const node of sim.nodes.values()) {
       const document = parseDocument(node.machineConfig);
       for (const keys of paths.map((path) => path.split(".")))
         if (document.hasIn(keys)) document.deleteIn(keys);
@@ -116,12 +116,12 @@ function removeEverywhere(...paths: string[]): (world: World) => void {
   };
 }
 
-function upgradedNodes({ nodes }: World, version: string): WorldNode[] {
+function upgradedNodes({ nodes }: SimulatedCluster, version: string): SimulatedNode[] {
   return [...nodes.values()].filter(({ running }) => running.talosVersion === version);
 }
 
-const lacksEtcd = (node: WorldNode): boolean => node.services.get("etcd")?.state === "Failed";
-const lacksApiServer = (node: WorldNode): boolean =>
+const lacksEtcd = (node: SimulatedNode): boolean => node.services.get("etcd")?.state === "Failed";
+const lacksApiServer = (node: SimulatedNode): boolean =>
   node.staticPods.get("kube-apiserver")?.isReady === false;
 
 describe("a flag that the new Talos rejects", () => {
@@ -145,12 +145,12 @@ describe("a flag that the new Talos rejects", () => {
       const cluster = caseCluster(options);
       const outcome = await upWithoutPreflight(cluster, talosTo(to), configure);
       assert.equal(outcome.kind, "failed");
-      assert.deepEqual(upgradedNodes(cluster.world, to).map(isBroken), [true]);
+      assert.deepEqual(upgradedNodes(cluster.sim, to).map(isBroken), [true]);
     });
 
     it(`${path} is refused as ${code} until the printed commands are run`, async () => {
       const cluster = caseCluster(options);
-      configure(cluster.world);
+      configure(cluster.sim);
       const text = await refusal(cluster, talosTo(to), code);
       assert.doesNotMatch(text, /secret-value/);
       pastePatches(cluster, text);
@@ -160,7 +160,7 @@ describe("a flag that the new Talos rejects", () => {
 
   it("does not include an experimental flag while etcd is pinned at 3.6", async () => {
     const cluster = caseCluster({ ...on113, etcdImage: "registry.k8s.io/etcd:v3.6.9" });
-    setOnControlPlanes("cluster.etcd.extraArgs.experimental-memory-mlock", "true")(cluster.world);
+    setOnControlPlanes("cluster.etcd.extraArgs.experimental-memory-mlock", "true")(cluster.sim);
     await assertCompletes(cluster, talosTo("1.14.1"));
   });
 });
@@ -172,12 +172,12 @@ describe("Talos 1.13.3", () => {
   it("starts no API server with an integer in the scheduler's configuration", async () => {
     const cluster = caseCluster(options);
     assert.equal((await upWithoutPreflight(cluster, talosTo("1.13.3"), configure)).kind, "failed");
-    assert.deepEqual(upgradedNodes(cluster.world, "1.13.3").map(lacksApiServer), [true]);
+    assert.deepEqual(upgradedNodes(cluster.sim, "1.13.3").map(lacksApiServer), [true]);
   });
 
   it("is refused for such a cluster, and the next patch is not", async () => {
     const cluster = caseCluster(options);
-    configure(cluster.world);
+    configure(cluster.sim);
     await refusal(cluster, talosTo("1.13.3"), "scheduler-config-integer");
     await assertCompletes(cluster, talosTo("1.13.4"));
   });
@@ -194,16 +194,16 @@ describe("machine configurations without Kubernetes images", () => {
     "machine.kubelet.image",
     ...["apiServer", "controllerManager", "scheduler"].map((key) => `cluster.${key}.image`),
   );
-  const versionsOf = ({ nodes }: World): string[] => {
+  const versionsOf = ({ nodes }: SimulatedCluster): string[] => {
     const parts = [...nodes.values()].flatMap((node) => [
       node.kubelet,
       ...node.staticPods.values(),
     ]);
     return [...new Set(parts.map(({ image }) => image.replace(/.*:v/, "")))].sort();
   };
-  const stripped = (options: CreateWorldOptions): CaseCluster => {
+  const stripped = (options: CreateClusterOptions): CaseCluster => {
     const cluster = caseCluster(options);
-    strip(cluster.world);
+    strip(cluster.sim);
     return cluster;
   };
 
@@ -216,14 +216,14 @@ describe("machine configurations without Kubernetes images", () => {
     it(`get Kubernetes ${moved} from Talos ${to} without the preflight check`, async () => {
       const cluster = caseCluster(options);
       await upWithoutPreflight(cluster, talosTo(to), strip);
-      assert.ok(versionsOf(cluster.world).includes(moved));
+      assert.ok(versionsOf(cluster.sim).includes(moved));
     });
 
     it(`are refused for Talos ${to}, and keep their Kubernetes after the printed commands`, async () => {
       const cluster = stripped(options);
       pastePatches(cluster, await refusal(cluster, talosTo(to), "kubernetes-image-unset"));
       await assertCompletes(cluster, talosTo(to));
-      assert.deepEqual(versionsOf(cluster.world), [kubernetesVersion]);
+      assert.deepEqual(versionsOf(cluster.sim), [kubernetesVersion]);
     });
   }
 
@@ -231,17 +231,17 @@ describe("machine configurations without Kubernetes images", () => {
     const cluster = stripped(on113);
     const request = { ...talosTo("1.14.1"), upgradeType: "both", kubernetesVersion: "1.36.4" };
     await assertCompletes(cluster, request);
-    assert.deepEqual(versionsOf(cluster.world), ["1.36.4"]);
+    assert.deepEqual(versionsOf(cluster.sim), ["1.36.4"]);
   });
 
   it("are accepted for a patch with the same default", async () => {
     const cluster = stripped({ ...on113, talosVersion: "1.13.5", kubernetesVersion: "1.36.2" });
     await assertCompletes(cluster, talosTo("1.13.8"));
-    assert.deepEqual(versionsOf(cluster.world), ["1.36.2"]);
+    assert.deepEqual(versionsOf(cluster.sim), ["1.36.2"]);
   });
 });
 
-function withExtension(name: string, options: CreateWorldOptions = on113): CaseCluster {
+function withExtension(name: string, options: CreateClusterOptions = on113): CaseCluster {
   const extensions = [{ name, version: "1" }];
   return caseCluster({
     ...options,
@@ -255,20 +255,19 @@ describe("the multipath-tools extension on the way to Talos 1.14", () => {
   function withMultipath(): CaseCluster {
     const cluster = withExtension("multipath-tools");
     const service = { name: "multipathd", waitsFor: 'file "/etc/multipath.conf" to exist' };
-    for (const node of cluster.world.nodes.values())
-      addExtensionService(cluster.world, node, service);
+    for (const node of cluster.sim.nodes.values()) addExtensionService(cluster.sim, node, service);
     return cluster;
   }
 
   /** The printed loop: it retries the patch every 10 seconds until the node accepts it. */
-  function retryPatch(world: World, node: WorldNode): void {
+  function retryPatch(sim: SimulatedCluster, node: SimulatedNode): void {
     const document = "---\napiVersion: v1alpha1\nkind: EtcFileConfig\nname: multipath.conf\n";
     try {
-      apply(world, node, `${node.machineConfig}${document}`);
+      apply(sim, node, `${node.machineConfig}${document}`);
     } catch (error) {
-      if (!(error instanceof WorldError)) throw error;
-      world.clock.after(10_000, () => {
-        retryPatch(world, node);
+      if (!(error instanceof ClusterError)) throw error;
+      sim.clock.after(10_000, () => {
+        retryPatch(sim, node);
       });
     }
   }
@@ -280,17 +279,17 @@ describe("the multipath-tools extension on the way to Talos 1.14", () => {
     assert.equal(codesOf(outcome), "failed CHECKS_FAILED");
     assert.match(JSON.stringify(outcome), /ext-multipathd.*\/etc\/multipath\.conf/);
     assert.deepEqual(
-      upgradedNodes(cluster.world, "1.14.1").map(({ stage }) => stage),
+      upgradedNodes(cluster.sim, "1.14.1").map(({ stage }) => stage),
       ["booting"],
     );
   });
 
   it("is upgraded unattended with the printed loop and the printed allow command", async () => {
     const cluster = withMultipath();
-    const { world } = cluster;
+    const { sim } = cluster;
     const text = await refusal(cluster, request, "multipath-config-missing");
     for (const address of /for node in ([^;]+);/.exec(text)?.[1]?.split(" ") ?? [])
-      retryPatch(world, nodeAt(world, address));
+      retryPatch(sim, nodeAt(sim, address));
     await assertCompletes(cluster, withConfigCommands(request, text));
   });
 
@@ -321,7 +320,7 @@ describe("an extension that the image factory replaces", () => {
     const request = talosTo("1.15.0");
     assert.equal(codesOf(await cluster.up(request)), "done");
     assert.match(cluster.lines.join("\n"), /nvidia-driver-replaced/);
-    for (const { running } of cluster.world.nodes.values())
+    for (const { running } of cluster.sim.nodes.values())
       assert.deepEqual(
         running.extensions.map(({ name }) => name),
         ["nvidia-open-gpu-kernel-modules-lts"],
@@ -338,7 +337,7 @@ describe("a feature gate that Kubernetes 1.38 has removed", () => {
   it("stops kubelet without the preflight check", async () => {
     const cluster = caseCluster(options);
     assert.equal((await upWithoutPreflight(cluster, request, configure)).kind, "failed");
-    const nodes = [...cluster.world.nodes.values()];
+    const nodes = [...cluster.sim.nodes.values()];
     assert.equal(
       nodes.filter(({ services }) => services.get("kubelet")?.state === "Failed").length,
       1,
@@ -347,27 +346,27 @@ describe("a feature gate that Kubernetes 1.38 has removed", () => {
 
   it("is refused until it is removed", async () => {
     const cluster = caseCluster(options);
-    configure(cluster.world);
+    configure(cluster.sim);
     assert.match(await refusal(cluster, request, "setting-removed"), /NodeSwap/);
-    removeEverywhere("machine.kubelet.extraConfig")(cluster.world);
+    removeEverywhere("machine.kubelet.extraConfig")(cluster.sim);
     await assertCompletes(cluster, request);
   });
 });
 
 describe("a cloud node with GRUB and without machine.install", () => {
   it("boots as metal from a metal installer of Talos 1.14, which the preview warns of", async () => {
-    const { world, up, lines } = withExtension("zfs", {
+    const { sim, up, lines } = withExtension("zfs", {
       ...on113,
       platform: "hcloud",
       bootloader: "grub",
     });
-    removeEverywhere("machine.install")(world);
+    removeEverywhere("machine.install")(sim);
     await up({
       ...talosTo("1.14.1"),
       installerImage: `factory.talos.dev/metal-installer/${"ab".repeat(32)}`,
     });
-    const [first] = upgradedNodes(world, "1.14.1");
-    assert.equal(first && platformOf(world, first), "metal");
+    const [first] = upgradedNodes(sim, "1.14.1");
+    assert.equal(first && platformOf(sim, first), "metal");
     assert.match(lines.join("\n"), /other-platform/);
   });
 });

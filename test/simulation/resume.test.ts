@@ -8,11 +8,11 @@ import { simulate } from "./simulate";
 describe("adoption and resumption", () => {
   it("a finished cluster is left alone, and what is live is returned", async () => {
     const simulation = simulate({
-      world: { talosVersion: "1.13.0", kubernetesVersion: "1.35.1" },
+      sim: { talosVersion: "1.13.0", kubernetesVersion: "1.35.1" },
     });
     const result = await simulation.start().run();
     assertDone(result);
-    assert.deepEqual(mutations(simulation.world), []);
+    assert.deepEqual(mutations(simulation.sim), []);
     assert.deepEqual(result.pending, []);
     assert.deepEqual(result.changed, []);
     assert.equal(result.backup, undefined);
@@ -26,7 +26,7 @@ describe("adoption and resumption", () => {
   it("a stale profile of a finished cluster is the only thing that is written", async () => {
     const profile = "/srv/program/cluster.yaml";
     const simulation = simulate({
-      world: { talosVersion: "1.13.0", kubernetesVersion: "1.35.1" },
+      sim: { talosVersion: "1.13.0", kubernetesVersion: "1.35.1" },
       request: { profile },
     });
     const text = "# ours\ntalos:\n  version: v1.12.0 # old\n  kubernetes_version: v1.34.1\n";
@@ -37,7 +37,7 @@ describe("adoption and resumption", () => {
       await engine.ports.files.readText(profile),
       "# ours\ntalos:\n  version: v1.13.0 # old\n  kubernetes_version: v1.35.1\n",
     );
-    assert.deepEqual(mutations(simulation.world), []);
+    assert.deepEqual(mutations(simulation.sim), []);
   });
 
   it("the profile is written last, and only with what the cluster has reached", async () => {
@@ -52,23 +52,23 @@ describe("adoption and resumption", () => {
   });
 
   it("a node that a human cordoned stays cordoned and keeps no health check waiting for long", async () => {
-    const simulation = simulate({ world: { workers: 3 } });
-    const { world, clock } = simulation;
-    cordonByHuman(world, "demo-worker-2");
-    const referee = watchInvariants(world);
+    const simulation = simulate({ sim: { workers: 3 } });
+    const { sim, clock } = simulation;
+    cordonByHuman(sim, "demo-worker-2");
+    const checker = watchInvariants(sim);
     assertDone(await simulation.start().run());
-    referee.finish();
-    assertNoViolation(world);
-    assert.deepEqual(cordonedNodes(world), ["demo-worker-2"]);
+    checker.finish();
+    assertNoViolation(sim);
+    assert.deepEqual(cordonedNodes(sim), ["demo-worker-2"]);
     assert.ok(clock.now() < 3_600_000);
     await assertSettled(simulation);
   });
 
   it("a cordon of a killed run is planned away even when nothing else is pending", async () => {
     const simulation = simulate({
-      world: { talosVersion: "1.13.0", kubernetesVersion: "1.35.1" },
+      sim: { talosVersion: "1.13.0", kubernetesVersion: "1.35.1" },
     });
-    const { world } = simulation;
+    const { sim } = simulation;
     leaveCordon(simulation, "demo-worker-1", "false");
     leaveCordon(simulation, "demo-worker-2", "true");
     const engine = simulation.start();
@@ -79,7 +79,7 @@ describe("adoption and resumption", () => {
     ]);
     const result = await engine.run();
     assertDone(result);
-    assert.deepEqual(cordonedNodes(world), ["demo-worker-2"]);
+    assert.deepEqual(cordonedNodes(sim), ["demo-worker-2"]);
     assert.deepEqual(result.changed, ["demo-worker-1 is schedulable again"]);
     await assertSettled(simulation);
   });
@@ -89,20 +89,20 @@ describe("adoption and resumption", () => {
       request: { upgradeType: "k8s", talosVersion: undefined },
     });
     assertDone(await simulation.start().run());
-    const rebooted = mutations(simulation.world).filter((line) => / upgrade | reboot /.test(line));
+    const rebooted = mutations(simulation.sim).filter((line) => / upgrade | reboot /.test(line));
     assert.deepEqual(rebooted, []);
   });
 });
 
 function leaveCordon(
-  { world }: ReturnType<typeof simulate>,
+  { sim }: ReturnType<typeof simulate>,
   name: string,
   wasUnschedulable: string,
 ): void {
-  const node = world.kubernetes.get("Node", undefined, name);
+  const node = sim.kubernetes.get("Node", undefined, name);
   assert.ok(node !== undefined);
   node.metadata.annotations = { ...node.metadata.annotations, [cordonMark]: wasUnschedulable };
   const spec = { ...(node.spec as Record<string, unknown>), unschedulable: true };
-  world.kubernetes.update({ ...node, spec });
-  world.log.length = 0;
+  sim.kubernetes.update({ ...node, spec });
+  sim.log.length = 0;
 }

@@ -7,19 +7,19 @@ import { everything, rare, unreached } from "./runner/coverage";
 import { histogram, tallyOf, type Tally } from "./search/tally";
 
 /** For `npm run test:all`. `npm run simulate -- --help` tells how to play more. */
-const stories = 600;
+const scenarios = 600;
 /** `seeds.test.ts` plays the earlier ones. */
 const firstSeed = 61;
 
 describe("simulated upgrades from seeds", () => {
-  it(`${stories} stories: no invariant is broken, every end is true, and all converge when the faults stop`, async function () {
+  it(`${scenarios} stories: no invariant is broken, every end is true, and all converge when the faults stop`, async function () {
     this.timeout(3_600_000);
     const all: Found[] = [];
     const bad: string[] = [];
     const started = process.hrtime.bigint();
     await hunt({
       first: firstSeed,
-      count: stories,
+      count: scenarios,
       onFound: (found) => {
         all.push(found);
         if (found.tried.failure !== undefined)
@@ -43,12 +43,12 @@ function replayLine(seed: number, message: string): string {
 /** Only faults that fired count. */
 function assertCovered(tally: Tally): void {
   assert.ok(
-    tally.disrupted >= 0.6 * stories,
-    `${tally.disrupted} of ${stories} reach a disruption`,
+    tally.disrupted >= 0.6 * scenarios,
+    `${tally.disrupted} of ${scenarios} reach a disruption`,
   );
   assert.ok(
-    tally.fullyTried >= 0.4 * stories,
-    `${tally.fullyTried} of ${stories} are tried in full`,
+    tally.fullyTried >= 0.4 * scenarios,
+    `${tally.fullyTried} of ${scenarios} are tried in full`,
   );
   const missing = [
     ...missingIn(tally.steps, everything.steps),

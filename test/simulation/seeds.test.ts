@@ -1,8 +1,8 @@
-import { playStory } from "./runner/run-scenario";
-import { drawStory } from "./scenario/generate-scenario";
+import { runScenario } from "./runner/run-scenario";
+import { generateScenario } from "./scenario/generate-scenario";
 
 /** Each of them found a missing rule of the engine that few other seeds find. */
-const telling = [
+const progress = [
   224, 246, 261, 282, 322, 361, 416, 420, 449, 454, 570, 650, 682, 684, 687, 697, 704, 720, 743,
   747,
 ];
@@ -11,9 +11,9 @@ const first = Array.from({ length: 60 }, (_, index) => index + 1);
 
 /** `seeds.slow.test.ts` plays hundreds more and checks their coverage. */
 describe("simulated upgrades from some seeds", () => {
-  for (const seed of [...telling, ...first]) {
+  for (const seed of [...progress, ...first]) {
     it(`npm run simulate -- --seed ${seed}`, async () => {
-      await playStory(drawStory(seed));
+      await runScenario(generateScenario(seed));
     });
   }
 });

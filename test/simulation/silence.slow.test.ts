@@ -3,14 +3,14 @@ import { cordonMark } from "../../provider/model/node";
 import { inProcessPorts } from "../../simulator/in-process";
 import { imageFactoryPort, imageRegistryPort } from "../../simulator/in-process/external-port";
 import { createLifeline } from "../../simulator/in-process/lifeline";
-import { createWorld } from "../../simulator/cluster/create-cluster";
+import { createCluster } from "../../simulator/cluster/create-cluster";
 import { virtualClock } from "../../simulator/cluster/clocks";
 import { leaseHolders } from "./interrupts/check-cell";
 import type { IsSilent } from "./runner/failing-ports";
 import { drive, startUp } from "./runner/runs";
 import { newStack, type Outcome, type StackState } from "./runner/pulumi";
 import { openStage, type Stage } from "./runner/stage";
-import { storyOf } from "./scenario/scenario";
+import { scenarioOf } from "./scenario/scenario";
 
 const minute = 60_000;
 /** The longest run: a Kubernetes upgrade whose talosctl hangs. */
@@ -41,9 +41,9 @@ const meansOfCordon: readonly string[] = [
 
 const allow = ["control-plane-downtime"];
 
-const story = storyOf({
+const scenario = scenarioOf({
   seed: 1,
-  world: {
+  sim: {
     talosVersion: "1.12.0",
     kubernetesVersion: "1.34.1",
     controlPlanes: 1,
@@ -59,12 +59,12 @@ const story = storyOf({
 
 /** All methods of all ports, such as `talos.members`. */
 function allCalls(): readonly string[] {
-  const world = createWorld({}, virtualClock());
-  const ports = inProcessPorts(world, { talosctlVersion: "1.13.0" });
-  const lifeline = createLifeline(world);
+  const sim = createCluster({}, virtualClock());
+  const ports = inProcessPorts(sim, { talosctlVersion: "1.13.0" });
+  const lifeline = createLifeline(sim);
   const images = {
-    registry: imageRegistryPort(world, lifeline),
-    factory: imageFactoryPort(world, lifeline),
+    registry: imageRegistryPort(sim, lifeline),
+    factory: imageFactoryPort(sim, lifeline),
   };
   return Object.entries({ ...ports, ...images })
     .filter(([port]) => !["clock", "reporter", "restorations"].includes(port))
@@ -80,7 +80,7 @@ function allCalls(): readonly string[] {
 type Moment = (stage: Stage) => boolean;
 const moments: Readonly<Record<string, Moment>> = {
   "from the beginning": () => true,
-  "since a node went down": ({ world }) => world.log.some(({ action }) => action === "down"),
+  "since a node went down": ({ sim }) => sim.log.some(({ action }) => action === "down"),
 };
 
 interface Told {
@@ -110,12 +110,12 @@ async function runWith(
   return { outcome: run.outcome, tookMs: clock.now() - begun, wasAsked };
 }
 
-function isHeld({ world }: Stage): boolean {
-  return leaseHolders(world).length > 0;
+function isHeld({ sim }: Stage): boolean {
+  return leaseHolders(sim).length > 0;
 }
 
-function cordonsOf({ world }: Stage): readonly string[] {
-  return world.kubernetes
+function cordonsOf({ sim }: Stage): readonly string[] {
+  return sim.kubernetes
     .list("Node")
     .filter(({ metadata }) => metadata.annotations?.[cordonMark] !== undefined)
     .map(({ metadata }) => metadata.name);
@@ -130,7 +130,7 @@ function assertNamed(silent: string, { outcome }: Told): void {
 
 /** Returns whether the method was called at all. */
 async function falls(silent: string, isDue: Moment): Promise<boolean> {
-  const stage = await openStage(story);
+  const stage = await openStage(scenario);
   const stack = newStack();
   const isSilent = (call: string): boolean => call === silent && isDue(stage);
   const told = await runWith(stage, { name: "1", stack, isSilent });

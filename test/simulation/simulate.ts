@@ -14,14 +14,14 @@ import {
   type InProcessOptions,
 } from "../../simulator/in-process";
 import { memoryFiles } from "../../simulator/in-process/memory-files";
-import { createWorld, type CreateWorldOptions } from "../../simulator/cluster/create-cluster";
-import type { World } from "../../simulator/cluster/types";
+import { createCluster, type CreateClusterOptions } from "../../simulator/cluster/create-cluster";
+import type { SimulatedCluster } from "../../simulator/cluster/types";
 import { virtualClock, type VirtualClock } from "../../simulator/cluster/clocks";
 import { fixedMatrix } from "../support/releases";
 import { buildRequest } from "../support/request-builder";
 
 export interface Simulation {
-  readonly world: World;
+  readonly sim: SimulatedCluster;
   readonly clock: VirtualClock;
   readonly request: Request;
   /** Lets virtual time pass until the promise settles. */
@@ -45,7 +45,7 @@ export interface Engine {
 }
 
 export interface SimulationOptions {
-  readonly world?: CreateWorldOptions;
+  readonly sim?: CreateClusterOptions;
   readonly request?: Partial<Request>;
   readonly talosctlVersion?: string;
 }
@@ -53,13 +53,13 @@ export interface SimulationOptions {
 /** A world in virtual time, with a request. */
 export function simulate(options: SimulationOptions = {}): Simulation {
   const clock = virtualClock();
-  const world = createWorld(options.world ?? {}, clock);
+  const sim = createCluster(options.sim ?? {}, clock);
   const request = buildRequest(options.request);
   const files = memoryFiles();
   const settle = <T>(promise: Promise<T>): Promise<T> => runInVirtualTime({ clock }, promise);
   const start = (more: Partial<InProcessOptions> = {}, changed: Partial<Request> = {}): Engine => {
     const talosctlVersion = options.talosctlVersion ?? "1.13.0";
-    const ports = inProcessPorts(world, { talosctlVersion, files, ...more });
+    const ports = inProcessPorts(sim, { talosctlVersion, files, ...more });
     const upgrade = joinUpgrade(ports, { ...request, ...changed });
     return {
       ports,
@@ -70,7 +70,7 @@ export function simulate(options: SimulationOptions = {}): Simulation {
       begin: () => settle(begin(upgrade)),
     };
   };
-  return { world, clock, request, settle, start };
+  return { sim, clock, request, settle, start };
 }
 
 /** The parts that the lifecycle passes to a run. */

@@ -3,12 +3,12 @@ import { attemptMark } from "../../provider/model/fallback";
 import { cordonMark } from "../../provider/model/node";
 import type { StopCause } from "../../provider/ports/external";
 import type { RunResult } from "../../provider/run/run-result";
-import type { World } from "../../simulator/cluster/types";
+import type { SimulatedCluster } from "../../simulator/cluster/types";
 import {
   assertNoViolation,
   assertRuns,
   assertSettled,
-  refereeOptionsOf,
+  invariantOptionsOf,
   resume,
   watchOneRun,
 } from "./assertions";
@@ -18,7 +18,7 @@ import { simulate, type Simulation, type SimulationOptions } from "./simulate";
 /** Three workers are upgraded at once. In `interrupts` it is one at a time. */
 const atOnce = 3;
 const scenario: SimulationOptions = {
-  world: { seed: 7, controlPlanes: 1, workers: 4, kubernetesVersion: "1.35.1" },
+  sim: { seed: 7, controlPlanes: 1, workers: 4, kubernetesVersion: "1.35.1" },
   request: {
     workersParallel: { kind: "count", count: atOnce },
     allow: ["control-plane-downtime"],
@@ -42,54 +42,54 @@ describe("a run of several workers at once that is asked to stop", () => {
 });
 
 async function momentsOf(): Promise<number> {
-  const { world, start } = simulate(scenario);
+  const { sim, start } = simulate(scenario);
   await start().run();
-  return world.log.length;
+  return sim.log.length;
 }
 
 /** Asks the run to stop at this entry of the log. Returns whether it did: it may have had nothing left to do. */
 async function stopsSafely(moment: number, cause: StopCause): Promise<boolean> {
   const simulation = simulate(scenario);
-  const { world } = simulation;
-  const referee = refereeOptionsOf(simulation.request);
-  const watch = watchOneRun(world, referee);
+  const { sim } = simulation;
+  const checker = invariantOptionsOf(simulation.request);
+  const watch = watchOneRun(sim, checker);
   const engine = simulation.start();
   let downAtWish: number | undefined;
   const listener = (): void => {
-    if (downAtWish !== undefined || world.log.length < moment) return;
-    downAtWish = downs(world);
+    if (downAtWish !== undefined || sim.log.length < moment) return;
+    downAtWish = downs(sim);
     engine.upgrade.stopping.ask({ cause, reason: `test asks at ${String(moment)}` });
   };
-  world.listeners.add(listener);
+  sim.listeners.add(listener);
   const result = await engine.run();
-  world.listeners.delete(listener);
+  sim.listeners.delete(listener);
   watch.finish();
   const where = `${cause} at ${String(moment)}`;
   assertTruth(result, simulation, where);
   // Only nodes that were already being rebooted may go down after the request.
-  const wentDown = downs(world) - (downAtWish ?? 0);
+  const wentDown = downs(sim) - (downAtWish ?? 0);
   assert.ok(wentDown <= atOnce, `${where}: ${String(wentDown)} went down`);
   await resume(simulation);
-  assertNoViolation(world);
-  assertRuns(world, requestOf(simulation));
+  assertNoViolation(sim);
+  assertRuns(sim, requestOf(simulation));
   if (moment % 16 === 0) await assertSettled(simulation);
   return result.kind === "failed";
 }
 
-function assertTruth(result: RunResult, { world }: Simulation, where: string): void {
+function assertTruth(result: RunResult, { sim }: Simulation, where: string): void {
   if (result.kind === "failed") {
     assert.equal(result.error.code, "RUN_STOPPED", `${where}: ${result.error.message}`);
     assert.notDeepEqual(result.pending, [], where);
   }
-  assert.deepEqual(cordonedNodes(world), [], where);
-  for (const { metadata } of world.kubernetes.list("Node")) {
+  assert.deepEqual(cordonedNodes(sim), [], where);
+  for (const { metadata } of sim.kubernetes.list("Node")) {
     assert.equal(metadata.annotations?.[cordonMark], undefined, where);
     assert.equal(metadata.annotations?.[attemptMark], undefined, where);
   }
-  for (const node of world.nodes.values()) assert.ok(node.isUp, `${where}: ${node.name} is down`);
+  for (const node of sim.nodes.values()) assert.ok(node.isUp, `${where}: ${node.name} is down`);
 }
 
-function downs({ log }: World): number {
+function downs({ log }: SimulatedCluster): number {
   return log.filter(({ action }) => action === "down").length;
 }
 

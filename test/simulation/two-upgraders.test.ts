@@ -1,18 +1,18 @@
 import assert from "node:assert/strict";
 import type { Properties } from "../../provider/lifecycle/engine/outputs";
-import { appointReferee, type Referee } from "../../simulator/invariants";
+import { attachChecker, type InvariantChecker } from "../../simulator/invariants";
 import { leaseHolders } from "./interrupts/check-cell";
 import { drive, codesOf, pass, type Running, startUp } from "./runner/runs";
 import { openStage, type Stage } from "./runner/stage";
-import type { Story } from "./scenario/scenario";
-import { assertReached, invariantsOfOneRun, refereeOptions } from "./oracle/check-success";
+import type { Scenario } from "./scenario/scenario";
+import { assertReached, invariantsOfOneRun, invariantOptions } from "./oracle/check-success";
 
 const minute = 60_000;
 
-function storyOf(world: Story["world"], request: Properties = {}): Story {
+function scenarioOf(sim: Scenario["sim"], request: Properties = {}): Scenario {
   return {
     seed: 1,
-    world: { talosVersion: "1.12.0", kubernetesVersion: "1.34.1", workloads: [], ...world },
+    sim: { talosVersion: "1.12.0", kubernetesVersion: "1.34.1", workloads: [], ...sim },
     defects: [],
     request: { talosVersion: "1.13.0", kubernetesVersion: "1.35.1", ...request },
     faults: [],
@@ -24,42 +24,38 @@ function storyOf(world: Story["world"], request: Properties = {}): Story {
 
 interface Scene {
   readonly stage: Stage;
-  readonly referee: Referee;
+  readonly checker: InvariantChecker;
   readonly start: (name: string, request?: Properties, onLine?: (line: string) => void) => Running;
   readonly until: (isOver: () => boolean) => Promise<void>;
 }
 
-async function openScene(story: Story): Promise<Scene> {
-  const stage = await openStage(story);
-  const { world, clock } = stage;
+async function openScene(scenario: Scenario): Promise<Scene> {
+  const stage = await openStage(scenario);
+  const { sim, clock } = stage;
   return {
     stage,
-    referee: appointReferee(
-      world,
-      invariantsOfOneRun(stage.request),
-      refereeOptions(stage.request),
-    ),
+    checker: attachChecker(sim, invariantsOfOneRun(stage.request), invariantOptions(stage.request)),
     start: (name, request = {}, onLine = () => undefined) =>
       startUp(stage, { name, request, onLine }),
     until: (isOver) => drive(clock, isOver),
   };
 }
 
-function assertWell({ stage, referee }: Scene): void {
-  assert.deepEqual(referee.finish(), []);
-  assertReached(stage.world, stage.request, [...stage.world.nodes.keys()]);
-  assert.deepEqual(leaseHolders(stage.world), [], "nobody holds the lease");
+function assertWell({ stage, checker }: Scene): void {
+  assert.deepEqual(checker.finish(), []);
+  assertReached(stage.sim, stage.request, [...stage.sim.nodes.keys()]);
+  assert.deepEqual(leaseHolders(stage.sim), [], "nobody holds the lease");
 }
 
 function disruptionsIn({ stage }: Scene): number {
-  return stage.world.log.filter(({ action }) => action === "down").length;
+  return stage.sim.log.filter(({ action }) => action === "down").length;
 }
 
 describe("two upgraders of one cluster", () => {
   const five = { controlPlanes: 3, workers: 2 };
 
   it("the other waits where that is requested, and finds everything done", async () => {
-    const scene = await openScene(storyOf(five));
+    const scene = await openScene(scenarioOf(five));
     const first = scene.start("first");
     await pass(scene.stage, minute);
     const second = scene.start("second", { lease: { waitSeconds: 86_400 } });
@@ -76,13 +72,13 @@ describe("two upgraders of one cluster", () => {
   /** Waits until the first run has taken down a node of this kind. */
   const untilDown = async ({ stage, until }: Scene, kind: RegExp): Promise<void> => {
     const isDown = () =>
-      [...stage.world.nodes.values()].some(({ name, isUp }) => !isUp && kind.test(name));
+      [...stage.sim.nodes.values()].some(({ name, isUp }) => !isUp && kind.test(name));
     await until(isDown);
   };
 
   for (const kind of [/control-plane/, /worker/]) {
     it(`whoever comes while a node is down is told of the run, and never to repair the node (${kind.source})`, async () => {
-      const scene = await openScene(storyOf(five));
+      const scene = await openScene(scenarioOf(five));
       const first = scene.start("first");
       await untilDown(scene, kind);
       const refused = scene.start("refused");
@@ -101,7 +97,7 @@ describe("two upgraders of one cluster", () => {
   }
 
   it("an up right after a run that was ended while a node boots waits for it, and goes on", async () => {
-    const scene = await openScene(storyOf(five));
+    const scene = await openScene(scenarioOf(five));
     const first = scene.start("first");
     await untilDown(scene, /control-plane/);
     let isDead = false;
@@ -117,7 +113,7 @@ describe("two upgraders of one cluster", () => {
   it("a lone control plane's reboot outlasts the lease, and lets nobody else in", async () => {
     const allow = ["control-plane-downtime", "etcd-minor-crossing"];
     const scene = await openScene(
-      storyOf(
+      scenarioOf(
         { controlPlanes: 1, workers: 1, durations: { boot: 240_000 } },
         { allow, lease: { durationSeconds: 15 } },
       ),

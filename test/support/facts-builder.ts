@@ -1,11 +1,11 @@
 import type { Facts } from "../../provider/preflight/facts";
-import { healthyCluster, now, type RehearsalCluster } from "./preflight-cluster";
+import { healthyCluster, now, type PreflightCluster } from "./preflight-cluster";
 import { fixedMatrix } from "./releases";
 
 /** The facts of a healthy cluster, with changes. */
 export function buildFacts(
   facts: Partial<Facts> = {},
-  changes: Partial<RehearsalCluster> = {},
+  changes: Partial<PreflightCluster> = {},
 ): Facts {
   const cluster = healthyCluster({
     ...changes,

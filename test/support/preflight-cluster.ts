@@ -12,7 +12,7 @@ import type {
   PlacedPodFacts,
   VolumeFacts,
 } from "../../provider/ports/inspection";
-import type { RehearsalInput, RehearsalPorts } from "../../provider/preflight/facts";
+import type { PreflightInput, PreflightPorts } from "../../provider/preflight/facts";
 import { buildBudgetFacts } from "../unit/provider/run/pods";
 import { buildRequest } from "./request-builder";
 import { buildSnapshot } from "./snapshot-builder";
@@ -24,7 +24,7 @@ export const gibibyte = 1024 ** 3;
 export const mebibyte = 1024 ** 2;
 
 /** Everything that a rehearsal can read from a cluster, as plain values. */
-export interface RehearsalCluster {
+export interface PreflightCluster {
   readonly snapshot: ClusterSnapshot;
   readonly plan: Plan;
   readonly request: Request;
@@ -50,7 +50,7 @@ export interface RehearsalCluster {
 }
 
 /** Three control-plane nodes and two workers, all healthy, to be upgraded to Talos 1.13.0 and Kubernetes 1.35.1. */
-export function healthyCluster(changes: Partial<RehearsalCluster> = {}): RehearsalCluster {
+export function healthyCluster(changes: Partial<PreflightCluster> = {}): PreflightCluster {
   const snapshot = changes.snapshot ?? buildSnapshot();
   const names = snapshot.nodes.map(({ name }) => name);
   return {
@@ -175,9 +175,9 @@ export const coreDns: ManifestFacts = {
 
 /** The input of a rehearsal on this cluster. */
 export function inputOf(
-  cluster: RehearsalCluster,
-  changes: Partial<RehearsalInput> = {},
-): RehearsalInput {
+  cluster: PreflightCluster,
+  changes: Partial<PreflightInput> = {},
+): PreflightInput {
   const { snapshot, plan, request } = cluster;
   return {
     snapshot,
@@ -191,7 +191,7 @@ export function inputOf(
 }
 
 /** Ports that read this cluster. */
-export function portsOf(cluster: RehearsalCluster): RehearsalPorts {
+export function portsOf(cluster: PreflightCluster): PreflightPorts {
   return {
     talos: {
       machineConfiguration: () => Promise.resolve("machine: {}\n"),

@@ -1,6 +1,6 @@
 import { basename, dirname } from "node:path";
 import type { Flag, Given, Positional } from "../../command-line/command";
-import type { Mistake } from "../../../provider/inputs/validation-error";
+import type { ValidationError } from "../../../provider/inputs/validation-error";
 import type { StoreSetting } from "../../../provider/backup/settings";
 import { resolvePath } from "../../../provider/model/home-directory";
 
@@ -110,17 +110,17 @@ export function bucketAccess({ texts, switches }: Given): BucketAccess {
 
 type ReadLocation =
   | { readonly kind: "location"; readonly location: BackupLocation }
-  | { readonly kind: "mistakes"; readonly mistakes: readonly Mistake[] };
+  | { readonly kind: "invalid"; readonly validationErrors: readonly ValidationError[] };
 
 /** Reads the argument of a command. */
 export function readLocation(given: string | undefined, directory: string): ReadLocation {
   if (given === undefined || given === "") {
     const reason = "is missing: write its path or URL; list-backups shows them";
-    return { kind: "mistakes", mistakes: [{ property: "the snapshot", reason }] };
+    return { kind: "invalid", validationErrors: [{ property: "the snapshot", reason }] };
   }
   const location = parseLocation(given, directory);
   if (location !== undefined) return { kind: "location", location };
   const reason =
     "is not a file: write a path, s3://bucket/key, or https://… without a password in it";
-  return { kind: "mistakes", mistakes: [{ property: "the snapshot", reason }] };
+  return { kind: "invalid", validationErrors: [{ property: "the snapshot", reason }] };
 }

@@ -2,12 +2,17 @@ import { lockMark } from "../../../provider/model/node";
 import type { Request } from "../../../provider/model/request";
 import { disableComponent } from "../../../simulator/cluster/add-ons/disabled-components";
 import type { VirtualClock } from "../../../simulator/cluster/clocks";
-import { createWorld, defaultDurations } from "../../../simulator/cluster/create-cluster";
+import { createCluster, defaultDurations } from "../../../simulator/cluster/create-cluster";
 import { platforms } from "../../../simulator/cluster/factory/registry";
 import { internalsOf } from "../../../simulator/cluster/internals";
 import { changeAtOnce } from "../../../simulator/cluster/reconcile";
 import { seededRandom } from "../../../simulator/cluster/seeded-random";
-import type { AddedReleases, Durations, NodeOptions, World } from "../../../simulator/cluster/types";
+import type {
+  AddedReleases,
+  Durations,
+  NodeOptions,
+  SimulatedCluster,
+} from "../../../simulator/cluster/types";
 import { installPdbs } from "./install-pdbs";
 import { installWorkloads, isCoreDns, taintKeys } from "./install-workloads";
 import type { ClusterCopy, CopiedNode } from "./schema";
@@ -22,12 +27,12 @@ interface Simulation {
 }
 
 /** The simulated cluster of a copy. */
-export function buildWorld(
+export function buildSimulated(
   copy: ClusterCopy,
   { request, releases, seed, clock }: Simulation,
-): World {
+): SimulatedCluster {
   const { talosVersion = "", kubernetesVersion = "" } = copy.nodes[0] ?? {};
-  const world = createWorld(
+  const sim = createCluster(
     {
       ...{ talosVersion, kubernetesVersion, seed },
       clusterName: copy.cluster,
@@ -41,18 +46,17 @@ export function buildWorld(
     },
     clock,
   );
-  if (request.schematicId !== undefined && !world.schematics.has(request.schematicId))
-    world.schematics.set(request.schematicId, []);
+  if (request.schematicId !== undefined && !sim.schematics.has(request.schematicId))
+    sim.schematics.set(request.schematicId, []);
   const leader = copy.nodes.find(({ leadsEtcd }) => leadsEtcd)?.name;
-  world.etcd.leader =
-    world.etcd.members.find(({ node }) => node === leader)?.id ?? world.etcd.leader;
-  if (copy.version > 1 && !copy.workloads.some(isCoreDns)) disableComponent(world, "coredns");
-  changeAtOnce(world, () => {
-    for (const node of copy.nodes) patchNode(world, node);
-    installWorkloads(world, copy.workloads);
-    installPdbs(world, copy);
+  sim.etcd.leader = sim.etcd.members.find(({ node }) => node === leader)?.id ?? sim.etcd.leader;
+  if (copy.version > 1 && !copy.workloads.some(isCoreDns)) disableComponent(sim, "coredns");
+  changeAtOnce(sim, () => {
+    for (const node of copy.nodes) patchNode(sim, node);
+    installWorkloads(sim, copy.workloads);
+    installPdbs(sim, copy);
   });
-  return world;
+  return sim;
 }
 
 /** Extensions are left out: the preview has compared them with the target, and they change nothing else. */
@@ -65,8 +69,8 @@ function nodeOptions(node: CopiedNode): NodeOptions {
   };
 }
 
-function patchNode(world: World, node: CopiedNode): void {
-  const { store } = internalsOf(world);
+function patchNode(sim: SimulatedCluster, node: CopiedNode): void {
+  const { store } = internalsOf(sim);
   const object = store.get("Node", undefined, node.name);
   if (object === undefined) return;
   const { metadata } = object;

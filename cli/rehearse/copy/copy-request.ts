@@ -18,7 +18,7 @@ function parseArguments({ arguments: given }: Saved): ReturnType<typeof parseReq
 export function invalidArgument(saved: Saved): string | undefined {
   const parsed = parseArguments(saved);
   if (parsed.kind === "request") return undefined;
-  const [first] = parsed.kind === "mistakes" ? parsed.mistakes : [];
+  const [first] = parsed.kind === "invalid" ? parsed.validationErrors : [];
   return first ? `arguments.${first.property}: ${first.reason}` : "arguments: has unknown values";
 }
 

@@ -13,7 +13,7 @@ import {
   nodeNameOf,
 } from "../../../simulator/cluster/kubernetes/read-objects";
 import type { KubernetesObject } from "../../../simulator/cluster/object-store";
-import type { World } from "../../../simulator/cluster/types";
+import type { SimulatedCluster } from "../../../simulator/cluster/types";
 import {
   isCoreDns,
   operatorKind,
@@ -43,14 +43,14 @@ interface Pdb extends CopiedPdb {
 }
 
 /** Creates the PodDisruptionBudgets of the copied workloads, and stands in for the operators that release them. */
-export function installPdbs(world: World, copy: ClusterCopy): void {
+export function installPdbs(sim: SimulatedCluster, copy: ClusterCopy): void {
   const pdbs = resolvePdbs(copy);
-  for (const pdb of pdbs) applyPdb(world, pdb);
+  for (const pdb of pdbs) applyPdb(sim, pdb);
   const managed = pdbs.filter(
     ({ label, releasesOnCordon }) => label !== undefined || releasesOnCordon,
   );
-  addController(world, () => {
-    for (const pdb of managed) reconcilePdb(world, pdb);
+  addController(sim, () => {
+    for (const pdb of managed) reconcilePdb(sim, pdb);
   });
 }
 
@@ -87,7 +87,7 @@ function healthyCount({ members }: Pdb): number {
   return members.reduce((sum, { healthy }) => sum + healthy, 0);
 }
 
-function applyPdb(world: World, pdb: Pdb): void {
+function applyPdb(sim: SimulatedCluster, pdb: Pdb): void {
   const { namespace, name, members, label, allowedDisruptions } = pdb;
   const expression =
     label === undefined
@@ -101,7 +101,7 @@ function applyPdb(world: World, pdb: Pdb): void {
   // The owner shows the run that the PDB may be released, as in the live cluster.
   const owners =
     pdb.releasesOnCordon === true ? [ownerOf({ ...operatorKind, metadata: { name } })] : [];
-  applyObject(world, pdbObject({ namespace, name, ownerReferences: owners }, spec));
+  applyObject(sim, pdbObject({ namespace, name, ownerReferences: owners }, spec));
 }
 
 function covers({ members }: Pdb, { metadata: { labels = {} } }: KubernetesObject): boolean {
@@ -113,14 +113,14 @@ function covers({ members }: Pdb, { metadata: { labels = {} } }: KubernetesObjec
   );
 }
 
-function reconcilePdb(world: World, pdb: Pdb): void {
-  const { store } = internalsOf(world);
+function reconcilePdb(sim: SimulatedCluster, pdb: Pdb): void {
+  const { store } = internalsOf(sim);
   const { namespace, name, label } = pdb;
   const pods = store.peekAll("Pod", namespace).filter((pod) => covers(pdb, pod));
-  const isReleased = pdb.releasesOnCordon === true && mayRelease(world, pods);
+  const isReleased = pdb.releasesOnCordon === true && mayRelease(sim, pods);
   const exists = store.peek("PodDisruptionBudget", namespace, name) !== undefined;
   if (isReleased && exists) store.delete("PodDisruptionBudget", namespace, name);
-  if (!isReleased && !exists) applyPdb(world, pdb);
+  if (!isReleased && !exists) applyPdb(sim, pdb);
   for (const pod of pods) {
     const { metadata } = pod;
     if (label === undefined || metadata.labels?.[label] !== undefined) continue;
@@ -129,9 +129,9 @@ function reconcilePdb(world: World, pdb: Pdb): void {
 }
 
 /** One node at a time: the pods of a cordoned node may go while those that run elsewhere are ready. */
-function mayRelease(world: World, pods: readonly KubernetesObject[]): boolean {
+function mayRelease(sim: SimulatedCluster, pods: readonly KubernetesObject[]): boolean {
   const placed = pods.filter((pod) => nodeNameOf(pod) !== undefined);
-  const cordoned = new Set(placed.map(nodeNameOf).filter((node) => isNodeCordoned(world, node)));
+  const cordoned = new Set(placed.map(nodeNameOf).filter((node) => isNodeCordoned(sim, node)));
   return [...cordoned].some((node) =>
     placed.every((pod) => nodeNameOf(pod) === node || (isPodReady(pod) && !isTerminating(pod))),
   );

@@ -10,10 +10,14 @@ import {
 import { internalsOf } from "../../../simulator/cluster/internals";
 import { activePodsOf, placeReplicas } from "../../../simulator/cluster/kubernetes/deployments";
 import { behaviorAnnotations } from "../../../simulator/cluster/kubernetes/pod-behavior";
-import { freshPodName, type PodTemplate, startPod } from "../../../simulator/cluster/kubernetes/pods";
+import {
+  freshPodName,
+  type PodTemplate,
+  startPod,
+} from "../../../simulator/cluster/kubernetes/pods";
 import { placeOrdinals } from "../../../simulator/cluster/kubernetes/sets";
 import type { KubernetesObject } from "../../../simulator/cluster/object-store";
-import type { World, WorldNode } from "../../../simulator/cluster/types";
+import type { SimulatedCluster, SimulatedNode } from "../../../simulator/cluster/types";
 import type { CopiedPod, CopiedWorkload } from "./schema";
 
 /** Each pod has the index of its workload in the copy, and all but those of a Deployment their own ordinal. */
@@ -43,101 +47,119 @@ export function replicasOf({ replicas, pods = [] }: CopiedWorkload): readonly Co
 }
 
 /** Creates the workloads with each pod on the node that it has in the live cluster. Call it within `changeAtOnce`. */
-export function installWorkloads(world: World, workloads: readonly CopiedWorkload[]): void {
-  const { store } = internalsOf(world);
+export function installWorkloads(
+  sim: SimulatedCluster,
+  workloads: readonly CopiedWorkload[],
+): void {
+  const { store } = internalsOf(sim);
   const recreators: (() => void)[] = [];
   for (const [index, workload] of workloads.entries()) {
     const { kind, namespace } = workload;
     if (store.peek("Namespace", undefined, namespace) === undefined)
       store.create(namespaceObject(namespace));
     const template = templateOf(workload, index);
-    if (isCoreDns(workload)) placeCoreDns(world, workload);
-    else if (kind === "Deployment") installDeployment(world, workload, template);
-    else if (kind === "StatefulSet") installStatefulSet(world, workload, template);
-    else recreators.push(installPods(world, workload, template));
+    if (isCoreDns(workload)) placeCoreDns(sim, workload);
+    else if (kind === "Deployment") installDeployment(sim, workload, template);
+    else if (kind === "StatefulSet") installStatefulSet(sim, workload, template);
+    else recreators.push(installPods(sim, workload, template));
   }
-  addController(world, () => {
+  addController(sim, () => {
     for (const recreate of recreators) recreate();
   });
 }
 
-function nodesOf(world: World, workload: CopiedWorkload): readonly (WorldNode | undefined)[] {
-  return replicasOf(workload).map(({ node }) => world.nodes.get(node ?? ""));
+function nodesOf(
+  sim: SimulatedCluster,
+  workload: CopiedWorkload,
+): readonly (SimulatedNode | undefined)[] {
+  return replicasOf(workload).map(({ node }) => sim.nodes.get(node ?? ""));
 }
 
-function placeCoreDns(world: World, workload: CopiedWorkload): void {
-  const { store } = internalsOf(world);
+function placeCoreDns(sim: SimulatedCluster, workload: CopiedWorkload): void {
+  const { store } = internalsOf(sim);
   const { namespace, name, replicas } = workload;
   const deployed = store.peek("Deployment", namespace, name);
   if (deployed === undefined) return;
-  for (const { metadata } of activePodsOf(world, deployed))
+  for (const { metadata } of activePodsOf(sim, deployed))
     store.delete("Pod", namespace, metadata.name);
   const scaled = store.write({ ...deployed, spec: { ...(deployed.spec as object), replicas } });
-  placeReplicas(world, scaled, nodesOf(world, workload));
+  placeReplicas(sim, scaled, nodesOf(sim, workload));
 }
 
-function installDeployment(world: World, workload: CopiedWorkload, template: PodTemplate): void {
+function installDeployment(
+  sim: SimulatedCluster,
+  workload: CopiedWorkload,
+  template: PodTemplate,
+): void {
   // Its pods share their claims, so any of them stands for all.
   const volumeNodes = workload.pods?.find((pod) => pod.volumeNodes)?.volumeNodes;
   const spec = specOf(workload, boundTo(template, workload, volumeNodes));
-  const deployment = createOwner(world, workload, {
+  const deployment = createOwner(sim, workload, {
     apiVersion: "apps/v1",
     kind: "Deployment",
     spec,
   });
-  placeReplicas(world, deployment, nodesOf(world, workload));
+  placeReplicas(sim, deployment, nodesOf(sim, workload));
 }
 
-function installStatefulSet(world: World, workload: CopiedWorkload, template: PodTemplate): void {
+function installStatefulSet(
+  sim: SimulatedCluster,
+  workload: CopiedWorkload,
+  template: PodTemplate,
+): void {
   const pods = replicasOf(workload);
   const hasVolumes = pods.some(({ volumeNodes }) => volumeNodes !== undefined);
   const spec = {
     ...specOf(workload, boundTo(template, workload, undefined)),
     ...(hasVolumes && { volumeClaimTemplates: [{ metadata: { name: "data" }, spec: {} }] }),
   };
-  const set = createOwner(world, workload, { apiVersion: "apps/v1", kind: "StatefulSet", spec });
+  const set = createOwner(sim, workload, { apiVersion: "apps/v1", kind: "StatefulSet", spec });
   for (const [ordinal, { volumeNodes }] of pods.entries()) {
     if (volumeNodes === undefined) continue;
     const claim = { namespace: workload.namespace, name: `data-${set.metadata.name}-${ordinal}` };
-    bindClaim(world, applyObject(world, claimObject(claim, {})), () => ({
+    bindClaim(sim, applyObject(sim, claimObject(claim, {})), () => ({
       nodeAffinity: { required: nodeSelectorOf(volumeNodes) },
     }));
   }
-  placeOrdinals(world, set, nodesOf(world, workload));
+  placeOrdinals(sim, set, nodesOf(sim, workload));
 }
 
 /** Returns the controller of these pods, which recreates a missing one under its name unless it was bare. */
-function installPods(world: World, workload: CopiedWorkload, template: PodTemplate): () => void {
-  const { store } = internalsOf(world);
+function installPods(
+  sim: SimulatedCluster,
+  workload: CopiedWorkload,
+  template: PodTemplate,
+): () => void {
+  const { store } = internalsOf(sim);
   const { kind, namespace, name: prefix } = workload;
-  const owner = kind === "Pod" ? undefined : ownerOf(createOwner(world, workload, operatorKind));
+  const owner = kind === "Pod" ? undefined : ownerOf(createOwner(sim, workload, operatorKind));
   const pods = replicasOf(workload).map(({ node, volumeNodes }, ordinal) => {
     const pod = {
-      ...{ namespace, owner, name: owner ? freshPodName(world, { namespace, prefix }) : prefix },
+      ...{ namespace, owner, name: owner ? freshPodName(sim, { namespace, prefix }) : prefix },
       labels: { [ordinalLabel]: String(ordinal) },
       template: boundTo(template, workload, volumeNodes),
     };
     if (store.peek("Pod", namespace, pod.name) === undefined)
-      startPod(world, { ...pod, node: world.nodes.get(node ?? "") });
+      startPod(sim, { ...pod, node: sim.nodes.get(node ?? "") });
     return pod;
   });
   return () => {
     for (const pod of owner === undefined ? [] : pods)
       if (store.peek("Pod", namespace, pod.name) === undefined)
-        startPod(world, { ...pod, node: undefined });
+        startPod(sim, { ...pod, node: undefined });
   };
 }
 
 /** A name is taken by the healthy pods of a failing workload, and in version 1 by the other half of a rollout. */
 function createOwner(
-  world: World,
+  sim: SimulatedCluster,
   { namespace, name: wanted, isFailing }: CopiedWorkload,
   object: { readonly apiVersion: string; readonly kind: string; readonly spec?: object },
 ): KubernetesObject {
-  const { store } = internalsOf(world);
+  const { store } = internalsOf(sim);
   const base = isFailing === true ? `${wanted}-failing` : wanted;
   const isTaken = store.peek(object.kind, namespace, base) !== undefined;
-  const name = isTaken ? `${base}-${world.random.uuid().slice(0, 8)}` : base;
+  const name = isTaken ? `${base}-${sim.random.uuid().slice(0, 8)}` : base;
   return store.create({ ...object, metadata: { namespace, name } });
 }
 

@@ -3,7 +3,7 @@ import { extensionsWithout, ownRepositories } from "../../model/images";
 import type { KubernetesImages } from "../../model/node";
 import type { SupportMatrix } from "../../model/releases";
 import { isOlder, type Version } from "../../model/version";
-import { askSchematicChanges, schematicExtensions } from "./check-schematic-changes";
+import { checkSchematicChanges, schematicExtensions } from "./check-schematic-changes";
 import {
   asIntermediate,
   droppedDigests,
@@ -36,7 +36,7 @@ interface ReleaseCheck extends ReleaseQuestion {
  * with another schematic. What cannot be asked from here is a note. Asks each question once, at most eight at a
  * time.
  */
-export async function askReleases(
+export async function checkReleases(
   question: ReleaseCheck,
   ports: ImagePorts,
 ): Promise<readonly Finding[]> {
@@ -46,7 +46,7 @@ export async function askReleases(
     ...images.map((image) => askImage(image, question, questions)),
     ...images.slice(-1).map((image) => askPatches(image, question, questions)),
     askKubernetes(question, questions),
-    askSchematicChanges(images, question.request, questions),
+    checkSchematicChanges(images, question.request, questions),
   ]);
   const findings = asked.flatMap((part) => part.findings);
   const unknown = asked.flatMap((part) => part.unknown);

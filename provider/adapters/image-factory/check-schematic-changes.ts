@@ -26,7 +26,7 @@ interface SchematicChange {
  * by `generic-image` are a blocker: behind an id, only the factory knows that they are missing. So is a board's
  * overlay, without which it does not boot.
  */
-export async function askSchematicChanges(
+export async function checkSchematicChanges(
   images: readonly PlannedImage[],
   request: Request,
   questions: Questions,

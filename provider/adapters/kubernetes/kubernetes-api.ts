@@ -10,7 +10,11 @@ import type {
 } from "@kubernetes/client-node";
 import { type EvictionResult, type KubernetesApi, type PodFacts, PortError } from "../../ports";
 import type { ServiceProxy } from "../../ports/services";
-import { type CountedResource, countedResources, type ObjectCount } from "../../ports/object-counts";
+import {
+  type CountedResource,
+  countedResources,
+  type ObjectCount,
+} from "../../ports/object-counts";
 import {
   type ApiFailure,
   isTransient,

@@ -4,7 +4,7 @@ import { ask } from "../image-factory/http";
 import { programIn } from "../../model/text";
 import type { Clock } from "../../ports";
 import { ownWords } from "../../ports/file-error";
-import type { Outside, OutsideProgram, OutsideRequest, ProgramEnd } from "../../ports/external";
+import type { External, OutsideProgram, OutsideRequest, ProgramEnd } from "../../ports/external";
 import { runChild } from "./run-child";
 import { expandHome } from "../../model/home-directory";
 
@@ -17,7 +17,7 @@ interface OutsideOptions {
 }
 
 /** Programs of this machine, and servers that the user names. */
-export function outside({ clock, variables, searchPath }: OutsideOptions): Outside {
+export function outside({ clock, variables, searchPath }: OutsideOptions): External {
   return {
     run: (program) => run(program, variables),
     problemWithProgram: (command, directory) =>

@@ -1,12 +1,12 @@
 import { basename, dirname, join, relative, sep } from "node:path";
 import type { Request } from "../../model/request";
-import type { Joints } from "../../lifecycle/dependencies";
+import type { Dependencies } from "../../lifecycle/dependencies";
 import type { Files, Reporter } from "../../ports";
 import { mistakesError } from "../../inputs/validation-error";
 import { liesInCheckout } from "./validate-directory";
 
 type Requested = Pick<Request, "backupDirectory" | "backupKeeping">;
-type Machine = Pick<Joints, "missingMount" | "readMounts" | "placeOf" | "inputContext">;
+type Machine = Pick<Dependencies, "missingMount" | "readMounts" | "placeOf" | "inputContext">;
 
 const remedy =
   "Set backup.directory to a folder on a disk or volume that stays, or add a bucket to backup.stores";

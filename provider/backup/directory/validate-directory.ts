@@ -1,7 +1,7 @@
 import { isAbsolute, join, relative, sep } from "node:path";
 import { configSetCommand } from "../../errors/config-command";
 import { defaultBackupFolder } from "../../inputs/defaults";
-import type { Mistake } from "../../inputs/validation-error";
+import type { ValidationError } from "../../inputs/validation-error";
 import { path } from "../../inputs/fields";
 import { isObject } from "../../inputs/unknown-values";
 import { resolvePath } from "../../model/home-directory";
@@ -30,13 +30,13 @@ export function backupDirectory(given: string | undefined, context: InputContext
 /**
  * Mistakes in the backup folder, given or default, and in the folders among the stores, judged by their paths alone.
  */
-export function findBackupMistakes(
+export function validateBackup(
   { directory, stores }: Readonly<Record<string, unknown>>,
   context: InputContext,
-): Mistake[] {
+): ValidationError[] {
   const given = Array.isArray(stores) ? (stores as unknown[]) : [];
   return [
-    ...mistakesOf("backup.directory", directory, () =>
+    ...validationErrorsOf("backup.directory", directory, () =>
       backupProblem(directory as string | undefined, context, given.length > 0),
     ),
     ...given.flatMap((store, index) => {
@@ -44,7 +44,7 @@ export function findBackupMistakes(
       if (folder === undefined) return [];
       const directory = backupDirectory(folder, context);
       const property = `backup.stores[${String(index)}].directory`;
-      return mistakesOf(
+      return validationErrorsOf(
         property,
         folder,
         () => folderProblem(directory, context, property) ?? buildProblem(directory, context),
@@ -54,11 +54,11 @@ export function findBackupMistakes(
 }
 
 /** The schema reports values that are no path at all. */
-function mistakesOf(
+function validationErrorsOf(
   property: string,
   given: unknown,
   problem: () => string | undefined,
-): Mistake[] {
+): ValidationError[] {
   if (given !== undefined && !path.safeParse(given).success) return [];
   const reason = problem();
   return reason === undefined ? [] : [{ property, reason }];

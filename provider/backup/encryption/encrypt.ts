@@ -76,8 +76,8 @@ export async function sealInPlace(
   { seal, signal }: { readonly seal: Seal; readonly signal?: AbortSignal | undefined },
 ): Promise<LocalFile> {
   const told = { what: `encrypting ${name}`, total: clear.size };
-  const telling = { ...clear, pieces: tellPassing(ports, clear.pieces, told) };
-  const sealed = await sealFile(ports, { path, name, clear: telling }, seal);
+  const progress = { ...clear, pieces: tellPassing(ports, clear.pieces, told) };
+  const sealed = await sealFile(ports, { path, name, clear: progress }, seal);
   const place = dirname(path);
   const placeOf = (file: string): string => join(place, file);
   const read = (file: string) => ports.files.stream(placeOf(file));

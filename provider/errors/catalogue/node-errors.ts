@@ -3,7 +3,7 @@ import type { ErrorEntry, ErrorValues } from "../error-entry";
 const again = "run pulumi up again: it skips what is done.";
 
 // A node that fell back is not written to again: its last good slot is all it has.
-const lift = ({ node = "<node>" }: ErrorValues): string =>
+const clear = ({ node = "<node>" }: ErrorValues): string =>
   `It is not upgraded again until you request another image, or add "retry-fallback:${node}" to allow.`;
 
 export const rebootErrors = {
@@ -36,7 +36,7 @@ export const rebootErrors = {
     why: ({ node = "the node", runs = "", to = "", image = "its image" }) =>
       `${node} has rebooted and runs Talos ${runs} from its old slot, not ${image} with Talos ${to}: the new system did not boot.`,
     next: (values) =>
-      `See why the new system does not boot: look at its console, talosctl -n ${values["node"] ?? "<node>"} dmesg, talosctl -n ${values["node"] ?? "<node>"} get metakeys. ${lift(values)}`,
+      `See why the new system does not boot: look at its console, talosctl -n ${values["node"] ?? "<node>"} dmesg, talosctl -n ${values["node"] ?? "<node>"} get metakeys. ${clear(values)}`,
     blame: "cluster",
   },
   NODE_CAME_BACK_DIFFERENT: {
@@ -44,7 +44,7 @@ export const rebootErrors = {
     why: ({ node = "the node", to = "", found = "another image" }) =>
       `${node} has rebooted and runs Talos ${to}, but ${found}.`,
     next: (values) =>
-      `Check with: talosctl -n ${values["node"] ?? "<node>"} get extensions. Check what the factory or the registry delivers for ${values["image"] ?? "the image"}. ${lift(values)}`,
+      `Check with: talosctl -n ${values["node"] ?? "<node>"} get extensions. Check what the factory or the registry delivers for ${values["image"] ?? "the image"}. ${clear(values)}`,
     blame: "cluster",
   },
   NODE_IN_MAINTENANCE: {
@@ -52,7 +52,7 @@ export const rebootErrors = {
     why: ({ node = "the node", reason = "it is in maintenance mode" }) =>
       `${node} has rebooted and waits for a configuration; ${reason}.`,
     next: (values) =>
-      `Check with: talosctl -n ${values["node"] ?? "<node>"} get volumestatus --insecure. Bring its STATE partition back, or apply its configuration again with talosctl apply-config --insecure. ${lift(values)}`,
+      `Check with: talosctl -n ${values["node"] ?? "<node>"} get volumestatus --insecure. Bring its STATE partition back, or apply its configuration again with talosctl apply-config --insecure. ${clear(values)}`,
     blame: "cluster",
   },
   NODE_RENAMED: {
@@ -68,7 +68,7 @@ export const rebootErrors = {
     why: ({ node = "the node", to = "", lastAnswer = "it does not answer" }) =>
       `Waited for ${node} to boot Talos ${to}: ${lastAnswer}.`,
     next: (values) =>
-      `Look at the console of ${values["node"] ?? "the node"} and bring it back. Once it answers, see why: talosctl -n ${values["node"] ?? "<node>"} dmesg. ${lift(values)}`,
+      `Look at the console of ${values["node"] ?? "the node"} and bring it back. Once it answers, see why: talosctl -n ${values["node"] ?? "<node>"} dmesg. ${clear(values)}`,
     blame: "cluster",
   },
 } as const satisfies Record<string, ErrorEntry>;

@@ -1,7 +1,7 @@
 import { rememberSecrets } from "../../errors/redact";
 import { UpgradeError } from "../../errors/upgrade-error";
 import { yamlDocument } from "../../model/parse-yaml";
-import type { Outside } from "../../ports/external";
+import type { External } from "../../ports/external";
 import { withScratchFolder } from "../../adapters/system/temporary-directory";
 import { reasonOf } from "../../verify/wait-for";
 import type { ClusterAccess } from "../dependencies";
@@ -11,9 +11,9 @@ import type { ClusterAccess } from "../dependencies";
  * while the program runs.
  */
 export function withAccess(
-  outside: Outside,
+  outside: External,
   readAccess: (() => Promise<ClusterAccess>) | undefined,
-): Outside {
+): External {
   if (readAccess === undefined) return outside;
   return {
     ...outside,

@@ -5,7 +5,7 @@ import { createStopping } from "../../run/stopping";
 import { beforeSignalEnd } from "../../adapters/system/shutdown-handler";
 import { onEngineCancel, providerScript, watchEngine } from "../../adapters/system/engine";
 import { engineLog, printLine } from "../../adapters/system/engine-log";
-import type { LastWords, OpenStopping } from "../dependencies";
+import type { ShutdownHandler, OpenStopping } from "../dependencies";
 
 /** What the process of our provider learns of its engine, and how it ends. */
 interface ProcessEvents {
@@ -70,7 +70,7 @@ export const processEvents: ProcessEvents = {
  * Has last words printed when a signal ends this very process: the engine that sent it answers no more, and passes
  * on what stands on stderr.
  */
-export function beforeProcessEnd(lastWords: LastWords): () => void {
+export function beforeProcessEnd(lastWords: ShutdownHandler): () => void {
   return beforeSignalEnd(async (signal) => {
     const line = await lastWords(signal);
     if (line !== undefined) printLine(line);

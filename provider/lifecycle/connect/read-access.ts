@@ -11,7 +11,11 @@ import {
 import type { Credential, Request } from "../../model/request";
 import { type Clock, type Files, timeOfDay } from "../../ports";
 import type { OwnPod } from "../../ports/inspection";
-import { parseTalosconfig, type TalosAccess, withCurrentContext } from "../../adapters/talos/talosconfig";
+import {
+  parseTalosconfig,
+  type TalosAccess,
+  withCurrentContext,
+} from "../../adapters/talos/talosconfig";
 import { credentialKind, decodeCredential } from "./credential-text";
 
 /** A usable talosconfig: its text, which is secret, and what it says. */
@@ -115,7 +119,7 @@ export async function readOwnPod({
   files,
   variables,
   folder = serviceAccountFolder,
-}: PodSurroundings): Promise<OwnPod | undefined> {
+}: PodEnvironment): Promise<OwnPod | undefined> {
   const read = (name: string): Promise<string | undefined> =>
     files.readText(join(folder, name)).catch(() => undefined);
   const proven = podOfToken((await read("token")) ?? "");
@@ -150,7 +154,7 @@ function podOfToken(token: string): OwnPod | undefined {
 }
 
 /** Where the credentials of a pod come from. */
-interface PodSurroundings {
+interface PodEnvironment {
   readonly files: Pick<Files, "readText">;
   readonly variables: Readonly<Record<string, string | undefined>>;
   /** Default: where Kubernetes puts them. */
@@ -162,7 +166,7 @@ export async function readInCluster({
   files,
   variables,
   folder = serviceAccountFolder,
-}: PodSurroundings): Promise<string> {
+}: PodEnvironment): Promise<string> {
   const variable = (name: string): string => {
     const value = variables[name];
     if (value === undefined || value === "") throw unreadable(`${name} is not set`);

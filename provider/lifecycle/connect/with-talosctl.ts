@@ -5,7 +5,11 @@ import type { Clock, Files, Talosctl } from "../../ports";
 import { printLine } from "../../adapters/system/engine-log";
 import type { Environment } from "../../adapters/system/environment";
 import { withScratchFolder } from "../../adapters/system/temporary-directory";
-import type { DefectiveClients, TalosctlPlaces, VersionsAhead } from "../../adapters/talosctl/find-talosctl";
+import type {
+  DefectiveClients,
+  TalosctlPlaces,
+  VersionsAhead,
+} from "../../adapters/talosctl/find-talosctl";
 import { readMatrix } from "./matrix-file";
 import { readTalosconfig } from "./read-access";
 

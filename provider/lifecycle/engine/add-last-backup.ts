@@ -4,7 +4,7 @@ import { type BackupManifest, longestManifest, parseManifest } from "../../backu
 import { UpgradeError } from "../../errors/upgrade-error";
 import type { Request } from "../../model/request";
 import type { Files } from "../../ports";
-import type { Joints } from "../dependencies";
+import type { Dependencies } from "../dependencies";
 import { isUnreachable } from "./failures";
 
 interface Sought {
@@ -27,7 +27,7 @@ const mostManifests = 20;
 export async function withLastBackup(
   error: UpgradeError,
   { request, clusterUid }: Sought,
-  { files, clock }: Pick<Joints, "files" | "clock">,
+  { files, clock }: Pick<Dependencies, "files" | "clock">,
 ): Promise<UpgradeError> {
   if (clusterUid === undefined || !isUnreachable(error)) return error;
   const since = clock.now() - longestUpgradeMs;

@@ -19,7 +19,7 @@ import { isGoodPatch, patchesOf, withEarlierPatches, withPatches } from "../../p
 import { pathRequest, requestedNodes } from "../../plan/requested";
 import { readReleaseData } from "../connect/matrix-file";
 import type { CachedPatches, PatchKey } from "../connect/patch-cache";
-import type { Joints } from "../dependencies";
+import type { Dependencies } from "../dependencies";
 import { patchDropped, patchesFromData, patchKept, patchOlder } from "./patch-findings";
 
 /** An upgrade whose intermediate hops need a Talos patch each. */
@@ -30,7 +30,7 @@ interface Upgrade {
   readonly records: readonly { readonly patches?: readonly Version[] | undefined }[];
 }
 
-export interface PatchDependencies extends Pick<Joints, "files" | "patchCache"> {
+export interface PatchDependencies extends Pick<Dependencies, "files" | "patchCache"> {
   /** Undefined to query no factory or registry. */
   readonly images?: ImagePorts | undefined;
 }

@@ -10,7 +10,7 @@ import type { Request } from "../../model/request";
 import { assertKnownCluster } from "../../observe/identity";
 import { toLiveState } from "../../observe/summary";
 import { timeOfDay } from "../../ports";
-import { rehearseAccess } from "../../preflight/preflight";
+import { checkAccess } from "../../preflight/preflight";
 import { hasClusterChanges } from "../../run/progress";
 import { engineText } from "../../adapters/system/engine-log";
 import { toWire } from "../../adapters/system/to-wire";
@@ -18,7 +18,7 @@ import { authorityOf } from "../../adapters/talos/credentials";
 import { accessFacts } from "../../adapters/talos/facts";
 import { completedByProfile } from "../connect/profile-file";
 import { readTalosconfig } from "../connect/read-access";
-import type { Joints } from "../dependencies";
+import type { Dependencies } from "../dependencies";
 import { changedInputs } from "./changed-inputs";
 import { withLastBackup } from "./add-last-backup";
 import { isUnderWay } from "./explain-concurrent-run";
@@ -26,7 +26,7 @@ import {
   type Failure,
   failureOfError,
   failuresOfBlockers,
-  failuresOfMistakes,
+  failuresOfErrors,
   failuresOfRefusals,
   isUnreachable,
   tellFindings,
@@ -61,35 +61,38 @@ export interface Lifecycle {
 }
 
 /** The answers to the engine's calls, in a world that is reached through the joints. */
-export function createLifecycle(joints: Joints): Lifecycle {
-  const cache = previewCache(joints.clock);
+export function createLifecycle(dependencies: Dependencies): Lifecycle {
+  const cache = previewCache(dependencies.clock);
   // By URN. `diff` gets only the old outputs; the `check` before it gets the old inputs.
   const oldInputs = new Map<unknown, Properties>();
   return {
     check: keepingSecrets((olds, news) => {
       oldInputs.set(news["__urn"], olds);
-      return check(olds, news, { joints, cache });
+      return check(olds, news, { dependencies, cache });
     }),
     diff: keepingSecrets(async (_id, olds, news) => {
       const before = oldInputs.get(news["__urn"]);
       oldInputs.delete(news["__urn"]);
-      const result = await diff(olds, news, { joints, cache });
+      const result = await diff(olds, news, { dependencies, cache });
       if (!result.changes || before === undefined) return result;
-      return joints.withDetailedDiff?.(changedInputs(before, news)) ?? result;
+      return dependencies.withDetailedDiff?.(changedInputs(before, news)) ?? result;
     }),
     create: keepingSecrets(async (inputs) => {
       cache.forget();
-      const { id, outputs } = await upgrade({ inputs, stored: undefined, id: undefined }, joints);
+      const { id, outputs } = await upgrade(
+        { inputs, stored: undefined, id: undefined },
+        dependencies,
+      );
       return { id, outs: outputs };
     }),
-    read: keepingSecrets((id, outputs) => read(id, outputs, joints)),
+    read: keepingSecrets((id, outputs) => read(id, outputs, dependencies)),
     update: keepingSecrets(async (id, olds, news) => {
       cache.forget();
       const stored = readStoredState(olds);
-      const { outputs } = await upgrade({ inputs: news, stored, id }, joints);
+      const { outputs } = await upgrade({ inputs: news, stored, id }, dependencies);
       return { outs: outputs };
     }),
-    delete: keepingSecrets((_id, outputs) => sayNothingIsTouched(outputs, joints)),
+    delete: keepingSecrets((_id, outputs) => sayNothingIsTouched(outputs, dependencies)),
   };
 }
 
@@ -111,7 +114,7 @@ function keepingSecrets<Given extends readonly unknown[], Answer>(
 }
 
 interface AnswerParts {
-  readonly joints: Joints;
+  readonly dependencies: Dependencies;
   readonly cache: PreviewCache;
 }
 
@@ -132,7 +135,7 @@ type Answer =
 async function check(olds: Properties, news: Properties, parts: AnswerParts): Promise<Checked> {
   let given: Properties;
   try {
-    given = await completedByProfile(withoutComputed(news), parts.joints.files);
+    given = await completedByProfile(withoutComputed(news), parts.dependencies.files);
   } catch (error) {
     if (!(error instanceof UpgradeError)) throw error;
     return { inputs: news, failures: [failureOfError(error)] };
@@ -147,12 +150,12 @@ async function answerTo(
   storedUid: string | undefined,
   parts: AnswerParts,
 ): Promise<Answer> {
-  const parsed = parseRequest(given, parts.joints.inputContext());
+  const parsed = parseRequest(given, parts.dependencies.inputContext());
   switch (parsed.kind) {
-    case "mistakes":
-      return { kind: "failures", failures: failuresOfMistakes(parsed.mistakes) };
+    case "invalid":
+      return { kind: "failures", failures: failuresOfErrors(parsed.validationErrors) };
     case "unknown":
-      await tellUnknown(given, parts.joints);
+      await tellUnknown(given, parts.dependencies);
       return { kind: "computed", computed: { plan: unknownValue, clusterUid: storedUid } };
     case "request":
       return answerToRequest(parsed.request, storedUid, parts);
@@ -162,26 +165,31 @@ async function answerTo(
 async function answerToRequest(
   request: Request,
   storedUid: string | undefined,
-  { joints, cache }: AnswerParts,
+  { dependencies, cache }: AnswerParts,
 ): Promise<Answer> {
-  const progress = joints.openProgress(request.urn);
+  const progress = dependencies.openProgress(request.urn);
   try {
-    const { access } = await readTalosconfig(request, joints);
+    const { access } = await readTalosconfig(request, dependencies);
     const refused = failuresOfBlockers(
-      rehearseAccess(accessFacts(access.certificate), timeOfDay(joints.clock)),
+      checkAccess(accessFacts(access.certificate), timeOfDay(dependencies.clock)),
     );
     if (refused.length > 0) return { kind: "failures", failures: refused };
-    await joints.assertCanHoldBackups(request.backupDirectory);
-    if (request.backupProof === "restore") await joints.restorations.assertReady();
-    const preview = await cache.get(request, () => previewUpgrade(request, joints));
+    await dependencies.assertCanHoldBackups(request.backupDirectory);
+    if (request.backupProof === "restore") await dependencies.restorations.assertReady();
+    const preview = await cache.get(request, () => previewUpgrade(request, dependencies));
     tellPending(progress, preview, { storedUid });
     tellFindings(progress, preview.findings);
-    await tellBackup(request, preview, { joints, progress, talosAuthority: authorityOf(access) });
-    if (hasClusterChanges(preview.planned.plan)) await tellLastingBackup(request, joints, progress);
+    await tellBackup(request, preview, {
+      dependencies,
+      progress,
+      talosAuthority: authorityOf(access),
+    });
+    if (hasClusterChanges(preview.planned.plan))
+      await tellLastingBackup(request, dependencies, progress);
     return answerToPreview(preview, request, storedUid);
   } catch (thrown) {
     if (!(thrown instanceof UpgradeError)) throw thrown;
-    const error = await withLastBackup(thrown, { request, clusterUid: storedUid }, joints);
+    const error = await withLastBackup(thrown, { request, clusterUid: storedUid }, dependencies);
     if (isUnreachable(error) && request.onUnreachable === "warn") {
       warnOfSilence(progress, error);
       return { kind: "computed", computed: { plan: [], clusterUid: storedUid } };
@@ -219,7 +227,10 @@ interface Difference {
  */
 async function diff(olds: Properties, news: Properties, parts: AnswerParts): Promise<Difference> {
   const state = readStoredState(olds);
-  const parsed = parseRequest(withoutComputed(news), takingNoBackup(parts.joints.inputContext()));
+  const parsed = parseRequest(
+    withoutComputed(news),
+    takingNoBackup(parts.dependencies.inputContext()),
+  );
   if (parsed.kind !== "request") return { changes: true };
   return { changes: await hasPendingChanges(parsed.request, state, parts) };
 }
@@ -227,11 +238,11 @@ async function diff(olds: Properties, news: Properties, parts: AnswerParts): Pro
 async function hasPendingChanges(
   request: Request,
   state: StoredState,
-  { joints, cache }: AnswerParts,
+  { dependencies, cache }: AnswerParts,
 ): Promise<boolean> {
   try {
-    const preview = await cache.get(request, () => previewUpgrade(request, joints));
-    await tellFallbacks(preview, { request, stored: state, joints });
+    const preview = await cache.get(request, () => previewUpgrade(request, dependencies));
+    await tellFallbacks(preview, { request, stored: state, dependencies });
     return isPending(preview, state) || isOutdated(request, state, toLiveState(preview.snapshot));
   } catch (error) {
     if (!(error instanceof UpgradeError)) throw error;
@@ -253,12 +264,12 @@ function isPending({ snapshot, planned, findings }: Preview, { clusterUid }: Sto
 async function read(
   id: string,
   outputs: Properties,
-  joints: Joints,
+  dependencies: Dependencies,
 ): Promise<{ id: string; props: Properties }> {
   const urn = outputs["__urn"];
-  const progress = joints.openProgress(typeof urn === "string" ? urn : undefined);
+  const progress = dependencies.openProgress(typeof urn === "string" ? urn : undefined);
   try {
-    return { id, props: { ...outputs, ...(await liveOutputs(outputs, joints)) } };
+    return { id, props: { ...outputs, ...(await liveOutputs(outputs, dependencies)) } };
   } catch (error) {
     if (!(error instanceof UpgradeError)) throw error;
     progress.warn(
@@ -270,13 +281,13 @@ async function read(
   }
 }
 
-async function liveOutputs(outputs: Properties, joints: Joints): Promise<Properties> {
+async function liveOutputs(outputs: Properties, dependencies: Dependencies): Promise<Properties> {
   const stored = readStoredState(outputs);
   const inputs = inputsOf(outputs);
-  const parsed = parseRequest(inputs, takingNoBackup(joints.inputContext()));
-  if (parsed.kind === "mistakes") throw mistakesError(parsed.mistakes);
+  const parsed = parseRequest(inputs, takingNoBackup(dependencies.inputContext()));
+  if (parsed.kind === "invalid") throw mistakesError(parsed.validationErrors);
   if (parsed.kind === "unknown") throw new UpgradeError("INPUTS_UNKNOWN");
-  const { snapshot, planned } = await previewUpgrade(parsed.request, joints);
+  const { snapshot, planned } = await previewUpgrade(parsed.request, dependencies);
   const { lastUpgrade, talosctl, fallbacks, report } = stored;
   const liveUid = snapshot.clusterUid;
   assertKnownCluster({ storedUid: stored.clusterUid, liveUid, allow: parsed.request.allow });
@@ -284,9 +295,9 @@ async function liveOutputs(outputs: Properties, joints: Joints): Promise<Propert
   return outputsFor(inputs, { snapshot, plan, lastUpgrade, talosctl, fallbacks, report });
 }
 
-async function sayNothingIsTouched(outputs: Properties, joints: Joints): Promise<void> {
+async function sayNothingIsTouched(outputs: Properties, dependencies: Dependencies): Promise<void> {
   const urn = outputs["__urn"];
-  const progress = joints.openProgress(typeof urn === "string" ? urn : undefined);
+  const progress = dependencies.openProgress(typeof urn === "string" ? urn : undefined);
   progress.info(
     "Pulumi removes this resource from its state. Nothing on the cluster is touched: its nodes keep running as they are.",
   );

@@ -29,7 +29,7 @@ const passingFindings: ReadonlySet<string> = new Set([
 ]);
 
 /** Whether the plan is refused for what may be another run's work. */
-export function isRefusedForUnrest(planned: Planned): boolean {
+export function isRefusedForConcurrentRun(planned: Planned): boolean {
   return planned.kind === "refused" && planned.refusals.some(isPassingRefusal);
 }
 
@@ -72,11 +72,14 @@ export function mayBeAtWork(
  * Tells by one warning who holds the lease. A node that is down because he upgrades it is no fault that anybody is to
  * repair: the warning stands in place of all that passes with his work. Never throws.
  */
-export async function explainUnrest<T extends Seen>(seen: T, reading: LeaseReading): Promise<T> {
+export async function explainConcurrentRun<T extends Seen>(
+  seen: T,
+  reading: LeaseReading,
+): Promise<T> {
   const { snapshot, planned, findings } = seen;
   const lease = await reading.leases.read(reading.request.lease).catch(() => undefined);
   if (lease === undefined || !mayBeAtWork(lease, reading)) return seen;
-  if (!isRefusedForUnrest(planned) && !findings.some(isPassingBlocker))
+  if (!isRefusedForConcurrentRun(planned) && !findings.some(isPassingBlocker))
     return { ...seen, findings: [describeHolder(lease, reading), ...findings] };
   const lasting = findings.filter((finding) => !isPassingBlocker(finding));
   return {

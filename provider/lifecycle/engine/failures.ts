@@ -2,9 +2,9 @@ import { catalogue } from "../../errors/catalogue";
 import type { ErrorEntry } from "../../errors/error-entry";
 import { redact } from "../../errors/redact";
 import { adviceOf, type UpgradeError } from "../../errors/upgrade-error";
-import type { Mistake } from "../../inputs/validation-error";
+import type { ValidationError } from "../../inputs/validation-error";
 import type { Finding, Refusal } from "../../model/plan";
-import { toldOnce } from "../../model/text";
+import { mergeByNode } from "../../model/text";
 import { PortError, type Reporter } from "../../ports";
 import { engineText } from "../../adapters/system/engine-log";
 
@@ -22,8 +22,8 @@ function failure(reason: string): Failure {
   return { property: "", reason: engineText(reason) };
 }
 
-export function failuresOfMistakes(mistakes: readonly Mistake[]): Failure[] {
-  return mistakes.map(({ property, reason }) => failure(`${property} ${reason}`));
+export function failuresOfErrors(validationErrors: readonly ValidationError[]): Failure[] {
+  return validationErrors.map(({ property, reason }) => failure(`${property} ${reason}`));
 }
 
 export function failuresOfRefusals(refusals: readonly Refusal[]): Failure[] {
@@ -32,7 +32,7 @@ export function failuresOfRefusals(refusals: readonly Refusal[]): Failure[] {
 
 /** Those that say the same of several nodes as one. */
 export function findingsOnce(findings: readonly Finding[]): readonly Finding[] {
-  return toldOnce(findings, ({ code, severity, message, remedy }) =>
+  return mergeByNode(findings, ({ code, severity, message, remedy }) =>
     [code, severity, message, remedy].join(" "),
   );
 }

@@ -13,7 +13,7 @@ import { rowNames } from "../../plan/lines/row-names";
 import { standingFallbacks } from "../../lease/fallbacks";
 import { windowsClosed } from "../../preflight/rules/nodes";
 import { hasClusterChanges } from "../../run/progress";
-import type { Joints, Progress } from "../dependencies";
+import type { Dependencies, Progress } from "../dependencies";
 import { isSomebodyAtWork } from "./explain-concurrent-run";
 import { failureOfError } from "./failures";
 import { planFor, type Preview } from "./preview";
@@ -60,7 +60,7 @@ function adoptionOf(snapshot: Preview["snapshot"]): string {
 /** Else an unseen plan would come as a surprise. */
 export async function tellUnknown(
   given: Properties,
-  { openProgress }: Pick<Joints, "openProgress">,
+  { openProgress }: Pick<Dependencies, "openProgress">,
 ) {
   const names = Object.keys(given).filter((name) => holdsUnknown(given[name]));
   const progress = openProgress(textIn(given["__urn"]));
@@ -87,7 +87,7 @@ export function warnOfSilence(progress: Progress, error: UpgradeError): void {
 }
 
 interface BackupTelling {
-  readonly joints: Joints;
+  readonly dependencies: Dependencies;
   readonly progress: Progress;
   readonly talosAuthority?: string | undefined;
 }
@@ -99,11 +99,11 @@ interface BackupTelling {
 export async function tellBackup(
   { backupDirectory: directory, backupProof: proof, backupKeeping: keeping }: Request,
   { snapshot, planned }: Pick<Preview, "snapshot" | "planned">,
-  { joints, progress, talosAuthority }: BackupTelling,
+  { dependencies, progress, talosAuthority }: BackupTelling,
 ): Promise<void> {
-  await sealFor(joints, keeping.encryption);
+  await sealFor(dependencies, keeping.encryption);
   if (planned.kind === "refused" || !hasClusterChanges(planned.plan)) return;
-  const { backupStores, clock } = joints;
+  const { backupStores, clock } = dependencies;
   const ports = { backupStores, clock, reporter: progress };
   const young = await findYoung(ports, {
     subject: backupSubjectOf(snapshot),
@@ -126,7 +126,7 @@ export async function tellBackup(
   );
 }
 
-type Told = Pick<Joints, "files" | "openProgress">;
+type Told = Pick<Dependencies, "files" | "openProgress">;
 
 /**
  * Tells what `check` cannot know, as it does not see the state: that an update will be refused because of a node
@@ -134,14 +134,14 @@ type Told = Pick<Joints, "files" | "openProgress">;
  */
 export async function tellFallbacks(
   preview: Pick<Preview, "snapshot" | "planned" | "recorded" | "matrix">,
-  { request, stored, joints }: { request: Request; stored: StoredState; joints: Told },
+  { request, stored, dependencies }: { request: Request; stored: StoredState; dependencies: Told },
 ): Promise<void> {
-  const hidden = await hiddenRefusals(preview, { request, stored, joints });
+  const hidden = await hiddenRefusals(preview, { request, stored, dependencies });
   const { snapshot, recorded } = preview;
   const standing = standingFallbacks(snapshot, { stored: stored.fallbacks, recorded });
   const idle = idleRetries(snapshot, standing, request);
   if (hidden.length + idle.length === 0) return;
-  const progress = joints.openProgress(request.urn);
+  const progress = dependencies.openProgress(request.urn);
   for (const { message } of hidden) progress.warn(`pulumi up will be refused. ${message}`);
   for (const line of idle) progress.info(line);
   await progress.end();
@@ -154,12 +154,12 @@ async function hiddenRefusals(
     recorded,
     matrix,
   }: Pick<Preview, "snapshot" | "planned" | "recorded" | "matrix">,
-  { request, stored, joints }: { request: Request; stored: StoredState; joints: Told },
+  { request, stored, dependencies }: { request: Request; stored: StoredState; dependencies: Told },
 ): Promise<readonly Refusal[]> {
   if (stored.fallbacks.length === 0) return [];
   const known = new Set(planned.kind === "refused" ? planned.refusals.map(textOf) : []);
   const left = { stored: stored.fallbacks, recorded };
-  const whole = await planFor(snapshot, request, { files: joints.files, matrix, ...left });
+  const whole = await planFor(snapshot, request, { files: dependencies.files, matrix, ...left });
   if (whole.kind === "plan") return [];
   return whole.refusals.filter(
     (refusal) => refusal.code === "NODE_FELL_BACK_BEFORE" && !known.has(textOf(refusal)),

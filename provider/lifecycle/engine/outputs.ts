@@ -63,10 +63,10 @@ export function outputsAfterRun(
 }
 
 function fallbacksAfter(
-  { fallbacks, lifted }: RunFacts,
+  { fallbacks, cleared }: RunFacts,
   before: readonly Fallback[],
 ): readonly Fallback[] {
-  return [...before.filter(({ node }) => !lifted.includes(node)), ...fallbacks];
+  return [...before.filter(({ node }) => !cleared.includes(node)), ...fallbacks];
 }
 
 /** The whole upgrade, with the part that ended early. Undefined for a run that took no backup and changed nothing. */

@@ -9,9 +9,9 @@ import { outwaitHolder } from "../../lease/claim-lease";
 import { toUpgradeError } from "../../run/run-result";
 import { stopError } from "../../run/stopping";
 import { type EarlierRuns, observeAfterRuns } from "../../lease/earlier-runs";
-import type { Joints, OpenCluster } from "../dependencies";
+import type { Dependencies, OpenCluster } from "../dependencies";
 import { type PatchChoice, runPatches } from "./choose-patches";
-import { isRefusedForUnrest, mayBeAtWork } from "./explain-concurrent-run";
+import { isRefusedForConcurrentRun, mayBeAtWork } from "./explain-concurrent-run";
 import { planFor } from "./preview";
 import type { StoredState } from "./outputs";
 
@@ -30,7 +30,7 @@ interface Outlook extends Pick<PatchChoice, "matrix" | "patches"> {
   readonly planned: Planned;
 }
 
-type Means = Pick<Joints, "clock" | "leaseClock" | "files" | "images" | "patchCache">;
+type Means = Pick<Dependencies, "clock" | "leaseClock" | "files" | "images" | "patchCache">;
 
 /**
  * Observes and plans. Where the plan is refused for what another run's work brings about, that run comes first: it is
@@ -38,17 +38,17 @@ type Means = Pick<Joints, "clock" | "leaseClock" | "files" | "images" | "patchCa
  *
  * @throws UpgradeError of the observation, CLUSTER_CHANGED, and of `outwaitHolder`.
  */
-export async function planAtRest(planning: Planning, joints: Means): Promise<Outlook> {
+export async function planWhenIdle(planning: Planning, dependencies: Means): Promise<Outlook> {
   for (;;) {
-    const outlook = await observeAndPlan(planning, joints);
-    if (!isRefusedForUnrest(outlook.planned)) return outlook;
+    const outlook = await observeAndPlan(planning, dependencies);
+    if (!isRefusedForConcurrentRun(outlook.planned)) return outlook;
     try {
-      if (!(await outwaitWorking(planning, joints))) return outlook;
+      if (!(await outwaitWorking(planning, dependencies))) return outlook;
     } catch (error) {
       if (!isRestless(error)) throw error;
       // A node that stays away when its upgrader is long dead is the plan's own reason to refuse.
-      const last = await observeAndPlan(planning, joints);
-      if (!isRefusedForUnrest(last.planned)) throw error;
+      const last = await observeAndPlan(planning, dependencies);
+      if (!isRefusedForConcurrentRun(last.planned)) throw error;
       return last;
     }
   }
@@ -58,8 +58,8 @@ function isRestless(error: unknown): boolean {
   return error instanceof UpgradeError && error.code === "LEASE_TAKEOVER_UNSAFE";
 }
 
-async function observeAndPlan(planning: Planning, joints: Means): Promise<Outlook> {
-  const { files } = joints;
+async function observeAndPlan(planning: Planning, dependencies: Means): Promise<Outlook> {
+  const { files } = dependencies;
   const { request, cluster } = planning;
   const { leases, journals } = cluster;
   const { snapshot, earlier } = await observeAfterRuns(request, { leases, journals, files }, () =>
@@ -72,7 +72,7 @@ async function observeAndPlan(planning: Planning, joints: Means): Promise<Outloo
   const left = { stored: stored?.fallbacks, recorded: earlier.nodes, areHooksLeft };
   const { matrix, patches } = await runPatches(
     { snapshot, request, records: earlier.records },
-    joints,
+    dependencies,
   );
   const planned = await planFor(snapshot, request, { files, matrix, ...left });
   return { snapshot, earlier, stored, planned, matrix, patches };
@@ -84,13 +84,13 @@ function ofCluster(uid: string, stored: StoredState | undefined): StoredState | 
 }
 
 /** False where no other run was at work, as far as we may know. */
-async function outwaitWorking(planning: Planning, joints: Means): Promise<boolean> {
+async function outwaitWorking(planning: Planning, dependencies: Means): Promise<boolean> {
   const { request, cluster } = planning;
-  const clock = joints.leaseClock ?? joints.clock;
+  const clock = dependencies.leaseClock ?? dependencies.clock;
   try {
     const found = await cluster.leases.read(request.lease);
     if (found === undefined || !mayBeAtWork(found, { clock, request })) return false;
-    return await outwaitOthers(planning, joints, request.lease.waitMs);
+    return await outwaitOthers(planning, dependencies, request.lease.waitMs);
   } catch (error) {
     if (!(error instanceof PortError)) throw toUpgradeError(error);
     if (error.kind === "not-permitted") return false;
@@ -114,7 +114,7 @@ export interface Bystander {
  */
 export function outwaitOthers(
   { request, cluster, progress: reporter, stopping }: Bystander,
-  { clock, leaseClock = clock }: Pick<Joints, "clock" | "leaseClock">,
+  { clock, leaseClock = clock }: Pick<Dependencies, "clock" | "leaseClock">,
   waitMs: number,
 ): Promise<boolean> {
   return outwaitHolder(

@@ -4,7 +4,7 @@ import type { ErrorEntry } from "../../errors/error-entry";
 import { UpgradeError } from "../../errors/upgrade-error";
 import { previewChecks, previewPrograms } from "../../health-checks/preview-checks";
 import type { ImagePorts } from "../../adapters/image-factory/http";
-import { askReleases } from "../../adapters/image-factory/check-releases";
+import { checkReleases } from "../../adapters/image-factory/check-releases";
 import type { Finding } from "../../model/plan";
 import type { Version } from "../../model/version";
 import { seenConfiguration } from "../../observe/configuration-reader";
@@ -12,20 +12,20 @@ import { planDuration } from "../../plan/lines/estimate";
 import { isGoodPatch } from "../../plan/path/patches";
 import { type Clock, PortError, type Talosctl, timeOfDay } from "../../ports";
 import type { OwnPod } from "../../ports/inspection";
-import type { Outside } from "../../ports/external";
+import type { External } from "../../ports/external";
 import type { ValidateConfiguration } from "../../preflight/facts";
 import { rehearse, sortFindings } from "../../preflight/preflight";
 import { advisoryFinding } from "../../releases/advisories";
 import { previewStorage } from "../../storage/storage-risks";
-import type { Joints, Rehearsal } from "../dependencies";
+import type { Dependencies, Rehearsal } from "../dependencies";
 import { clusterAdvisories } from "./cluster-advisories";
 
 /** What a rehearsal needs beside the cluster. */
-export interface RehearsalMeans {
+export interface PreflightDependencies {
   readonly clock: Pick<Clock, "now">;
   readonly images: ImagePorts;
-  readonly withTalosctl: Joints["withTalosctl"];
-  readonly outside: Outside;
+  readonly withTalosctl: Dependencies["withTalosctl"];
+  readonly outside: External;
   /** The pod in which this process runs, if it runs in one; by default it does not. */
   readonly readOwnPod?: () => Promise<OwnPod | undefined>;
 }
@@ -37,16 +37,16 @@ const validationMs = 30_000;
  * its images. Changes nothing. A missing talosctl is a warning of its own, since `up` would fail before its first
  * change.
  */
-export async function rehearseUpgrade(
+export async function preflightUpgrade(
   rehearsal: Rehearsal,
-  means: RehearsalMeans,
+  means: PreflightDependencies,
 ): Promise<readonly Finding[]> {
   const { request, cluster } = rehearsal;
   const { outside } = means;
   const isGood = (version: Version): boolean => isGoodPatch(rehearsal.matrix, version);
   const [onCluster, releases, ownChecks, programs, storage, advisories] = await Promise.all([
     rehearseWithTalosctl(rehearsal, means),
-    askReleases({ ...rehearsal, isGood }, means.images),
+    checkReleases({ ...rehearsal, isGood }, means.images),
     previewChecks(request.healthChecks, { kubernetes: cluster.kubernetes, outside }),
     previewPrograms(request, outside),
     previewStorage({ ...rehearsal, now: timeOfDay(means.clock) }),
@@ -69,7 +69,7 @@ export async function rehearseUpgrade(
 /** The talosctl is looked for while the cluster is read: only the validation waits for it. */
 async function rehearseWithTalosctl(
   rehearsal: Rehearsal,
-  means: RehearsalMeans,
+  means: PreflightDependencies,
 ): Promise<readonly Finding[]> {
   let lend: (client: Client) => void = () => undefined;
   const client = new Promise<Client>((resolve) => (lend = resolve));
@@ -94,7 +94,7 @@ type Client =
 
 async function rehearseOnCluster(
   { cluster, snapshot, plan, request, matrix }: Rehearsal,
-  { clock, readOwnPod }: RehearsalMeans,
+  { clock, readOwnPod }: PreflightDependencies,
   validate: ValidateConfiguration,
 ): Promise<readonly Finding[]> {
   const ownPod = readOwnPod === undefined ? undefined : await readOwnPod();

@@ -13,9 +13,9 @@ import { judgeProfileSchematic, readProfileVersions } from "../connect/profile-f
 import { observeAfterRuns } from "../../lease/earlier-runs";
 import { type FallbackSources, standingFallbacks } from "../../lease/fallbacks";
 import type { MarkedNode } from "../../lease/lease-record";
-import type { Joints, OpenCluster } from "../dependencies";
+import type { Dependencies, OpenCluster } from "../dependencies";
 import { previewPatches } from "./choose-patches";
-import { explainUnrest } from "./explain-concurrent-run";
+import { explainConcurrentRun } from "./explain-concurrent-run";
 
 /** The live cluster, what is pending on it, and what a rehearsal of that found. */
 export interface Preview {
@@ -32,24 +32,31 @@ export interface Preview {
  * Reads cluster and files, plans, and rehearses the plan; changes nothing. Effects of another run that is under
  * way are told as such. Throws UpgradeError.
  */
-export async function previewUpgrade(request: Request, joints: Joints): Promise<Preview> {
-  const cluster = await joints.openCluster(request);
+export async function previewUpgrade(
+  request: Request,
+  dependencies: Dependencies,
+): Promise<Preview> {
+  const cluster = await dependencies.openCluster(request);
   try {
-    const { clock } = joints;
-    const preview = await previewOn(cluster, request, joints);
-    return await explainUnrest(preview, { leases: cluster.leases, clock, request });
+    const { clock } = dependencies;
+    const preview = await previewOn(cluster, request, dependencies);
+    return await explainConcurrentRun(preview, { leases: cluster.leases, clock, request });
   } finally {
     cluster.close();
   }
 }
 
-async function previewOn(cluster: OpenCluster, request: Request, joints: Joints): Promise<Preview> {
-  let ahead: ReturnType<NonNullable<Joints["prepareTalosctl"]>> | undefined;
-  const { files } = joints;
+async function previewOn(
+  cluster: OpenCluster,
+  request: Request,
+  dependencies: Dependencies,
+): Promise<Preview> {
+  let ahead: ReturnType<NonNullable<Dependencies["prepareTalosctl"]>> | undefined;
+  const { files } = dependencies;
   const volumes = volumesAhead(cluster.inspection.talos);
   const onCandidates = (candidates: readonly Candidate[]): void => {
     if (candidates.some((each) => isBehind(each, request)))
-      ahead = joints.prepareTalosctl?.(request);
+      ahead = dependencies.prepareTalosctl?.(request);
     const rebooted = candidates.filter((each) => isToBeRebooted(each, request));
     volumes.begin(rebooted.map(({ address }) => address));
   };
@@ -58,7 +65,10 @@ async function previewOn(cluster: OpenCluster, request: Request, joints: Joints)
     cluster.observe(onCandidates),
   );
   const recorded = earlier.nodes;
-  const choice = await previewPatches({ snapshot, request, records: earlier.records }, joints);
+  const choice = await previewPatches(
+    { snapshot, request, records: earlier.records },
+    dependencies,
+  );
   const { matrix, questions } = choice;
   const planned = await planFor(snapshot, request, {
     ...{ files, recorded, matrix },
@@ -71,7 +81,7 @@ async function previewOn(cluster: OpenCluster, request: Request, joints: Joints)
   const inspection = { ...cluster.inspection, talos: volumes.talos };
   const rehearsed = { ...cluster, inspection };
   const rehearsal = { cluster: rehearsed, snapshot, plan, request, matrix, ahead, questions };
-  const findings = [...(await joints.rehearse(rehearsal)), ...choice.findings, ...ignored];
+  const findings = [...(await dependencies.rehearse(rehearsal)), ...choice.findings, ...ignored];
   return { snapshot, planned, matrix, recorded, findings };
 }
 
@@ -105,7 +115,7 @@ type Left = FallbackSources & Pick<PlanContext, "areHooksLeft" | "matrix">;
 export async function planFor(
   snapshot: ClusterSnapshot,
   request: Request,
-  { files, areHooksLeft = false, matrix, ...sources }: Pick<Joints, "files"> & Left,
+  { files, areHooksLeft = false, matrix, ...sources }: Pick<Dependencies, "files"> & Left,
 ): Promise<Planned> {
   const fallbacks = standingFallbacks(snapshot, sources);
   const context = {

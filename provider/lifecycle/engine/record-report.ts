@@ -17,7 +17,7 @@ import { isDone, newestFirst, newestReportFile, withoutStaleAdvice } from "../..
 import { followRun, type Timeline, timeText } from "../../report/timeline";
 import { earlierBackups, type UnfinishedRun, withBackup } from "../../report/upgrade-backups";
 import type { RunResult } from "../../run/run-result";
-import type { Joints } from "../dependencies";
+import type { Dependencies } from "../dependencies";
 
 interface ReportedUpgrade {
   readonly request: Request;
@@ -48,9 +48,9 @@ export interface ReportKeeping extends Pick<Timeline, "reporter"> {
  * Keeps the report of an upgrade in the folder of its backups, from the first step on, so that a killed run leaves one,
  * too. A run that goes on with an upgrade goes on with its report.
  */
-export async function keepReport(
+export async function recordReport(
   upgrade: ReportedUpgrade,
-  { files, clock }: Pick<Joints, "files" | "clock">,
+  { files, clock }: Pick<Dependencies, "files" | "clock">,
 ): Promise<ReportKeeping> {
   const { request, snapshot, reporter } = upgrade;
   const location = { directory: request.backupDirectory, clusterUid: snapshot.clusterUid };
@@ -135,7 +135,7 @@ interface ResumedReport {
 /** The cluster's latest report, from the backup directory or from state, if its upgrade is unfinished. */
 async function unfinishedReport(
   { request, snapshot: { clusterUid }, stored }: ReportedUpgrade,
-  files: Joints["files"],
+  files: Dependencies["files"],
 ): Promise<ResumedReport | undefined> {
   const onDisk = await newestReportFile(request.backupDirectory, files, clusterUid).catch(
     () => undefined,
@@ -148,7 +148,7 @@ async function unfinishedReport(
 }
 
 /** What a killed run was writing: nobody else writes this report while we hold the lease. */
-async function removeHalves(path: string, files: Joints["files"]): Promise<void> {
+async function removeHalves(path: string, files: Dependencies["files"]): Promise<void> {
   const folder = dirname(path);
   const halves = (await files.list(folder)).filter(({ name }) =>
     name.startsWith(`.${basename(path)}.`),

@@ -18,7 +18,7 @@ import { PortError, type Reporter } from "../../ports";
 import type { Stopping } from "../../ports/external";
 import { hasClusterChanges } from "../../run/progress";
 import { type RunResult, toUpgradeError } from "../../run/run-result";
-import { requireGoingOn, withinWindows } from "../../run/stopping";
+import { throwIfStopped, withinWindows } from "../../run/stopping";
 import { engineText } from "../../adapters/system/engine-log";
 import { goingByEndpoint } from "../connect/endpoint-for-talosctl";
 import { requireLastingBackup } from "../../backup/directory/persistent-directory";
@@ -32,7 +32,7 @@ import { standingFallbacks } from "../../lease/fallbacks";
 import { nodeIdReader } from "../../observe/node-ids";
 import { withLastBackup } from "./add-last-backup";
 import { withLease } from "./with-lease";
-import type { Joints, OpenCluster, Progress } from "../dependencies";
+import type { Dependencies, OpenCluster, Progress } from "../dependencies";
 import type { PatchChoice } from "./choose-patches";
 import { planFor } from "./preview";
 import {
@@ -43,9 +43,9 @@ import {
   type StoredState,
   withoutComputed,
 } from "./outputs";
-import { keepReport } from "./record-report";
+import { recordReport } from "./record-report";
 import { describeSuccess } from "./summary";
-import { type Bystander, outwaitOthers, planAtRest } from "./plan-when-idle";
+import { type Bystander, outwaitOthers, planWhenIdle } from "./plan-when-idle";
 
 interface UpgradeCall {
   readonly inputs: Properties;
@@ -66,25 +66,29 @@ interface Upgraded {
  * @throws UpgradeError when nothing was begun.
  * @throws PartialFailure when the run stopped on its way; it carries what was reached.
  */
-export async function upgrade(call: UpgradeCall, joints: Joints): Promise<Upgraded> {
+export async function upgrade(call: UpgradeCall, dependencies: Dependencies): Promise<Upgraded> {
   const inputs = withoutComputed(call.inputs);
-  const request = readRequest(inputs, joints);
-  const display = joints.openProgress(request.urn);
-  const activity = trackActivity(display, joints.clock);
+  const request = readRequest(inputs, dependencies);
+  const display = dependencies.openProgress(request.urn);
+  const activity = trackActivity(display, dependencies.clock);
   display.follow?.(activity.current);
   const progress = { ...display, ...activity.reporter };
-  const stopping = joints.openStopping(request, progress);
+  const stopping = dependencies.openStopping(request, progress);
   try {
-    const cluster = await joints.openCluster(request);
+    const cluster = await dependencies.openCluster(request);
     try {
       const open = { ...call, inputs, request, progress, activity, stopping };
-      return await upgradeCluster({ ...open, cluster: withNodeIds(cluster) }, joints);
+      return await upgradeCluster({ ...open, cluster: withNodeIds(cluster) }, dependencies);
     } finally {
       cluster.close();
     }
   } catch (error) {
     if (!(error instanceof UpgradeError)) throw error;
-    throw await withLastBackup(error, { request, clusterUid: call.stored?.clusterUid }, joints);
+    throw await withLastBackup(
+      error,
+      { request, clusterUid: call.stored?.clusterUid },
+      dependencies,
+    );
   } finally {
     await progress.end();
     stopping.end();
@@ -100,11 +104,11 @@ function withNodeIds(cluster: OpenCluster): OpenCluster {
   };
 }
 
-function readRequest(inputs: Properties, joints: Joints): Request {
-  const parsed = parseRequest(inputs, joints.inputContext());
+function readRequest(inputs: Properties, dependencies: Dependencies): Request {
+  const parsed = parseRequest(inputs, dependencies.inputContext());
   switch (parsed.kind) {
-    case "mistakes":
-      throw mistakesError(parsed.mistakes);
+    case "invalid":
+      throw mistakesError(parsed.validationErrors);
     case "unknown":
       throw new UpgradeError("INPUTS_UNKNOWN");
     case "request":
@@ -120,9 +124,12 @@ interface OpenUpgrade extends UpgradeCall {
   readonly stopping: Stopping;
 }
 
-async function upgradeCluster(call: OpenUpgrade, joints: Joints): Promise<Upgraded> {
+async function upgradeCluster(call: OpenUpgrade, dependencies: Dependencies): Promise<Upgraded> {
   const { inputs, request } = call;
-  const { snapshot, earlier, stored, planned, matrix, patches } = await planAtRest(call, joints);
+  const { snapshot, earlier, stored, planned, matrix, patches } = await planWhenIdle(
+    call,
+    dependencies,
+  );
   const open = { ...call, stored };
   // An update was told by the `diff` before it.
   if (stored === undefined) {
@@ -133,7 +140,7 @@ async function upgradeCluster(call: OpenUpgrade, joints: Joints): Promise<Upgrad
   const fallbacks = stored?.fallbacks ?? [];
   const id = open.id ?? snapshot.clusterUid;
   if (planned.plan.changes.length === 0) {
-    const isAlone = await clearDeadLease(open, joints);
+    const isAlone = await clearDeadLease(open, dependencies);
     // A run that did not end well has proven nothing of what it left: that is made up for.
     if (!isAlone || earlier.records.length === 0) {
       const { lastUpgrade = null, talosctl = null, report } = stored ?? {};
@@ -141,7 +148,7 @@ async function upgradeCluster(call: OpenUpgrade, joints: Joints): Promise<Upgrad
       return { id, outputs: outputsFor(inputs, seen) };
     }
   }
-  const { clock, files } = joints;
+  const { clock, files } = dependencies;
   const location = { directory: request.backupDirectory, clusterUid: snapshot.clusterUid };
   const measured = await readDurations(location, files);
   const longest = Math.max(...Object.values({ ...defaultDurations, ...measured }));
@@ -150,15 +157,15 @@ async function upgradeCluster(call: OpenUpgrade, joints: Joints): Promise<Upgrad
   if (hasClusterChanges(planned.plan)) {
     // A run that may not begin still takes back what the hooks of a killed one have set.
     const areHooksLeft = planned.plan.changes.some(({ kind }) => kind === "finish-hooks");
-    if (!areHooksLeft) requireGoingOn({ stopping }, "before it changed anything");
-    await requireLastingBackup(request, joints);
+    if (!areHooksLeft) throwIfStopped({ stopping }, "before it changed anything");
+    await requireLastingBackup(request, dependencies);
   }
   const result = await runUpgrade(
     open,
     { snapshot, plan: planned.plan, stopping, matrix, patches },
-    joints,
+    dependencies,
   );
-  await keepDurations({ location, progress: open.progress }, result, joints);
+  await keepDurations({ location, progress: open.progress }, result, dependencies);
   const outputs = outputsAfterRun(inputs, result, stored, earlier.records);
   if (result.kind === "failed") {
     // The failure copies the message, and must know its final size.
@@ -174,7 +181,7 @@ async function upgradeCluster(call: OpenUpgrade, joints: Joints): Promise<Upgrad
 async function keepDurations(
   { location, progress }: { readonly location: ClusterDirectory; readonly progress: Progress },
   { durations }: RunResult,
-  { files }: Joints,
+  { files }: Dependencies,
 ): Promise<void> {
   try {
     await writeDurations(location, durations, files);
@@ -196,26 +203,26 @@ interface Begun extends Pick<PatchChoice, "matrix" | "patches"> {
 async function runUpgrade(
   { request, cluster, progress, activity, stopping, stored }: OpenUpgrade,
   { snapshot, plan, stopping: stoppingOfChanges, matrix, patches }: Begun,
-  joints: Joints,
+  dependencies: Dependencies,
 ): Promise<ReportedResult> {
-  const { clock, files, restorations, backupStores, toolVersion } = joints;
-  const outside = withAccess(joints.outside, cluster.readAccess);
+  const { clock, files, restorations, backupStores, toolVersion } = dependencies;
+  const outside = withAccess(dependencies.outside, cluster.readAccess);
   const { talos, kubernetes } = cluster;
   const location = { directory: request.backupDirectory, clusterUid: snapshot.clusterUid };
   const durations = await readDurations(location, files);
   const estimate = (left: Pick<Plan, "hops">) =>
     planDuration(left, { snapshot, request, durations });
   let report: UpgradeReport | undefined;
-  const log = joints.openRunLog?.(talosctlLogPath(location));
-  const running = joints.withTalosctl({ request, snapshot }, (talosctl) =>
+  const log = dependencies.openRunLog?.(talosctlLogPath(location));
+  const running = dependencies.withTalosctl({ request, snapshot }, (talosctl) =>
     withLease(
       { request, snapshot, cluster, progress, stopping, patches },
-      joints,
+      dependencies,
       async (recorded) => {
         const { guard, onStep, onHooks, nodes, earlier, holder, tell } = recorded;
         // A factory keeps what it gets for good: a run that cannot begin sends it nothing.
         if (stoppingOfChanges.reason() === undefined)
-          await joints.publishSchematic({ plan, request, snapshot });
+          await dependencies.publishSchematic({ plan, request, snapshot });
         const isResumed = earlier.records.length > 0;
         let overview = "";
         const { isNews } = tell(() => {
@@ -231,16 +238,16 @@ async function runUpgrade(
             isNews();
           },
         };
-        const keeping = await keepReport(
+        const keeping = await recordReport(
           {
             ...{ request, cluster: cluster.name, snapshot, holder, isResumed },
             ...{ reporter, stored: stored?.report, unfinished: earlier.records },
           },
-          joints,
+          dependencies,
         );
         const overviewOf = followPlans(estimate, doneAlready(plan, snapshot, keeping.nodes));
         let areHooksLeft = earlier.records.some(({ areHooksOpen }) => areHooksOpen);
-        const result = await joints.run({
+        const result = await dependencies.run({
           ports: guard({
             talosctl: goingByEndpoint(talosctl, cluster),
             ...{ talos, kubernetes, clock, files, restorations, backupStores, outside },
@@ -273,7 +280,7 @@ async function runUpgrade(
             return planned;
           },
           updateProfile: (path, versions) =>
-            writeProfile({ path, versions }, { request, progress }, joints),
+            writeProfile({ path, versions }, { request, progress }, dependencies),
         });
         report = await keeping.end(result);
         return result;
@@ -288,17 +295,17 @@ async function runUpgrade(
 async function writeProfile(
   { path, versions }: { readonly path: string; readonly versions: Partial<ProfileVersions> },
   { request, progress }: Pick<OpenUpgrade, "request" | "progress">,
-  joints: Joints,
+  dependencies: Dependencies,
 ): Promise<void> {
   const { talosVersion, kubernetesVersion } = versions;
-  await writeProfileVersions(path, versions, joints);
-  if (!request.profileCommit || joints.commitFile === undefined) return;
-  const place = await joints.placeOf(path);
+  await writeProfileVersions(path, versions, dependencies);
+  if (!request.profileCommit || dependencies.commitFile === undefined) return;
+  const place = await dependencies.placeOf(path);
   const message = [
     ...(talosVersion === undefined ? [] : [`Talos ${talosVersion}`]),
     ...(kubernetesVersion === undefined ? [] : [`Kubernetes ${kubernetesVersion}`]),
   ].join(", ");
-  const problem = await joints.commitFile(place.path, message);
+  const problem = await dependencies.commitFile(place.path, message);
   if (problem === undefined) return;
   progress.warn(`The profile ${path} has the new versions, but is not committed: ${problem}.`);
 }
@@ -310,10 +317,10 @@ async function writeProfile(
  */
 export async function clearDeadLease(
   idle: Bystander,
-  joints: Pick<Joints, "clock" | "leaseClock">,
+  dependencies: Pick<Dependencies, "clock" | "leaseClock">,
 ): Promise<boolean> {
   try {
-    await outwaitOthers(idle, joints, idle.request.lease.durationMs);
+    await outwaitOthers(idle, dependencies, idle.request.lease.durationMs);
     return true;
   } catch (error) {
     if (!isNoConcern(error))

@@ -20,7 +20,7 @@ import {
 import { type RunResult, toUpgradeError } from "../../run/run-result";
 import type { UpgradeRun } from "../../run/run-state";
 import { stopError } from "../../run/stopping";
-import type { Joints, OpenCluster } from "../dependencies";
+import type { Dependencies, OpenCluster } from "../dependencies";
 
 /** A run that is to be the only one on its cluster. */
 interface LoneRun {
@@ -47,7 +47,7 @@ interface RecordedRun extends Required<Pick<UpgradeRun, "onStep" | "onHooks">> {
   readonly tell: Holding["tell"];
 }
 
-type Means = Pick<Joints, "clock" | "leaseClock" | "files" | "newHolder" | "beforeEnd">;
+type Means = Pick<Dependencies, "clock" | "leaseClock" | "files" | "newHolder" | "beforeEnd">;
 
 /**
  * Works while the lease of the cluster is ours, and gives it up however the work ends, also by a signal. What later
@@ -57,13 +57,13 @@ type Means = Pick<Joints, "clock" | "leaseClock" | "files" | "newHolder" | "befo
  */
 export async function withLease(
   run: LoneRun,
-  joints: Means,
+  dependencies: Means,
   work: (recorded: RecordedRun) => Promise<RunResult>,
 ): Promise<RunResult> {
   const { request, cluster, progress: reporter, stopping } = run;
-  const clock = joints.leaseClock ?? joints.clock;
+  const clock = dependencies.leaseClock ?? dependencies.clock;
   const ports: LeasePorts = { leases: cluster.leases, clock, reporter };
-  const holder = { ...joints.newHolder(), stack: stackOf(request.urn) };
+  const holder = { ...dependencies.newHolder(), stack: stackOf(request.urn) };
   const claimed = await claimLease(ports, {
     holder,
     request: request.lease,
@@ -74,7 +74,7 @@ export async function withLease(
     throw toUpgradeError(error);
   });
   const holding = holdLease(ports, claimed, listenerFor(stopping));
-  const takeBack = joints.beforeEnd?.((by) => {
+  const takeBack = dependencies.beforeEnd?.((by) => {
     const reason = `this process was ended by ${by}`;
     const left = holding.leave(reason);
     stopping.ask({ cause: "cancelled", reason });
@@ -82,9 +82,9 @@ export async function withLease(
   });
   try {
     const leases = { read: () => Promise.resolve(claimed) };
-    const places = { leases, journals: cluster.journals, files: joints.files };
+    const places = { leases, journals: cluster.journals, files: dependencies.files };
     const earlier = await readEarlierRuns(request, run.snapshot.clusterUid, places);
-    return await withRecord({ ...run, holder, holding, earlier }, joints, work);
+    return await withRecord({ ...run, holder, holding, earlier }, dependencies, work);
   } finally {
     await holding.release();
     takeBack?.();
@@ -124,7 +124,7 @@ interface HeldRun extends LoneRun {
  */
 async function withRecord(
   run: HeldRun,
-  { clock }: Pick<Joints, "clock">,
+  { clock }: Pick<Dependencies, "clock">,
   work: (recorded: RecordedRun) => Promise<RunResult>,
 ): Promise<RunResult> {
   const { holding, earlier, progress } = run;
@@ -205,14 +205,14 @@ async function removeEarlier(
     () => true,
     () => false,
   );
-  if (isWritten) await Promise.all(removals.map((remove) => patiently(remove, clock)));
+  if (isWritten) await Promise.all(removals.map((remove) => withRetry(remove, clock)));
 }
 
 const attempts = 3;
 const pauseMs = 2_000;
 
 /** What stays is stale and does no harm: the next run tells it, and removes it. */
-async function patiently(remove: () => Promise<void>, clock: Pick<Clock, "sleep">): Promise<void> {
+async function withRetry(remove: () => Promise<void>, clock: Pick<Clock, "sleep">): Promise<void> {
   for (let attempt = 1; attempt <= attempts; attempt += 1) {
     try {
       await remove();

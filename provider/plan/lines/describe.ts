@@ -29,26 +29,29 @@ export function describePlan(pending: Pending, setting: DescribeSetting): readon
   const { changes, hops } = pending;
   if (changes.every(({ kind }) => kind === "update-profile" || kind === "finish-hooks"))
     return [...hookLines(changes), ...profileLines(changes)];
-  const story = { changes, hops: places(hops, setting), pace: paceOf(setting), setting };
+  const scenario = { changes, hops: places(hops, setting), pace: paceOf(setting), setting };
   const details: readonly Detail[] = ["nodes", "counts", "hops"];
   // Each change has a line of its own in the first: it need not be tried where they are too many.
   for (const detail of details.slice(changes.length > mostLines ? 1 : 0)) {
-    const lines = describeWith(story, detail);
+    const lines = describeWith(scenario, detail);
     if (lines.length <= mostLines) return lines;
   }
-  const lines = describeWith(story, "hops");
+  const lines = describeWith(scenario, "hops");
   const kept = lines.slice(0, mostLines - 1);
   return [...kept, `and ${counted(lines.length - kept.length, "more line")}`];
 }
 
-interface Story {
+interface Scenario {
   readonly changes: readonly PendingChange[];
   readonly hops: readonly HopPlace[];
   readonly pace: Pace;
   readonly setting: DescribeSetting;
 }
 
-function describeWith({ changes, hops, pace, setting }: Story, detail: Detail): readonly string[] {
+function describeWith(
+  { changes, hops, pace, setting }: Scenario,
+  detail: Detail,
+): readonly string[] {
   const summary =
     hops.length === 0
       ? []
@@ -64,7 +67,7 @@ function describeWith({ changes, hops, pace, setting }: Story, detail: Detail): 
     ...describeLocks(setting, detail),
     backupLine(setting.request),
     ...cordonLines(changes, detail),
-    ...liftLines(changes, detail),
+    ...clearLines(changes, detail),
     ...leaderLines(hops),
     ...hops.flatMap((place) => describeHop(place, { ...setting, pace }, detail)),
     ...hookLines(changes),
@@ -113,14 +116,14 @@ function describeCordon({ node, staysCordoned }: RestoreCordon): string {
   return fitLine(`uncordon node ${node}, which an interrupted run left cordoned`);
 }
 
-function liftLines(changes: readonly PendingChange[], detail: Detail): readonly string[] {
-  const lifts = changes.filter((change) => change.kind === "lift-fallback");
-  if (detail === "nodes" || lifts.length < 2) {
-    return lifts.map(({ node }) =>
+function clearLines(changes: readonly PendingChange[], detail: Detail): readonly string[] {
+  const clears = changes.filter((change) => change.kind === "lift-fallback");
+  if (detail === "nodes" || clears.length < 2) {
+    return clears.map(({ node }) =>
       fitLine(`remove the mark of an earlier upgrade from node ${node}`),
     );
   }
-  return [`remove the marks of earlier upgrades from ${counted(lifts.length, "node")}`];
+  return [`remove the marks of earlier upgrades from ${counted(clears.length, "node")}`];
 }
 
 function hookLines(changes: readonly PendingChange[]): readonly string[] {

@@ -2,7 +2,7 @@ import type { Refusal } from "../../model/plan";
 import { compareVersions, type Version } from "../../model/version";
 import type { SupportMatrix } from "../../model/releases";
 import { kubernetesMinorOf, talosMinorOf } from "../../releases/matrix";
-import { layGround, type Path, type PathRequest, stateOf } from "./search-space";
+import { buildSearchSpace, type Path, type PathRequest, stateOf } from "./search-space";
 import { hopsOf } from "./hop-reason";
 import { adviceFor, refuseWith } from "./nearest-pair";
 import { noWayRefusals } from "./no-path-refusals";
@@ -20,13 +20,13 @@ export function findPath(request: PathRequest, matrix: SupportMatrix): Path {
   if (isReached(request)) return { kind: "path", hops: [] };
   const unknown = unknownRefusals(request, matrix);
   if (unknown.length > 0) return { kind: "refused", refusals: unknown, hops: [] };
-  const ground = layGround(request, matrix);
-  const start = stateOf(request.nodes, ground);
-  const refusals = requestRefusals({ request, matrix, ground, start });
+  const space = buildSearchSpace(request, matrix);
+  const start = stateOf(request.nodes, space);
+  const refusals = requestRefusals({ request, matrix, space, start });
   if (refusals.length > 0) return { kind: "refused", refusals, hops: [] };
-  const stages = search(start, ground);
-  if (stages === undefined) return noWayRefusals({ request, matrix, ground, start });
-  const hops = hopsOf(stages, ground);
+  const stages = search(start, space);
+  if (stages === undefined) return noWayRefusals({ request, matrix, space, start });
+  const hops = hopsOf(stages, space);
   const missing = hazardRefusals(hops, request.allow);
   return missing.length === 0
     ? { kind: "path", hops }

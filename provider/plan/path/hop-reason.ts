@@ -4,7 +4,7 @@ import type { BadRelease } from "../../model/releases";
 import { isPreRelease } from "../../releases/matrix";
 import {
   accepts,
-  type Ground,
+  type SearchSpace,
   type KubernetesPoint,
   type PathHop,
   type TalosPoint,
@@ -14,12 +14,12 @@ import type { KubernetesMove, TalosMove } from "./moves";
 import { type Stage } from "./search";
 
 /** The moves of a way as hops for people. */
-export function hopsOf(stages: readonly Stage[], ground: Ground): readonly PathHop[] {
+export function hopsOf(stages: readonly Stage[], space: SearchSpace): readonly PathHop[] {
   return stages.map((stage, index) => ({
     kind: stage.move.kind,
     from: startOf(stage),
     to: stage.move.to.version,
-    reason: hopReason(stage, stages.slice(index + 1), ground),
+    reason: hopReason(stage, stages.slice(index + 1), space),
     hazards: inOrder(stage.move.hazards),
   }));
 }
@@ -33,15 +33,15 @@ function startOf({ before, move }: Stage): Version {
 }
 
 /** Why a hop comes now, and what is to be known of it: clauses joined by semicolons, without full stop. */
-function hopReason(stage: Stage, rest: readonly Stage[], ground: Ground): string {
+function hopReason(stage: Stage, rest: readonly Stage[], space: SearchSpace): string {
   const { before, move } = stage;
   if (move.kind === "kubernetes") {
-    const requested = move.to === ground.requestedKubernetes;
+    const requested = move.to === space.requestedKubernetes;
     return join([kubernetesCause(move, stage, rest), ...versionNotes(move.to, requested)]);
   }
-  const requested = move.to === ground.requestedTalos;
+  const requested = move.to === space.requestedTalos;
   return join([
-    talosCause(move, before, ground),
+    talosCause(move, before, space),
     ...(move.hazards.includes("skip-talos-minor") ? ["two minors at once, as allowed"] : []),
     ...etcdNote(move),
     ...edgeNotes(move),
@@ -64,34 +64,35 @@ function kubernetesCause(move: KubernetesMove, { before }: Stage, rest: readonly
   return "one minor at a time, before Talos where both orders are allowed";
 }
 
-function talosCause(move: TalosMove, before: Stage["before"], ground: Ground): string {
+function talosCause(move: TalosMove, before: Stage["before"], space: SearchSpace): string {
   const { to, moving, isDowngrade } = move;
   if (moving.every(({ talos }) => talos === to))
     return "the requested schematic; the version stays";
   if (violationOf(before) > 0) return backCause(to, before);
   if (isDowngrade) {
-    return to === ground.requestedTalos
+    return to === space.requestedTalos
       ? "the requested version, below the one that runs"
-      : `one minor at a time down to ${ground.request.talos ?? to.version}`;
+      : `one minor at a time down to ${space.request.talos ?? to.version}`;
   }
-  const lifted = liftedEdge(move, ground);
-  if (lifted !== undefined) return `the newest patch of ${to.entry.minor} first: ${lifted.problem}`;
-  const blocked = blockedKubernetes(before, ground);
+  const cleared = clearedEdge(move, space);
+  if (cleared !== undefined)
+    return `the newest patch of ${to.entry.minor} first: ${cleared.problem}`;
+  const blocked = blockedKubernetes(before, space);
   if (blocked !== undefined) return blocked;
-  if (to === ground.requestedTalos) return "the requested version";
-  return `on the way to Talos ${ground.request.talos ?? to.version}`;
+  if (to === space.requestedTalos) return "the requested version";
+  return `on the way to Talos ${space.request.talos ?? to.version}`;
 }
 
 /** The edge that a move within a minor avoids. */
-function liftedEdge({ to, moving }: TalosMove, ground: Ground): BadRelease | undefined {
-  const requested = ground.requestedTalos;
+function clearedEdge({ to, moving }: TalosMove, space: SearchSpace): BadRelease | undefined {
+  const requested = space.requestedTalos;
   if (requested === undefined || moving.some(({ talos }) => talos.minor !== to.minor))
     return undefined;
-  return ground.edges.find(
+  return space.edges.find(
     (edge) =>
       edge.effect === "avoid" &&
-      moving.some((group) => ground.goesEdge(edge, group, requested)) &&
-      !moving.some((group) => ground.goesEdge(edge, { ...group, talos: to }, requested)),
+      moving.some((group) => space.goesEdge(edge, group, requested)) &&
+      !moving.some((group) => space.goesEdge(edge, { ...group, talos: to }, requested)),
   );
 }
 
@@ -110,8 +111,8 @@ function backCause(to: TalosPoint, { talos, kubernetes }: Stage["before"]): stri
 }
 
 /** Why Kubernetes cannot go on before Talos, where it wants to. */
-function blockedKubernetes({ talos, kubernetes }: Stage["before"], ground: Ground) {
-  const requested = ground.requestedKubernetes;
+function blockedKubernetes({ talos, kubernetes }: Stage["before"], space: SearchSpace) {
+  const requested = space.requestedKubernetes;
   const highest = kubernetes.at(-1);
   if (requested === undefined || highest === undefined || highest.minor >= requested.minor)
     return undefined;

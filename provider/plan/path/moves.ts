@@ -5,7 +5,7 @@ import {
   accepts,
   bootsOn,
   type ClusterState,
-  type Ground,
+  type SearchSpace,
   type Group,
   type KubernetesPoint,
   takesConfiguration,
@@ -20,8 +20,11 @@ import {
  * patch down needs the hazard `downgrade`. Every running Talos must accept the target, as `upgrade-k8s` checks from
  * 1.11 on (v1.11.0 pkg/cluster/kubernetes/compat.go).
  */
-export function kubernetesMoves(state: ClusterState, ground: Ground): readonly KubernetesMove[] {
-  const to = targetOf(state, ground);
+export function kubernetesMoves(
+  state: ClusterState,
+  space: SearchSpace,
+): readonly KubernetesMove[] {
+  const to = targetOf(state, space);
   if (to === undefined) return [];
   const isLegal =
     state.talos.every((talos) => accepts(talos, to)) && state.groups.every(takesConfiguration);
@@ -38,17 +41,17 @@ export function kubernetesMoves(state: ClusterState, ground: Ground): readonly K
   ];
 }
 
-function targetOf(state: ClusterState, ground: Ground): KubernetesPoint | undefined {
-  const requested = ground.requestedKubernetes;
+function targetOf(state: ClusterState, space: SearchSpace): KubernetesPoint | undefined {
+  const requested = space.requestedKubernetes;
   const lowest = state.kubernetes[0];
   const highest = state.kubernetes.at(-1);
   if (requested === undefined || lowest === undefined || highest === undefined) return undefined;
   if (state.kubernetes.length === 1 && lowest === requested) return undefined;
   const minor = targetMinor(lowest, highest, requested);
-  const stop = minor === undefined ? undefined : ground.kubernetesStops.get(minor);
+  const stop = minor === undefined ? undefined : space.kubernetesStops.get(minor);
   if (stop === undefined || stop.rank >= highest.rank) return stop;
   if (stop !== requested) return highest;
-  return ground.request.allow.includes("downgrade") ? stop : undefined;
+  return space.request.allow.includes("downgrade") ? stop : undefined;
 }
 
 /** A begun move ends first. Kubelets may lag more than one minor behind it (Kubernetes, Version Skew Policy). */
@@ -121,13 +124,13 @@ export function compareCosts(left: Cost, right: Cost): number {
  * pair gets farther from the matrix. Two minors at once need `skip-talos-minor`. Down needs `downgrade`, one minor
  * at a time and never behind an etcd minor.
  */
-export function talosMoves(state: ClusterState, ground: Ground): readonly TalosMove[] {
-  const requested = ground.requestedTalos;
+export function talosMoves(state: ClusterState, space: SearchSpace): readonly TalosMove[] {
+  const requested = space.requestedTalos;
   if (requested === undefined) return [];
   const violation = violationOf(state);
   const legal: TalosMove[] = [];
-  for (const to of ground.talosStops) {
-    const setting = { to, state, ground };
+  for (const to of space.talosStops) {
+    const setting = { to, state, space };
     for (const moving of [upTo(to, requested, state), downTo(setting, requested, violation)]) {
       if (moving === undefined || !isLegal(moving, setting, violation)) continue;
       const move = buildMove(moving, setting);
@@ -141,7 +144,7 @@ export function talosMoves(state: ClusterState, ground: Ground): readonly TalosM
 interface Setting {
   readonly to: TalosPoint;
   readonly state: ClusterState;
-  readonly ground: Ground;
+  readonly space: SearchSpace;
 }
 
 interface Moving {
@@ -164,11 +167,11 @@ function upTo(to: TalosPoint, requested: TalosPoint, { groups }: ClusterState): 
 
 /** Down to the request, or from a cluster outside the matrix below it, where that leads nearer to the matrix. */
 function downTo(
-  { to, state, ground }: Setting,
+  { to, state, space }: Setting,
   requested: TalosPoint,
   violation: number,
 ): Moving | undefined {
-  if (!ground.request.allow.includes("downgrade")) return undefined;
+  if (!space.request.allow.includes("downgrade")) return undefined;
   const moving = state.groups.filter(
     ({ isRequested, talos }) => isRequested && talos.rank > to.rank,
   );
@@ -181,10 +184,10 @@ function downTo(
 
 function isLegal(
   { groups, isDowngrade }: Moving,
-  { to, state, ground }: Setting,
+  { to, state, space }: Setting,
   violation: number,
 ): boolean {
-  const farthest = !isDowngrade && ground.request.allow.includes("skip-talos-minor") ? 2 : 1;
+  const farthest = !isDowngrade && space.request.allow.includes("skip-talos-minor") ? 2 : 1;
   return (
     groups.every(
       (group) =>
@@ -197,8 +200,8 @@ function isLegal(
 }
 
 function buildMove({ groups, isDowngrade }: Moving, setting: Setting): TalosMove {
-  const { to, state, ground } = setting;
-  const edges = ground.edges.filter((edge) => concerns(edge, groups, setting));
+  const { to, state, space } = setting;
+  const edges = space.edges.filter((edge) => concerns(edge, groups, setting));
   const avoided = edges.filter(({ effect }) => effect === "avoid");
   return {
     kind: "talos",
@@ -220,9 +223,9 @@ function buildMove({ groups, isDowngrade }: Moving, setting: Setting): TalosMove
 function concerns(
   edge: BadRelease,
   groups: readonly Group[],
-  { to, state, ground }: Setting,
+  { to, state, space }: Setting,
 ): boolean {
-  const goes = (group: Group) => ground.goesEdge(edge, group, to);
+  const goes = (group: Group) => space.goesEdge(edge, group, to);
   const { cluster } = edge;
   switch (cluster) {
     case "any":

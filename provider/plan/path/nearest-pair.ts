@@ -1,5 +1,5 @@
 import { configSetCommand } from "../../errors/config-command";
-import { layGround, type PathNode, type PathRequest, stateOf } from "./search-space";
+import { buildSearchSpace, type PathNode, type PathRequest, stateOf } from "./search-space";
 import { highestVersion, isOlder, minorDistance, minorOf, type Version } from "../../model/version";
 import type { SupportMatrix } from "../../model/releases";
 import {
@@ -174,8 +174,8 @@ function canReach(pair: VersionPair, request: PathRequest, matrix: SupportMatrix
     talos: request.talos === undefined ? undefined : pair.talos,
     kubernetes: request.kubernetes === undefined ? undefined : pair.kubernetes,
   };
-  const ground = layGround(nearer, matrix);
-  const stages = search(stateOf(request.nodes, ground), ground);
+  const space = buildSearchSpace(nearer, matrix);
+  const stages = search(stateOf(request.nodes, space), space);
   return (
     stages?.every(({ move }) => move.hazards.every((hazard) => request.allow.includes(hazard))) ===
     true

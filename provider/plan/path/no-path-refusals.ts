@@ -3,8 +3,8 @@ import type { Hazard } from "../../model/request";
 import { allowLine, hazardRefusals, missingHazards } from "../refusal";
 import {
   accepts,
-  type Ground,
-  layGround,
+  type SearchSpace,
+  buildSearchSpace,
   type Path,
   type PathRequest,
   stateOf,
@@ -39,7 +39,7 @@ function withHazards(setting: RequestSetting): Extract<Path, { kind: "refused" }
   for (const set of sets) {
     const way = wayOf({ ...request, allow: [...request.allow, ...set] }, setting);
     if (way === undefined) continue;
-    const hops = hopsOf(way.stages, way.ground);
+    const hops = hopsOf(way.stages, way.space);
     const missing = missingHazards(hops, request.allow);
     const back = stranded(setting, missing);
     const refusals = hazardRefusals(hops, request.allow).filter(
@@ -56,11 +56,11 @@ function withHazards(setting: RequestSetting): Extract<Path, { kind: "refused" }
 
 function wayOf(
   request: PathRequest,
-  { matrix, ground }: Pick<RequestSetting, "matrix" | "ground">,
-): { readonly stages: readonly Stage[]; readonly ground: Ground } | undefined {
-  const other = layGround(request, matrix, ground.edges);
+  { matrix, space }: Pick<RequestSetting, "matrix" | "space">,
+): { readonly stages: readonly Stage[]; readonly space: SearchSpace } | undefined {
+  const other = buildSearchSpace(request, matrix, space.edges);
   const stages = search(stateOf(request.nodes, other), other);
-  return stages === undefined ? undefined : { stages, ground: other };
+  return stages === undefined ? undefined : { stages, space: other };
 }
 
 /** An edge that is never gone, where it alone is in the way. */
@@ -70,13 +70,13 @@ function badRelease({ request, matrix }: RequestSetting): Refusal | undefined {
   const { talos } = request;
   const edge = forbidden.find(({ to }) => talos !== undefined && isInRange(talos, to));
   if (edge === undefined || talos === undefined) return undefined;
-  const ground = layGround(request, matrix, harmless);
-  if (search(stateOf(request.nodes, ground), ground) === undefined) return undefined;
+  const space = buildSearchSpace(request, matrix, harmless);
+  if (search(stateOf(request.nodes, space), space) === undefined) return undefined;
   const { text, nearest } = adviceFor(request, matrix, "Write another talosVersion");
   return refuseWith(
     {
       code: "TALOS_RELEASE_BAD",
-      values: { to: talos, means: edge.problem, liftedBy: edge.remedy, advice: text },
+      values: { to: talos, means: edge.problem, clearedBy: edge.remedy, advice: text },
     },
     nearest,
   );

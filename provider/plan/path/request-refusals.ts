@@ -2,9 +2,9 @@ import { configSetCommand } from "../../errors/config-command";
 import {
   accepts,
   type ClusterState,
-  type Ground,
+  type SearchSpace,
   type KubernetesPoint,
-  layGround,
+  buildSearchSpace,
   type PathRequest,
   stateOf,
   type TalosPoint,
@@ -22,7 +22,7 @@ import { counted } from "../../model/text";
 export interface RequestSetting {
   readonly request: PathRequest;
   readonly matrix: SupportMatrix;
-  readonly ground: Ground;
+  readonly space: SearchSpace;
   readonly start: ClusterState;
 }
 
@@ -32,8 +32,8 @@ export function requestRefusals(setting: RequestSetting): readonly Refusal[] {
 }
 
 /** How many requested nodes run a newer Talos than requested, and the newest of them. */
-export function nodesAbove({ ground, start }: RequestSetting) {
-  const requested = ground.requestedTalos;
+export function nodesAbove({ space, start }: RequestSetting) {
+  const requested = space.requestedTalos;
   const above = start.groups.filter(
     ({ isRequested, talos }) =>
       requested !== undefined && isRequested && talos.rank > requested.rank,
@@ -51,9 +51,9 @@ function talosDowngrade(setting: RequestSetting): Refusal[] {
   // A Kubernetes that cannot go down has a refusal of its own, and says nothing about Talos.
   const kubernetes = kubernetesDowngrade(setting).length === 0 ? request.kubernetes : undefined;
   const allowed: PathRequest = { ...request, kubernetes, allow: [...request.allow, "downgrade"] };
-  const ground = layGround(allowed, matrix);
-  const canBeLifted = search(stateOf(request.nodes, ground), ground) !== undefined;
-  const advice = canBeLifted
+  const space = buildSearchSpace(allowed, matrix);
+  const canBeCleared = search(stateOf(request.nodes, space), space) !== undefined;
+  const advice = canBeCleared
     ? `To downgrade anyway, write: ${allowLine(request.allow, ["downgrade"])}`
     : "allow cannot permit this downgrade: Talos goes down one minor at a time, never across an etcd minor, and only if it accepts the running Kubernetes";
   return [
@@ -66,15 +66,15 @@ function talosDowngrade(setting: RequestSetting): Refusal[] {
           nodes: counted(count, "node"),
           advice,
         },
-        ...(canBeLifted ? { hazard: "downgrade" as const } : {}),
+        ...(canBeCleared ? { hazard: "downgrade" as const } : {}),
       },
       adviceFor(request, matrix, "").nearest,
     ),
   ];
 }
 
-function kubernetesDowngrade({ request, matrix, ground, start }: RequestSetting): Refusal[] {
-  const requested = ground.requestedKubernetes;
+function kubernetesDowngrade({ request, matrix, space, start }: RequestSetting): Refusal[] {
+  const requested = space.requestedKubernetes;
   const highest = start.kubernetes.at(-1);
   if (requested === undefined || highest === undefined || highest.rank <= requested.rank) return [];
   const isPatch = highest.minor === requested.minor;
@@ -96,17 +96,17 @@ function kubernetesDowngrade({ request, matrix, ground, start }: RequestSetting)
 
 /** At most one: the pair in which all would end is the clearest thing to tell. */
 function misfits(setting: RequestSetting): Refusal[] {
-  const { ground, start } = setting;
+  const { space, start } = setting;
   const lasting = start.groups
-    .filter(({ isRequested }) => ground.requestedTalos === undefined || !isRequested)
+    .filter(({ isRequested }) => space.requestedTalos === undefined || !isRequested)
     .map(({ talos }) => talos);
   const kubernetes =
-    ground.requestedKubernetes === undefined ? start.kubernetes : [ground.requestedKubernetes];
+    space.requestedKubernetes === undefined ? start.kubernetes : [space.requestedKubernetes];
   for (const version of kubernetes) {
     const refusing = lasting.find((talos) => !accepts(talos, version));
-    if (ground.requestedTalos !== undefined && !accepts(ground.requestedTalos, version))
-      return [refuseTalos(ground.requestedTalos, version, setting)];
-    if (refusing !== undefined && ground.requestedKubernetes !== undefined)
+    if (space.requestedTalos !== undefined && !accepts(space.requestedTalos, version))
+      return [refuseTalos(space.requestedTalos, version, setting)];
+    if (refusing !== undefined && space.requestedKubernetes !== undefined)
       return [refuseKubernetes(refusing, version, setting)];
   }
   return [];

@@ -32,7 +32,7 @@ export type TalosPoint = Point<TalosMinor>;
 export type KubernetesPoint = Point<KubernetesMinor>;
 
 /** What a search rests on and does not change: the request, and every version that it can come by. */
-export interface Ground {
+export interface SearchSpace {
   readonly request: PathRequest;
   readonly talos: ReadonlyMap<Version, TalosPoint>;
   readonly kubernetes: ReadonlyMap<Version, KubernetesPoint>;
@@ -52,11 +52,11 @@ export interface Ground {
 }
 
 /** The ground of a request all of whose minors the matrix knows. */
-export function layGround(
+export function buildSearchSpace(
   request: PathRequest,
   matrix: SupportMatrix,
   edges: readonly BadRelease[] = matrix.badReleases,
-): Ground {
+): SearchSpace {
   const talos = pointsOf(
     [
       ...request.nodes.map((node) => node.talos),
@@ -117,7 +117,7 @@ function stopsOf<Entry extends { readonly minor: string; readonly latest: Versio
 }
 
 /** Ranges are dear to test, and a search asks for the same few again and again. */
-function rememberEdges(): Ground["goesEdge"] {
+function rememberEdges(): SearchSpace["goesEdge"] {
   const known = new Map<string, boolean>();
   return (edge, { talos, kubernetes }, to) => {
     const components = kubernetes.map(({ version }) => version);
@@ -188,12 +188,12 @@ export interface ClusterState {
 }
 
 /** The state of the nodes; versions that the ground does not know are left out. */
-export function stateOf(nodes: readonly PathNode[], ground: Ground): ClusterState {
+export function stateOf(nodes: readonly PathNode[], space: SearchSpace): ClusterState {
   return buildState(
     nodes.flatMap((node) => {
-      const talos = ground.talos.get(node.talos);
+      const talos = space.talos.get(node.talos);
       if (talos === undefined) return [];
-      const kubernetes = node.kubernetes.map((version) => ground.kubernetes.get(version));
+      const kubernetes = node.kubernetes.map((version) => space.kubernetes.get(version));
       const { role, isRequested, waitsForImage, traits } = node;
       return [
         {

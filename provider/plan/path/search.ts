@@ -1,4 +1,4 @@
-import { type ClusterState, type Ground, violationOf } from "./search-space";
+import { type ClusterState, type SearchSpace, violationOf } from "./search-space";
 import {
   addCosts,
   compareCosts,
@@ -20,13 +20,13 @@ export interface Stage {
  * ways the one that moves Kubernetes first. It depends on the state alone, so the search on the way gives the rest
  * of it.
  */
-export function search(start: ClusterState, ground: Ground): readonly Stage[] | undefined {
-  const remaining = createMemory(ground);
+export function search(start: ClusterState, space: SearchSpace): readonly Stage[] | undefined {
+  const remaining = createMemory(space);
   if (remaining(start) === undefined) return undefined;
   const stages: Stage[] = [];
   let before = start;
-  while (!isReached(before, ground)) {
-    const move = bestMove(before, ground, remaining);
+  while (!isReached(before, space)) {
+    const move = bestMove(before, space, remaining);
     if (move === undefined) return undefined;
     stages.push({ before, move });
     before = move.after;
@@ -36,15 +36,15 @@ export function search(start: ClusterState, ground: Ground): readonly Stage[] | 
 
 type Remaining = (state: ClusterState) => Cost | undefined;
 
-function createMemory(ground: Ground): Remaining {
+function createMemory(space: SearchSpace): Remaining {
   const known = new Map<string, Cost | undefined>();
   return function remaining(state) {
     if (known.has(state.key)) return known.get(state.key);
     // A state met again while its own cost is sought lies on no cheapest way.
     known.set(state.key, undefined);
-    const cost = isReached(state, ground)
+    const cost = isReached(state, space)
       ? noCost
-      : movesOf(state, ground)
+      : movesOf(state, space)
           .map((move) => costOf(move, remaining))
           .filter((found) => found !== undefined)
           .toSorted(compareCosts)[0];
@@ -53,10 +53,10 @@ function createMemory(ground: Ground): Remaining {
   };
 }
 
-function bestMove(state: ClusterState, ground: Ground, remaining: Remaining): Move | undefined {
+function bestMove(state: ClusterState, space: SearchSpace, remaining: Remaining): Move | undefined {
   const best = remaining(state);
   if (best === undefined) return undefined;
-  return movesOf(state, ground)
+  return movesOf(state, space)
     .filter((move) => {
       const cost = costOf(move, remaining);
       return cost !== undefined && compareCosts(cost, best) === 0;
@@ -64,8 +64,8 @@ function bestMove(state: ClusterState, ground: Ground, remaining: Remaining): Mo
     .toSorted(compareMoves)[0];
 }
 
-function movesOf(state: ClusterState, ground: Ground): readonly Move[] {
-  return [...kubernetesMoves(state, ground), ...talosMoves(state, ground)];
+function movesOf(state: ClusterState, space: SearchSpace): readonly Move[] {
+  return [...kubernetesMoves(state, space), ...talosMoves(state, space)];
 }
 
 function costOf(move: Move, remaining: Remaining): Cost | undefined {
@@ -80,7 +80,10 @@ function compareMoves(left: Move, right: Move): number {
 }
 
 /** Nothing is left to move, and what runs lies inside the matrix. */
-function isReached(state: ClusterState, { requestedTalos, requestedKubernetes }: Ground): boolean {
+function isReached(
+  state: ClusterState,
+  { requestedTalos, requestedKubernetes }: SearchSpace,
+): boolean {
   const hasKubernetes =
     requestedKubernetes === undefined ||
     state.kubernetes.every((point) => point === requestedKubernetes);

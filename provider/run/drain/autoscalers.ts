@@ -1,7 +1,7 @@
 import { fieldsOf, parseJson } from "../../model/fields";
 import { cordonMark } from "../../model/node";
 import type { KubernetesNodeFacts, Ports } from "../../ports";
-import { patiently } from "../../verify/wait-for";
+import { withRetry } from "../../verify/wait-for";
 
 type Annotations = Readonly<Record<string, string | null>>;
 type AnnotatedNode = Pick<KubernetesNodeFacts, "role" | "annotations">;
@@ -44,7 +44,7 @@ export function withoutScaleDownProtection({ annotations }: AnnotatedNode): Anno
  * @throws UpgradeError CLUSTER_CALL_FAILED, LEASE_LOST.
  */
 export async function releaseWorkers(ports: Ports): Promise<void> {
-  await patiently(ports, {
+  await withRetry(ports, {
     node: "cluster",
     what: "the autoscaler annotations of upgraded workers to be restored",
     ask: async () => {

@@ -10,7 +10,7 @@ import { UpgradeError } from "../../errors/upgrade-error";
 import { hasPreparingHook } from "../../model/request";
 import { describeDuration, listed, nameOf } from "../../model/text";
 import type { BudgetFacts, PodFacts } from "../../ports";
-import { patiently, waitFor } from "../../verify/wait-for";
+import { withRetry, waitFor } from "../../verify/wait-for";
 import type { RunState } from "../run-state";
 import { stopError } from "../stopping";
 import { isForced } from "./drain";
@@ -50,7 +50,7 @@ export async function awaitDrainable(
   const subject = phase === "start" ? "cluster" : listed(nodes);
   const started = ports.clock.now();
   const poll = delayPoller(run, nodes, phase);
-  let delays = await patiently(ports, { node: subject, what: "its pods to be listed", ask: poll });
+  let delays = await withRetry(ports, { node: subject, what: "its pods to be listed", ask: poll });
   if (delays.length === 0) return;
   const what = phase === "start" ? "the nodes to be drainable" : "it to be drainable";
   const limit = describeDuration(Math.max(...delays.map(({ limitMs }) => limitMs)));

@@ -2,7 +2,7 @@ import { UpgradeError, withoutChanges } from "../../errors/upgrade-error";
 import { cordonMark, talosCordonMark } from "../../model/node";
 import type { UpgradeNode } from "../../model/plan";
 import { type KubernetesApi, type KubernetesNodeFacts, PortError, type Ports } from "../../ports";
-import { patiently, waitFor } from "../../verify/wait-for";
+import { withRetry, waitFor } from "../../verify/wait-for";
 import { scaleDownProtection, withoutScaleDownProtection } from "./autoscalers";
 import { isSingleNode } from "./obstacles";
 
@@ -68,7 +68,7 @@ export async function restoreCordon(
 
 /** The same patch may be sent again: one lost answer does not end the run. */
 async function cordon(ports: Ports, node: string): Promise<void> {
-  const isCordoned = await patiently(ports, {
+  const isCordoned = await withRetry(ports, {
     node,
     what: "it to be cordoned",
     ask: () => cordonOnce(ports, node),

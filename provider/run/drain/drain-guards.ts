@@ -11,7 +11,7 @@ import {
   policyObstacle,
 } from "./obstacles";
 import { nameOf } from "../../model/text";
-import { patiently } from "../../verify/wait-for";
+import { withRetry } from "../../verify/wait-for";
 import { type DrainTask, isForced, othersInFlight, overlapMs } from "./drain";
 
 type Asked = Pick<DrainTask, "node" | "settings" | "allow" | "inFlight">;
@@ -26,7 +26,7 @@ type Asked = Pick<DrainTask, "node" | "settings" | "allow" | "inFlight">;
 export async function requireDrainAllowed(ports: Ports, drain: Asked): Promise<void> {
   const started = ports.clock.now();
   for (;;) {
-    const refusal = await patiently(ports, {
+    const refusal = await withRetry(ports, {
       node: drain.node,
       what: "Kubernetes to list its pods",
       ask: () => drainRefusal(ports.kubernetes, drain),
@@ -84,7 +84,7 @@ export async function requireNoGuardedPod(
   drained: Drained,
 ): Promise<void> {
   const { node } = drained;
-  const refusal = await patiently(ports, {
+  const refusal = await withRetry(ports, {
     node,
     what: "Kubernetes to confirm that it is empty",
     ask: () => refusalOf(ports.kubernetes, drained),

@@ -9,7 +9,7 @@ import {
   type Ports,
 } from "../../ports";
 import { describeDuration, listed, nameOf } from "../../model/text";
-import { type Look, patiently, waitFor } from "../../verify/wait-for";
+import { type Look, withRetry, waitFor } from "../../verify/wait-for";
 import { evictablePods, isReplacement, noteReplaced, podsToGo, type ReplacedPods } from "./pods";
 import {
   budgetObstacle,
@@ -92,7 +92,7 @@ export async function drain(ports: Ports, drain: DrainTask): Promise<void> {
     if (outcome === "futile") break;
     if (hadOthers && round <= others) continue;
     if (round >= drainRounds) break;
-    const isUnderWay = await patiently(ports, {
+    const isUnderWay = await withRetry(ports, {
       node: drain.node,
       what: "Kubernetes to list its remaining pods",
       ask: () => areUnderWay(ports, drain, terminatingSince),
@@ -101,7 +101,7 @@ export async function drain(ports: Ports, drain: DrainTask): Promise<void> {
   }
   const elapsedMs = ports.clock.now() - started;
   if (isForced(drain) && (await forceDrain(ports, drain))) return;
-  const error = await patiently(ports, {
+  const error = await withRetry(ports, {
     node: drain.node,
     what: "Kubernetes to list its remaining pods",
     ask: () => timeoutError(ports.kubernetes, drain, { pauses, elapsedMs }),

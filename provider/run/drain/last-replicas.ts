@@ -4,7 +4,7 @@ import { budgetsOf, isSingleNode } from "./obstacles";
 import { isStalled } from "../../disruption/pdb-outlook";
 import { hasFinished, workloadOf } from "../../ports/inspection";
 import type { RunState } from "../run-state";
-import { patiently, waitFor } from "../../verify/wait-for";
+import { withRetry, waitFor } from "../../verify/wait-for";
 import { stopError } from "../stopping";
 
 const intervalMs = 5_000;
@@ -83,7 +83,7 @@ export function lastReplicas(
   node: string,
   away: readonly string[],
 ): Promise<readonly Workload[]> {
-  return patiently(run.ports, {
+  return withRetry(run.ports, {
     node,
     what: "an answer about its workloads",
     ask: () => findLastReplicas(run.ports.kubernetes, node, away),
@@ -157,7 +157,7 @@ export async function pausing(
   last: readonly Workload[],
 ): Promise<readonly Workload[]> {
   if (last.length === 0 || request.allow.includes("force-drain")) return last;
-  return patiently(ports, {
+  return withRetry(ports, {
     node,
     what: "an answer about its disruption budgets",
     ask: () => withoutBudget(ports.kubernetes, node, last),

@@ -2,7 +2,7 @@ import type { ErrorCode } from "../../errors/catalogue";
 import { UpgradeError } from "../../errors/upgrade-error";
 import {
   attemptMark,
-  belongingsMark,
+  baselineAnnotation,
   type Fallback,
   fallbackKinds,
   fallbackMark,
@@ -43,7 +43,7 @@ export async function withAttempt<T>(
   const belongings = JSON.stringify(run.record.belongings.get(node) ?? {});
   const reason = await annotate(run.ports, node, {
     [attemptMark]: mark,
-    [belongingsMark]: belongings,
+    [baselineAnnotation]: belongings,
   });
   if (reason !== undefined) {
     const stop = stopError(run, `before ${node} went down`);
@@ -53,7 +53,7 @@ export async function withAttempt<T>(
     return await recordingFallback(run, body, { ...kept, from: change.from });
   } catch (error) {
     if (isGivenUp(error)) {
-      await annotate(run.ports, node, { [attemptMark]: null, [belongingsMark]: null });
+      await annotate(run.ports, node, { [attemptMark]: null, [baselineAnnotation]: null });
     }
     throw error;
   }
@@ -94,24 +94,24 @@ export async function recordingFallback<T>(
 export async function recordFallback(run: RunState, fallback: Fallback): Promise<void> {
   const { node, ...told } = fallback;
   run.record.fallbacks.set(node, fallback);
-  run.record.lifted.delete(node);
+  run.record.cleared.delete(node);
   await annotate(run.ports, node, { [fallbackMark]: JSON.stringify(told), [attemptMark]: null });
 }
 
 /** Takes the marks of upgrades off a Node. Gives why it could not be done; undefined when it is done. */
-export async function liftFallback(run: RunState, node: string): Promise<string | undefined> {
-  run.record.lifted.add(node);
+export async function clearFallback(run: RunState, node: string): Promise<string | undefined> {
+  run.record.cleared.add(node);
   run.record.fallbacks.delete(node);
   return annotate(run.ports, node, {
     [attemptMark]: null,
-    [belongingsMark]: null,
+    [baselineAnnotation]: null,
     [fallbackMark]: null,
   });
 }
 
 /** The same after a good upgrade, which a mark that stays does not spoil: the next plan takes it off. */
-export async function liftAfterUpgrade(run: RunState, node: string): Promise<void> {
-  const reason = await liftFallback(run, node);
+export async function clearAfterUpgrade(run: RunState, node: string): Promise<void> {
+  const reason = await clearFallback(run, node);
   if (reason === undefined) return;
   run.ports.reporter.warn(
     `${node}: cannot remove the mark of its upgrade from its Node (${reason}). The next pulumi up does it.`,

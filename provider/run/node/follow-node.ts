@@ -7,7 +7,7 @@ import { afterReplacement, extensionsWithout, schematicIn } from "../../model/im
 import type { Node } from "../../model/node";
 import type { Request } from "../../model/request";
 import type { Version } from "../../model/version";
-import { type Look, patiently } from "../../verify/wait-for";
+import { type Look, withRetry } from "../../verify/wait-for";
 
 /**
  * The change at the address where its node answers by its own name: DHCP may have moved it with the reboot,
@@ -125,7 +125,7 @@ export function patientBootId(
   place: Place,
 ): Promise<string> {
   const ask = () => ownBootId(ports.talos, place);
-  return patiently(ports, { node: place.node, what: "it to tell its boot", ask });
+  return withRetry(ports, { node: place.node, what: "it to tell its boot", ask });
 }
 
 /** What a node must not lose by its upgrade. */

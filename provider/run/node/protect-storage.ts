@@ -9,7 +9,7 @@ import {
 } from "../../storage/storage-risks";
 import { PortError, timeOfDay } from "../../ports";
 import { UpgradeError } from "../../errors/upgrade-error";
-import { patiently, reasonOf, waitFor } from "../../verify/wait-for";
+import { withRetry, reasonOf, waitFor } from "../../verify/wait-for";
 import { stopError } from "../stopping";
 import { configSetCommand } from "../../errors/config-command";
 import { describeDuration, groupBy } from "../../model/text";
@@ -117,7 +117,7 @@ async function askForRisks(
     const reason = `its volumes cannot be read (${reasonOf(error)})`;
     return [{ kind: "unclear", reason, command: "kubectl auth can-i --list" }];
   };
-  return patiently(run.ports, {
+  return withRetry(run.ports, {
     node,
     what: "an answer about its volumes",
     ask: () => lookForRisks(run, node, away).catch(unread),

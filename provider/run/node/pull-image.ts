@@ -5,8 +5,8 @@ import { PortError, type TalosApi } from "../../ports";
 import type { RunState } from "../run-state";
 import { describeOutcome, endWhenStalled } from "../talosctl-command";
 import { describeDuration } from "../../model/text";
-import { requireGoingOn } from "../stopping";
-import { patiently } from "../../verify/wait-for";
+import { throwIfStopped } from "../stopping";
+import { withRetry } from "../../verify/wait-for";
 import { readNode } from "../drain/cordon";
 
 /** An installer has some hundred megabytes and comes in minutes; after so long a silence the pull is dead. */
@@ -25,13 +25,13 @@ export async function requireImage(
 ): Promise<void> {
   const { node, address, image } = change;
   if ((await lookFor(image, run.ports.talos, address)) === "there") return;
-  requireGoingOn(run, `before ${node} got its image`);
+  throwIfStopped(run, `before ${node} got its image`);
   const outcome = await pullImage(run, change, deadlineMs);
   if (outcome === undefined) return;
   // A pull that was ended by a request to stop has not failed.
-  requireGoingOn(run, `before ${node} had its image`);
+  throwIfStopped(run, `before ${node} had its image`);
   // Nor has a node that left in the meantime.
-  await patiently(run.ports, {
+  await withRetry(run.ports, {
     node,
     what: "Kubernetes to say whether it still exists",
     ask: () => readNode(run.ports.kubernetes, node),

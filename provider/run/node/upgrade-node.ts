@@ -4,7 +4,7 @@ import type { UpgradeNode } from "../../model/plan";
 import { readFailClosedWebhooks } from "../../disruption/webhooks";
 import type { KubernetesApi } from "../../ports";
 import { unlessForbidden } from "../../storage/attached-volumes";
-import { patiently } from "../../verify/wait-for";
+import { withRetry } from "../../verify/wait-for";
 import { pendingNodes } from "../progress";
 import { releaseWorkers } from "../drain/autoscalers";
 import { awaitDrainable } from "../drain/await-drainable";
@@ -18,11 +18,11 @@ import { watchPauses } from "../drain/watch-pauses";
 import { factsOfNode, runHooks } from "../hooks";
 import { requireOwnChecks } from "../checks";
 import type { RunState } from "../run-state";
-import { requireGoingOn, stopError } from "../stopping";
-import { noteBelongings, requireBelongings } from "./workload-baseline";
+import { throwIfStopped, stopError } from "../stopping";
+import { recordBaseline, requireRecovery } from "./workload-baseline";
 import { bootImage } from "./boot-image";
 import { requireImage } from "./pull-image";
-import { liftAfterUpgrade, recordingFallback, withAttempt } from "./fallback";
+import { clearAfterUpgrade, recordingFallback, withAttempt } from "./fallback";
 import { expectedSystem } from "./follow-node";
 import { awaitDetached, spareLastCopies } from "./protect-storage";
 import { requireSafety, requireWhole } from "./require-safety";
@@ -90,7 +90,7 @@ export async function upgradeNode(
   await requireSafety(run, node);
   const { inFlight } = run.record;
   await requireDrainAllowed(run.ports, { node: node.name, settings, allow, inFlight });
-  await noteBelongings(run, [node.name], { withReplicas: true, isRetry: true });
+  await recordBaseline(run, [node.name], { withReplicas: true, isRetry: true });
   await withNodeHooks(run, change, async () => {
     // Talos removes an image that it has not used for an hour, and the waits may have taken longer (v1.13.0
     // controllers/cri/image_gc.go).
@@ -112,8 +112,8 @@ export async function upgradeNode(
     }
     await recordingFallback(run, () => requireWhole(run, booted), { from: change.from });
   });
-  await requireBelongings(run, [node.name]);
-  await liftAfterUpgrade(run, change.node);
+  await requireRecovery(run, [node.name]);
+  await clearAfterUpgrade(run, change.node);
   const kind = node.role === "controlplane" ? "controlPlaneNodeMs" : "workerMs";
   run.record.timings.push({ kind, ms: run.ports.clock.now() - started });
 }
@@ -148,7 +148,7 @@ async function bringDownAndUp(
   // Draining took its time: the other nodes must still be healthy, and no new pods may have come.
   await requireSafety(run, node);
   await requireNoGuardedPod(ports, { node: change.node, replaced });
-  requireGoingOn(run, beforeDown(change.node));
+  throwIfStopped(run, beforeDown(change.node));
   const expected = expectedSystem(node, change, run.request);
   const boot = () => {
     run.record.begun.push(change);
@@ -160,7 +160,7 @@ async function bringDownAndUp(
 async function drainUnlessSingle(run: RunState, node: string): Promise<ReplacedPods> {
   const { ports } = run;
   const ask = (): ReturnType<KubernetesApi["nodes"]> => ports.kubernetes.nodes();
-  if (isSingleNode(await patiently(ports, { node, what: "the nodes to be listed", ask }))) {
+  if (isSingleNode(await withRetry(ports, { node, what: "the nodes to be listed", ask }))) {
     ports.reporter.info(`${node}: is the only node, so its pods shut down with it`, "progress");
     return new Map();
   }
@@ -180,7 +180,7 @@ async function drainNode(run: RunState, node: string): Promise<ReplacedPods> {
   const replaced: ReplacedPods = new Map();
   const { drain: settings, allow } = request;
   // The preview warns if they cannot be read. The drain then goes without their order.
-  const webhooks = await patiently(ports, {
+  const webhooks = await withRetry(ports, {
     node,
     what: "the admission webhooks to be listed",
     ask: () =>

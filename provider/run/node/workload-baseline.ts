@@ -2,12 +2,12 @@ import { configSetCommand } from "../../errors/config-command";
 import type { ErrorValues } from "../../errors/error-entry";
 import { UpgradeError } from "../../errors/upgrade-error";
 import { describeDuration, groupBy, listed } from "../../model/text";
-import { type Amounts, type Belongings, belongingsMark } from "../../model/fallback";
+import { type Amounts, type WorkloadBaseline, baselineAnnotation } from "../../model/fallback";
 import { type Fields, fieldsOf, parseJson, textIn } from "../../model/fields";
 import { parseQuantity } from "../../model/kubernetes-objects";
 import type { Request } from "../../model/request";
 import type { KubernetesApi } from "../../ports";
-import { patiently, waitFor } from "../../verify/wait-for";
+import { withRetry, waitFor } from "../../verify/wait-for";
 import type { RunState } from "../run-state";
 import { directOwnerOf, isServing, ownerKey, ownerLookup, parseOwnerKey } from "./workload-owners";
 import {
@@ -33,12 +33,12 @@ const steadyMs = 10_000;
  *
  * @throws UpgradeError CLUSTER_CALL_FAILED.
  */
-export async function noteBelongings(
+export async function recordBaseline(
   run: RunState,
   nodes: readonly string[],
   { withReplicas = false, isRetry = false } = {},
 ): Promise<void> {
-  const noted = await patiently(run.ports, {
+  const noted = await withRetry(run.ports, {
     node: nodes.length === 1 ? listed(nodes) : "cluster",
     what: "Kubernetes to report what is ready",
     ask: async () => {
@@ -86,7 +86,7 @@ async function readyOn(poll: Poll, { pods }: LiveNode, withReplicas: boolean): P
  *
  * @throws UpgradeError of that code, or LAST_REPLICA_NOT_BACK, with all that is missing at the deadline.
  */
-export async function requireBelongings(
+export async function requireRecovery(
   run: RunState,
   nodes: readonly string[],
   code: "NODE_HAS_LESS" | "SOAK_FAILED" = "NODE_HAS_LESS",
@@ -238,7 +238,7 @@ interface LiveNode {
   readonly pods: readonly Fields[];
   readonly resources: Amounts;
   /** The baseline that an unfinished upgrade left in its annotation. */
-  readonly earlier: Belongings;
+  readonly earlier: WorkloadBaseline;
 }
 
 async function readNodes(kubernetes: KubernetesApi, names: readonly string[]): Promise<LiveNode[]> {
@@ -256,14 +256,14 @@ async function readNodes(kubernetes: KubernetesApi, names: readonly string[]): P
       name,
       pods: podsByNode.get(name) ?? [],
       resources: amountsIn(fieldsOf(node["status"])["allocatable"]),
-      earlier: parseBaseline(fieldsOf(annotations)[belongingsMark]),
+      earlier: parseBaseline(fieldsOf(annotations)[baselineAnnotation]),
     };
   });
 }
 
-const nothing: Belongings = { ready: {}, resources: {} };
+const nothing: WorkloadBaseline = { ready: {}, resources: {} };
 
-function parseBaseline(annotation: unknown): Belongings {
+function parseBaseline(annotation: unknown): WorkloadBaseline {
   const { ready, resources } = fieldsOf(parseJson(textIn(annotation) ?? ""));
   return { ready: amountsIn(ready), resources: amountsIn(resources) };
 }

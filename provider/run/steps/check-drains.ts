@@ -1,6 +1,6 @@
 import { fieldsOf, isReady } from "../../model/fields";
 import { nameOf } from "../../model/text";
-import { patiently } from "../../verify/wait-for";
+import { withRetry } from "../../verify/wait-for";
 import { awaitDrainable } from "../drain/await-drainable";
 import { awaitRebuilds } from "../node/protect-storage";
 import { requireNothing, type RunState, type Step } from "../run-state";
@@ -34,7 +34,7 @@ async function checkAll(run: RunState): Promise<void> {
     await awaitRebuilds(run, rebootedNodes(run));
     await awaitDrainable(run, rebootedNodes(run), "start");
   }
-  run.record.baseline = await patiently(run.ports, {
+  run.record.baseline = await withRetry(run.ports, {
     node: "cluster",
     what: "its pods to be listed",
     ask: async () => {

@@ -22,7 +22,7 @@ import {
   type RunState,
   type Step,
 } from "../run-state";
-import { requireGoingOn, stopError } from "../stopping";
+import { throwIfStopped, stopError } from "../stopping";
 import { describeOutcome } from "../talosctl-command";
 
 // With a cordoned node talosctl's health ends only by its time-out; everything before the cordons is told by then.
@@ -90,7 +90,7 @@ async function askTalosctl(run: RunState, deadlineMs: number): Promise<string | 
     nodes: countingNodes(run, nodes),
   });
   if (result.exitCode === 0) return undefined;
-  requireGoingOn(run, beforeAnything);
+  throwIfStopped(run, beforeAnything);
   const failing = failingHealthCheck(`${result.stdout}\n${result.stderr}`);
   if (failing !== undefined && isAboutCordons(failing.name, cordoned)) {
     const names = cordoned.map(({ name }) => name).join(", ");

@@ -12,10 +12,10 @@ import {
 } from "../../verify/checks";
 import type { Plan, ProfileVersions, UpdateProfile } from "../../model/plan";
 import { waitForChecks, waitForResults } from "../checks";
-import { requireBelongings } from "../node/workload-baseline";
+import { requireRecovery } from "../node/workload-baseline";
 import { hasClusterChanges, pendingHop } from "../progress";
 import { requireBackup, type RunState, type Step } from "../run-state";
-import { requireGoingOn } from "../stopping";
+import { throwIfStopped } from "../stopping";
 
 export const verifyCluster: Step = {
   name: "verify-cluster",
@@ -47,7 +47,7 @@ function requireNothingPending(run: RunState): void {
   const { plan } = run.planned;
   if (!hasClusterChanges(plan)) return;
   // Without the lease a mark of its own stays as well.
-  requireGoingOn(run, "before what is still pending");
+  throwIfStopped(run, "before what is still pending");
   const lines = plan.lines.join("; ");
   throw new UpgradeError("STILL_PENDING", { values: { lines } });
 }
@@ -77,7 +77,7 @@ export const verifyKubernetes: Step = {
       deadlineMs,
     });
     // Kubelets have restarted, to which every device plugin has to register again.
-    await requireBelongings(run, [...run.record.belongings.keys()]);
+    await requireRecovery(run, [...run.record.belongings.keys()]);
     run.record.hasUnverifiedKubernetes = false;
   },
 };

@@ -1,7 +1,7 @@
 import { requireBackup, type RunState, type Step } from "../run-state";
 import type { UpgradeNode } from "../../model/plan";
 import { pendingNodes } from "../progress";
-import { requireGoingOn } from "../stopping";
+import { throwIfStopped } from "../stopping";
 import { notPulled, pullImage } from "../node/pull-image";
 import { listed } from "../../model/text";
 import { schematicIn } from "../../model/images";
@@ -81,7 +81,7 @@ async function pullAll(run: RunState, deadlineMs: number): Promise<void> {
     items: pendingImages(run),
     limit: pullsAtOnce,
     work: async (change) => {
-      requireGoingOn(run, `before ${change.node} got its image`);
+      throwIfStopped(run, `before ${change.node} got its image`);
       // What fails on one node fails on others; those that are under way come to their end.
       if (failures.size > 0) return;
       const outcome = await pullImage(run, change, deadlineMs);
@@ -92,7 +92,7 @@ async function pullAll(run: RunState, deadlineMs: number): Promise<void> {
   if (first !== undefined) throw first.error;
   if (failures.size === 0) return;
   // A pull that was ended by a request to stop has not failed.
-  requireGoingOn(run, "before every node had its image");
+  throwIfStopped(run, "before every node had its image");
   throw notPulled([...failures]);
 }
 

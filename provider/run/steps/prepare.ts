@@ -12,12 +12,12 @@ import {
   type RunState,
   type Step,
 } from "../run-state";
-import { noteBelongings } from "../node/workload-baseline";
+import { recordBaseline } from "../node/workload-baseline";
 import { hasClusterChanges } from "../progress";
 import { factsOfRun, runHooks } from "../hooks";
-import { patiently } from "../../verify/wait-for";
+import { withRetry } from "../../verify/wait-for";
 import { requireOwnChecks } from "../checks";
-import { requireGoingOn } from "../stopping";
+import { throwIfStopped } from "../stopping";
 
 export const checkTalosctl: Step = {
   name: "check-talosctl",
@@ -79,7 +79,7 @@ async function recordAll(run: RunState): Promise<void> {
       "progress",
     );
   }
-  await noteBelongings(
+  await recordBaseline(
     run,
     before.nodes.map(({ name }) => name),
   );
@@ -158,7 +158,7 @@ async function backUp(run: RunState, deadlineMs: number): Promise<void> {
   } catch (error) {
     // What was being written is taken back: whatever it failed with comes of that.
     if (run.stopping.signal.aborted) {
-      requireGoingOn(run, "during the etcd backup, before it changed anything");
+      throwIfStopped(run, "during the etcd backup, before it changed anything");
     }
     if (!(error instanceof UpgradeError) || !isAllowed(run, error)) throw error;
     run.record.backup = await goOnUnproven(run, error);
@@ -166,7 +166,7 @@ async function backUp(run: RunState, deadlineMs: number): Promise<void> {
 }
 
 function countObjects({ ports }: RunState): Promise<readonly ObjectCount[]> {
-  return patiently(ports, {
+  return withRetry(ports, {
     node: "cluster",
     what: "Kubernetes to count its objects",
     ask: () => ports.kubernetes.objectCounts(),

@@ -1,11 +1,11 @@
-import type { LiftFallback, RestoreCordon } from "../../model/plan";
+import type { ClearFallback, RestoreCordon } from "../../model/plan";
 import { cordonsRestored, coredns, machinesRunning, nodesReady } from "../../verify/checks";
 import { UpgradeError } from "../../errors/upgrade-error";
 import { restoreCordon } from "../drain/cordon";
 import { runHooks } from "../hooks";
 import { requireBackup, type RunState, type Step } from "../run-state";
 import { waitForChecks } from "../checks";
-import { liftFallback } from "../node/fallback";
+import { clearFallback } from "../node/fallback";
 
 /** After the backup, since it is a change, and before all else, since every drain misses a cordoned node. */
 export const restoreCordons: Step = {
@@ -38,7 +38,7 @@ async function restoreAll(run: RunState): Promise<void> {
 }
 
 /** Marks of upgrades whose end a killed run did not see, and fallbacks that are overcome or lifted by name. */
-export const liftFallbacks: Step = {
+export const clearFallbacks: Step = {
   name: "lift-fallbacks",
   title: "Remove the marks of earlier upgrades",
   repeats: "once",
@@ -46,18 +46,18 @@ export const liftFallbacks: Step = {
   isDue: (run) => pendingLifts(run).length > 0,
   precondition: requireBackup,
   deadlineMs: ({ timeouts }) => timeouts.verifyMs,
-  action: liftAll,
+  action: clearAll,
   // Kubernetes has taken each patch; the loop observes and plans again.
   proof: () => Promise.resolve(),
 };
 
-function pendingLifts({ planned }: RunState): readonly LiftFallback[] {
+function pendingLifts({ planned }: RunState): readonly ClearFallback[] {
   return planned.plan.changes.filter((change) => change.kind === "lift-fallback");
 }
 
-async function liftAll(run: RunState): Promise<void> {
+async function clearAll(run: RunState): Promise<void> {
   for (const { node } of pendingLifts(run)) {
-    const reason = await liftFallback(run, node);
+    const reason = await clearFallback(run, node);
     if (reason !== undefined) {
       throw new UpgradeError("CLUSTER_CALL_FAILED", { values: { reason } });
     }

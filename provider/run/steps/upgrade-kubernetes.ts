@@ -17,7 +17,7 @@ import { expectationOf, requireOwnChecks } from "../checks";
 import { guardEtcd } from "../etcd/quorum";
 import { pendingKubernetes } from "../progress";
 import { requireBackup, requireControlPlaneNode, type RunState, type Step } from "../run-state";
-import { requireGoingOn } from "../stopping";
+import { throwIfStopped } from "../stopping";
 import { describeOutcome, letEnd, startCommand, type StartedCommand } from "../talosctl-command";
 
 // talosctl upgrades one kubelet after the other and waits for each (v1.13.0 pkg/cluster/kubernetes/talos_managed.go).
@@ -248,7 +248,7 @@ async function requireVersions(
   if (missing === undefined) return;
   if (run.stopping.signal.aborted) {
     const where = `during the upgrade of Kubernetes to ${change.to}, when talosctl was interrupted; still missing: ${missing}`;
-    requireGoingOn(run, where);
+    throwIfStopped(run, where);
   }
   const outcome = failed === undefined ? "talosctl reported no failure" : describeOutcome(failed);
   throw new UpgradeError("KUBERNETES_NOT_UPGRADED", {

@@ -7,7 +7,7 @@ import { upgradeInTurn } from "../node/upgrade-node";
 import { soak } from "../workers/worker-turns";
 import { isStop } from "../stopping";
 import { type RollFailure, rollWorkers } from "../workers/roll-workers";
-import { requireBelongings } from "../node/workload-baseline";
+import { requireRecovery } from "../node/workload-baseline";
 
 /** One node a time; the loop observes and plans again before the next. */
 export const upgradeControlPlaneNodes: Step = {
@@ -85,7 +85,7 @@ function describeFailure({ node, error }: RollFailure): string {
 }
 
 /** Before another node goes, those of an interrupted run have again what they had. */
-export const awaitBelongings: Step = {
+export const awaitRecovery: Step = {
   name: "await-belongings",
   title: "Wait until upgraded nodes have what they had before",
   repeats: "once",
@@ -93,7 +93,7 @@ export const awaitBelongings: Step = {
   isDue: (run) => unproven(run).length > 0,
   precondition: requireBackup,
   deadlineMs: ({ timeouts }) => timeouts.recoveryMs,
-  action: (run) => requireBelongings(run, unproven(run)),
+  action: (run) => requireRecovery(run, unproven(run)),
   proof: () => Promise.resolve(),
 };
 

@@ -1,13 +1,13 @@
 import { UpgradeError } from "../../errors/upgrade-error";
 import { isSameMachine } from "../../model/node";
 import type { UpgradeNode } from "../../model/plan";
-import { noteAdded, planAnew } from "../replan";
+import { noteAdded, replan } from "../replan";
 import { upgradeWithLast } from "../node/upgrade-node";
 import { pendingNodes, requireAllowed } from "../progress";
 import type { RunState } from "../run-state";
 import { releaseWorkers } from "../drain/autoscalers";
 import { isDeleted } from "../drain/cordon";
-import { isStop, requireGoingOn } from "../stopping";
+import { isStop, throwIfStopped } from "../stopping";
 import { groupReader } from "../../plan/requested";
 import { askForTurn, nextWorker, soak, workerLimit } from "./worker-turns";
 
@@ -69,7 +69,7 @@ export async function rollWorkers(
     await somethingHappens(roll, isBlocked === true);
     if (takeEnded(roll))
       await unlessFailed(roll, async () => {
-        await planAnew(run);
+        await replan(run);
         requireAllowed(run.planned);
       });
     await unlessFailed(roll, () => soakWhereDue(roll));
@@ -104,7 +104,7 @@ async function unlessFailed<T>(roll: Roll, action: () => Promise<T>): Promise<T 
 async function startAll(roll: Roll): Promise<boolean> {
   const waiting: UpgradeNode[] = [];
   for (let next = chooseNext(roll, waiting); next !== undefined; next = chooseNext(roll, waiting)) {
-    requireGoingOn(roll.run, `before ${next.node} went down`);
+    throwIfStopped(roll.run, `before ${next.node} went down`);
     refuseRepeat(roll, next);
     const running = roll.lanes.map(({ change }) => change.node);
     const turn = await askForTurn(roll.run, next.node, running);

@@ -11,11 +11,11 @@ import { evictablePods } from "../drain/pods";
 import { lastReplicas, lastReplicasAlone, namesOf, type Workload } from "../drain/last-replicas";
 import { budgetsOf } from "../drain/obstacles";
 import { lastCopiesBeside } from "../node/protect-storage";
-import { patiently } from "../../verify/wait-for";
+import { withRetry } from "../../verify/wait-for";
 import { requireOwnChecks } from "../checks";
 import type { RunState } from "../run-state";
-import { noteBelongings, requireBelongings } from "../node/workload-baseline";
-import { requireGoingOn } from "../stopping";
+import { recordBaseline, requireRecovery } from "../node/workload-baseline";
+import { throwIfStopped } from "../stopping";
 
 /** What decides whose turn it is. */
 export interface Turns {
@@ -115,7 +115,7 @@ export async function askForTurn(
   const copies = await lastCopiesBeside(run, node, running);
   if (copies !== undefined)
     return { kind: "wait", reason: `${copies} while ${running.join(", ")} is away` };
-  const reason = await patiently(run.ports, {
+  const reason = await withRetry(run.ports, {
     node,
     what: "an answer about its disruption budgets",
     ask: () => budgetObstacleBeside(run.ports.kubernetes, node, running),
@@ -165,14 +165,14 @@ export async function soak(run: RunState, after: string): Promise<void> {
   const { ports, request, snapshot } = run;
   const { clock, reporter } = ports;
   const nodes = snapshot.nodes.map(({ name }) => name);
-  await noteBelongings(run, nodes, { withReplicas: true });
+  await recordBaseline(run, nodes, { withReplicas: true });
   const before = await readRestarts(run);
   const until = clock.now() + request.soakMs;
   const what = "the soak period to end";
   const endWait = reporter.waits?.({ node: after, what });
   try {
     for (let left = request.soakMs; left > 0; left = until - clock.now()) {
-      requireGoingOn(run, `while the pods of ${after} were watched`);
+      throwIfStopped(run, `while the pods of ${after} were watched`);
       reporter.status(`${after}: waiting for ${what}: ${describeDuration(left)} left`);
       await clock.sleep(Math.min(lookMs, left));
       await requireOwnChecks(run, `while the pods of ${after} were watched`);
@@ -180,7 +180,7 @@ export async function soak(run: RunState, after: string): Promise<void> {
   } finally {
     endWait?.();
   }
-  await requireBelongings(run, nodes, "SOAK_FAILED");
+  await requireRecovery(run, nodes, "SOAK_FAILED");
   const restarted = [...(await readRestarts(run))].filter(
     ([pod, restarts]) => restarts > (before.get(pod) ?? 0),
   );
@@ -192,7 +192,7 @@ export async function soak(run: RunState, after: string): Promise<void> {
 
 /** How often the containers of each pod have restarted. */
 function readRestarts({ ports }: RunState): Promise<ReadonlyMap<string, number>> {
-  return patiently(ports, {
+  return withRetry(ports, {
     node: "cluster",
     what: "Kubernetes to list its pods",
     ask: async () => {

@@ -1,6 +1,6 @@
 import type { WebhookRule } from "../kubernetes/admission";
 import type { LabelSelector } from "../kubernetes/selectors";
-import type { World } from "../types";
+import type { SimulatedCluster } from "../types";
 import {
   installObjects,
   pauseImage,
@@ -67,13 +67,16 @@ const presets = {
 };
 
 /** Installs a validating webhook with its Service and its Deployment. */
-export function installAdmissionWebhook(world: World, options: AdmissionWebhookOptions = {}): void {
+export function installAdmissionWebhook(
+  sim: SimulatedCluster,
+  options: AdmissionWebhookOptions = {},
+): void {
   const { kind = "kyverno", replicas = 1, node, ...overrides } = options;
   const { deployment: name, service, configuration, ...webhook } = presets[kind];
   const labels = { "app.kubernetes.io/name": name };
   const pod = node === undefined ? {} : { nodeSelector: { "kubernetes.io/hostname": node } };
   const { namespace } = service;
-  installObjects(world, [
+  installObjects(sim, [
     workloadObject("Deployment", { namespace, name, image: pauseImage, labels, replicas, pod }),
     serviceObject(service, labels, 443),
     validatingConfiguration(configuration, {

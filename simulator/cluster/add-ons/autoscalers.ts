@@ -11,7 +11,7 @@ import { claimsOf, placementMismatch, reachesVolumes } from "../kubernetes/sched
 import { joinWorker, leaveCluster } from "../node/join-and-leave";
 import type { KubernetesObject } from "../object-store";
 import { actAs } from "../record";
-import type { World, WorldNode } from "../types";
+import type { SimulatedCluster, SimulatedNode } from "../types";
 import { clusterScopedDefinition, installObjects, pauseImage } from "./install-objects";
 import {
   addController,
@@ -40,10 +40,13 @@ const onControlPlane = {
 };
 
 /** kubernetes/autoscaler: cluster-autoscaler/core/scaledown/eligibility/eligibility.go. */
-export function installClusterAutoscaler(world: World, options: AutoscalerOptions = {}): void {
+export function installClusterAutoscaler(
+  sim: SimulatedCluster,
+  options: AutoscalerOptions = {},
+): void {
   const name = "cluster-autoscaler";
   const image = "registry.k8s.io/autoscaling/cluster-autoscaler:v1.34.0";
-  installObjects(world, [
+  installObjects(sim, [
     workloadObject("Deployment", { namespace, name, image, pod: onControlPlane }),
     {
       apiVersion: "v1",
@@ -53,7 +56,7 @@ export function installClusterAutoscaler(world: World, options: AutoscalerOption
     },
   ]);
   const optOut = "cluster-autoscaler.kubernetes.io/scale-down-disabled";
-  runAutoscaler(world, { name, optOut, delaySeconds: 600, ...options });
+  runAutoscaler(sim, { name, optOut, delaySeconds: 600, ...options });
 }
 
 const karpenterApi = "karpenter.sh/v1";
@@ -62,15 +65,15 @@ const karpenterApi = "karpenter.sh/v1";
  * Karpenter removes an empty node once it has validated that decision, cordoned or not (kubernetes-sigs/karpenter:
  * pkg/controllers/disruption/emptiness.go; replicas and PDB: aws/karpenter-provider-aws, charts/karpenter/values.yaml).
  */
-export function installKarpenter(world: World, options: AutoscalerOptions = {}): void {
+export function installKarpenter(sim: SimulatedCluster, options: AutoscalerOptions = {}): void {
   const name = "karpenter";
   const image = "public.ecr.aws/karpenter/controller:1.8.0";
-  const replicas = Math.min(2, world.options.controlPlanes);
+  const replicas = Math.min(2, sim.options.controlPlanes);
   const disruption = { consolidationPolicy: "WhenEmpty", consolidateAfter: "0s" };
-  addController(world, () => {
-    registerNodes(world);
+  addController(sim, () => {
+    registerNodes(sim);
   });
-  installObjects(world, [
+  installObjects(sim, [
     ...["NodePool", "NodeClaim"].map((kind) => clusterScopedDefinition(karpenterApi, kind)),
     {
       apiVersion: karpenterApi,
@@ -81,7 +84,7 @@ export function installKarpenter(world: World, options: AutoscalerOptions = {}):
     workloadObject("Deployment", { namespace, name, image, replicas, pod: onControlPlane }),
     pdbObject({ namespace, name }, { maxUnavailable: 1, selector: { matchLabels: { app: name } } }),
   ]);
-  runAutoscaler(world, {
+  runAutoscaler(sim, {
     name,
     optOut: "karpenter.sh/do-not-disrupt",
     delaySeconds: 15,
@@ -90,12 +93,12 @@ export function installKarpenter(world: World, options: AutoscalerOptions = {}):
 }
 
 /** Each worker has Karpenter's labels and a NodeClaim. */
-function registerNodes(world: World): void {
-  const { store } = internalsOf(world);
+function registerNodes(sim: SimulatedCluster): void {
+  const { store } = internalsOf(sim);
   const pool = { "karpenter.sh/nodepool": "default" };
   for (const { metadata } of store.peekAll("NodeClaim"))
-    if (!world.nodes.has(metadata.name)) store.delete("NodeClaim", undefined, metadata.name);
-  for (const { name } of workersOf(world)) {
+    if (!sim.nodes.has(metadata.name)) store.delete("NodeClaim", undefined, metadata.name);
+  for (const { name } of workersOf(sim)) {
     const node = store.peek("Node", undefined, name);
     if (node === undefined || node.metadata.labels?.["karpenter.sh/nodepool"] !== undefined)
       continue;
@@ -103,7 +106,7 @@ function registerNodes(world: World): void {
     const labels = { ...node.metadata.labels, ...pool, ...state };
     store.write({ ...node, metadata: { ...node.metadata, labels } });
     const metadata = { name, labels: pool };
-    applyObject(world, {
+    applyObject(sim, {
       apiVersion: karpenterApi,
       kind: "NodeClaim",
       metadata,
@@ -112,7 +115,7 @@ function registerNodes(world: World): void {
   }
 }
 
-function workersOf({ nodes }: World): WorldNode[] {
+function workersOf({ nodes }: SimulatedCluster): SimulatedNode[] {
   return [...nodes.values()].filter(({ role }) => role === "worker");
 }
 
@@ -127,74 +130,72 @@ interface Autoscaler extends AutoscalerOptions {
 /** From a pending pod until a new worker is Ready, in milliseconds. */
 const provisionMs = 90_000;
 
-function runAutoscaler(world: World, autoscaler: Autoscaler): void {
+function runAutoscaler(sim: SimulatedCluster, autoscaler: Autoscaler): void {
   const { name, optOut, delaySeconds, minWorkers = 2 } = autoscaler;
-  const { store } = internalsOf(world);
-  installLoad(world);
-  const scaleUp = scalingUp(world, autoscaler);
-  const emptySince = new WeakMap<WorldNode, number>();
-  addController(world, (requeueAt) => {
-    const isRunning = isAnyRunning(world, namespace, ["app", name]);
+  const { store } = internalsOf(sim);
+  installLoad(sim);
+  const scaleUp = scalingUp(sim, autoscaler);
+  const emptySince = new WeakMap<SimulatedNode, number>();
+  addController(sim, (requeueAt) => {
+    const isRunning = isAnyRunning(sim, namespace, ["app", name]);
     const pods = store.peekAll("Pod").filter((pod) => mayMove(pod) && !isFinished(pod));
     if (isRunning) scaleUp(pods);
-    for (const worker of workersOf(world)) {
+    for (const worker of workersOf(sim)) {
       const node = store.peek("Node", undefined, worker.name);
       const isKept = node === undefined || node.metadata.annotations?.[optOut] === "true";
-      if (!isRunning || isKept || pods.some((pod) => needs(world, pod, node))) {
+      if (!isRunning || isKept || pods.some((pod) => needs(sim, pod, node))) {
         emptySince.delete(worker);
         continue;
       }
-      if (workersOf(world).length <= minWorkers) continue;
-      const since = emptySince.get(worker) ?? world.clock.now();
+      if (workersOf(sim).length <= minWorkers) continue;
+      const since = emptySince.get(worker) ?? sim.clock.now();
       emptySince.set(worker, since);
-      if (world.clock.now() < since + delaySeconds * 1000) requeueAt(since + delaySeconds * 1000);
+      if (sim.clock.now() < since + delaySeconds * 1000) requeueAt(since + delaySeconds * 1000);
       else
-        actAs(world, name, () => {
-          leaveCluster(world, worker);
+        actAs(sim, name, () => {
+          leaveCluster(sim, worker);
         });
     }
   });
 }
 
 /** One pod per worker: an autoscaled cluster at rest has no empty node. */
-function installLoad(world: World): void {
+function installLoad(sim: SimulatedCluster): void {
   const containers = [{ name: "api", image: pauseImage, resources: { requests: { cpu: "1" } } }];
   const api = { namespace: "api", name: "api", image: pauseImage, pod: { containers } };
-  installObjects(world, [
-    workloadObject("Deployment", { ...api, replicas: workersOf(world).length }),
-  ]);
+  installObjects(sim, [workloadObject("Deployment", { ...api, replicas: workersOf(sim).length })]);
 }
 
 /** Whether the pod runs on the node, or is pending and may run there once there is room. */
-function needs(world: World, pod: KubernetesObject, node: KubernetesObject): boolean {
+function needs(sim: SimulatedCluster, pod: KubernetesObject, node: KubernetesObject): boolean {
   const bound = nodeNameOf(pod);
   if (bound !== undefined) return bound === node.metadata.name;
   const spec = pod.spec as PodTemplate["spec"];
   const claims = { namespace: pod.metadata.namespace ?? "default", names: claimsOf(spec) };
   return (
-    placementMismatch(spec, node) === undefined && reachesVolumes(world, claims, node.metadata.name)
+    placementMismatch(spec, node) === undefined && reachesVolumes(sim, claims, node.metadata.name)
   );
 }
 
 /** Adds one worker at a time, and at most one for each pod. It runs what the last worker to boot runs. */
 function scalingUp(
-  world: World,
+  sim: SimulatedCluster,
   autoscaler: Autoscaler,
 ): (pods: readonly KubernetesObject[]) => void {
-  const { name, maxWorkers = workersOf(world).length } = autoscaler;
+  const { name, maxWorkers = workersOf(sim).length } = autoscaler;
   const served = new Set<string | undefined>();
   let isProvisioning = false;
   return (pods) => {
-    if (isProvisioning || workersOf(world).length >= maxWorkers) return;
+    if (isProvisioning || workersOf(sim).length >= maxWorkers) return;
     const pod = pods.find((each) => lacksRoom(each) && !served.has(each.metadata.uid));
     if (pod === undefined) return;
     served.add(pod.metadata.uid);
     isProvisioning = true;
-    world.clock.after(provisionMs, () => {
+    sim.clock.after(provisionMs, () => {
       isProvisioning = false;
-      const [model] = workersOf(world).sort((left, right) => right.lastUpAt - left.lastUpAt);
-      const added = `${world.options.clusterName}-scaled-${String(served.size)}`;
-      actAs(world, name, () => joinWorker(world, added, model));
+      const [model] = workersOf(sim).sort((left, right) => right.lastUpAt - left.lastUpAt);
+      const added = `${sim.options.clusterName}-scaled-${String(served.size)}`;
+      actAs(sim, name, () => joinWorker(sim, added, model));
     });
   };
 }

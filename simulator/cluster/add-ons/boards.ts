@@ -1,11 +1,11 @@
 import { stringify } from "yaml";
-import type { CreateWorldOptions } from "../create-cluster";
+import type { CreateClusterOptions } from "../create-cluster";
 import { findImage, publishCustomBuild } from "../factory/registry";
 import { createSchematic, officialName } from "../factory/schematics";
 import { setConfigurationValue } from "../machine-configuration/set-value";
 import { changeAtOnce } from "../reconcile";
 import { holdBoot, startExtensionService } from "../sequences/boot";
-import type { ExtensionService, World, WorldNode } from "../types";
+import type { ExtensionService, SimulatedCluster, SimulatedNode } from "../types";
 
 /** A board overlay as a schematic names it. */
 export interface Overlay {
@@ -18,16 +18,16 @@ export interface Overlay {
  * image without that overlay (siderolabs/image-factory pkg/schematic/schematic.go, Overlay).
  */
 export function useOverlay(
-  world: World,
-  node: WorldNode,
+  sim: SimulatedCluster,
+  node: SimulatedNode,
   overlay: Overlay = { name: "rpi_generic", image: "siderolabs/sbc-raspberrypi" },
 ): void {
   const { extensions, talosVersion, factory = "factory.talos.dev" } = node.running;
   const officialExtensions = extensions.map(({ name }) => officialName(name));
   const customization = { systemExtensions: { officialExtensions } };
-  const { id } = createSchematic(world, stringify({ overlay, customization }));
+  const { id } = createSchematic(sim, stringify({ overlay, customization }));
   const image = `${factory}/metal-installer/${id}:v${talosVersion}`;
-  installAsFirstImage(world, node, image);
+  installAsFirstImage(sim, node, image);
   setConfigurationValue(node, ["machine", "install", "image"], image);
   node.board.overlay = overlay.name;
 }
@@ -50,8 +50,8 @@ export const communityInstaller = "ghcr.io/talos-rpi5/installer";
  * extensions, but no schematic (talos-rpi5/talos-builder Makefile). All nodes of a world share one build.
  */
 export function useCommunityBuild(
-  world: World,
-  node: WorldNode,
+  sim: SimulatedCluster,
+  node: SimulatedNode,
   {
     versionSuffix = "-1-g0123abcde-dirty",
     tagSuffix = "",
@@ -62,7 +62,7 @@ export function useCommunityBuild(
     { name: "gvisor", version: "20250505.0" },
     { name: "iscsi-tools", version: "v0.2.0" },
   ];
-  publishCustomBuild(world, communityInstaller, {
+  publishCustomBuild(sim, communityInstaller, {
     versionSuffix,
     tagSuffix,
     extensions,
@@ -70,17 +70,17 @@ export function useCommunityBuild(
   });
   const { talosVersion } = node.running;
   const image = `${communityInstaller}:v${talosVersion}${tagSuffix}`;
-  installAsFirstImage(world, node, image);
+  installAsFirstImage(sim, node, image);
   const configured = isConfigured ? image : `ghcr.io/siderolabs/installer:v${talosVersion}`;
   setConfigurationValue(node, ["machine", "install", "image"], configured);
   node.board.overlay = "rpi5";
 }
 
-function installAsFirstImage(world: World, node: WorldNode, image: string): void {
-  const found = findImage(world, image);
+function installAsFirstImage(sim: SimulatedCluster, node: SimulatedNode, image: string): void {
+  const found = findImage(sim, image);
   if (found?.kind !== "installer")
     throw new Error(`The simulated registry has no installer ${image}.`);
-  changeAtOnce(world, () => {
+  changeAtOnce(sim, () => {
     node.running = { ...found.system, extraKernelArgs: node.running.extraKernelArgs };
     node.bootTarget = node.running;
   });
@@ -97,8 +97,8 @@ export interface ExtensionServiceOptions extends Partial<ExtensionService> {
  * internal/app/machined/pkg/system/services/extension.go). Returns a function that provides what it waits for.
  */
 export function addExtensionService(
-  world: World,
-  node: WorldNode,
+  sim: SimulatedCluster,
+  node: SimulatedNode,
   { isWaiting = false, ...options }: ExtensionServiceOptions = {},
 ): () => void {
   const service: ExtensionService = {
@@ -110,10 +110,10 @@ export function addExtensionService(
   const id = `ext-${service.name}`;
   node.extensionServices.push(service);
   if (isWaiting) {
-    startExtensionService(world, node, service);
-    holdBoot(world, node);
+    startExtensionService(sim, node, service);
+    holdBoot(sim, node);
   } else {
-    const lastChange = world.clock.now();
+    const lastChange = sim.clock.now();
     node.services.set(id, {
       id,
       state: "Running",
@@ -125,7 +125,7 @@ export function addExtensionService(
   return () => {
     service.startsAfterMs = 0;
     if (node.isUp && node.services.get(id)?.state === "Waiting")
-      startExtensionService(world, node, service);
+      startExtensionService(sim, node, service);
   };
 }
 
@@ -134,17 +134,17 @@ export function addExtensionService(
  * (u-boot/u-boot lib/smbios.c), and the installer replaces it. Name, address and node ID stay (siderolabs/talos
  * v1.13.0 internal/app/machined/pkg/controllers/cluster/node_identity.go).
  */
-export function changeUuidOnUpgrade(_world: World, node: WorldNode): void {
+export function changeUuidOnUpgrade(_world: SimulatedCluster, node: SimulatedNode): void {
   node.board.changesUuid = true;
 }
 
 /** Lengthens every boot of the node, as an SD card does. The default is an assumption, not a measurement. */
-export function bootSlowly(_world: World, node: WorldNode, extraMs = 240_000): void {
+export function bootSlowly(_world: SimulatedCluster, node: SimulatedNode, extraMs = 240_000): void {
   node.board.extraBootMs = extraMs;
 }
 
 /** World options of the reference cluster "boards": SD cards make pulls and installations slow. */
-export const boardsOptions: CreateWorldOptions = {
+export const boardsOptions: CreateClusterOptions = {
   controlPlanes: 3,
   workers: 2,
   bootloader: "grub",
@@ -152,13 +152,13 @@ export const boardsOptions: CreateWorldOptions = {
 };
 
 /** Turns a world into the reference cluster "boards". Its last node runs the community build. */
-export function addBoards(world: World, build: CommunityBuildOptions = {}): void {
-  const nodes = [...world.nodes.values()];
+export function addBoards(sim: SimulatedCluster, build: CommunityBuildOptions = {}): void {
+  const nodes = [...sim.nodes.values()];
   for (const node of nodes) {
-    if (node === nodes.at(-1)) useCommunityBuild(world, node, build);
-    else useOverlay(world, node);
-    addExtensionService(world, node);
-    changeUuidOnUpgrade(world, node);
-    bootSlowly(world, node);
+    if (node === nodes.at(-1)) useCommunityBuild(sim, node, build);
+    else useOverlay(sim, node);
+    addExtensionService(sim, node);
+    changeUuidOnUpgrade(sim, node);
+    bootSlowly(sim, node);
   }
 }

@@ -5,7 +5,7 @@ import { startPod } from "../kubernetes/pods";
 import { isFinished, phaseOf, referenceTo } from "../kubernetes/read-objects";
 import { chooseNode } from "../kubernetes/schedule";
 import { addOperator } from "../reconcile";
-import type { World } from "../types";
+import type { SimulatedCluster } from "../types";
 import { installObjects, pauseImage } from "./install-objects";
 import { definitionObject, pdbObject, workloadObject } from "./stateful-operators";
 
@@ -34,15 +34,15 @@ const runnerKind = { apiVersion: "actions.github.com/v1alpha1", kind: "Ephemeral
 const idleMs = 30_000;
 
 /** Installs CI runners. They set no timer for the next job: it starts with the first change after the pause. */
-export function installCiRunners(world: World, options: CiRunnersOptions = {}): CiRunners {
+export function installCiRunners(sim: SimulatedCluster, options: CiRunnersOptions = {}): CiRunners {
   const { kind = "gitlab", concurrent = 2, jobSeconds = 240, jobs = 40, hasPdb = false } = options;
-  const { store } = internalsOf(world);
+  const { store } = internalsOf(sim);
   const name = kind === "gitlab" ? "gitlab-runner" : "arc-gha-rs-controller";
   const manager = workloadObject("Deployment", { namespace, name, image: pauseImage });
   const slots = Array.from({ length: concurrent }, () => ({ pod: "", freeAt: 0 }));
   const interrupted: string[] = [];
   let started = 0;
-  addOperator(world, () => {
+  addOperator(sim, () => {
     for (const slot of slots) {
       if (slot.pod !== "") {
         const pod = store.peek("Pod", namespace, slot.pod);
@@ -51,28 +51,28 @@ export function installCiRunners(world: World, options: CiRunnersOptions = {}): 
         for (const each of ["Pod", "PodDisruptionBudget", runnerKind.kind])
           store.delete(each, namespace, slot.pod);
         slot.pod = "";
-        slot.freeAt = world.clock.now() + idleMs;
+        slot.freeAt = sim.clock.now() + idleMs;
       }
-      if (started >= jobs || world.clock.now() < slot.freeAt) continue;
-      if (podCreationFailure(world, manager) !== undefined) continue;
+      if (started >= jobs || sim.clock.now() < slot.freeAt) continue;
+      if (podCreationFailure(sim, manager) !== undefined) continue;
       started += 1;
       slot.pod = `${kind}-job-${String(started)}`;
       const runSeconds = Math.ceil(jobSeconds * Math.min(1, started / concurrent));
-      startJobPod(world, slot.pod, { isOwned: kind === "arc", hasPdb, runSeconds });
+      startJobPod(sim, slot.pod, { isOwned: kind === "arc", hasPdb, runSeconds });
     }
   });
   const definitions =
     kind === "arc" ? [definitionObject(runnerKind.apiVersion, runnerKind.kind)] : [];
-  installObjects(world, [...definitions, manager]);
+  installObjects(sim, [...definitions, manager]);
   return { interrupted };
 }
 
 function startJobPod(
-  world: World,
+  sim: SimulatedCluster,
   name: string,
   job: { readonly isOwned: boolean; readonly hasPdb: boolean; readonly runSeconds: number },
 ): void {
-  const { store } = internalsOf(world);
+  const { store } = internalsOf(sim);
   const metadata = { name, namespace };
   const runner = { ...runnerKind, metadata, spec: {} };
   const labels = {
@@ -82,12 +82,12 @@ function startJobPod(
     metadata: { annotations: behaviorAnnotations({ runSeconds: job.runSeconds }) },
     spec: { restartPolicy: "Never", containers: [{ name: "build", image: pauseImage }] },
   };
-  const pod = startPod(world, {
+  const pod = startPod(sim, {
     ...metadata,
     labels,
     owner: job.isOwned ? referenceTo(store.create(runner)) : undefined,
     template,
-    node: chooseNode(world, { ...runner, spec: { template } }, store.peekAll("Pod", namespace)),
+    node: chooseNode(sim, { ...runner, spec: { template } }, store.peekAll("Pod", namespace)),
   });
   if (!job.hasPdb) return;
   const spec = { minAvailable: 1, selector: { matchLabels: labels } };

@@ -6,7 +6,7 @@ import { readConfiguration } from "../machine-configuration/read";
 import { controlPlanesOf } from "../nodes";
 import type { KubernetesObject } from "../object-store";
 import { changeAtOnce } from "../reconcile";
-import type { World } from "../types";
+import type { SimulatedCluster } from "../types";
 
 export interface CiliumOptions {
   /** The version that runs. Default: 1.19.4. */
@@ -20,29 +20,29 @@ export interface CiliumOptions {
 const namespace = "kube-system";
 
 /** Replaces Flannel with Cilium, as if the cluster had been created that way. */
-export function installCilium(world: World, options: CiliumOptions = {}): void {
+export function installCilium(sim: SimulatedCluster, options: CiliumOptions = {}): void {
   const { version = "1.19.4", bootstrapVersion, kubeProxyReplacement = true } = options;
-  plantConfiguration(world, controlPlanesOf(world), (yaml) => {
+  plantConfiguration(sim, controlPlanesOf(sim), (yaml) => {
     const withoutCni = withField(yaml, ["cluster", "network", "cni"], { name: "none" });
     return kubeProxyReplacement
       ? withField(withoutCni, ["cluster", "proxy", "disabled"], true)
       : withoutCni;
   });
-  changeAtOnce(world, () => {
+  changeAtOnce(sim, () => {
     for (const name of ["kube-flannel", ...(kubeProxyReplacement ? ["kube-proxy"] : [])]) {
       const metadata = { namespace, name };
-      removeWithPods(world, { apiVersion: "apps/v1", kind: "DaemonSet", metadata });
+      removeWithPods(sim, { apiVersion: "apps/v1", kind: "DaemonSet", metadata });
     }
   });
-  plantObjects(world, ciliumObjects(version));
-  if (bootstrapVersion !== undefined) setCiliumManifest(world, bootstrapVersion);
+  plantObjects(sim, ciliumObjects(version));
+  if (bootstrapVersion !== undefined) setCiliumManifest(sim, bootstrapVersion);
 }
 
 /** Edits the inline manifest on every control-plane node; `undefined` removes it. The live objects do not change. */
-export function setCiliumManifest(world: World, version: string | undefined): void {
+export function setCiliumManifest(sim: SimulatedCluster, version: string | undefined): void {
   const documents = version === undefined ? [] : ciliumObjects(version);
   const contents = documents.map((object) => stringify(object)).join("---\n");
-  plantConfiguration(world, controlPlanesOf(world), (yaml) => {
+  plantConfiguration(sim, controlPlanesOf(sim), (yaml) => {
     const manifests = inlineManifestsOf(readConfiguration(yaml).cluster);
     const others = manifests.filter(({ name }) => name !== "cilium");
     const own = version === undefined ? [] : [{ name: "cilium", contents }];

@@ -6,7 +6,7 @@ import { chooseNode } from "../kubernetes/schedule";
 import type { KubernetesObject } from "../object-store";
 import { changeAtOnce } from "../reconcile";
 import { actAs } from "../record";
-import type { World } from "../types";
+import type { SimulatedCluster } from "../types";
 import {
   addController,
   applyObject,
@@ -64,32 +64,35 @@ const phases = {
 };
 
 /** Installs the operator and the Cluster `database/postgres`, whose primary starts on the first node. */
-export function installCloudNativePg(world: World, options: CloudNativePgOptions = {}): void {
+export function installCloudNativePg(
+  sim: SimulatedCluster,
+  options: CloudNativePgOptions = {},
+): void {
   const { storage = "local", switchoverMs = 10_000, ...given } = options;
-  const spec = { instances: Math.min(3, workloadNodes(world).length), enablePDB: true, ...given };
+  const spec = { instances: Math.min(3, workloadNodes(sim).length), enablePDB: true, ...given };
   const promotion = { durationMs: switchoverMs, endsAt: 0 };
   let runningPrimary: string | undefined;
-  addController(world, (requeueAt) => {
-    const cluster = clusterOf(world);
+  addController(sim, (requeueAt) => {
+    const cluster = clusterOf(sim);
     if (cluster === undefined) return;
     const { currentPrimary } = cluster.status;
-    const isUp = isRunning(world, podNamed(world, currentPrimary));
-    const isProtected = wantedPdbs(cluster.spec).primary && workloadNodes(world).length > 1;
+    const isUp = isRunning(sim, podNamed(sim, currentPrimary));
+    const isProtected = wantedPdbs(cluster.spec).primary && workloadNodes(sim).length > 1;
     if (!isUp && runningPrimary === currentPrimary && isProtected)
-      reportHarm(world, `the primary ${currentPrimary} went down without a switchover`);
+      reportHarm(sim, `the primary ${currentPrimary} went down without a switchover`);
     runningPrimary = isUp ? currentPrimary : undefined;
-    if (!isAnyRunning(world, operatorNamespace, operatorLabel)) return;
+    if (!isAnyRunning(sim, operatorNamespace, operatorLabel)) return;
     for (let serial = 1; serial <= cluster.spec.instances; serial += 1)
-      ensureInstance(world, cluster, { instance: `${name}-${serial}`, storage });
-    const status = nextStatus(world, cluster, { promotion, requeueAt });
-    syncRoles(world, status.currentPrimary);
-    syncPdbs(world, cluster);
-    internalsOf(world).store.write({ ...cluster, status });
+      ensureInstance(sim, cluster, { instance: `${name}-${serial}`, storage });
+    const status = nextStatus(sim, cluster, { promotion, requeueAt });
+    syncRoles(sim, status.currentPrimary);
+    syncPdbs(sim, cluster);
+    internalsOf(sim).store.write({ ...cluster, status });
   });
   const status = { currentPrimary: `${name}-1`, targetPrimary: `${name}-1`, phase: phases.waiting };
-  changeAtOnce(world, () => {
-    for (const object of operatorObjects()) applyObject(world, object);
-    applyObject(world, {
+  changeAtOnce(sim, () => {
+    for (const object of operatorObjects()) applyObject(sim, object);
+    applyObject(sim, {
       apiVersion,
       kind: "Cluster",
       metadata: { name, namespace },
@@ -100,11 +103,11 @@ export function installCloudNativePg(world: World, options: CloudNativePgOptions
 }
 
 /** As `kubectl patch clusters.postgresql.cnpg.io postgres -n database --type merge` does with this spec. */
-export function patchPostgresCluster(world: World, spec: Partial<ClusterSpec>): void {
-  const cluster = clusterOf(world);
+export function patchPostgresCluster(sim: SimulatedCluster, spec: Partial<ClusterSpec>): void {
+  const cluster = clusterOf(sim);
   if (cluster === undefined) throw new Error("CloudNativePG is not installed.");
   const patched = { ...cluster, spec: { ...cluster.spec, ...spec } };
-  actAs(world, "operator", () => world.kubernetes.update(patched));
+  actAs(sim, "operator", () => sim.kubernetes.update(patched));
 }
 
 /** config/webhook/manifests.yaml: the webhooks cover the operator's own kinds only. */
@@ -141,28 +144,28 @@ function operatorObjects(): readonly KubernetesObject[] {
   ];
 }
 
-function clusterOf(world: World): Cluster | undefined {
-  return internalsOf(world).store.peek("Cluster", namespace, name) as Cluster | undefined;
+function clusterOf(sim: SimulatedCluster): Cluster | undefined {
+  return internalsOf(sim).store.peek("Cluster", namespace, name) as Cluster | undefined;
 }
 
-function podNamed(world: World, instance: string): KubernetesObject | undefined {
-  return internalsOf(world).store.peek("Pod", namespace, instance);
+function podNamed(sim: SimulatedCluster, instance: string): KubernetesObject | undefined {
+  return internalsOf(sim).store.peek("Pod", namespace, instance);
 }
 
-function instancesOf(world: World): readonly KubernetesObject[] {
-  return internalsOf(world)
+function instancesOf(sim: SimulatedCluster): readonly KubernetesObject[] {
+  return internalsOf(sim)
     .store.peekAll("Pod", namespace)
     .filter(({ metadata }) => metadata.labels?.["cnpg.io/cluster"] === name);
 }
 
 /** Recreates a missing pod under the same name, with the same claim. Anti-affinity is preferred only. */
 function ensureInstance(
-  world: World,
+  sim: SimulatedCluster,
   cluster: Cluster,
   { instance, storage }: { readonly instance: string; readonly storage: string },
 ): void {
-  const { store } = internalsOf(world);
-  const existing = podNamed(world, instance);
+  const { store } = internalsOf(sim);
+  const existing = podNamed(sim, instance);
   if (existing !== undefined && (nodeNameOf(existing) !== undefined || isTerminating(existing)))
     return;
   const labels = {
@@ -182,25 +185,25 @@ function ensureInstance(
       ],
     },
   };
-  const node = chooseNode(world, { ...cluster, spec: { template } }, instancesOf(world));
+  const node = chooseNode(sim, { ...cluster, spec: { template } }, instancesOf(sim));
   if (existing !== undefined && node === undefined) return;
   store.delete("Pod", namespace, instance);
   if (node !== undefined && store.peek("PersistentVolumeClaim", namespace, instance) === undefined)
-    createClaim(world, { instance, storage, node: node.name });
-  startPod(world, { namespace, name: instance, labels, owner: ownerOf(cluster), template, node });
+    createClaim(sim, { instance, storage, node: node.name });
+  startPod(sim, { namespace, name: instance, labels, owner: ownerOf(cluster), template, node });
 }
 
 function createClaim(
-  world: World,
+  sim: SimulatedCluster,
   { instance, storage, node }: Readonly<Record<"instance" | "storage" | "node", string>>,
 ): void {
   const storageClassName = storage === "local" ? "local-path" : storage;
   const named = { namespace, name: instance };
-  const claim = applyObject(world, claimObject(named, { storageClassName }));
+  const claim = applyObject(sim, claimObject(named, { storageClassName }));
   if (storage === "longhorn") return;
   const matchExpressions = [{ key: "kubernetes.io/hostname", operator: "In", values: [node] }];
   const nodeAffinity = { required: { nodeSelectorTerms: [{ matchExpressions }] } };
-  bindClaim(world, claim, (volumeHandle) =>
+  bindClaim(sim, claim, (volumeHandle) =>
     storage === "local"
       ? { storageClassName, hostPath: { path: `/var/mnt/${volumeHandle}` }, nodeAffinity }
       : { storageClassName, csi: { driver: "csi.example.com", volumeHandle } },
@@ -213,9 +216,9 @@ interface Timing {
 }
 
 /** internal/controller/replicas.go, reconcileTargetPrimaryFromPods. */
-function nextStatus(world: World, cluster: Cluster, { promotion, requeueAt }: Timing) {
-  const pods = instancesOf(world);
-  const ready = pods.filter((pod) => isRunning(world, pod)).map(({ metadata }) => metadata.name);
+function nextStatus(sim: SimulatedCluster, cluster: Cluster, { promotion, requeueAt }: Timing) {
+  const pods = instancesOf(sim);
+  const ready = pods.filter((pod) => isRunning(sim, pod)).map(({ metadata }) => metadata.name);
   const isHealthy = ready.length === cluster.spec.instances;
   const { currentPrimary, targetPrimary } = cluster.status;
   const status = {
@@ -226,20 +229,20 @@ function nextStatus(world: World, cluster: Cluster, { promotion, requeueAt }: Ti
     conditions: [{ type: "Ready", status: isHealthy ? "True" : "False" }],
   };
   if (targetPrimary !== currentPrimary && ready.includes(targetPrimary)) {
-    if (world.clock.now() < promotion.endsAt) return status;
+    if (sim.clock.now() < promotion.endsAt) return status;
     // The former primary restarts as a replica.
-    const readyAt = world.clock.now() + world.options.durations.podStart;
-    internalsOf(world).podReadyAt.set(podNamed(world, currentPrimary)?.metadata.uid ?? "", readyAt);
+    const readyAt = sim.clock.now() + sim.options.durations.podStart;
+    internalsOf(sim).podReadyAt.set(podNamed(sim, currentPrimary)?.metadata.uid ?? "", readyAt);
     requeueAt(readyAt);
     return { ...status, currentPrimary: targetPrimary };
   }
   const isFailover = !ready.includes(currentPrimary);
-  const target = isFailover ? ready[0] : switchoverTarget(world, cluster, pods);
+  const target = isFailover ? ready[0] : switchoverTarget(sim, cluster, pods);
   if (target === undefined) {
     const phase = isHealthy ? phases.healthy : phases.waiting;
     return { ...status, targetPrimary: currentPrimary, phase };
   }
-  promotion.endsAt = world.clock.now() + promotion.durationMs;
+  promotion.endsAt = sim.clock.now() + promotion.durationMs;
   requeueAt(promotion.endsAt);
   const phase = isFailover ? phases.failover : phases.switchover;
   return { ...status, targetPrimary: target, phase };
@@ -250,27 +253,27 @@ function nextStatus(world: World, cluster: Cluster, { promotion, requeueAt }: Ti
  * another node, unless a pod has failed. A Pending pod counts as failed (api/v1/base_funcs.go, ListStatusPods).
  */
 function switchoverTarget(
-  world: World,
+  sim: SimulatedCluster,
   { spec, status }: Cluster,
   pods: readonly KubernetesObject[],
 ): string | undefined {
-  const primary = podNamed(world, status.currentPrimary);
+  const primary = podNamed(sim, status.currentPrimary);
   const node = primary && nodeNameOf(primary);
-  if (!isNodeCordoned(world, node)) return undefined;
+  if (!isNodeCordoned(sim, node)) return undefined;
   const hasFailedPod = pods.some(
     (pod) => !isTerminating(pod) && (pod.status as { phase: string }).phase === "Pending",
   );
-  const others = pods.filter((pod) => nodeNameOf(pod) !== node && isRunning(world, pod));
+  const others = pods.filter((pod) => nodeNameOf(pod) !== node && isRunning(sim, pod));
   if (!hasFailedPod && others.length < spec.instances - 1) return undefined;
-  return others.find((pod) => !isNodeCordoned(world, nodeNameOf(pod)))?.metadata.name;
+  return others.find((pod) => !isNodeCordoned(sim, nodeNameOf(pod)))?.metadata.name;
 }
 
-function syncRoles(world: World, primary: string): void {
-  for (const pod of instancesOf(world)) {
+function syncRoles(sim: SimulatedCluster, primary: string): void {
+  for (const pod of instancesOf(sim)) {
     const role = pod.metadata.name === primary ? "primary" : "replica";
     if (pod.metadata.labels?.[roleLabel] === role) continue;
     const labels = { ...pod.metadata.labels, [roleLabel]: role, role };
-    internalsOf(world).store.write({ ...pod, metadata: { ...pod.metadata, labels } });
+    internalsOf(sim).store.write({ ...pod, metadata: { ...pod.metadata, labels } });
   }
 }
 
@@ -284,7 +287,7 @@ function wantedPdbs({ instances, enablePDB, nodeMaintenanceWindow: window }: Clu
 }
 
 /** pkg/specs/poddisruptionbudget.go. Edits are overwritten. */
-function syncPdbs(world: World, cluster: Cluster): void {
+function syncPdbs(sim: SimulatedCluster, cluster: Cluster): void {
   const wanted = wantedPdbs(cluster.spec);
   for (const [role, pdb, minAvailable] of [
     ["primary", `${name}-primary`, 1],
@@ -293,7 +296,7 @@ function syncPdbs(world: World, cluster: Cluster): void {
     const labels = { "app.kubernetes.io/managed-by": "cloudnative-pg", "cnpg.io/cluster": name };
     const metadata = { name: pdb, namespace, labels, ownerReferences: [ownerOf(cluster)] };
     const selector = { matchLabels: { "cnpg.io/cluster": name, [roleLabel]: role } };
-    if (wanted[role]) applyObject(world, pdbObject(metadata, { minAvailable, selector }));
-    else internalsOf(world).store.delete("PodDisruptionBudget", namespace, pdb);
+    if (wanted[role]) applyObject(sim, pdbObject(metadata, { minAvailable, selector }));
+    else internalsOf(sim).store.delete("PodDisruptionBudget", namespace, pdb);
   }
 }

@@ -5,7 +5,7 @@ import { behaviorAnnotations } from "../kubernetes/pod-behavior";
 import { hasCondition, referenceTo } from "../kubernetes/read-objects";
 import type { KubernetesObject } from "../object-store";
 import { addOperator } from "../reconcile";
-import type { World } from "../types";
+import type { SimulatedCluster } from "../types";
 import { installObjects, pauseImage } from "./install-objects";
 
 export interface CronJobsOptions {
@@ -28,13 +28,13 @@ const historyLimit = 3;
  * Installs CronJobs with `concurrencyPolicy: Forbid`, each with a running Job. They set no timer: a Job that is due
  * starts with the next change in the cluster, such as the renewal of a Lease.
  */
-export function installCronJobs(world: World, options: CronJobsOptions = {}): void {
+export function installCronJobs(sim: SimulatedCluster, options: CronJobsOptions = {}): void {
   const { count = 2, everyMinutes = 5, runSeconds = 60, runs = 30 } = options;
-  const { store } = internalsOf(world);
+  const { store } = internalsOf(sim);
   const names = Array.from({ length: count }, (_, index) => `report-${String(index + 1)}`);
   const schedules = names.map((name) => ({ name, dueAt: 0, started: 0 }));
-  addOperator(world, () => {
-    const now = world.clock.now();
+  addOperator(sim, () => {
+    const now = sim.clock.now();
     for (const schedule of schedules) {
       const cronJob = store.peek("CronJob", namespace, schedule.name);
       if (cronJob === undefined || now < schedule.dueAt || schedule.started >= runs) continue;
@@ -44,7 +44,7 @@ export function installCronJobs(world: World, options: CronJobsOptions = {}): vo
         store.delete("Job", namespace, metadata.name);
       schedule.started += 1;
       schedule.dueAt = now - (now % (everyMinutes * 60_000)) + everyMinutes * 60_000;
-      startJob(world, cronJob, `${schedule.name}-${String(schedule.started)}`);
+      startJob(sim, cronJob, `${schedule.name}-${String(schedule.started)}`);
     }
   });
   const template = {
@@ -57,7 +57,7 @@ export function installCronJobs(world: World, options: CronJobsOptions = {}): vo
     jobTemplate: { spec: { template } },
   };
   installObjects(
-    world,
+    sim,
     names.map((name) => ({
       apiVersion: "batch/v1",
       kind: "CronJob",
@@ -67,13 +67,13 @@ export function installCronJobs(world: World, options: CronJobsOptions = {}): vo
   );
 }
 
-function startJob(world: World, cronJob: KubernetesObject, name: string): void {
-  const { store } = internalsOf(world);
+function startJob(sim: SimulatedCluster, cronJob: KubernetesObject, name: string): void {
+  const { store } = internalsOf(sim);
   store.create({
     apiVersion: "batch/v1",
     kind: "Job",
     metadata: { name, namespace, ownerReferences: [referenceTo(cronJob)] },
     spec: (cronJob.spec as { jobTemplate: { spec: object } }).jobTemplate.spec,
   });
-  store.write({ ...cronJob, status: { lastScheduleTime: timestampOf(world) } });
+  store.write({ ...cronJob, status: { lastScheduleTime: timestampOf(sim) } });
 }

@@ -1,6 +1,6 @@
 import { internalsOf } from "../internals";
 import type { KubernetesObject } from "../object-store";
-import type { World } from "../types";
+import type { SimulatedCluster } from "../types";
 import {
   installObjects,
   pauseImage,
@@ -32,14 +32,14 @@ const controller = { namespace: "kube-system", name: "ebs-csi-controller" };
  * Installs a driver for network block volumes and a workload on it. The controller has two replicas and a PDB
  * (kubernetes-sigs/aws-ebs-csi-driver: charts/aws-ebs-csi-driver/templates/poddisruptionbudget-controller.yaml).
  */
-export function installCsiDriver(world: World, options: CsiDriverOptions = {}): void {
+export function installCsiDriver(sim: SimulatedCluster, options: CsiDriverOptions = {}): void {
   const { replicas = 2, detachSeconds = 20 } = options;
   const image = "public.ecr.aws/ebs-csi-driver/aws-ebs-csi-driver:v1.50.0";
   const detachedAt = new Map<string, number>();
-  addController(world, (requeueAt) => {
-    reconcileAttachments(world, { detachedAt, detachMs: detachSeconds * 1000, requeueAt });
+  addController(sim, (requeueAt) => {
+    reconcileAttachments(sim, { detachedAt, detachMs: detachSeconds * 1000, requeueAt });
   });
-  installObjects(world, [
+  installObjects(sim, [
     {
       apiVersion: "storage.k8s.io/v1",
       kind: "CSIDriver",
@@ -83,31 +83,31 @@ interface AttachmentSpec {
   readonly source: { readonly persistentVolumeName: string };
 }
 
-function attachmentsOf(world: World): readonly (AttachmentSpec & { readonly name: string })[] {
-  return internalsOf(world)
+function attachmentsOf(
+  sim: SimulatedCluster,
+): readonly (AttachmentSpec & { readonly name: string })[] {
+  return internalsOf(sim)
     .store.peekAll("VolumeAttachment")
     .map(({ metadata, spec }) => ({ name: metadata.name, ...(spec as AttachmentSpec) }))
     .filter(({ attacher }) => attacher === driver);
 }
 
 /** A volume is attached to one node at a time, and its pod does not start before it is. */
-function reconcileAttachments(world: World, detaching: Detaching): void {
-  const { store, podReadyAt, isBeginning } = internalsOf(world);
+function reconcileAttachments(sim: SimulatedCluster, detaching: Detaching): void {
+  const { store, podReadyAt, isBeginning } = internalsOf(sim);
   const isWorking =
-    isBeginning || isAnyRunning(world, controller.namespace, ["app", controller.name]);
-  const uses = claimsInUse(world, storageClassName).map(({ claim, pod, node }) => {
-    const volume = volumeOf(world, claim);
+    isBeginning || isAnyRunning(sim, controller.namespace, ["app", controller.name]);
+  const uses = claimsInUse(sim, storageClassName).map(({ claim, pod, node }) => {
+    const volume = volumeOf(sim, claim);
     return { volume, node, name: `csi-${volume}-${node}`, uid: pod.metadata.uid ?? "" };
   });
-  for (const attachment of attachmentsOf(world)) {
+  for (const attachment of attachmentsOf(sim)) {
     if (uses.some(({ name }) => name === attachment.name))
       detaching.detachedAt.delete(attachment.name);
-    else if (isWorking) detach(world, attachment, detaching);
+    else if (isWorking) detach(sim, attachment, detaching);
   }
   for (const { volume, node, name, uid } of uses) {
-    const isFree = attachmentsOf(world).every(
-      ({ source }) => source.persistentVolumeName !== volume,
-    );
+    const isFree = attachmentsOf(sim).every(({ source }) => source.persistentVolumeName !== volume);
     if (isFree && isWorking)
       store.create({
         apiVersion: "storage.k8s.io/v1",
@@ -119,17 +119,17 @@ function reconcileAttachments(world: World, detaching: Detaching): void {
     if (store.peek("VolumeAttachment", undefined, name) === undefined)
       podReadyAt.set(uid, Infinity);
     else if (podReadyAt.get(uid) === Infinity) {
-      const readyAt = world.clock.now() + world.options.durations.podStart;
+      const readyAt = sim.clock.now() + sim.options.durations.podStart;
       podReadyAt.set(uid, readyAt);
       detaching.requeueAt(readyAt);
     }
   }
 }
 
-function volumeOf(world: World, claim: KubernetesObject): string {
+function volumeOf(sim: SimulatedCluster, claim: KubernetesObject): string {
   return (
     (claim.spec as { volumeName?: string }).volumeName ??
-    bindClaim(world, claim, (volumeHandle) => ({
+    bindClaim(sim, claim, (volumeHandle) => ({
       accessModes: ["ReadWriteOnce"],
       capacity: { storage: "10Gi" },
       storageClassName,
@@ -142,12 +142,12 @@ function volumeOf(world: World, claim: KubernetesObject): string {
 const forceDetachMs = 360_000;
 
 function detach(
-  world: World,
+  sim: SimulatedCluster,
   { name, nodeName }: { readonly name: string; readonly nodeName: string },
   { detachedAt, detachMs, requeueAt }: Detaching,
 ): void {
-  const now = world.clock.now();
-  const isSilent = world.nodes.get(nodeName)?.kubelet.isReporting === false;
+  const now = sim.clock.now();
+  const isSilent = sim.nodes.get(nodeName)?.kubelet.isReporting === false;
   const fromNow = now + detachMs + (isSilent ? forceDetachMs : 0);
   const at = Math.min(detachedAt.get(name) ?? Infinity, fromNow);
   detachedAt.set(name, at);
@@ -156,5 +156,5 @@ function detach(
     return;
   }
   detachedAt.delete(name);
-  internalsOf(world).store.delete("VolumeAttachment", undefined, name);
+  internalsOf(sim).store.delete("VolumeAttachment", undefined, name);
 }

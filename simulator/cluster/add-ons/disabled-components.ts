@@ -5,13 +5,13 @@ import { disablingSettings, type OptionalComponent } from "../machine-configurat
 import { setConfigurationValue } from "../machine-configuration/set-value";
 import { controlPlanesOf } from "../nodes";
 import { changeAtOnce } from "../reconcile";
-import type { World, WorldNode } from "../types";
+import type { SimulatedCluster, SimulatedNode } from "../types";
 
 export interface DisableOptions {
   /** Keeps the objects that Talos deployed before the component was disabled. By default they are deleted. */
   readonly leftover?: boolean;
   /** Whose machine configuration changes; by default that of every control-plane node. */
-  readonly nodes?: readonly WorldNode[];
+  readonly nodes?: readonly SimulatedNode[];
 }
 
 /**
@@ -20,23 +20,23 @@ export interface DisableOptions {
  * control_plane.go).
  */
 export function disableComponent(
-  world: World,
+  sim: SimulatedCluster,
   component: OptionalComponent,
-  { leftover = false, nodes = controlPlanesOf(world) }: DisableOptions = {},
+  { leftover = false, nodes = controlPlanesOf(sim) }: DisableOptions = {},
 ): void {
-  const { store } = internalsOf(world);
+  const { store } = internalsOf(sim);
   const { path, value } = disablingSettings[component];
-  const before = bootstrapManifests(world);
-  changeAtOnce(world, () => {
+  const before = bootstrapManifests(sim);
+  changeAtOnce(sim, () => {
     for (const node of nodes) {
       setConfigurationValue(node, path, value);
-      syncOptionalStaticPods(world, node);
+      syncOptionalStaticPods(sim, node);
     }
     if (leftover) return;
-    const kept = new Set(bootstrapManifests(world).map(inventoryKey));
+    const kept = new Set(bootstrapManifests(sim).map(inventoryKey));
     for (const { kind, metadata } of before.filter((object) => !kept.has(inventoryKey(object)))) {
       const uid = store.peek(kind, metadata.namespace, metadata.name)?.metadata.uid;
-      if (uid !== undefined) deleteWithDependents(world, { kind, ...metadata, uid });
+      if (uid !== undefined) deleteWithDependents(sim, { kind, ...metadata, uid });
     }
   });
 }
@@ -48,12 +48,12 @@ interface Owner {
   readonly uid?: string | undefined;
 }
 
-function deleteWithDependents(world: World, { kind, namespace, name, uid }: Owner): void {
-  const { store } = internalsOf(world);
+function deleteWithDependents(sim: SimulatedCluster, { kind, namespace, name, uid }: Owner): void {
+  const { store } = internalsOf(sim);
   store.delete(kind, namespace, name);
   for (const dependent of ["ReplicaSet", "Pod"].flatMap((each) => store.peekAll(each, namespace))) {
     if (dependent.metadata.ownerReferences?.some((owner) => owner.uid === uid) === true)
-      deleteWithDependents(world, { kind: dependent.kind, ...dependent.metadata });
+      deleteWithDependents(sim, { kind: dependent.kind, ...dependent.metadata });
   }
 }
 
@@ -63,26 +63,29 @@ export interface KubeProxyOptions {
 }
 
 /** Sets `cluster.proxy.disabled`, as in a cluster whose CNI replaces kube-proxy. */
-export function disableKubeProxy(world: World, { leftover = false }: KubeProxyOptions = {}): void {
-  if (typeof leftover === "string") deployKubeProxy(world, leftover);
-  disableComponent(world, "kube-proxy", { leftover: leftover !== false });
+export function disableKubeProxy(
+  sim: SimulatedCluster,
+  { leftover = false }: KubeProxyOptions = {},
+): void {
+  if (typeof leftover === "string") deployKubeProxy(sim, leftover);
+  disableComponent(sim, "kube-proxy", { leftover: leftover !== false });
 }
 
-function deployKubeProxy(world: World, version: string): void {
-  for (const node of controlPlanesOf(world))
+function deployKubeProxy(sim: SimulatedCluster, version: string): void {
+  for (const node of controlPlanesOf(sim))
     setConfigurationValue(
       node,
       ["cluster", "proxy", "image"],
       `registry.k8s.io/kube-proxy:v${version}`,
     );
-  const { store } = internalsOf(world);
-  const wanted = bootstrapManifests(world).find(
+  const { store } = internalsOf(sim);
+  const wanted = bootstrapManifests(sim).find(
     ({ kind, metadata }) => kind === "DaemonSet" && metadata.name === "kube-proxy",
   );
   const live = store.peek("DaemonSet", "kube-system", "kube-proxy");
   if (wanted === undefined || live === undefined) return;
-  changeAtOnce(world, () => {
-    deleteWithDependents(world, { kind: live.kind, ...live.metadata });
+  changeAtOnce(sim, () => {
+    deleteWithDependents(sim, { kind: live.kind, ...live.metadata });
     store.create(wanted);
   });
 }

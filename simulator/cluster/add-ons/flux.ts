@@ -1,6 +1,6 @@
 import { plantObjects } from "../defects/workload-defects";
 import type { KubernetesObject } from "../object-store";
-import type { World } from "../types";
+import type { SimulatedCluster } from "../types";
 
 const namespace = "flux-system";
 
@@ -13,8 +13,8 @@ const controllers = {
 } as const;
 
 /** Installs Flux's controllers as workloads. They reconcile nothing here, and have no PodDisruptionBudget. */
-export function installFlux(world: World): void {
-  plantObjects(world, [
+export function installFlux(sim: SimulatedCluster): void {
+  plantObjects(sim, [
     {
       apiVersion: "v1",
       kind: "Namespace",

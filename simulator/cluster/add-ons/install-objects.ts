@@ -4,15 +4,15 @@ import { behaviorAnnotations, type PodBehavior } from "../kubernetes/pod-behavio
 import { templateOf } from "../kubernetes/pods";
 import type { KubernetesObject } from "../object-store";
 import { changeAtOnce } from "../reconcile";
-import type { World } from "../types";
+import type { SimulatedCluster } from "../types";
 import { definitionObject, namespaceObject } from "./stateful-operators";
 
 export const pauseImage = "registry.k8s.io/pause:3.10";
 
 /** Creates objects and their namespaces as if they had been running for a while. */
-export function installObjects(world: World, objects: readonly KubernetesObject[]): void {
-  const { store } = internalsOf(world);
-  changeAtOnce(world, () => {
+export function installObjects(sim: SimulatedCluster, objects: readonly KubernetesObject[]): void {
+  const { store } = internalsOf(sim);
+  changeAtOnce(sim, () => {
     for (const object of objects) {
       const { namespace } = object.metadata;
       if (namespace !== undefined && store.peek("Namespace", undefined, namespace) === undefined)

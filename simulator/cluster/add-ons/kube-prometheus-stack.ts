@@ -1,5 +1,5 @@
 import type { KubernetesObject } from "../object-store";
-import type { World } from "../types";
+import type { SimulatedCluster } from "../types";
 import { webhookRule } from "./admission-webhook";
 import { installObjects, serviceObject, validatingConfiguration } from "./install-objects";
 import { definitionObject, workloadObject } from "./stateful-operators";
@@ -21,7 +21,7 @@ function labelsOf(component: string): Record<string, string> {
  * (prometheus-community/helm-charts: charts/kube-prometheus-stack). Nothing answers behind the Services.
  */
 export function installKubePrometheusStack(
-  world: World,
+  sim: SimulatedCluster,
   { replicas = 1 }: KubePrometheusStackOptions = {},
 ): void {
   const operator = { namespace, name: `${release}-operator` };
@@ -33,7 +33,7 @@ export function installKubePrometheusStack(
       labels: labelsOf(component),
     });
   const exporter = { name: "node-exporter", image: "quay.io/prometheus/node-exporter:v1.9.1" };
-  installObjects(world, [
+  installObjects(sim, [
     definitionObject("monitoring.coreos.com/v1", "PrometheusRule"),
     deployment("operator", "quay.io/prometheus-operator/prometheus-operator:v0.86.0"),
     serviceObject(operator, labelsOf("operator"), 443),

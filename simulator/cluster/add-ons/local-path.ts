@@ -2,7 +2,7 @@ import { internalsOf } from "../internals";
 import { isFinished, nodeNameOf } from "../kubernetes/read-objects";
 import { claimsOf } from "../kubernetes/schedule";
 import type { KubernetesObject } from "../object-store";
-import type { World } from "../types";
+import type { SimulatedCluster } from "../types";
 import {
   installObjects,
   pauseImage,
@@ -21,15 +21,14 @@ export interface LocalPathOptions {
 const storageClassName = "local-path";
 
 /** Installs the provisioner (rancher/local-path-provisioner: deploy/local-path-storage.yaml) and a workload on it. */
-export function installLocalPath(world: World, options: LocalPathOptions = {}): void {
+export function installLocalPath(sim: SimulatedCluster, options: LocalPathOptions = {}): void {
   const { replicas = 1, minAvailable } = options;
   const notes = { namespace: "notes", name: "notes" };
   const selector = { matchLabels: { app: notes.name } };
-  addController(world, () => {
-    for (const { claim, node } of claimsInUse(world, storageClassName))
-      provision(world, claim, node);
+  addController(sim, () => {
+    for (const { claim, node } of claimsInUse(sim, storageClassName)) provision(sim, claim, node);
   });
-  installObjects(world, [
+  installObjects(sim, [
     storageClassObject(storageClassName, "rancher.io/local-path"),
     workloadObject("Deployment", {
       namespace: "local-path-storage",
@@ -44,10 +43,10 @@ export function installLocalPath(world: World, options: LocalPathOptions = {}): 
   ]);
 }
 
-function provision(world: World, claim: KubernetesObject, node: string): void {
+function provision(sim: SimulatedCluster, claim: KubernetesObject, node: string): void {
   if ((claim.spec as { volumeName?: string }).volumeName !== undefined) return;
   const matchExpressions = [{ key: "kubernetes.io/hostname", operator: "In", values: [node] }];
-  bindClaim(world, claim, (volume) => ({
+  bindClaim(sim, claim, (volume) => ({
     accessModes: ["ReadWriteOnce"],
     capacity: { storage: "10Gi" },
     storageClassName,
@@ -63,8 +62,8 @@ interface ClaimInUse {
 }
 
 /** The claims of a StorageClass whose pod has a node and has not finished. */
-export function claimsInUse(world: World, storageClass: string): readonly ClaimInUse[] {
-  const { store } = internalsOf(world);
+export function claimsInUse(sim: SimulatedCluster, storageClass: string): readonly ClaimInUse[] {
+  const { store } = internalsOf(sim);
   return store.peekAll("PersistentVolumeClaim").flatMap((claim) => {
     if ((claim.spec as { storageClassName?: string }).storageClassName !== storageClass) return [];
     const pod = store

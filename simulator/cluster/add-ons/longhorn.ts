@@ -4,7 +4,7 @@ import { startPod } from "../kubernetes/pods";
 import type { KubernetesObject } from "../object-store";
 import { changeAtOnce } from "../reconcile";
 import { actAs } from "../record";
-import type { World, WorldNode } from "../types";
+import type { SimulatedCluster, SimulatedNode } from "../types";
 import {
   apiVersion,
   type DrainPolicy,
@@ -47,30 +47,30 @@ export interface LonghornOptions {
 }
 
 /** Installs Longhorn on all nodes that run workloads. It provisions every claim of the class `longhorn`. */
-export function installLonghorn(world: World, options: LonghornOptions = {}): void {
-  const nodes = workloadNodes(world);
+export function installLonghorn(sim: SimulatedCluster, options: LonghornOptions = {}): void {
+  const nodes = workloadNodes(sim);
   const { replicas = Math.min(3, nodes.length), rebuildMs = 120_000 } = options;
   const { volumes = nodes.length, detachedVolumes = 0 } = options;
-  const reconcileVolumes = volumeController(world, { replicas, rebuildMs });
-  addController(world, (requeueAt) => {
-    reconcileInstanceManagers(world);
+  const reconcileVolumes = volumeController(sim, { replicas, rebuildMs });
+  addController(sim, (requeueAt) => {
+    reconcileInstanceManagers(sim);
     reconcileVolumes(requeueAt);
-    for (const node of workloadNodes(world)) syncInstanceManagerPdb(world, node.name);
-    syncSidecarPdbs(world);
+    for (const node of workloadNodes(sim)) syncInstanceManagerPdb(sim, node.name);
+    syncSidecarPdbs(sim);
   });
-  changeAtOnce(world, () => {
-    for (const object of systemObjects(options)) applyObject(world, object);
+  changeAtOnce(sim, () => {
+    for (const object of systemObjects(options)) applyObject(sim, object);
     for (let index = 0; index < volumes + detachedVolumes; index += 1) {
       const named = { namespace: "default", name: `data-${index + 1}` };
-      applyObject(world, claimObject(named, { storageClassName: "longhorn" }));
-      if (index < volumes) startConsumer(world, named, nodes[index % nodes.length]);
+      applyObject(sim, claimObject(named, { storageClassName: "longhorn" }));
+      if (index < volumes) startConsumer(sim, named, nodes[index % nodes.length]);
     }
   });
 }
 
 /** As `kubectl patch settings.longhorn.io node-drain-policy` does. */
-export function setDrainPolicy(world: World, value: DrainPolicy): void {
-  actAs(world, "operator", () => world.kubernetes.update(drainPolicySetting(value)));
+export function setDrainPolicy(sim: SimulatedCluster, value: DrainPolicy): void {
+  actAs(sim, "operator", () => sim.kubernetes.update(drainPolicySetting(value)));
 }
 
 function drainPolicySetting(value: DrainPolicy): KubernetesObject {
@@ -130,16 +130,16 @@ function systemObjects({
 
 /** A StatefulSet whose pod starts on the given node and may move later. */
 function startConsumer(
-  world: World,
+  sim: SimulatedCluster,
   { namespace, name }: { readonly namespace: string; readonly name: string },
-  node: WorldNode | undefined,
+  node: SimulatedNode | undefined,
 ): void {
   const pod = { volumes: [{ name: "data", persistentVolumeClaim: { claimName: name } }] };
   const image = "registry.k8s.io/pause:3.10";
-  const set = applyObject(world, workloadObject("StatefulSet", { namespace, name, image, pod }));
+  const set = applyObject(sim, workloadObject("StatefulSet", { namespace, name, image, pod }));
   const template = { spec: { containers: [{ name, image }], ...pod } };
   const labels = { app: name, "apps.kubernetes.io/pod-index": "0" };
-  startPod(world, { namespace, name: `${name}-0`, labels, owner: ownerOf(set), template, node });
+  startPod(sim, { namespace, name: `${name}-0`, labels, owner: ownerOf(set), template, node });
 }
 
 /** types/types.go, GetInstanceManagerLabels. */
@@ -154,68 +154,68 @@ function instanceManagerLabels(node: string): Record<string, string> {
 }
 
 /** controller/instance_manager_controller.go, handlePod: a cordoned node gets no new pod. */
-function reconcileInstanceManagers(world: World): void {
-  const { store } = internalsOf(world);
+function reconcileInstanceManagers(sim: SimulatedCluster): void {
+  const { store } = internalsOf(sim);
   for (const { metadata, spec } of store.peekAll("InstanceManager", namespace)) {
-    if (world.nodes.has((spec as { nodeID: string }).nodeID)) continue;
+    if (sim.nodes.has((spec as { nodeID: string }).nodeID)) continue;
     store.delete("InstanceManager", namespace, metadata.name);
     store.delete("PodDisruptionBudget", namespace, metadata.name);
   }
-  for (const node of workloadNodes(world)) {
+  for (const node of workloadNodes(sim)) {
     const name = instanceManagerName(node.name);
-    const currentState = isInstanceManagerRunning(world, node.name) ? "running" : "error";
+    const currentState = isInstanceManagerRunning(sim, node.name) ? "running" : "error";
     const spec = { nodeID: node.name, type: "aio", dataEngine: "v1" };
     const manager = applyObject(
-      world,
+      sim,
       longhornObject("InstanceManager", name, { spec, status: { currentState } }),
     );
     if (store.peek("Pod", namespace, name) !== undefined) continue;
-    if (!node.kubelet.isReporting || isNodeCordoned(world, node.name)) continue;
+    if (!node.kubelet.isReporting || isNodeCordoned(sim, node.name)) continue;
     const image = "longhornio/longhorn-instance-manager:v1.12.0";
     const containers = [{ name: "instance-manager", image }];
     const template = { spec: { containers, restartPolicy: "Never" } };
     const labels = instanceManagerLabels(node.name);
-    startPod(world, { namespace, name, labels, owner: ownerOf(manager), template, node });
+    startPod(sim, { namespace, name, labels, owner: ownerOf(manager), template, node });
   }
 }
 
 /** controller/instance_manager_controller.go, syncInstanceManagerPDB. The PDB has no owner reference. */
-function syncInstanceManagerPdb(world: World, node: string): void {
-  if (!isInstanceManagerRunning(world, node)) return;
-  const { store } = internalsOf(world);
+function syncInstanceManagerPdb(sim: SimulatedCluster, node: string): void {
+  if (!isInstanceManagerRunning(sim, node)) return;
+  const { store } = internalsOf(sim);
   const name = instanceManagerName(node);
   const exists = store.peek("PodDisruptionBudget", namespace, name) !== undefined;
-  if (isNodeCordoned(world, node)) {
-    if (exists && canDeletePdb(world, node)) store.delete("PodDisruptionBudget", namespace, name);
-  } else if (!exists) createPdb(world, name, instanceManagerLabels(node));
+  if (isNodeCordoned(sim, node)) {
+    if (exists && canDeletePdb(sim, node)) store.delete("PodDisruptionBudget", namespace, name);
+  } else if (!exists) createPdb(sim, name, instanceManagerLabels(node));
 }
 
 /** controller/instance_manager_controller.go, canDeleteInstanceManagerPDB. */
-function canDeletePdb(world: World, node: string): boolean {
-  if (volumesOf(world).some(({ status }) => status.currentNodeID === node)) return false;
-  const policy = drainPolicyOf(world);
+function canDeletePdb(sim: SimulatedCluster, node: string): boolean {
+  if (volumesOf(sim).some(({ status }) => status.currentNodeID === node)) return false;
+  const policy = drainPolicyOf(sim);
   if (policy === "always-allow") return true;
-  const here = replicasOf(world).filter(({ spec }) => spec.nodeID === node);
+  const here = replicasOf(sim).filter(({ spec }) => spec.nodeID === node);
   if (policy === "block-for-eviction") return here.length === 0;
   return here.every((replica) => {
     const { healthyAt, failedAt, desireState } = replica.spec;
     if (policy === "allow-if-replica-is-stopped" && desireState === "stopped") return true;
-    return (healthyAt === "" && failedAt === "") || isProtectedElsewhere(world, replica);
+    return (healthyAt === "" && failedAt === "") || isProtectedElsewhere(sim, replica);
   });
 }
 
 /** controller/kubernetes_pdb_controller.go: they exist while any volume is not detached. */
-function syncSidecarPdbs(world: World): void {
-  const { store } = internalsOf(world);
-  const isInUse = volumesOf(world).some(({ status }) => status.state !== "detached");
+function syncSidecarPdbs(sim: SimulatedCluster): void {
+  const { store } = internalsOf(sim);
+  const isInUse = volumesOf(sim).some(({ status }) => status.state !== "detached");
   for (const name of sidecars) {
     if (!isInUse) store.delete("PodDisruptionBudget", namespace, name);
     else if (store.peek("PodDisruptionBudget", namespace, name) === undefined)
-      createPdb(world, name, { app: name });
+      createPdb(sim, name, { app: name });
   }
 }
 
-function createPdb(world: World, name: string, matchLabels: Record<string, string>): void {
+function createPdb(sim: SimulatedCluster, name: string, matchLabels: Record<string, string>): void {
   const spec = { minAvailable: 1, selector: { matchLabels } };
-  internalsOf(world).store.create(pdbObject({ name, namespace }, spec));
+  internalsOf(sim).store.create(pdbObject({ name, namespace }, spec));
 }

@@ -2,7 +2,7 @@ import { internalsOf } from "../internals";
 import { terminatePod } from "../kubernetes/pods";
 import { nodeNameOf } from "../kubernetes/read-objects";
 import type { KubernetesObject } from "../object-store";
-import type { World } from "../types";
+import type { SimulatedCluster } from "../types";
 import { installObjects } from "./install-objects";
 import {
   addController,
@@ -35,26 +35,29 @@ const failoverMs = 30_000;
  * Installs a database whose PDB covers only the leader, and the operator that moves the leader off a cordoned node
  * (zalando/postgres-operator: pkg/controller/node.go; pkg/cluster/pod.go, MigrateMasterPod).
  */
-export function installPostgresOperator(world: World, options: PostgresOperatorOptions = {}): void {
+export function installPostgresOperator(
+  sim: SimulatedCluster,
+  options: PostgresOperatorOptions = {},
+): void {
   const { instances = 2, switchoverSeconds = 15, movesLeader = true } = options;
   const labels = { application: "spilo", "cluster-name": cluster };
   let leader = `${cluster}-0`;
   let promoteAt: number | undefined;
-  addController(world, (requeueAt) => {
-    const pods = internalsOf(world)
+  addController(sim, (requeueAt) => {
+    const pods = internalsOf(sim)
       .store.peekAll("Pod", namespace)
-      .filter((pod) => pod.metadata.labels?.["cluster-name"] === cluster && isRunning(world, pod));
-    const isOnCordoned = (pod: KubernetesObject): boolean => isNodeCordoned(world, nodeNameOf(pod));
+      .filter((pod) => pod.metadata.labels?.["cluster-name"] === cluster && isRunning(sim, pod));
+    const isOnCordoned = (pod: KubernetesObject): boolean => isNodeCordoned(sim, nodeNameOf(pod));
     const current = pods.find(({ metadata }) => metadata.name === leader);
     const mustMove =
       movesLeader &&
       current !== undefined &&
       isOnCordoned(current) &&
-      isAnyRunning(world, namespace, ["app", operator]);
+      isAnyRunning(sim, namespace, ["app", operator]);
     // The only instance, or a candidate that is on a cordoned node too, is recreated elsewhere.
     if (mustMove && pods.every(isOnCordoned)) {
       const moved = instances === 1 ? current : pods.find((pod) => pod !== current);
-      if (moved !== undefined) terminatePod(world, moved);
+      if (moved !== undefined) terminatePod(sim, moved);
     }
     const successor =
       current === undefined
@@ -62,15 +65,14 @@ export function installPostgresOperator(world: World, options: PostgresOperatorO
         : mustMove
           ? pods.find((pod) => !isOnCordoned(pod))
           : undefined;
-    const now = world.clock.now();
+    const now = sim.clock.now();
     const delayMs = mustMove ? switchoverSeconds * 1000 : failoverMs;
     promoteAt = successor === undefined ? undefined : (promoteAt ?? now + delayMs);
     if (promoteAt !== undefined && now < promoteAt) requeueAt(promoteAt);
     else if (successor !== undefined) leader = successor.metadata.name;
-    for (const pod of pods)
-      setRole(world, pod, pod.metadata.name === leader ? "master" : "replica");
+    for (const pod of pods) setRole(sim, pod, pod.metadata.name === leader ? "master" : "replica");
   });
-  installObjects(world, [
+  installObjects(sim, [
     definitionObject("acid.zalan.do/v1", "postgresql"),
     {
       apiVersion: "acid.zalan.do/v1",
@@ -97,8 +99,8 @@ export function installPostgresOperator(world: World, options: PostgresOperatorO
   ]);
 }
 
-function setRole(world: World, { metadata }: KubernetesObject, role: string): void {
-  const { store } = internalsOf(world);
+function setRole(sim: SimulatedCluster, { metadata }: KubernetesObject, role: string): void {
+  const { store } = internalsOf(sim);
   const pod = store.peek("Pod", namespace, metadata.name);
   if (pod === undefined || pod.metadata.labels?.[roleLabel] === role) return;
   const labels = { ...pod.metadata.labels, [roleLabel]: role };

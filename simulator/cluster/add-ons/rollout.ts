@@ -1,5 +1,5 @@
 import { internalsOf } from "../internals";
-import type { World } from "../types";
+import type { SimulatedCluster } from "../types";
 import { installObjects, withBehavior } from "./install-objects";
 import { pdbObject, workloadObject } from "./stateful-operators";
 
@@ -18,7 +18,7 @@ export interface RolloutOptions {
 }
 
 /** Installs the Deployment `shop/checkout` with a PDB, and starts a rollout with the default strategy. */
-export function installRollout(world: World, options: RolloutOptions = {}): void {
+export function installRollout(sim: SimulatedCluster, options: RolloutOptions = {}): void {
   const { replicas = 3, readySeconds = 90, terminationSeconds = 10, isStuck = false } = options;
   const { pdb = { maxUnavailable: 1 } } = options;
   const named = { namespace: "shop", name: "checkout" };
@@ -27,11 +27,11 @@ export function installRollout(world: World, options: RolloutOptions = {}): void
     const containers = [{ name: named.name, image, readinessProbe: { initialDelaySeconds } }];
     return workloadObject("Deployment", { ...named, image, replicas, pod: { containers } });
   };
-  installObjects(world, [
+  installObjects(sim, [
     withBehavior(version(1, 0), { terminationSeconds }),
     pdbObject(named, { ...pdb, selector: { matchLabels: { app: named.name } } }),
   ]);
-  const { store, reconcile } = internalsOf(world);
+  const { store, reconcile } = internalsOf(sim);
   store.write(
     withBehavior(version(2, readySeconds), { terminationSeconds, isNeverReady: isStuck }),
   );

@@ -4,7 +4,7 @@ import { internalsOf } from "../internals";
 import { placeDeployment } from "../kubernetes/deployments";
 import type { KubernetesObject } from "../object-store";
 import { addOperator, changeAtOnce } from "../reconcile";
-import type { World, WorldNode } from "../types";
+import type { SimulatedCluster, SimulatedNode } from "../types";
 import {
   addController,
   applyObject,
@@ -36,7 +36,7 @@ const hostLabel = "topology-location-host";
 const checkIntervalMs = 60_000;
 
 interface Ceph {
-  readonly world: World;
+  readonly sim: SimulatedCluster;
   readonly hosts: readonly string[];
   readonly monitors: number;
   readonly osdsPerNode: number;
@@ -54,11 +54,11 @@ interface Ceph {
 }
 
 /** Installs Rook with OSDs on all nodes that run workloads. The failure domain is the host. */
-export function installRook(world: World, options: RookOptions = {}): void {
+export function installRook(sim: SimulatedCluster, options: RookOptions = {}): void {
   const { recoveryMs = 120_000, osdsPerNode = 1 } = options;
-  const nodes = workloadNodes(world);
+  const nodes = workloadNodes(sim);
   const ceph: Ceph = {
-    world,
+    sim,
     hosts: nodes.map(({ name }) => name),
     monitors: nodes.length >= 3 ? 3 : 1,
     osdsPerNode,
@@ -70,28 +70,31 @@ export function installRook(world: World, options: RookOptions = {}): void {
     checkedAt: 0,
     checkDueAt: undefined,
   };
-  changeAtOnce(world, () => {
+  changeAtOnce(sim, () => {
     createCluster(ceph, nodes);
   });
-  ceph.pods = internalsOf(world).store.peekAll("Pod", namespace);
-  addOperator(world, () => {
+  ceph.pods = internalsOf(sim).store.peekAll("Pod", namespace);
+  addOperator(sim, () => {
     refreshLastChecked(ceph);
   });
-  addController(world, (requeueAt) => {
+  addController(sim, (requeueAt) => {
     reconcileCeph(ceph, requeueAt);
   });
   // The cluster has run for a while, so its status is newer than its pods.
-  changeAtOnce(world, () => {
-    checkStatus(ceph, world.clock.now() + 1_000);
+  changeAtOnce(sim, () => {
+    checkStatus(ceph, sim.clock.now() + 1_000);
   });
 }
 
-function createCluster({ world, monitors, osdsPerNode }: Ceph, nodes: readonly WorldNode[]): void {
+function createCluster(
+  { sim, monitors, osdsPerNode }: Ceph,
+  nodes: readonly SimulatedNode[],
+): void {
   const create = (kind: string, name: string, spec: object) => {
-    applyObject(world, definitionObject(apiVersion, kind));
-    return applyObject(world, { apiVersion, kind, metadata: { name, namespace }, spec });
+    applyObject(sim, definitionObject(apiVersion, kind));
+    return applyObject(sim, { apiVersion, kind, metadata: { name, namespace }, spec });
   };
-  applyObject(world, namespaceObject(namespace));
+  applyObject(sim, namespaceObject(namespace));
   const cluster = create("CephCluster", namespace, {
     mon: { count: monitors },
     mgr: { count: 2 },
@@ -100,8 +103,8 @@ function createCluster({ world, monitors, osdsPerNode }: Ceph, nodes: readonly W
   const replicated = { size: Math.min(3, nodes.length) };
   create("CephBlockPool", "ceph-blockpool", { failureDomain: "host", replicated });
   const operator = { namespace, name: "rook-ceph-operator", image: "docker.io/rook/ceph:v1.19.0" };
-  applyObject(world, workloadObject("Deployment", operator));
-  const daemon = (type: string, id: string, node: WorldNode | undefined, own: object = {}) => {
+  applyObject(sim, workloadObject("Deployment", operator));
+  const daemon = (type: string, id: string, node: SimulatedNode | undefined, own: object = {}) => {
     const app = `rook-ceph-${type}`;
     const labels = { app, [type]: id, ceph_daemon_id: id, rook_cluster: namespace, ...own };
     const pod = type === "mgr" ? {} : { nodeSelector: { "kubernetes.io/hostname": node?.name } };
@@ -109,7 +112,7 @@ function createCluster({ world, monitors, osdsPerNode }: Ceph, nodes: readonly W
     const name = `${app}-${id}`;
     const deployment = workloadObject("Deployment", { namespace, name, image, labels, pod });
     deployment.metadata.ownerReferences = [ownerOf(cluster)];
-    placeDeployment(world, deployment, node);
+    placeDeployment(sim, deployment, node);
   };
   for (const [index, id] of ["a", "b", "c"].entries()) {
     if (index < monitors) daemon("mon", id, nodes[index]);
@@ -119,30 +122,30 @@ function createCluster({ world, monitors, osdsPerNode }: Ceph, nodes: readonly W
     const node = nodes[id % nodes.length];
     daemon("osd", String(id), node, { "ceph-osd-id": String(id), [hostLabel]: node?.name });
   }
-  applyDaemonPdb(world, "mgr", 1);
+  applyDaemonPdb(sim, "mgr", 1);
 }
 
 /** pkg/operator/ceph/cluster/{mon,mgr}/drain.go. These PDBs have no owner reference. */
-function applyDaemonPdb(world: World, type: string, maxUnavailable: number): void {
+function applyDaemonPdb(sim: SimulatedCluster, type: string, maxUnavailable: number): void {
   const app = `rook-ceph-${type}`;
   const spec = { maxUnavailable, selector: { matchLabels: { app } } };
-  applyObject(world, pdbObject({ name: `${app}-pdb`, namespace }, spec));
+  applyObject(sim, pdbObject({ name: `${app}-pdb`, namespace }, spec));
 }
 
-function runningDaemons({ world }: Ceph, type: string): readonly KubernetesObject[] {
-  return internalsOf(world)
+function runningDaemons({ sim }: Ceph, type: string): readonly KubernetesObject[] {
+  return internalsOf(sim)
     .store.peekAll("Pod", namespace)
-    .filter((pod) => pod.metadata.labels?.[type] !== undefined && isRunning(world, pod));
+    .filter((pod) => pod.metadata.labels?.[type] !== undefined && isRunning(sim, pod));
 }
 
-function isOperatorRunning({ world }: Ceph): boolean {
-  return isAnyRunning(world, namespace, ["app", "rook-ceph-operator"]);
+function isOperatorRunning({ sim }: Ceph): boolean {
+  return isAnyRunning(sim, namespace, ["app", "rook-ceph-operator"]);
 }
 
 function reconcileCeph(ceph: Ceph, requeueAt: RequeueAt): void {
-  const { world } = ceph;
-  const now = world.clock.now();
-  const pods = internalsOf(world).store.peekAll("Pod", namespace);
+  const { sim } = ceph;
+  const now = sim.clock.now();
+  const pods = internalsOf(sim).store.peekAll("Pod", namespace);
   const hasChanged = trackDaemons(ceph, requeueAt) || pods !== ceph.pods;
   ceph.pods = pods;
   if (isOperatorRunning(ceph)) {
@@ -156,8 +159,8 @@ function reconcileCeph(ceph: Ceph, requeueAt: RequeueAt): void {
 
 /** Ceph itself, which needs no operator. Returns whether its health has changed. */
 function trackDaemons(ceph: Ceph, requeueAt: RequeueAt): boolean {
-  const { world, degraded } = ceph;
-  const now = world.clock.now();
+  const { sim, degraded } = ceph;
+  const now = sim.clock.now();
   const before = [ceph.hasQuorum, ...degraded].join();
   const osds = runningDaemons(ceph, "osd");
   for (const [host, cleanAt] of degraded) if (cleanAt <= now) degraded.delete(host);
@@ -167,7 +170,7 @@ function trackDaemons(ceph: Ceph, requeueAt: RequeueAt): boolean {
     if (up < ceph.osdsPerNode && !wasDown) {
       const other = [...degraded.keys()].find((name) => name !== host);
       if (other !== undefined)
-        reportHarm(world, `Ceph OSDs on ${host} went down before ${other} had recovered`);
+        reportHarm(sim, `Ceph OSDs on ${host} went down before ${other} had recovered`);
       degraded.set(host, Infinity);
     } else if (up === ceph.osdsPerNode && wasDown) {
       degraded.set(host, now + ceph.recoveryMs);
@@ -176,7 +179,7 @@ function trackDaemons(ceph: Ceph, requeueAt: RequeueAt): boolean {
   }
   const hasQuorum = runningDaemons(ceph, "mon").length * 2 > ceph.monitors;
   if (ceph.hasQuorum && !hasQuorum && ceph.monitors > 1)
-    reportHarm(world, "Ceph's monitors lost quorum");
+    reportHarm(sim, "Ceph's monitors lost quorum");
   ceph.hasQuorum = hasQuorum;
   return before !== [ceph.hasQuorum, ...degraded].join();
 }
@@ -187,18 +190,18 @@ function downHosts({ degraded }: Ceph): readonly string[] {
 
 /** pkg/operator/ceph/disruption/clusterdisruption/osd.go, reconcilePDBsForOSDs: a cordon alone changes nothing. */
 function syncOsdPdbs(ceph: Ceph): void {
-  const { world } = ceph;
-  const { store } = internalsOf(world);
+  const { sim } = ceph;
+  const { store } = internalsOf(sim);
   const cluster = store.peek("CephCluster", namespace, namespace);
   if (cluster === undefined) return;
   const down = downHosts(ceph);
-  const drained = down.filter((host) => isNodeCordoned(world, host));
+  const drained = down.filter((host) => isNodeCordoned(sim, host));
   const candidates = drained.length > 0 ? drained : down;
   if (ceph.degraded.size === 0) ceph.draining = "";
   else if (!candidates.includes(ceph.draining)) ceph.draining = candidates[0] ?? ceph.draining;
   const sync = (name: string, isWanted: boolean, spec: object): void => {
     const metadata = { name, namespace, ownerReferences: [ownerOf(cluster)] };
-    if (isWanted) applyObject(world, pdbObject(metadata, spec));
+    if (isWanted) applyObject(sim, pdbObject(metadata, spec));
     else store.delete("PodDisruptionBudget", namespace, name);
   };
   const matchExpressions = [{ key: "app", operator: "In", values: ["rook-ceph-osd"] }];
@@ -230,7 +233,7 @@ function checkStatus(ceph: Ceph, time: number): void {
   writeStatus(ceph, time, ceph.hasQuorum ? answer : { health: "HEALTH_ERR", details: { error } });
   ceph.checkDueAt = undefined;
   if (ceph.hasQuorum && ceph.monitors > 2)
-    applyDaemonPdb(ceph.world, "mon", Math.max(0, 1 - monitorsDown));
+    applyDaemonPdb(ceph.sim, "mon", Math.max(0, 1 - monitorsDown));
 }
 
 /** A check that would find nothing new needs no timer: it is recorded with the next activity in the cluster. */
@@ -240,13 +243,13 @@ function refreshLastChecked(ceph: Ceph): void {
     writeStatus(ceph, tick);
 }
 
-function lastTick({ world }: Ceph): number {
-  return Math.floor(world.clock.now() / checkIntervalMs) * checkIntervalMs;
+function lastTick({ sim }: Ceph): number {
+  return Math.floor(sim.clock.now() / checkIntervalMs) * checkIntervalMs;
 }
 
 /** Without `health` only the time changes. */
 function writeStatus(ceph: Ceph, time: number, health?: object): void {
-  const { store } = internalsOf(ceph.world);
+  const { store } = internalsOf(ceph.sim);
   ceph.checkedAt = time;
   const cluster = store.peek("CephCluster", namespace, namespace);
   if (cluster === undefined) return;

@@ -2,7 +2,7 @@ import { internalsOf, requestReconcile } from "../internals";
 import { isCordoned, isPodReady, isTerminating, nodeNameOf } from "../kubernetes/read-objects";
 import type { KubernetesObject } from "../object-store";
 import { addOperator } from "../reconcile";
-import type { World, WorldNode } from "../types";
+import type { SimulatedCluster, SimulatedNode } from "../types";
 
 type Labels = Record<string, string>;
 
@@ -15,72 +15,79 @@ interface Named {
 export type RequeueAt = (time: number) => void;
 
 /** Registers a controller that runs only after an object or a machine has changed, or when it is requeued. */
-export function addController(world: World, control: (requeueAt: RequeueAt) => void): void {
-  const inside = internalsOf(world);
+export function addController(
+  sim: SimulatedCluster,
+  control: (requeueAt: RequeueAt) => void,
+): void {
+  const inside = internalsOf(sim);
   const timers = new Set<number>();
   let seen = -1;
   const requeueAt: RequeueAt = (time) => {
     if (timers.has(time)) return;
     timers.add(time);
-    world.clock.after(Math.max(0, time - world.clock.now()), () => {
+    sim.clock.after(Math.max(0, time - sim.clock.now()), () => {
       timers.delete(time);
       seen = -1;
-      requestReconcile(world);
+      requestReconcile(sim);
     });
   };
-  world.listeners.add(({ kind }) => {
+  sim.listeners.add(({ kind }) => {
     if (kind === "node") seen = -1;
   });
-  addOperator(world, () => {
+  addOperator(sim, () => {
     if (seen === inside.writes) return;
     seen = inside.writes;
     control(requeueAt);
   });
 }
 
-const harms = new WeakMap<World, readonly string[]>();
+const harms = new WeakMap<SimulatedCluster, readonly string[]>();
 
 /** Outages that the operators exist to prevent, each once, whether a caller or a fault caused them. */
-export function harmOf(world: World): readonly string[] {
-  return harms.get(world) ?? [];
+export function harmOf(sim: SimulatedCluster): readonly string[] {
+  return harms.get(sim) ?? [];
 }
 
-export function reportHarm(world: World, harm: string): void {
+export function reportHarm(sim: SimulatedCluster, harm: string): void {
   // Nothing runs yet while an add-on is being installed.
-  if (internalsOf(world).isBeginning || harmOf(world).includes(harm)) return;
-  harms.set(world, [...harmOf(world), harm]);
+  if (internalsOf(sim).isBeginning || harmOf(sim).includes(harm)) return;
+  harms.set(sim, [...harmOf(sim), harm]);
 }
 
 /** The workers, or the control-plane nodes of a cluster without workers. */
-export function workloadNodes(world: World): readonly WorldNode[] {
-  const role = world.options.workers > 0 ? "worker" : "controlplane";
-  return [...world.nodes.values()].filter((node) => node.role === role);
+export function workloadNodes(sim: SimulatedCluster): readonly SimulatedNode[] {
+  const role = sim.options.workers > 0 ? "worker" : "controlplane";
+  return [...sim.nodes.values()].filter((node) => node.role === role);
 }
 
-export function isNodeCordoned(world: World, name: string | undefined): boolean {
-  const node = internalsOf(world).store.peek("Node", undefined, name ?? "");
+export function isNodeCordoned(sim: SimulatedCluster, name: string | undefined): boolean {
+  const node = internalsOf(sim).store.peek("Node", undefined, name ?? "");
   return node !== undefined && isCordoned(node);
 }
 
 /** Whether the pod's process runs. It stops with its machine, long before Kubernetes notices. */
-export function isRunning(world: World, pod: KubernetesObject | undefined): boolean {
+export function isRunning(sim: SimulatedCluster, pod: KubernetesObject | undefined): boolean {
   if (pod === undefined || isTerminating(pod) || !isPodReady(pod)) return false;
-  const node = world.nodes.get(nodeNameOf(pod) ?? "");
+  const node = sim.nodes.get(nodeNameOf(pod) ?? "");
   if (node?.isUp !== true) return false;
   // Containers survive a restart of the kubelet, but not a reboot.
   return node.kubelet.isReporting || (node.kubelet.silentSince ?? -1) >= node.lastUpAt;
 }
 
 /** Whether a pod with this label runs in the namespace. */
-export function isAnyRunning(world: World, namespace: string, [key, value]: [string, string]) {
-  return internalsOf(world)
+export function isAnyRunning(
+  sim: SimulatedCluster,
+  namespace: string,
+  [key, value]: [string, string],
+) {
+  return internalsOf(sim)
     .store.peekAll("Pod", namespace)
-    .some((pod) => pod.metadata.labels?.[key] === value && isRunning(world, pod));
+    .some((pod) => pod.metadata.labels?.[key] === value && isRunning(sim, pod));
 }
 
 /** Creates the object or overwrites it. A status that is left out is kept. */
-export function applyObject(world: World, object: KubernetesObject): KubernetesObject {
-  const { store } = internalsOf(world);
+export function applyObject(sim: SimulatedCluster, object: KubernetesObject): KubernetesObject {
+  const { store } = internalsOf(sim);
   const { name, namespace } = object.metadata;
   const exists = store.peek(object.kind, namespace, name) !== undefined;
   return exists ? store.write(object) : store.create(object);
@@ -152,11 +159,11 @@ export function claimObject({ namespace, name }: Named, spec: object): Kubernete
 
 /** Provisions a PersistentVolume with this spec for the claim. Returns its name. */
 export function bindClaim(
-  world: World,
+  sim: SimulatedCluster,
   claim: KubernetesObject,
   specOf: (volumeName: string) => object,
 ): string {
-  const { store } = internalsOf(world);
+  const { store } = internalsOf(sim);
   const { name, namespace, uid = "" } = claim.metadata;
   const volumeName = `pvc-${uid}`;
   const status = { phase: "Bound" };

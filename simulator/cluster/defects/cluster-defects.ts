@@ -1,4 +1,4 @@
-import { type CreateWorldOptions, defaultWorldOptions } from "../create-cluster";
+import { type CreateClusterOptions, defaultSimulatedOptions } from "../create-cluster";
 import { internalsOf } from "../internals";
 import {
   bootstrapManifests,
@@ -8,52 +8,58 @@ import {
   withInventoryMark,
 } from "../kubernetes/bootstrap-manifests";
 import type { KubernetesObject } from "../object-store";
-import type { World } from "../types";
+import type { SimulatedCluster } from "../types";
 import { plantConfiguration, withDocuments } from "./configuration-defects";
 import type { AccessDefect, DefectOf } from "./defect";
-import { deployment, type Lift, nodeOf, plantChange, plantObjects } from "./workload-defects";
+import { deployment, type ClearFault, nodeOf, plantChange, plantObjects } from "./workload-defects";
 
-export function plantCordon(world: World, { node }: DefectOf<"human-cordon">): Lift {
+export function plantCordon(sim: SimulatedCluster, { node }: DefectOf<"human-cordon">): ClearFault {
   const set = (unschedulable: boolean) => (object: KubernetesObject) => {
     object.spec = { ...(object.spec as object), unschedulable };
   };
-  const which = { kind: "Node", name: nodeOf(world, node).name };
-  return plantChange(world, which, { make: set(true), undo: set(false) });
+  const which = { kind: "Node", name: nodeOf(sim, node).name };
+  return plantChange(sim, which, { make: set(true), undo: set(false) });
 }
 
 /** coredns was scaled up, or two kube-proxies may be away at once. */
-export function plantChangedObject(world: World, { object }: DefectOf<"changed-object">): Lift {
+export function plantChangedObject(
+  sim: SimulatedCluster,
+  { object }: DefectOf<"changed-object">,
+): ClearFault {
   const namespace = "kube-system";
   if (object === "coredns") {
     const scale = (replicas: number) => (deployment: KubernetesObject) => {
       deployment.spec = { ...(deployment.spec as object), replicas };
     };
     const which = { kind: "Deployment", namespace, name: "coredns" };
-    return plantChange(world, which, { make: scale(3), undo: scale(2) });
+    return plantChange(sim, which, { make: scale(3), undo: scale(2) });
   }
   const allow = (maxUnavailable: number) => (set: KubernetesObject) => {
     const updateStrategy = { rollingUpdate: { maxUnavailable }, type: "RollingUpdate" };
     set.spec = { ...(set.spec as object), updateStrategy };
   };
   const which = { kind: "DaemonSet", namespace, name: "kube-proxy" };
-  return plantChange(world, which, { make: allow(2), undo: allow(1) });
+  return plantChange(sim, which, { make: allow(2), undo: allow(1) });
 }
 
 /** A ConfigMap that an inline manifest once made. Nodes before 1.13 have no inventory, so it is made here. */
-export function plantStaleObject(world: World, { name }: DefectOf<"stale-inventory-object">): Lift {
+export function plantStaleObject(
+  sim: SimulatedCluster,
+  { name }: DefectOf<"stale-inventory-object">,
+): ClearFault {
   const stale = withInventoryMark({
     apiVersion: "v1",
     kind: "ConfigMap",
     metadata: { name, namespace: "kube-system" },
     data: { made: "by a former inline manifest" },
   });
-  const { store } = internalsOf(world);
+  const { store } = internalsOf(sim);
   const isNew = store.peek("ConfigMap", "kube-system", inventoryName) === undefined;
-  const inventory = isNew ? [inventoryOf(bootstrapManifests(world))] : [];
-  const liftObjects = plantObjects(world, [stale, ...inventory]);
+  const inventory = isNew ? [inventoryOf(bootstrapManifests(sim))] : [];
+  const clearObjects = plantObjects(sim, [stale, ...inventory]);
   const key = inventoryKey(stale);
   const which = { kind: "ConfigMap", namespace: "kube-system", name: inventoryName };
-  const liftEntry = plantChange(world, which, {
+  const clearEntry = plantChange(sim, which, {
     make: (object) => {
       object.data = { ...(object.data as object), [key]: "" };
     },
@@ -63,26 +69,26 @@ export function plantStaleObject(world: World, { name }: DefectOf<"stale-invento
     },
   });
   return () => {
-    liftEntry();
-    liftObjects();
+    clearEntry();
+    clearObjects();
   };
 }
 
 /** While it is planted, the Kubernetes API serves the resource and counts calls of it. */
 export function plantRemovedResource(
-  world: World,
+  sim: SimulatedCluster,
   { apiVersion, objectKind, name }: DefectOf<"removed-resource-in-use">,
-): Lift {
+): ClearFault {
   const metadata = { name, namespace: "default" };
-  return plantObjects(world, [{ apiVersion, kind: objectKind, metadata, spec: {} }]);
+  return plantObjects(sim, [{ apiVersion, kind: objectKind, metadata, spec: {} }]);
 }
 
 /** Options of a world with a defect of its access, which must be there at the start. */
 export function withAccessDefect(
-  options: CreateWorldOptions,
+  options: CreateClusterOptions,
   defect: AccessDefect,
-): CreateWorldOptions {
-  const access = options.clientAccess ?? defaultWorldOptions.clientAccess;
+): CreateClusterOptions {
+  const access = options.clientAccess ?? defaultSimulatedOptions.clientAccess;
   switch (defect.kind) {
     case "certificate-expires-soon":
       return { ...options, clientAccess: { ...access, validForMs: defect.inMs } };
@@ -98,19 +104,22 @@ const omniDocuments = [
   "apiVersion: v1alpha1\nkind: KmsgLogConfig\nname: omni-kmsg\nurl: tcp://[fdae:41e4:649b:9303::1]:8092\n",
 ];
 
-export function plantManager(world: World, { by }: DefectOf<"managed-elsewhere">): Lift {
+export function plantManager(
+  sim: SimulatedCluster,
+  { by }: DefectOf<"managed-elsewhere">,
+): ClearFault {
   switch (by) {
     case "omni":
-      return plantConfiguration(world, [...world.nodes.values()], (yaml) =>
+      return plantConfiguration(sim, [...sim.nodes.values()], (yaml) =>
         withDocuments(yaml, omniDocuments),
       );
     case "tuppr":
-      return plantObjects(world, [
+      return plantObjects(sim, [
         ...["TalosUpgrade", "KubernetesUpgrade"].map(tupprDefinition),
         deployment({ name: "tuppr", image: "ghcr.io/home-operations/tuppr:0.5.0" }),
       ]);
     case "cluster-api":
-      return plantClusterApiMarks(world);
+      return plantClusterApiMarks(sim);
   }
 }
 
@@ -133,10 +142,10 @@ function tupprDefinition(kind: string): KubernetesObject {
 }
 
 /** Annotations that Cluster API writes on Nodes (cluster-api v1.7.1 api/v1beta1/common_types.go). */
-function plantClusterApiMarks(world: World): Lift {
+function plantClusterApiMarks(sim: SimulatedCluster): ClearFault {
   const prefix = "cluster.x-k8s.io/";
-  const { clusterName } = world.options;
-  const lifts = [...world.nodes.values()].map(({ name, role }) => {
+  const { clusterName } = sim.options;
+  const clears = [...sim.nodes.values()].map(({ name, role }) => {
     const isControlPlane = role === "controlplane";
     const marks = {
       [`${prefix}cluster-name`]: clusterName,
@@ -146,7 +155,7 @@ function plantClusterApiMarks(world: World): Lift {
       [`${prefix}owner-name`]: `${clusterName}-${isControlPlane ? "control-plane" : "workers"}`,
     };
     return plantChange(
-      world,
+      sim,
       { kind: "Node", name },
       {
         make: ({ metadata }) => {
@@ -160,6 +169,6 @@ function plantClusterApiMarks(world: World): Lift {
     );
   });
   return () => {
-    for (const lift of lifts) lift();
+    for (const clear of clears) clear();
   };
 }

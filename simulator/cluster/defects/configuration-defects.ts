@@ -4,45 +4,45 @@ import { internalsOf, requestReconcile } from "../internals";
 import { configurationOf } from "../machine-configuration/read";
 import { changeAtOnce } from "../reconcile";
 import { announce } from "../record";
-import type { World, WorldNode } from "../types";
+import type { SimulatedCluster, SimulatedNode } from "../types";
 import type { DefectOf } from "./defect";
-import { type Lift, nodeOf } from "./workload-defects";
+import { type ClearFault, nodeOf } from "./workload-defects";
 
 /** The kubelet runs another build of the version that it ran before. */
 export function plantKubeletImage(
-  world: World,
+  sim: SimulatedCluster,
   { node: name, repository }: DefectOf<"overridden-kubelet-image">,
-): Lift {
-  const node = nodeOf(world, name);
+): ClearFault {
+  const node = nodeOf(sim, name);
   const before = configurationOf(node).kubeletImage ?? node.kubelet.image;
   const run = (image: string): void => {
-    changeAtOnce(world, () => {
-      rewrite(world, node, withField(node.machineConfig, ["machine", "kubelet", "image"], image));
+    changeAtOnce(sim, () => {
+      rewrite(sim, node, withField(node.machineConfig, ["machine", "kubelet", "image"], image));
       node.kubeletSpecVersion += 1;
       node.kubelet.image = image;
     });
   };
-  run(`${repository}:v${imageVersion(before) ?? world.options.kubernetesVersion}`);
+  run(`${repository}:v${imageVersion(before) ?? sim.options.kubernetesVersion}`);
   return () => {
     run(before);
   };
 }
 
-function rewrite(world: World, node: WorldNode, yaml: string): void {
+function rewrite(sim: SimulatedCluster, node: SimulatedNode, yaml: string): void {
   node.machineConfig = yaml;
   node.machineConfigVersion += 1;
-  internalsOf(world).stagedConfigurations.delete(node.name);
-  announce(world, { kind: "node", node: node.name });
-  requestReconcile(world);
+  internalsOf(sim).stagedConfigurations.delete(node.name);
+  announce(sim, { kind: "node", node: node.name });
+  requestReconcile(sim);
 }
 
 /** No talosctl takes an unknown field or document (run: talosctl 1.9.5 to 1.13.0). */
 export function plantRejectedConfiguration(
-  world: World,
+  sim: SimulatedCluster,
   { node: name, part }: DefectOf<"rejected-configuration">,
-): Lift {
-  const node = nodeOf(world, name);
-  return plantConfiguration(world, [node], (yaml) =>
+): ClearFault {
+  const node = nodeOf(sim, name);
+  return plantConfiguration(sim, [node], (yaml) =>
     part === "field"
       ? withField(yaml, ["machine", "features", "retiredFeature"], true)
       : withDocuments(yaml, ["apiVersion: v1alpha1\nkind: RetiredConfig\nname: old\n"]),
@@ -51,14 +51,14 @@ export function plantRejectedConfiguration(
 
 /** Rewrites the configuration of nodes, as if they had it for a while. Lifting gives each its former one back. */
 export function plantConfiguration(
-  world: World,
-  nodes: readonly WorldNode[],
+  sim: SimulatedCluster,
+  nodes: readonly SimulatedNode[],
   change: (yaml: string) => string,
-): Lift {
+): ClearFault {
   const before = new Map(nodes.map((node) => [node, node.machineConfig]));
-  for (const node of nodes) rewrite(world, node, change(node.machineConfig));
+  for (const node of nodes) rewrite(sim, node, change(node.machineConfig));
   return () => {
-    for (const [node, yaml] of before) rewrite(world, node, yaml);
+    for (const [node, yaml] of before) rewrite(sim, node, yaml);
   };
 }
 

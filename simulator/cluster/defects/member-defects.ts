@@ -4,64 +4,70 @@ import { internalsOf } from "../internals";
 import type { KubernetesObject } from "../object-store";
 import { changeAtOnce } from "../reconcile";
 import { announce } from "../record";
-import type { World, WorldEtcdMember } from "../types";
-import { WorldError } from "../cluster-error";
+import type { SimulatedCluster, SimulatedEtcdMember } from "../types";
+import { ClusterError } from "../cluster-error";
 import { plantConfiguration, withField } from "./configuration-defects";
 import type { DefectOf } from "./defect";
-import { type Lift, memberOn, nodeOf, plantObjects } from "./workload-defects";
+import { type ClearFault, memberOn, nodeOf, plantObjects } from "./workload-defects";
 
-export function plantAlarm(world: World, { node }: DefectOf<"etcd-alarm">): Lift {
-  memberOn(world, node);
-  return armFault(world, { kind: "etcd-alarm", node });
+export function plantAlarm(sim: SimulatedCluster, { node }: DefectOf<"etcd-alarm">): ClearFault {
+  memberOn(sim, node);
+  return armFault(sim, { kind: "etcd-alarm", node });
 }
 
-export function plantLearner(world: World, { node }: DefectOf<"etcd-learner">): Lift {
-  const member = withoutLeadership(world, node);
+export function plantLearner(
+  sim: SimulatedCluster,
+  { node }: DefectOf<"etcd-learner">,
+): ClearFault {
+  const member = withoutLeadership(sim, node);
   member.isLearner = true;
-  announce(world, { kind: "etcd" });
+  announce(sim, { kind: "etcd" });
   return () => {
     member.isLearner = false;
-    announce(world, { kind: "etcd" });
+    announce(sim, { kind: "etcd" });
   };
 }
 
 /** A voter that etcd can do without. @throws WorldError `failed-precondition` where it is the only one. */
-function withoutLeadership(world: World, node: string): WorldEtcdMember {
-  const member = memberOn(world, node);
-  if (votersOf(world.etcd).length < 2)
-    throw new WorldError("failed-precondition", `${node} has the only etcd voter`);
-  if (world.etcd.leader === member.id) moveLeader(world, member);
+function withoutLeadership(sim: SimulatedCluster, node: string): SimulatedEtcdMember {
+  const member = memberOn(sim, node);
+  if (votersOf(sim.etcd).length < 2)
+    throw new ClusterError("failed-precondition", `${node} has the only etcd voter`);
+  if (sim.etcd.leader === member.id) moveLeader(sim, member);
   return member;
 }
 
 /** `membersSeenFrom` computes the members as each node sees them. */
 export function plantDifferingMemberList(
-  world: World,
+  sim: SimulatedCluster,
   { node }: DefectOf<"differing-member-list">,
-): Lift {
-  memberOn(world, node);
+): ClearFault {
+  memberOn(sim, node);
   return () => undefined;
 }
 
-export function plantMissingMember(world: World, { node }: DefectOf<"missing-member">): Lift {
-  const { members } = world.etcd;
-  const member = withoutLeadership(world, node);
+export function plantMissingMember(
+  sim: SimulatedCluster,
+  { node }: DefectOf<"missing-member">,
+): ClearFault {
+  const { members } = sim.etcd;
+  const member = withoutLeadership(sim, node);
   members.splice(members.indexOf(member), 1);
-  announce(world, { kind: "etcd" });
+  announce(sim, { kind: "etcd" });
   return () => {
     const index = Math.max(...members.map(({ raftIndex }) => raftIndex));
     members.push({ ...member, raftIndex: index, raftAppliedIndex: index });
-    announce(world, { kind: "etcd" });
+    announce(sim, { kind: "etcd" });
   };
 }
 
 export function plantPublicAddress(
-  world: World,
+  sim: SimulatedCluster,
   { node: name, address }: DefectOf<"public-address">,
-): Lift {
-  const node = nodeOf(world, name);
+): ClearFault {
+  const node = nodeOf(sim, name);
   const give = (publicAddress: string | undefined): void => {
-    changeAtOnce(world, () => {
+    changeAtOnce(sim, () => {
       node.publicAddress = publicAddress;
     });
   };
@@ -72,12 +78,12 @@ export function plantPublicAddress(
 }
 
 export function plantGpu(
-  world: World,
+  sim: SimulatedCluster,
   { node: name, talosVersion }: DefectOf<"gpu-not-found">,
-): Lift {
-  const node = nodeOf(world, name);
+): ClearFault {
+  const node = nodeOf(sim, name);
   const give = (version: string | undefined): void => {
-    changeAtOnce(world, () => {
+    changeAtOnce(sim, () => {
       node.gpuUnknownTo = version;
     });
   };
@@ -89,12 +95,12 @@ export function plantGpu(
 
 /** A kubelet that was joined by hand. It reports, and no Talos answers there. */
 export function plantAnotherSystem(
-  world: World,
+  sim: SimulatedCluster,
   { name, address, system }: DefectOf<"another-system">,
-): Lift {
-  const identity = { machineID: "ab".repeat(16), systemUUID: world.random.uuid() };
-  return plantObjects(world, [
-    worker({ name, address, ready: "True", nodeInfo: { ...identity, osImage: system } }, world),
+): ClearFault {
+  const identity = { machineID: "ab".repeat(16), systemUUID: sim.random.uuid() };
+  return plantObjects(sim, [
+    worker({ name, address, ready: "True", nodeInfo: { ...identity, osImage: system } }, sim),
   ]);
 }
 
@@ -105,7 +111,10 @@ interface Worker {
   readonly nodeInfo: object;
 }
 
-function worker({ name, address, ready, nodeInfo }: Worker, world: World): KubernetesObject {
+function worker(
+  { name, address, ready, nodeInfo }: Worker,
+  sim: SimulatedCluster,
+): KubernetesObject {
   const room = { cpu: "4", memory: "8000000Ki", pods: "110" };
   return {
     apiVersion: "v1",
@@ -126,11 +135,11 @@ function worker({ name, address, ready, nodeInfo }: Worker, world: World): Kuber
       conditions: [{ type: "Ready", status: ready }],
       nodeInfo: {
         architecture: "amd64",
-        bootID: world.random.uuid(),
+        bootID: sim.random.uuid(),
         containerRuntimeVersion: "containerd://1.7.27",
         kernelVersion: "6.8.0",
         kubeProxyVersion: "",
-        kubeletVersion: `v${world.options.kubernetesVersion}`,
+        kubeletVersion: `v${sim.options.kubernetesVersion}`,
         operatingSystem: "linux",
         ...nodeInfo,
       },
@@ -140,34 +149,34 @@ function worker({ name, address, ready, nodeInfo }: Worker, world: World): Kuber
 
 /** Its kubelet has restarted since, and its former Node was deleted. */
 export function plantNeverRegistered(
-  world: World,
+  sim: SimulatedCluster,
   { node: name }: DefectOf<"never-registered">,
-): Lift {
-  const lift = plantConfiguration(world, [nodeOf(world, name)], (yaml) =>
+): ClearFault {
+  const clear = plantConfiguration(sim, [nodeOf(sim, name)], (yaml) =>
     withField(yaml, ["machine", "kubelet", "skipNodeRegistration"], true),
   );
-  const { store } = internalsOf(world);
-  changeAtOnce(world, () => {
+  const { store } = internalsOf(sim);
+  changeAtOnce(sim, () => {
     for (const { metadata, spec } of store.peekAll("Pod"))
       if ((spec as { nodeName?: string } | undefined)?.nodeName === name)
         store.delete("Pod", metadata.namespace, metadata.name);
     store.delete("Node", undefined, name);
   });
   return () => {
-    changeAtOnce(world, lift);
+    changeAtOnce(sim, clear);
   };
 }
 
 /** Only an operator or a cloud controller deletes it. */
 export function plantLeftBehindNode(
-  world: World,
+  sim: SimulatedCluster,
   { node, name }: DefectOf<"left-behind-node">,
-): Lift {
-  const { address, uuid, running } = nodeOf(world, node);
+): ClearFault {
+  const { address, uuid, running } = nodeOf(sim, node);
   const nodeInfo = {
     machineID: uuid.replaceAll("-", ""),
     systemUUID: uuid,
     osImage: `Talos (v${running.talosVersion})`,
   };
-  return plantObjects(world, [worker({ name, address, ready: "Unknown", nodeInfo }, world)]);
+  return plantObjects(sim, [worker({ name, address, ready: "Unknown", nodeInfo }, sim)]);
 }

@@ -1,4 +1,4 @@
-import type { World } from "../types";
+import type { SimulatedCluster } from "../types";
 import {
   plantChangedObject,
   plantCordon,
@@ -20,7 +20,7 @@ import {
   plantPublicAddress,
 } from "./member-defects";
 import {
-  type Lift,
+  type ClearFault,
   nodeOf,
   plantBarePod,
   plantBudget,
@@ -33,7 +33,10 @@ import {
   plantTwoBudgets,
 } from "./workload-defects";
 
-type Planter<Kind extends Defect["kind"]> = (world: World, defect: DefectOf<Kind>) => Lift;
+type Planter<Kind extends Defect["kind"]> = (
+  sim: SimulatedCluster,
+  defect: DefectOf<Kind>,
+) => ClearFault;
 
 const planters: { readonly [Kind in Defect["kind"]]: Planter<Kind> } = {
   "budget-without-disruptions": plantBudget,
@@ -70,8 +73,8 @@ const planters: { readonly [Kind in Defect["kind"]]: Planter<Kind> } = {
 };
 
 /** Nothing changes: those who are asked look into `world.defects`. */
-function onlySeen(world: World, defect: Defect): Lift {
-  if ("node" in defect) nodeOf(world, defect.node);
+function onlySeen(sim: SimulatedCluster, defect: Defect): ClearFault {
+  if ("node" in defect) nodeOf(sim, defect.node);
   return () => undefined;
 }
 
@@ -84,12 +87,12 @@ export const defectKinds = Object.keys(planters) as readonly Defect["kind"][];
  *
  * @throws WorldError `not-found` for a node, or a member, that does not exist.
  */
-export function plantDefect(world: World, defect: Defect): Lift {
+export function plantDefect(sim: SimulatedCluster, defect: Defect): ClearFault {
   // The list is right for every kind; TypeScript cannot see that the key and the argument belong together.
   const plant = planters[defect.kind] as Planter<Defect["kind"]>;
-  const lift = plant(world, defect);
-  world.defects.add(defect);
+  const clear = plant(sim, defect);
+  sim.defects.add(defect);
   return () => {
-    if (world.defects.delete(defect)) lift();
+    if (sim.defects.delete(defect)) clear();
   };
 }

@@ -4,18 +4,21 @@ import { placeDeployment } from "../kubernetes/deployments";
 import { isSchedulable } from "../kubernetes/read-objects";
 import type { KubernetesObject } from "../object-store";
 import { changeAtOnce } from "../reconcile";
-import type { World, WorldEtcdMember, WorldNode } from "../types";
-import { WorldError } from "../cluster-error";
+import type { SimulatedCluster, SimulatedEtcdMember, SimulatedNode } from "../types";
+import { ClusterError } from "../cluster-error";
 import type { DefectOf } from "./defect";
 import { crashingPlugin } from "./seen-defects";
 
-export function plantBudget(world: World, { node }: DefectOf<"budget-without-disruptions">): Lift {
+export function plantBudget(
+  sim: SimulatedCluster,
+  { node }: DefectOf<"budget-without-disruptions">,
+): ClearFault {
   const name = `guarded-${node}`;
-  const lifts = [
-    plantObjects(world, [budget({ name, app: name, minAvailable: 1 })]),
-    plantOn(world, node, deployment({ name })),
+  const clears = [
+    plantObjects(sim, [budget({ name, app: name, minAvailable: 1 })]),
+    plantOn(sim, node, deployment({ name })),
   ];
-  return inReverse(lifts);
+  return inReverse(clears);
 }
 
 /** A budget for the pods of the Deployment `app`. */
@@ -36,87 +39,97 @@ function budget({
   };
 }
 
-function plantOn(world: World, node: string, wanted: KubernetesObject): Lift {
-  const place = nodeOf(world, node);
-  changeAtOnce(world, () => {
-    placeDeployment(world, wanted, place);
+function plantOn(sim: SimulatedCluster, node: string, wanted: KubernetesObject): ClearFault {
+  const place = nodeOf(sim, node);
+  changeAtOnce(sim, () => {
+    placeDeployment(sim, wanted, place);
   });
   return () => {
-    changeAtOnce(world, () => {
-      removeWithPods(world, wanted);
+    changeAtOnce(sim, () => {
+      removeWithPods(sim, wanted);
     });
   };
 }
 
-function inReverse(lifts: readonly Lift[]): Lift {
+function inReverse(clears: readonly ClearFault[]): ClearFault {
   return () => {
-    for (const lift of lifts.toReversed()) lift();
+    for (const clear of clears.toReversed()) clear();
   };
 }
 
-export function plantTwoBudgets(world: World, { node }: DefectOf<"two-budgets">): Lift {
+export function plantTwoBudgets(
+  sim: SimulatedCluster,
+  { node }: DefectOf<"two-budgets">,
+): ClearFault {
   const app = `twice-guarded-${node}`;
   const budgets = [app, `${app}-again`].map((name) => budget({ name, app, minAvailable: 0 }));
-  const lifts = [plantObjects(world, budgets), plantOn(world, node, deployment({ name: app }))];
-  return inReverse(lifts);
+  const clears = [plantObjects(sim, budgets), plantOn(sim, node, deployment({ name: app }))];
+  return inReverse(clears);
 }
 
-export function plantBarePod(world: World, { node }: DefectOf<"bare-pod">): Lift {
-  return plantObjects(world, [barePod(`bare-${node}`, nodeOf(world, node))]);
+export function plantBarePod(sim: SimulatedCluster, { node }: DefectOf<"bare-pod">): ClearFault {
+  return plantObjects(sim, [barePod(`bare-${node}`, nodeOf(sim, node))]);
 }
 
-export function plantLocalVolume(world: World, { node }: DefectOf<"local-volume">): Lift {
+export function plantLocalVolume(
+  sim: SimulatedCluster,
+  { node }: DefectOf<"local-volume">,
+): ClearFault {
   const name = `local-data-${node}`;
   const volumes = [{ name: "data", persistentVolumeClaim: { claimName: name } }];
-  const lifts = [
-    plantObjects(world, localVolume(name, nodeOf(world, node).name)),
-    plantOn(world, node, deployment({ name, pod: { volumes } })),
+  const clears = [
+    plantObjects(sim, localVolume(name, nodeOf(sim, node).name)),
+    plantOn(sim, node, deployment({ name, pod: { volumes } })),
   ];
-  return inReverse(lifts);
+  return inReverse(clears);
 }
 
 export function plantLongGracePeriod(
-  world: World,
+  sim: SimulatedCluster,
   { node, seconds }: DefectOf<"long-grace-period">,
-): Lift {
+): ClearFault {
   const pod = { terminationGracePeriodSeconds: seconds };
-  return plantOn(world, node, deployment({ name: `slow-to-end-${node}`, pod }));
+  return plantOn(sim, node, deployment({ name: `slow-to-end-${node}`, pod }));
 }
 
 /** As many replicas as there are nodes for workloads, each with more than half of a node. */
-export function plantFullNodes(world: World): Lift {
-  const nodes = nodesForWorkloads(world);
+export function plantFullNodes(sim: SimulatedCluster): ClearFault {
+  const nodes = nodesForWorkloads(sim);
   // Allocatable are 3950m on every node, and less than 1000m of that is taken by what every world runs.
   const requests = { cpu: "2200m", memory: "256Mi" };
-  return plantObjects(world, [deployment({ name: "greedy", replicas: nodes.length, requests })]);
+  return plantObjects(sim, [deployment({ name: "greedy", replicas: nodes.length, requests })]);
 }
 
-function nodesForWorkloads(world: World): KubernetesObject[] {
-  return world.kubernetes
+function nodesForWorkloads(sim: SimulatedCluster): KubernetesObject[] {
+  return sim.kubernetes
     .list("Node")
     .filter(isSchedulable)
     .filter(({ spec }) => {
       const { taints } = (spec ?? {}) as { taints?: readonly object[] };
-      return world.options.workers === 0 || (taints ?? []).length === 0;
+      return sim.options.workers === 0 || (taints ?? []).length === 0;
     });
 }
 
-export function plantPinnedPod(world: World, { node }: DefectOf<"pinned-to-node">): Lift {
-  const { name } = nodeOf(world, node);
+export function plantPinnedPod(
+  sim: SimulatedCluster,
+  { node }: DefectOf<"pinned-to-node">,
+): ClearFault {
+  const { name } = nodeOf(sim, node);
   const pod = { nodeSelector: { "kubernetes.io/hostname": name } };
-  return plantOn(world, node, deployment({ name: `pinned-${node}`, pod }));
+  return plantOn(sim, node, deployment({ name: `pinned-${node}`, pod }));
 }
 
-export function plantLastReplicas(world: World, { node }: DefectOf<"last-replicas">): Lift {
+export function plantLastReplicas(
+  sim: SimulatedCluster,
+  { node }: DefectOf<"last-replicas">,
+): ClearFault {
   return inReverse(
-    ["ledger", "mailer"].map((name) =>
-      plantOn(world, node, deployment({ name: `${name}-${node}` })),
-    ),
+    ["ledger", "mailer"].map((name) => plantOn(sim, node, deployment({ name: `${name}-${node}` }))),
   );
 }
 
-export function plantPlugin(world: World): Lift {
-  return plantObjects(world, [daemonSet(crashingPlugin)]);
+export function plantPlugin(sim: SimulatedCluster): ClearFault {
+  return plantObjects(sim, [daemonSet(crashingPlugin)]);
 }
 
 const pause = "registry.k8s.io/pause:3.10";
@@ -228,17 +241,20 @@ export function localVolume(name: string, node: string): KubernetesObject[] {
 }
 
 /** Takes a planted defect back. */
-export type Lift = () => void;
+export type ClearFault = () => void;
 
 /** Puts objects into Kubernetes as if they had been there for a while; the log says nothing of it. */
-export function plantObjects(world: World, objects: readonly KubernetesObject[]): Lift {
-  const { store } = internalsOf(world);
-  changeAtOnce(world, () => {
+export function plantObjects(
+  sim: SimulatedCluster,
+  objects: readonly KubernetesObject[],
+): ClearFault {
+  const { store } = internalsOf(sim);
+  changeAtOnce(sim, () => {
     for (const object of objects) store.create(object);
   });
   return () => {
-    changeAtOnce(world, () => {
-      for (const object of objects) removeWithPods(world, object);
+    changeAtOnce(sim, () => {
+      for (const object of objects) removeWithPods(sim, object);
     });
   };
 }
@@ -248,16 +264,16 @@ type Change = (object: KubernetesObject) => void;
 
 /** Changes an object as if it had been so for a while; lifting changes back what is still there. */
 export function plantChange(
-  world: World,
+  sim: SimulatedCluster,
   which: { readonly kind: string; readonly namespace?: string; readonly name: string },
   change: { readonly make: Change; readonly undo: Change },
-): Lift {
+): ClearFault {
   const apply = (make: Change): void => {
-    const { store } = internalsOf(world);
+    const { store } = internalsOf(sim);
     const object = store.get(which.kind, which.namespace, which.name);
     if (object === undefined) return;
     make(object);
-    changeAtOnce(world, () => {
+    changeAtOnce(sim, () => {
       store.update(object);
     });
   };
@@ -268,8 +284,8 @@ export function plantChange(
 }
 
 /** What belongs to an object goes with it at once, instead of in its own time. */
-export function removeWithPods(world: World, { kind, metadata }: KubernetesObject): void {
-  const { store } = internalsOf(world);
+export function removeWithPods(sim: SimulatedCluster, { kind, metadata }: KubernetesObject): void {
+  const { store } = internalsOf(sim);
   const removed = store.delete(kind, metadata.namespace, metadata.name);
   if (removed === undefined) return;
   const owned = ["ReplicaSet", "Pod"]
@@ -277,19 +293,19 @@ export function removeWithPods(world: World, { kind, metadata }: KubernetesObjec
     .filter(({ metadata: { ownerReferences } }) =>
       ownerReferences?.some(({ uid }) => uid === removed.metadata.uid),
     );
-  for (const object of owned) removeWithPods(world, object);
+  for (const object of owned) removeWithPods(sim, object);
 }
 
 /** The node on which a defect is planted. @throws WorldError `not-found`. */
-export function nodeOf(world: World, name: string): WorldNode {
-  const node = world.nodes.get(name);
+export function nodeOf(sim: SimulatedCluster, name: string): SimulatedNode {
+  const node = sim.nodes.get(name);
   if (node !== undefined) return node;
-  throw new WorldError("not-found", `node ${name} does not exist`);
+  throw new ClusterError("not-found", `node ${name} does not exist`);
 }
 
 /** The etcd member on which a defect is planted. @throws WorldError `not-found` for a node without one. */
-export function memberOn(world: World, name: string): WorldEtcdMember {
-  const member = memberOf(world, nodeOf(world, name).name);
+export function memberOn(sim: SimulatedCluster, name: string): SimulatedEtcdMember {
+  const member = memberOf(sim, nodeOf(sim, name).name);
   if (member !== undefined) return member;
-  throw new WorldError("not-found", `node ${name} has no etcd member`);
+  throw new ClusterError("not-found", `node ${name} has no etcd member`);
 }

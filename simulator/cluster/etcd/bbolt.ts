@@ -1,4 +1,4 @@
-import { WorldError } from "../cluster-error";
+import { ClusterError } from "../cluster-error";
 
 /** The entries of each top-level bucket, found by the meta page. @throws WorldError `internal`. */
 export function readDatabase(file: Uint8Array): Map<string, { key: Buffer; value: Buffer }[]> {
@@ -42,8 +42,8 @@ function newestMeta(bytes: Buffer): { root: number; pageSize: number } {
   return newest;
 }
 
-function damaged(reason: string): WorldError {
-  return new WorldError("internal", `invalid database: ${reason}`);
+function damaged(reason: string): ClusterError {
+  return new ClusterError("internal", `invalid database: ${reason}`);
 }
 
 function fnv(bytes: Uint8Array): bigint {

@@ -1,111 +1,114 @@
 import { announce } from "../record";
 import type { Random } from "../seeded-random";
-import type { World, WorldEtcd, WorldEtcdMember, WorldNode } from "../types";
+import type { SimulatedCluster, SimulatedEtcd, SimulatedEtcdMember, SimulatedNode } from "../types";
 
 /** A member that catches up and votes again. */
-export function startMember(world: World, node: WorldNode): void {
-  const member = memberOf(world, node.name);
+export function startMember(sim: SimulatedCluster, node: SimulatedNode): void {
+  const member = memberOf(sim, node.name);
   if (member === undefined || member.isStarted) return;
   member.isStarted = true;
   member.name = node.name;
-  const index = Math.max(...world.etcd.members.map(({ raftIndex }) => raftIndex));
+  const index = Math.max(...sim.etcd.members.map(({ raftIndex }) => raftIndex));
   haveSeen(member, index);
-  announce(world, { kind: "etcd" });
-  if (world.etcd.leader === undefined) elect(world);
+  announce(sim, { kind: "etcd" });
+  if (sim.etcd.leader === undefined) elect(sim);
 }
 
 /** A member that knows all entries up to this one as committed, and applies them unless its disk is stuck. */
-function haveSeen(member: WorldEtcdMember, index: number): void {
+function haveSeen(member: SimulatedEtcdMember, index: number): void {
   member.raftIndex = index;
   if (!member.isStuck) member.raftAppliedIndex = index;
 }
 
-function elect(world: World): void {
-  if (!hasQuorum(world.etcd)) return;
-  const voters = startedVotersOf(world.etcd);
-  const winner = voters[world.random.integer(voters.length)];
-  if (winner !== undefined) becomeLeader(world, winner);
+function elect(sim: SimulatedCluster): void {
+  if (!hasQuorum(sim.etcd)) return;
+  const voters = startedVotersOf(sim.etcd);
+  const winner = voters[sim.random.integer(voters.length)];
+  if (winner !== undefined) becomeLeader(sim, winner);
 }
 
 /** A new term begins with an empty entry of the new leader. */
-function becomeLeader(world: World, member: WorldEtcdMember): void {
-  world.etcd.leader = member.id;
-  world.etcd.term += 1;
-  advanceRaft(world.etcd);
-  announce(world, { kind: "etcd" });
+function becomeLeader(sim: SimulatedCluster, member: SimulatedEtcdMember): void {
+  sim.etcd.leader = member.id;
+  sim.etcd.term += 1;
+  advanceRaft(sim.etcd);
+  announce(sim, { kind: "etcd" });
 }
 
 /** A member that leaves in an orderly way: as leader it hands over first (etcd v3.6.0 server.Stop). */
-export function stopMember(world: World, node: WorldNode): void {
-  const member = memberOf(world, node.name);
+export function stopMember(sim: SimulatedCluster, node: SimulatedNode): void {
+  const member = memberOf(sim, node.name);
   if (member === undefined || !member.isStarted) return;
   member.isStarted = false;
-  announce(world, { kind: "etcd" });
-  settleLeadership(world);
+  announce(sim, { kind: "etcd" });
+  settleLeadership(sim);
 }
 
-function settleLeadership(world: World): void {
-  const { etcd } = world;
+function settleLeadership(sim: SimulatedCluster): void {
+  const { etcd } = sim;
   if (!hasQuorum(etcd)) {
     etcd.leader = undefined;
-    announce(world, { kind: "etcd" });
+    announce(sim, { kind: "etcd" });
     return;
   }
   const leader = etcd.members.find(({ id }) => id === etcd.leader);
-  if (leader?.isStarted !== true) elect(world);
+  if (leader?.isStarted !== true) elect(sim);
 }
 
 /** How long followers miss the leader before they elect another: etcd's default election timeout, in milliseconds. */
 const electionTimeout = 1_000;
 
 /** A member that vanishes: the others notice after the election timeout. */
-export function loseMember(world: World, node: WorldNode): void {
-  const member = memberOf(world, node.name);
+export function loseMember(sim: SimulatedCluster, node: SimulatedNode): void {
+  const member = memberOf(sim, node.name);
   if (member === undefined || !member.isStarted) return;
   member.isStarted = false;
-  announce(world, { kind: "etcd" });
-  world.clock.after(electionTimeout, () => {
-    settleLeadership(world);
+  announce(sim, { kind: "etcd" });
+  sim.clock.after(electionTimeout, () => {
+    settleLeadership(sim);
   });
 }
 
 /** Takes the member of a node out of the cluster, if it has one. A leader hands over first. */
-export function removeMember(world: World, node: WorldNode): void {
-  const { etcd } = world;
-  const member = memberOf(world, node.name);
+export function removeMember(sim: SimulatedCluster, node: SimulatedNode): void {
+  const { etcd } = sim;
+  const member = memberOf(sim, node.name);
   if (member === undefined) return;
-  if (etcd.leader === member.id) moveLeader(world, member);
+  if (etcd.leader === member.id) moveLeader(sim, member);
   etcd.members.splice(etcd.members.indexOf(member), 1);
-  announce(world, { kind: "etcd" });
-  settleLeadership(world);
+  announce(sim, { kind: "etcd" });
+  settleLeadership(sim);
 }
 
 /** Hands leadership to another started voter; undefined when there is none. */
-export function moveLeader(world: World, from: WorldEtcdMember): WorldEtcdMember | undefined {
-  const others = startedVotersOf(world.etcd).filter(({ id }) => id !== from.id);
-  const next = others[world.random.integer(others.length)];
-  if (next !== undefined) becomeLeader(world, next);
+export function moveLeader(
+  sim: SimulatedCluster,
+  from: SimulatedEtcdMember,
+): SimulatedEtcdMember | undefined {
+  const others = startedVotersOf(sim.etcd).filter(({ id }) => id !== from.id);
+  const next = others[sim.random.integer(others.length)];
+  if (next !== undefined) becomeLeader(sim, next);
   return next;
 }
 
 /** Makes a member the leader; false where it already leads or cannot be elected. */
-export function moveLeaderTo(world: World, member: WorldEtcdMember): boolean {
-  const { etcd } = world;
+export function moveLeaderTo(sim: SimulatedCluster, member: SimulatedEtcdMember): boolean {
+  const { etcd } = sim;
   if (etcd.leader === member.id || !hasQuorum(etcd)) return false;
   if (member.isLearner || !member.isStarted) return false;
-  becomeLeader(world, member);
+  becomeLeader(sim, member);
   return true;
 }
 
 /** One write through raft: every started member has it. Gives the new revision. */
-export function commitWrite(etcd: WorldEtcd): number {
+export function commitWrite(etcd: SimulatedEtcd): number {
   etcd.revision += 1;
   advanceRaft(etcd);
   return etcd.revision;
 }
 
 /** So many entries are written, which every member that runs has in its log at once. */
-export function advanceRaft(etcd: WorldEtcd, entries = 1): void {
+export function advanceRaft(etcd: SimulatedEtcd, entries = 1): void {
   const index = Math.max(...etcd.members.map(({ raftIndex }) => raftIndex)) + entries;
   for (const member of etcd.members) {
     if (!member.isStarted) continue;
@@ -114,7 +117,7 @@ export function advanceRaft(etcd: WorldEtcd, entries = 1): void {
 }
 
 /** An etcd that has served for a while: every control-plane node a started voter, a leader drawn among them. */
-export function firstEtcd(nodes: readonly WorldNode[], random: Random): WorldEtcd {
+export function firstEtcd(nodes: readonly SimulatedNode[], random: Random): SimulatedEtcd {
   const revision = 2_000 + random.integer(8_000);
   const raftIndex = revision + 500 + random.integer(1_000);
   const members = nodes.map((node) => newMember(node, raftIndex, random));
@@ -123,7 +126,11 @@ export function firstEtcd(nodes: readonly WorldNode[], random: Random): WorldEtc
 }
 
 /** A started voter that has all entries up to this one. */
-export function newMember(node: WorldNode, raftIndex: number, random: Random): WorldEtcdMember {
+export function newMember(
+  node: SimulatedNode,
+  raftIndex: number,
+  random: Random,
+): SimulatedEtcdMember {
   return {
     id: memberId(random),
     name: node.name,
@@ -146,15 +153,15 @@ function memberId(random: Random): bigint {
 }
 
 /** Members that count: learners never vote. */
-export function votersOf(etcd: WorldEtcd): WorldEtcdMember[] {
+export function votersOf(etcd: SimulatedEtcd): SimulatedEtcdMember[] {
   return etcd.members.filter((member) => !member.isLearner);
 }
 
-export function startedVotersOf(etcd: WorldEtcd): WorldEtcdMember[] {
+export function startedVotersOf(etcd: SimulatedEtcd): SimulatedEtcdMember[] {
   return votersOf(etcd).filter((member) => member.isStarted);
 }
 
-export function quorumOf(etcd: WorldEtcd): number {
+export function quorumOf(etcd: SimulatedEtcd): number {
   return quorumOfVoters(votersOf(etcd).length);
 }
 
@@ -162,7 +169,7 @@ function quorumOfVoters(voters: number): number {
   return Math.floor(voters / 2) + 1;
 }
 
-export function hasQuorum(etcd: WorldEtcd): boolean {
+export function hasQuorum(etcd: SimulatedEtcd): boolean {
   let voters = 0;
   let started = 0;
   for (const { isLearner, isStarted } of etcd.members) {
@@ -173,8 +180,8 @@ export function hasQuorum(etcd: WorldEtcd): boolean {
   return started >= quorumOfVoters(voters);
 }
 
-export function memberOf(world: World, node: string): WorldEtcdMember | undefined {
-  return world.etcd.members.find((member) => member.node === node);
+export function memberOf(sim: SimulatedCluster, node: string): SimulatedEtcdMember | undefined {
+  return sim.etcd.members.find((member) => member.node === node);
 }
 
 /** The id of a member as etcd and Talos write it. */

@@ -2,8 +2,8 @@ import { createHash } from "node:crypto";
 import { etcdVersion } from "../compatibility";
 import { internalsOf } from "../internals";
 import type { KubernetesObject } from "../object-store";
-import type { World, WorldNode } from "../types";
-import { WorldError } from "../cluster-error";
+import type { SimulatedCluster, SimulatedNode } from "../types";
+import { ClusterError } from "../cluster-error";
 import { type Bucket, readDatabase } from "./bbolt";
 import { newMember } from "./membership";
 
@@ -83,15 +83,15 @@ function readVarint(bytes: Buffer): { value: number; rest: Buffer } {
  * The buckets that readers of a snapshot ask for. Each object stands at the revision of its last write, as after a
  * compaction. Without `meta` etcdutl 3.6 panics (talos.md §12.9).
  */
-export function etcdBuckets(world: World): Bucket[] {
-  const { term, members } = world.etcd;
+export function etcdBuckets(sim: SimulatedCluster): Bucket[] {
+  const { term, members } = sim.etcd;
   const index = Math.max(...members.map(({ raftIndex }) => raftIndex));
   return [
     {
       name: "cluster",
-      entries: [{ key: Buffer.from("clusterVersion"), value: clusterVersion(world) }],
+      entries: [{ key: Buffer.from("clusterVersion"), value: clusterVersion(sim) }],
     },
-    { name: "key", entries: etcdKeys(world).map(keyEntry) },
+    { name: "key", entries: etcdKeys(sim).map(keyEntry) },
     {
       name: "members",
       // etcd v3.6.8 server/storage/schema/membership.go: BackendMemberKey, and a membership.Member as JSON.
@@ -114,7 +114,7 @@ export function etcdBuckets(world: World): Bucket[] {
 }
 
 /** The oldest member's minor (etcd v3.6.8 server/etcdserver/version/monitor.go). */
-function clusterVersion({ etcd, nodes, options }: World): Buffer {
+function clusterVersion({ etcd, nodes, options }: SimulatedCluster): Buffer {
   const versions = etcd.members.flatMap(({ node }) => {
     const talosVersion = nodes.get(node)?.running.talosVersion;
     return talosVersion === undefined ? [] : [etcdVersion(talosVersion, options).storage];
@@ -152,9 +152,9 @@ function bigEndian(value: number): Buffer {
 const lastWritten = "/registry/leases/kube-node-lease/kubelet";
 
 /** Keys that etcd holds now, in the order of their revisions. */
-export function etcdKeys(world: World): readonly EtcdKey[] {
-  const { revision } = world.etcd;
-  const objects = internalsOf(world)
+export function etcdKeys(sim: SimulatedCluster): readonly EtcdKey[] {
+  const { revision } = sim.etcd;
+  const objects = internalsOf(sim)
     .store.peekEverything()
     .map((object): EtcdKey => {
       const written = Number(object.metadata.resourceVersion);
@@ -207,19 +207,19 @@ const firstIndex = 3;
  * @throws WorldError `internal`, in etcd's words, for a missing or wrong hash and for values that are no objects.
  */
 export function restoreSnapshot(
-  world: World,
-  node: WorldNode,
+  sim: SimulatedCluster,
+  node: SimulatedNode,
   { file, skipHashCheck }: { readonly file: Uint8Array; readonly skipHashCheck: boolean },
 ): void {
   const entries = readDatabase(databaseOf(file, skipHashCheck)).get("key") ?? [];
   const objects = liveObjects(entries);
-  const { etcd } = world;
+  const { etcd } = sim;
   etcd.revision = Number(entries.at(-1)?.key.readBigUInt64BE(0) ?? 1n);
-  const member = newMember(node, firstIndex, world.random);
+  const member = newMember(node, firstIndex, sim.random);
   etcd.members.splice(0, Infinity, member);
   etcd.leader = member.id;
   etcd.term = 2;
-  internalsOf(world).store.replaceAll(objects);
+  internalsOf(sim).store.replaceAll(objects);
 }
 
 const hashBytes = 32;
@@ -230,11 +230,11 @@ function databaseOf(file: Uint8Array, skipHashCheck: boolean): Uint8Array {
   const database = hasHash ? file.subarray(0, -hashBytes) : file;
   if (skipHashCheck) return database;
   if (!hasHash)
-    throw new WorldError("internal", "snapshot missing hash but --skip-hash-check=false");
+    throw new ClusterError("internal", "snapshot missing hash but --skip-hash-check=false");
   const found = createHash("sha256").update(database).digest();
   const expected = file.subarray(-hashBytes);
   if (!found.equals(expected))
-    throw new WorldError(
+    throw new ClusterError(
       "internal",
       `expected sha256 [${expected.join(" ")}], got [${found.join(" ")}]`,
     );
@@ -263,6 +263,6 @@ function parseObject(text: string): Partial<KubernetesObject> {
   try {
     return JSON.parse(text) as Partial<KubernetesObject>;
   } catch {
-    throw new WorldError("internal", "a value of the snapshot is no object of a sandbox");
+    throw new ClusterError("internal", "a value of the snapshot is no object of a sandbox");
   }
 }

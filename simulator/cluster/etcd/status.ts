@@ -1,12 +1,12 @@
-import type { World, WorldEtcd, WorldEtcdMember, WorldNode } from "../types";
-import { WorldError } from "../cluster-error";
+import type { SimulatedCluster, SimulatedEtcd, SimulatedEtcdMember, SimulatedNode } from "../types";
+import { ClusterError } from "../cluster-error";
 import { advanceRaft, hasQuorum, hexOf, memberOf } from "./membership";
 
 /** How far a member says that it is. Where clients write all the time, it is always a little behind. */
 export function progressOf(
-  { etcd, options }: World,
-  member: WorldEtcdMember,
-): Pick<WorldEtcdMember, "raftIndex" | "raftAppliedIndex"> {
+  { etcd, options }: SimulatedCluster,
+  member: SimulatedEtcdMember,
+): Pick<SimulatedEtcdMember, "raftIndex" | "raftAppliedIndex"> {
   const written = options.etcdWritesBetweenLooks;
   advanceRaft(etcd, written);
   const { raftIndex, raftAppliedIndex } = member;
@@ -14,11 +14,15 @@ export function progressOf(
 }
 
 /** The started member on a node. @throws WorldError `unimplemented` on a worker, `unavailable` without one. */
-export function localMember(world: World, node: WorldNode, api: string): WorldEtcdMember {
+export function localMember(
+  sim: SimulatedCluster,
+  node: SimulatedNode,
+  api: string,
+): SimulatedEtcdMember {
   demandControlPlane(node, api);
-  const member = memberOf(world, node.name);
+  const member = memberOf(sim, node.name);
   if (member?.isStarted !== true)
-    throw new WorldError(
+    throw new ClusterError(
       "unavailable",
       'connection error: desc = "transport: Error while dialing: dial tcp 127.0.0.1:2379: connect: connection refused"',
     );
@@ -26,9 +30,9 @@ export function localMember(world: World, node: WorldNode, api: string): WorldEt
 }
 
 /** @throws WorldError `unimplemented` on a worker, with the name of the API. */
-export function demandControlPlane({ role }: WorldNode, api: string): void {
+export function demandControlPlane({ role }: SimulatedNode, api: string): void {
   if (role !== "controlplane")
-    throw new WorldError("unimplemented", `${api} is only available on control plane nodes`);
+    throw new ClusterError("unimplemented", `${api} is only available on control plane nodes`);
 }
 
 /** What a learner says to most calls (etcd v3.6.8 server/etcdserver/api/v3rpc/util.go). */
@@ -39,9 +43,9 @@ export const learnerRefusal = "etcdserver: rpc not supported for learner";
  *
  * @throws WorldError `unknown` when the member is a learner. `failed` is what Talos puts in front.
  */
-export function refuseAsLearner({ isLearner }: WorldEtcdMember, failed?: string): void {
+export function refuseAsLearner({ isLearner }: SimulatedEtcdMember, failed?: string): void {
   if (!isLearner) return;
-  throw new WorldError(
+  throw new ClusterError(
     "unknown",
     failed === undefined ? learnerRefusal : `${failed}: ${learnerRefusal}`,
   );
@@ -53,7 +57,10 @@ const noLeader = "etcdserver: no leader";
  * The errors in a member's status: its own, a missing leader, and every alarm of the cluster (etcd v3.6.8
  * server/etcdserver/api/v3rpc/maintenance.go, Status).
  */
-export function statusErrors({ etcd }: World, { errors }: WorldEtcdMember): readonly string[] {
+export function statusErrors(
+  { etcd }: SimulatedCluster,
+  { errors }: SimulatedEtcdMember,
+): readonly string[] {
   return [
     ...errors,
     ...(etcd.leader === undefined ? [noLeader] : []),
@@ -69,7 +76,7 @@ export function ownErrors(errors: readonly string[]): readonly string[] {
 }
 
 /** Why Talos' legacy upgrade refuses, if it does (v1.12.0 internal/pkg/etcd/etcd.go ValidateForUpgrade). */
-export function validateForUpgrade(etcd: WorldEtcd): string | undefined {
+export function validateForUpgrade(etcd: SimulatedEtcd): string | undefined {
   const { members } = etcd;
   if (!hasQuorum(etcd)) return "context deadline exceeded";
   if (members.length === 2)

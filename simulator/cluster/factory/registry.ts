@@ -2,7 +2,7 @@ import { createHash } from "node:crypto";
 import semver from "semver";
 import { isExtensionMissing } from "../defects/seen-defects";
 import { isImageMissing } from "../faults/install-faults";
-import type { InstalledSystem, World, WorldExtension } from "../types";
+import type { InstalledSystem, SimulatedCluster, SimulatedExtension } from "../types";
 import { factoryVersions, isKubernetesRelease, talosReleases } from "./releases";
 import {
   builtExtensions,
@@ -26,17 +26,20 @@ interface PublishedQuestion {
 }
 
 /** Whether one of the world's registries has it, and no fault hides it. */
-export function isPublished(world: World, question: PublishedQuestion): boolean {
-  const references = registriesFor(world, question).map(
+export function isPublished(sim: SimulatedCluster, question: PublishedQuestion): boolean {
+  const references = registriesFor(sim, question).map(
     (host) => `${host}/${question.repository}:${question.tag}`,
   );
-  if (references.some((reference) => isImageMissing(world, reference))) return false;
-  return references.some((reference) => findImage(world, reference) !== undefined);
+  if (references.some((reference) => isImageMissing(sim, reference))) return false;
+  return references.some((reference) => findImage(sim, reference) !== undefined);
 }
 
 /** By default the repository tells the registry. The factory answers for all its hosts. */
-function registriesFor(world: World, { repository, registry }: PublishedQuestion): string[] {
-  const factories = [...factoryHosts(world)];
+function registriesFor(
+  sim: SimulatedCluster,
+  { repository, registry }: PublishedQuestion,
+): string[] {
+  const factories = [...factoryHosts(sim)];
   if (isFactoryRepository(repository)) {
     return registry === undefined || factories.includes(registry) ? factories : [registry];
   }
@@ -61,21 +64,21 @@ const kubernetesComponents = new Set(
 );
 
 /** What the reference leads to; undefined where the registry has no such image. */
-export function findImage(world: World, reference: string): RegistryImage | undefined {
+export function findImage(sim: SimulatedCluster, reference: string): RegistryImage | undefined {
   const parts = /^([^/]+)\/([^:@]+):([^:@/]+)(?:@sha256:[0-9a-f]{64})?$/.exec(reference);
   const [, host, path, tag] = parts ?? [];
   if (host === undefined || path === undefined || tag === undefined) return undefined;
-  if (isImageMissing(world, withoutDigest(reference))) return undefined;
-  const build = customBuilds.get(world)?.get(`${host}/${path}`);
-  if (build !== undefined) return findCustomBuild(build, { tag, reference }, world);
-  if (host === "ghcr.io") return findInGithub(world, { path, tag, image: reference });
-  if (host === "registry.k8s.io") return findInKubernetes(world, path, tag);
+  if (isImageMissing(sim, withoutDigest(reference))) return undefined;
+  const build = customBuilds.get(sim)?.get(`${host}/${path}`);
+  if (build !== undefined) return findCustomBuild(build, { tag, reference }, sim);
+  if (host === "ghcr.io") return findInGithub(sim, { path, tag, image: reference });
+  if (host === "registry.k8s.io") return findInKubernetes(sim, path, tag);
   if (host === "quay.io" || host === "docker.io") return { kind: "other" };
   // A registry of the house has Kubernetes in a folder that its people chose.
   const component = path.split("/").at(-1) ?? "";
   if (kubernetesComponents.has(component) || component === "kubelet")
-    return findInKubernetes(world, component, tag);
-  return findInFactory(world, { host, path, tag, reference });
+    return findInKubernetes(sim, component, tag);
+  return findInFactory(sim, { host, path, tag, reference });
 }
 
 /** What every installer in the repository of a custom build contains. */
@@ -85,19 +88,23 @@ export interface CustomBuild extends Pick<InstalledSystem, "extensions" | "overl
   readonly tagSuffix: string;
 }
 
-const customBuilds = new WeakMap<World, Map<string, CustomBuild>>();
+const customBuilds = new WeakMap<SimulatedCluster, Map<string, CustomBuild>>();
 
 /** Publishes a custom build of every Talos release in a repository such as `ghcr.io/talos-rpi5/installer`. */
-export function publishCustomBuild(world: World, repository: string, build: CustomBuild): void {
-  customBuilds.set(world, new Map(customBuilds.get(world)).set(repository, build));
+export function publishCustomBuild(
+  sim: SimulatedCluster,
+  repository: string,
+  build: CustomBuild,
+): void {
+  customBuilds.set(sim, new Map(customBuilds.get(sim)).set(repository, build));
 }
 
 function findCustomBuild(
   { tagSuffix, ...contents }: CustomBuild,
   { tag, reference }: { tag: string; reference: string },
-  world: World,
+  sim: SimulatedCluster,
 ): RegistryImage | undefined {
-  const talosVersion = talosReleases(world).find((release) => tag === `v${release}${tagSuffix}`);
+  const talosVersion = talosReleases(sim).find((release) => tag === `v${release}${tagSuffix}`);
   if (talosVersion === undefined) return undefined;
   const image = withoutDigest(reference);
   const system = { ...contents, image, talosVersion, schematicId: undefined, factory: undefined };
@@ -105,17 +112,17 @@ function findCustomBuild(
 }
 
 function findInGithub(
-  world: World,
+  sim: SimulatedCluster,
   { path, tag, image }: { path: string; tag: string; image: string },
 ): RegistryImage | undefined {
   const version = versionOf(tag);
   if (version === undefined) return undefined;
-  if (path === "siderolabs/kubelet" && isKubernetesRelease(world, version))
+  if (path === "siderolabs/kubelet" && isKubernetesRelease(sim, version))
     return { kind: "kubernetes", component: "kubelet", version };
   // From 1.14 on this image is no longer published (v1.14.0-rc.1 hack/release.toml).
   if (
     path !== "siderolabs/installer" ||
-    !isAmong(talosReleases(world), version) ||
+    !isAmong(talosReleases(sim), version) ||
     semver.minor(version) >= 14
   )
     return path.startsWith("siderolabs/flannel") ? { kind: "other" } : undefined;
@@ -138,10 +145,14 @@ function isAmong(releases: readonly string[], version: string): boolean {
   return releases.includes(version) || releases.includes(version.replace(/-.*/, ""));
 }
 
-function findInKubernetes(world: World, path: string, tag: string): RegistryImage | undefined {
+function findInKubernetes(
+  sim: SimulatedCluster,
+  path: string,
+  tag: string,
+): RegistryImage | undefined {
   if (!kubernetesComponents.has(path) && path !== "kubelet") return { kind: "other" };
   const version = versionOf(tag);
-  if (version === undefined || !isKubernetesRelease(world, version)) return undefined;
+  if (version === undefined || !isKubernetesRelease(sim, version)) return undefined;
   return { kind: "kubernetes", component: path, version };
 }
 
@@ -155,22 +166,18 @@ export const platforms: ReadonlySet<string> = new Set(
 
 /** `<factory>/<platform>-installer[-secureboot]/<schematic>:v…`, or the older `<factory>/installer/…`. */
 function findInFactory(
-  world: World,
+  sim: SimulatedCluster,
   { host, path, tag, reference }: { host: string; path: string; tag: string; reference: string },
 ): RegistryImage | undefined {
   const [, platform, secureBoot, schematicId] =
     /^(?:([A-Za-z-]+)-)?installer(-secureboot)?\/([0-9a-f]{64})$/.exec(path) ?? [];
   const version = versionOf(tag);
-  if (
-    schematicId === undefined ||
-    version === undefined ||
-    !isAmong(factoryVersions(world), version)
-  )
+  if (schematicId === undefined || version === undefined || !isAmong(factoryVersions(sim), version))
     return undefined;
   if (platform !== undefined && !platforms.has(platform)) return undefined;
-  const known = extensionsOf(world, { host, schematicId, version });
+  const known = extensionsOf(sim, { host, schematicId, version });
   if (known === undefined) return undefined;
-  const overlay = storedSchematics(world).get(schematicId)?.overlay;
+  const overlay = storedSchematics(sim).get(schematicId)?.overlay;
   const system = {
     ...(overlay === undefined ? {} : { overlay }),
     image: withoutDigest(reference),
@@ -184,18 +191,18 @@ function findInFactory(
 
 /** The extensions of a schematic; undefined where the factory lacks one for this version. */
 function extensionsOf(
-  world: World,
+  sim: SimulatedCluster,
   { host, schematicId, version }: { host: string; schematicId: string; version: string },
-): readonly WorldExtension[] | undefined {
-  if (!factoryHosts(world).has(host)) return undefined;
-  const stored = storedSchematics(world).get(schematicId);
-  if (stored !== undefined) return builtExtensions(world, stored.extensions, version);
-  const first = world.schematics.get(schematicId)?.map((extension) => {
+): readonly SimulatedExtension[] | undefined {
+  if (!factoryHosts(sim).has(host)) return undefined;
+  const stored = storedSchematics(sim).get(schematicId);
+  if (stored !== undefined) return builtExtensions(sim, stored.extensions, version);
+  const first = sim.schematics.get(schematicId)?.map((extension) => {
     const name = replacementOf(extension.name, version)?.replace("siderolabs/", "");
     return name === undefined ? extension : { ...extension, name };
   });
   const lacks = (name: string): boolean =>
-    isExtensionMissing(world, { extension: officialName(name), talosVersion: version });
+    isExtensionMissing(sim, { extension: officialName(name), talosVersion: version });
   return first?.some(({ name }) => lacks(name)) === true ? undefined : first;
 }
 

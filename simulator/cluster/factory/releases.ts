@@ -1,6 +1,6 @@
 import semver from "semver";
 import { remembered } from "../../../provider/model/memoize";
-import type { World } from "../types";
+import type { SimulatedCluster } from "../types";
 
 /** How the image factory differs from one that offers every release. */
 export interface FactoryState {
@@ -14,11 +14,11 @@ export interface FactoryState {
   readonly ignoresBrokenQuery?: boolean;
 }
 
-const factoryStates = new WeakMap<World, FactoryState>();
+const factoryStates = new WeakMap<SimulatedCluster, FactoryState>();
 
 /** Replaces the given fields from now on. */
-export function changeFactory(world: World, change: FactoryState): void {
-  factoryStates.set(world, { ...factoryStates.get(world), ...change });
+export function changeFactory(sim: SimulatedCluster, change: FactoryState): void {
+  factoryStates.set(sim, { ...factoryStates.get(sim), ...change });
 }
 
 /** The newest patch of each minor of siderolabs/talos in December 2026. */
@@ -38,30 +38,30 @@ const withEarlierPatches = remembered(100, (versions): readonly string[] => {
 });
 
 /** Every Talos release that the registries have, ascending. Without a world, those built in. */
-export function talosReleases(world?: World): readonly string[] {
-  const added = world?.options.releases?.talos ?? [];
-  const published = (world && factoryStates.get(world)?.published) ?? [];
+export function talosReleases(sim?: SimulatedCluster): readonly string[] {
+  const added = sim?.options.releases?.talos ?? [];
+  const published = (sim && factoryStates.get(sim)?.published) ?? [];
   return withEarlierPatches([builtInTalos, ...added, ...published].join(" "));
 }
 
 /** `GET /versions`: the releases that the factory builds. */
-export function factoryVersions(world: World): readonly string[] {
-  const { missing = [], broken = [] } = factoryStates.get(world) ?? {};
-  return talosReleases(world).filter((each) => !missing.includes(each) && !broken.includes(each));
+export function factoryVersions(sim: SimulatedCluster): readonly string[] {
+  const { missing = [], broken = [] } = factoryStates.get(sim) ?? {};
+  return talosReleases(sim).filter((each) => !missing.includes(each) && !broken.includes(each));
 }
 
 /** `GET /versions?broken=true` (image-factory internal/frontend/http/meta.go). */
-export function brokenVersions(world: World): readonly string[] {
-  const { broken = [], ignoresBrokenQuery = false } = factoryStates.get(world) ?? {};
-  return ignoresBrokenQuery ? factoryVersions(world) : broken;
+export function brokenVersions(sim: SimulatedCluster): readonly string[] {
+  const { broken = [], ignoresBrokenQuery = false } = factoryStates.get(sim) ?? {};
+  return ignoresBrokenQuery ? factoryVersions(sim) : broken;
 }
 
 /** Kubernetes release lines that Talos 1.7 to 1.14 accept, and a patch that none of them will reach. */
 const builtInKubernetes = { oldest: 25, newest: 37, patches: 25 };
 
-export function isKubernetesRelease(world: World, version: string): boolean {
+export function isKubernetesRelease(sim: SimulatedCluster, version: string): boolean {
   const { oldest, newest, patches } = builtInKubernetes;
   const { major, minor, patch } = new semver.SemVer(version);
   if (major === 1 && minor >= oldest && minor <= newest && patch <= patches) return true;
-  return withEarlierPatches(world.options.releases?.kubernetes?.join(" ") ?? "").includes(version);
+  return withEarlierPatches(sim.options.releases?.kubernetes?.join(" ") ?? "").includes(version);
 }

@@ -3,12 +3,12 @@ import semver from "semver";
 import { Document, isScalar, parseDocument, Scalar, stringify, visit } from "yaml";
 import { isExtensionMissing } from "../defects/seen-defects";
 import { recordFact } from "../record";
-import type { World, WorldExtension } from "../types";
-import { WorldError } from "../cluster-error";
+import type { SimulatedCluster, SimulatedExtension } from "../types";
+import { ClusterError } from "../cluster-error";
 
 const always = [7, 99] as const;
 
-interface OfficialExtension extends WorldExtension {
+interface OfficialExtension extends SimulatedExtension {
   /** Talos minors that have it, from 1.x to 1.x; the sandbox's own choice, so that some come and go. */
   readonly minors: readonly [number, number];
 }
@@ -32,17 +32,20 @@ const official: readonly OfficialExtension[] = [
 ];
 
 /** What a factory can build for a Talos version, sorted by name: the official ones and those of the first nodes. */
-export function officialExtensions(world: World, talosVersion: string): readonly WorldExtension[] {
+export function officialExtensions(
+  sim: SimulatedCluster,
+  talosVersion: string,
+): readonly SimulatedExtension[] {
   const minor = semver.minor(talosVersion);
   const present = official.filter(({ minors: [from, to] }) => minor >= from && minor <= to);
   const names = new Set(present.map(({ name }) => name));
-  const first = [...world.schematics]
-    .filter(([id]) => !storedSchematics(world).has(id))
+  const first = [...sim.schematics]
+    .filter(([id]) => !storedSchematics(sim).has(id))
     .flatMap(([, extensions]) => extensions)
     .map(({ name, version }) => ({ name: officialName(name), version }))
     .filter(({ name }) => !names.has(name) && replacementOf(name, talosVersion) === undefined);
   return [...present.map(({ name, version }) => ({ name, version })), ...first]
-    .filter(({ name }) => !isExtensionMissing(world, { extension: name, talosVersion }))
+    .filter(({ name }) => !isExtensionMissing(sim, { extension: name, talosVersion }))
     .sort(byName);
 }
 
@@ -53,7 +56,7 @@ export function replacementOf(name: string, talosVersion: string): string | unde
   return isReplaced ? "siderolabs/nvidia-open-gpu-kernel-modules-lts" : undefined;
 }
 
-function byName(left: WorldExtension, right: WorldExtension): number {
+function byName(left: SimulatedExtension, right: SimulatedExtension): number {
   return left.name < right.name ? -1 : 1;
 }
 
@@ -65,12 +68,12 @@ const aliases: Readonly<Record<string, string>> = {
 
 /** The extensions of a schematic as a node of that version reports them; undefined where one cannot be built. */
 export function builtExtensions(
-  world: World,
+  sim: SimulatedCluster,
   extensions: readonly string[],
   talosVersion: string,
-): readonly WorldExtension[] | undefined {
+): readonly SimulatedExtension[] | undefined {
   const present = new Map(
-    officialExtensions(world, talosVersion).map((extension) => [extension.name, extension]),
+    officialExtensions(sim, talosVersion).map((extension) => [extension.name, extension]),
   );
   const built = extensions.map(
     (name) =>
@@ -92,25 +95,25 @@ export function officialName(name: string): string {
 }
 
 /** `POST /schematics`: makes it known to the factory. @throws WorldError `invalid-argument`. */
-export function createSchematic(world: World, text: string): { id: string; yaml: string } {
+export function createSchematic(sim: SimulatedCluster, text: string): { id: string; yaml: string } {
   const { id, ...stored } = canonicalSchematic(text);
   const { yaml, extensions } = stored;
-  if (!world.schematics.has(id)) {
-    storedSchematics(world).set(id, stored);
-    world.schematics.set(
+  if (!sim.schematics.has(id)) {
+    storedSchematics(sim).set(id, stored);
+    sim.schematics.set(
       id,
       extensions.map((name) => ({ name: name.replace("siderolabs/", ""), version: "" })),
     );
-    recordFact(world, { node: undefined, action: "schematic-created", detail: id });
+    recordFact(sim, { node: undefined, action: "schematic-created", detail: id });
   }
   return { id, yaml };
 }
 
 /** `GET /schematics/<id>`: undefined where the factory does not know it. */
-export function schematicText(world: World, id: string): string | undefined {
-  const stored = storedSchematics(world).get(id);
+export function schematicText(sim: SimulatedCluster, id: string): string | undefined {
+  const stored = storedSchematics(sim).get(id);
   if (stored !== undefined) return stored.yaml;
-  const extensions = world.schematics.get(id);
+  const extensions = sim.schematics.get(id);
   return extensions === undefined ? undefined : textOf(extensions.map(({ name }) => name));
 }
 
@@ -164,8 +167,8 @@ export function canonicalSchematic(text: string): CanonicalSchematic {
   };
 }
 
-function invalid(problem: string): WorldError {
-  return new WorldError("invalid-argument", `invalid schematic: ${problem}`);
+function invalid(problem: string): ClusterError {
+  return new ClusterError("invalid-argument", `invalid schematic: ${problem}`);
 }
 
 /** Known fields in their order; those that are empty are left out. */
@@ -235,8 +238,8 @@ interface StoredSchematic {
 }
 
 /** Posted schematics by id; those that the world began with are not among them. */
-export function storedSchematics(world: World): Map<string, StoredSchematic> {
-  return stateOf(world).schematics;
+export function storedSchematics(sim: SimulatedCluster): Map<string, StoredSchematic> {
+  return stateOf(sim).schematics;
 }
 
 interface FactoryState {
@@ -244,27 +247,23 @@ interface FactoryState {
   readonly hosts: Set<string>;
 }
 
-const states = new WeakMap<World, FactoryState>();
+const states = new WeakMap<SimulatedCluster, FactoryState>();
 
-function stateOf(world: World): FactoryState {
-  const state = states.get(world) ?? { schematics: new Map(), hosts: new Set() };
-  states.set(world, state);
+function stateOf(sim: SimulatedCluster): FactoryState {
+  const state = states.get(sim) ?? { schematics: new Map(), hosts: new Set() };
+  states.set(sim, state);
   return state;
 }
 
 /** Every host under which the world's one factory is known. */
-export function factoryHosts(world: World): ReadonlySet<string> {
-  const own = world.options.schematic?.factory;
-  return new Set([
-    "factory.talos.dev",
-    ...(own === undefined ? [] : [own]),
-    ...stateOf(world).hosts,
-  ]);
+export function factoryHosts(sim: SimulatedCluster): ReadonlySet<string> {
+  const own = sim.options.schematic?.factory;
+  return new Set(["factory.talos.dev", ...(own === undefined ? [] : [own]), ...stateOf(sim).hosts]);
 }
 
 /** Makes the factory known under one more host, until the returned function is called. */
-export function addFactoryHost(world: World, host: string): () => void {
-  const { hosts } = stateOf(world);
+export function addFactoryHost(sim: SimulatedCluster, host: string): () => void {
+  const { hosts } = stateOf(sim);
   hosts.add(host);
   return () => {
     hosts.delete(host);

@@ -1,5 +1,5 @@
 import { releaseBoot } from "../internals";
-import type { World, WorldNode } from "../types";
+import type { SimulatedCluster, SimulatedNode } from "../types";
 import {
   armedOf,
   drawNode,
@@ -13,9 +13,9 @@ import {
 
 /** A held machine boots when its fault is lifted. */
 const arm =
-  (world: World, { node }: { readonly node: string }) =>
+  (sim: SimulatedCluster, { node }: { readonly node: string }) =>
   () => {
-    releaseBoot(world, node);
+    releaseBoot(sim, node);
   };
 
 /** What goes wrong with installer, boot and images. */
@@ -36,8 +36,8 @@ export const installFaults: readonly FaultEntry[] = [
   {
     kind: "boot-slow",
     title: "A boot takes minutes longer",
-    draw: (random, world) => {
-      const node = drawNode(random, world);
+    draw: (random, sim) => {
+      const node = drawNode(random, sim);
       if (node === undefined) return undefined;
       return { kind: "boot-slow", node, ms: 60_000 * (1 + random.integer(20)) };
     },
@@ -59,28 +59,28 @@ export const installFaults: readonly FaultEntry[] = [
 ];
 
 /** How much longer this boot of the node takes, in milliseconds. */
-export function bootDelayOf(world: World, node: string): number {
-  return strikes(world, "boot-slow", node)?.ms ?? 0;
+export function bootDelayOf(sim: SimulatedCluster, node: string): number {
+  return strikes(sim, "boot-slow", node)?.ms ?? 0;
 }
 
 /** What Go's TLS says of a node in maintenance; undefined for others. */
-export function strangeCertificateOf({ stage }: WorldNode): string | undefined {
+export function strangeCertificateOf({ stage }: SimulatedNode): string | undefined {
   if (stage !== "maintenance") return undefined;
   return "authentication handshake failed: tls: failed to verify certificate: x509: certificate signed by unknown authority";
 }
 
-export function isImageMissing(world: World, reference: string): boolean {
-  for (const fault of armedOf(world, "image-missing")) {
+export function isImageMissing(sim: SimulatedCluster, reference: string): boolean {
+  for (const fault of armedOf(sim, "image-missing")) {
     if (fault.reference !== reference) continue;
-    noteFired(world, fault);
+    noteFired(sim, fault);
     return true;
   }
   return false;
 }
 
 /** True when the caller who asks a factory or a registry now gets no answer. */
-export function isFactoryUnreachable(world: World): boolean {
-  return strikesAnywhere(world, "factory-unreachable") !== undefined;
+export function isFactoryUnreachable(sim: SimulatedCluster): boolean {
+  return strikesAnywhere(sim, "factory-unreachable") !== undefined;
 }
 
 /** When Talos gives a pull up, in milliseconds (v1.13.0 internal/pkg/containers/image/image.go). */

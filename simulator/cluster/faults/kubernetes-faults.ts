@@ -5,8 +5,8 @@ import { internalsOf, requestReconcile } from "../internals";
 import { configurationOf } from "../machine-configuration/read";
 import type { KubernetesObject } from "../object-store";
 import { announce } from "../record";
-import type { World, WorldNode } from "../types";
-import { WorldError } from "../cluster-error";
+import type { SimulatedCluster, SimulatedNode } from "../types";
+import { ClusterError } from "../cluster-error";
 import {
   armedAnywhere,
   armedOn,
@@ -23,10 +23,10 @@ import {
 export const kubernetesFaults: readonly FaultEntry[] = [
   // A network plugin that is not ready keeps the Node so (Kubernetes: pkg/kubelet/nodestatus/setters.go).
   nodeFault("kubelet-not-ready", "kubelet runs but its Node is not Ready", {
-    arm: (world, { node }) => {
-      announce(world, { kind: "node", node });
+    arm: (sim, { node }) => {
+      announce(sim, { kind: "node", node });
       return () => {
-        announce(world, { kind: "node", node });
+        announce(sim, { kind: "node", node });
       };
     },
   }),
@@ -34,16 +34,16 @@ export const kubernetesFaults: readonly FaultEntry[] = [
   {
     kind: "kubelet-other-version",
     title: "kubelet comes up with another version",
-    draw: (random, world) => {
-      const node = drawNode(random, world);
+    draw: (random, sim) => {
+      const node = drawNode(random, sim);
       if (node === undefined) return undefined;
       const { major, minor, patch } =
-        semver.parse(world.options.kubernetesVersion) ?? new semver.SemVer("1.30.0");
+        semver.parse(sim.options.kubernetesVersion) ?? new semver.SemVer("1.30.0");
       const version = `${String(major)}.${String(minor)}.${String(patch + 1 + random.integer(3))}`;
       return { kind: "kubelet-other-version", node, version };
     },
-    arm: (world, fault) => () => {
-      restoreKubelet(world, fault);
+    arm: (sim, fault) => () => {
+      restoreKubelet(sim, fault);
     },
   },
   // The load balancer before the API servers is down.
@@ -66,43 +66,50 @@ export const kubernetesFaults: readonly FaultEntry[] = [
   nodeFault("eviction-refused", "No pod of the node may be evicted"),
   // A finalizer whose controller is gone: the pod stays, marked for deletion (Kubernetes: docs, finalizers).
   nodeFault("pod-stuck-terminating", "A pod that is deleted keeps a finalizer", {
-    arm: (world) => () => {
-      releasePods(world);
+    arm: (sim) => () => {
+      releasePods(sim);
     },
   }),
 ];
 
-function restoreKubelet(world: World, { node: name }: FaultOf<"kubelet-other-version">): void {
-  const node = world.nodes.get(name);
+function restoreKubelet(
+  sim: SimulatedCluster,
+  { node: name }: FaultOf<"kubelet-other-version">,
+): void {
+  const node = sim.nodes.get(name);
   if (node?.kubelet.isReporting !== true) return;
   node.kubelet.image = configurationOf(node).kubeletImage ?? node.kubelet.image;
-  internalsOf(world).reconcile();
-  announce(world, { kind: "node", node: name });
+  internalsOf(sim).reconcile();
+  announce(sim, { kind: "node", node: name });
 }
 
 const finalizer = "sandbox.example.org/never-removed";
 
-function releasePods(world: World): void {
-  const { store } = internalsOf(world);
+function releasePods(sim: SimulatedCluster): void {
+  const { store } = internalsOf(sim);
   for (const pod of store.peekAll("Pod").filter(isStuck)) {
     const finalizers = pod.metadata.finalizers?.filter((one) => one !== finalizer);
     store.update({ ...pod, metadata: { ...pod.metadata, finalizers } });
   }
-  requestReconcile(world);
+  requestReconcile(sim);
 }
 
 /** The image that kubelet of this node really starts. */
-export function startedKubeletImage(world: World, node: WorldNode, image: string): string {
-  const fault = armedOn(world, "kubelet-other-version", node.name);
+export function startedKubeletImage(
+  sim: SimulatedCluster,
+  node: SimulatedNode,
+  image: string,
+): string {
+  const fault = armedOn(sim, "kubelet-other-version", node.name);
   if (fault === undefined || imageVersion(image) === fault.version) return image;
-  noteFired(world, fault);
+  noteFired(sim, fault);
   return image.replace(/:v[^:]+$/, `:v${fault.version}`);
 }
 
 /** A call from outside. @throws WorldError `unavailable` while the fault is armed. */
-export function demandApiServer(world: World): void {
-  if (strikesAnywhere(world, "kubernetes-api-away") !== undefined)
-    throw new WorldError("unavailable", "the Kubernetes API does not answer");
+export function demandApiServer(sim: SimulatedCluster): void {
+  if (strikesAnywhere(sim, "kubernetes-api-away") !== undefined)
+    throw new ClusterError("unavailable", "the Kubernetes API does not answer");
 }
 
 /**
@@ -110,37 +117,43 @@ export function demandApiServer(world: World): void {
  *
  * @throws WorldError `too-many-requests` for one of so many while the fault is armed.
  */
-export function demandCapacity(world: World): void {
-  const fault = armedAnywhere(world, "kubernetes-api-overloaded");
-  if (fault === undefined || world.random.integer(fault.oneOf) !== 0) return;
-  noteFired(world, fault);
-  throw new WorldError("too-many-requests", "Too many requests, please try again later.");
+export function demandCapacity(sim: SimulatedCluster): void {
+  const fault = armedAnywhere(sim, "kubernetes-api-overloaded");
+  if (fault === undefined || sim.random.integer(fault.oneOf) !== 0) return;
+  noteFired(sim, fault);
+  throw new ClusterError("too-many-requests", "Too many requests, please try again later.");
 }
 
 /** How much longer the answer to this call takes, in milliseconds. A skin asks once a call. */
-export function kubernetesDelay(world: World): number {
-  return strikesAnywhere(world, "kubernetes-api-slow")?.ms ?? 0;
+export function kubernetesDelay(sim: SimulatedCluster): number {
+  return strikesAnywhere(sim, "kubernetes-api-slow")?.ms ?? 0;
 }
 
 /** A patch of the Node. @throws WorldError `conflict` while the fault is armed there. */
-export function demandNoConflict(world: World, node: string): void {
-  if (strikes(world, "patch-conflicts", node) === undefined) return;
-  throw new WorldError(
+export function demandNoConflict(sim: SimulatedCluster, node: string): void {
+  if (strikes(sim, "patch-conflicts", node) === undefined) return;
+  throw new ClusterError(
     "conflict",
     `Operation cannot be fulfilled on nodes "${node}": the object has been modified; please apply your changes to the latest version and try again`,
   );
 }
 
 /** What the API answers to an eviction on this node, if the fault is armed there. */
-export function refusalOfEviction(world: World, node: string | undefined): string | undefined {
-  if (node === undefined || strikes(world, "eviction-refused", node) === undefined)
-    return undefined;
+export function refusalOfEviction(
+  sim: SimulatedCluster,
+  node: string | undefined,
+): string | undefined {
+  if (node === undefined || strikes(sim, "eviction-refused", node) === undefined) return undefined;
   return "Cannot evict pod as it would violate the pod's disruption budget.";
 }
 
 /** A pod on this node is being deleted: gives it the finalizer where the fault is armed. */
-export function keepFinalizer(world: World, pod: KubernetesObject, node: string | undefined): void {
-  if (node === undefined || strikes(world, "pod-stuck-terminating", node) === undefined) return;
+export function keepFinalizer(
+  sim: SimulatedCluster,
+  pod: KubernetesObject,
+  node: string | undefined,
+): void {
+  if (node === undefined || strikes(sim, "pod-stuck-terminating", node) === undefined) return;
   pod.metadata.finalizers = [...(pod.metadata.finalizers ?? []), finalizer];
 }
 

@@ -1,7 +1,7 @@
 import type { Fault, FaultOf } from "../fault";
 import { controlPlanesOf } from "../nodes";
 import { announce } from "../record";
-import type { World, WorldNode } from "../types";
+import type { SimulatedCluster, SimulatedNode } from "../types";
 import {
   armedOf,
   drawNode,
@@ -13,7 +13,7 @@ import {
   strikesAnywhere,
 } from "./armed";
 
-const leftIn = new WeakMap<World, Map<string, Fault>>();
+const leftIn = new WeakMap<SimulatedCluster, Map<string, Fault>>();
 
 /** What goes wrong on the way to the Talos API and in it. */
 export const talosApiFaults: readonly FaultEntry[] = [
@@ -23,8 +23,8 @@ export const talosApiFaults: readonly FaultEntry[] = [
   {
     kind: "apid-answers-late",
     title: "apid answers late",
-    draw: (random, world) => {
-      const node = drawNode(random, world);
+    draw: (random, sim) => {
+      const node = drawNode(random, sim);
       if (node === undefined) return undefined;
       return { kind: "apid-answers-late", node, ms: 500 * (1 + random.integer(60)) };
     },
@@ -33,26 +33,26 @@ export const talosApiFaults: readonly FaultEntry[] = [
   {
     kind: "apid-answers-for-another",
     title: "Another node answers what a node is asked",
-    draw: (random, world) => {
-      const node = drawNode(random, world);
-      const instead = drawNode(random, world);
+    draw: (random, sim) => {
+      const node = drawNode(random, sim);
+      const instead = drawNode(random, sim);
       if (node === undefined || instead === undefined || node === instead) return undefined;
       return { kind: "apid-answers-for-another", node, instead };
     },
   },
   // A route or a firewall between us and one control-plane node; the nodes still reach each other.
   nodeFault("endpoint-dead", "A control-plane node cannot be reached as an endpoint", {
-    draw: (random, world) => {
-      const node = drawNode(random, world, "controlplane");
-      return controlPlanesOf(world).length < 2 ? undefined : node;
+    draw: (random, sim) => {
+      const node = drawNode(random, sim, "controlplane");
+      return controlPlanesOf(sim).length < 2 ? undefined : node;
     },
   }),
   // A new lease of DHCP. Kubelet and discovery tell the new address (v1.12.0 …/controllers/k8s/nodeip.go).
   {
     kind: "endpoint-moves",
     title: "A node gets another address",
-    draw: (random, world) => {
-      const node = drawNode(random, world);
+    draw: (random, sim) => {
+      const node = drawNode(random, sim);
       if (node === undefined) return undefined;
       const address = `10.5.200.${String(2 + random.integer(250))}`;
       return { kind: "endpoint-moves", node, address };
@@ -63,62 +63,62 @@ export const talosApiFaults: readonly FaultEntry[] = [
   plainFault("upgrade-mutex-held", "Another session holds the etcd upgrade mutex"),
 ];
 
-function moveEndpoint(world: World, fault: FaultOf<"endpoint-moves">): () => void {
-  const former = world.nodes.get(fault.node)?.address;
-  if (former === undefined || isTaken(world, fault.address)) return () => undefined;
-  const left = leftAddresses(world);
+function moveEndpoint(sim: SimulatedCluster, fault: FaultOf<"endpoint-moves">): () => void {
+  const former = sim.nodes.get(fault.node)?.address;
+  if (former === undefined || isTaken(sim, fault.address)) return () => undefined;
+  const left = leftAddresses(sim);
   left.set(former, fault);
-  move(world, fault.node, fault.address);
+  move(sim, fault.node, fault.address);
   return () => {
     left.set(fault.address, fault);
-    move(world, fault.node, former);
+    move(sim, fault.node, former);
   };
 }
 
-function isTaken(world: World, address: string): boolean {
-  return [...world.nodes.values()].some((node) => node.address === address);
+function isTaken(sim: SimulatedCluster, address: string): boolean {
+  return [...sim.nodes.values()].some((node) => node.address === address);
 }
 
 /** Addresses that a node has left, on its way there or back. */
-function leftAddresses(world: World): Map<string, Fault> {
-  const left = leftIn.get(world) ?? new Map<string, Fault>();
-  leftIn.set(world, left);
+function leftAddresses(sim: SimulatedCluster): Map<string, Fault> {
+  const left = leftIn.get(sim) ?? new Map<string, Fault>();
+  leftIn.set(sim, left);
   return left;
 }
 
-function move(world: World, name: string, address: string): void {
-  const node = world.nodes.get(name);
+function move(sim: SimulatedCluster, name: string, address: string): void {
+  const node = sim.nodes.get(name);
   if (node === undefined) return;
   node.address = address;
-  announce(world, { kind: "node", node: name });
+  announce(sim, { kind: "node", node: name });
 }
 
 /** True when the legacy upgrade that asks for the mutex now does not get it. */
-export function isMutexHeldElsewhere(world: World): boolean {
-  return strikesAnywhere(world, "upgrade-mutex-held") !== undefined;
+export function isMutexHeldElsewhere(sim: SimulatedCluster): boolean {
+  return strikesAnywhere(sim, "upgrade-mutex-held") !== undefined;
 }
 
 /** The node that answers a read of this one. A skin asks once a call. */
-export function answererFor(world: World, node: WorldNode): WorldNode {
-  const fault = strikes(world, "apid-answers-for-another", node.name);
-  const instead = fault === undefined ? undefined : world.nodes.get(fault.instead);
+export function answererFor(sim: SimulatedCluster, node: SimulatedNode): SimulatedNode {
+  const fault = strikes(sim, "apid-answers-for-another", node.name);
+  const instead = fault === undefined ? undefined : sim.nodes.get(fault.instead);
   return instead?.isUp === true ? instead : node;
 }
 
 /** How much longer the answer to this call takes, in milliseconds. A skin asks once a call. */
-export function apidDelayOf(world: World, node: string): number {
-  return strikes(world, "apid-answers-late", node)?.ms ?? 0;
+export function apidDelayOf(sim: SimulatedCluster, node: string): number {
+  return strikes(sim, "apid-answers-late", node)?.ms ?? 0;
 }
 
 /** True for a control-plane node through which a caller gets to the cluster now. */
-export function isUsableEndpoint(world: World, node: WorldNode): boolean {
+export function isUsableEndpoint(sim: SimulatedCluster, node: SimulatedNode): boolean {
   if (node.role !== "controlplane" || !node.isUp) return false;
-  if (armedOf(world, "endpoint-dead").size === 0) return true;
-  return strikes(world, "endpoint-dead", node.name) === undefined;
+  if (armedOf(sim, "endpoint-dead").size === 0) return true;
+  return strikes(sim, "endpoint-dead", node.name) === undefined;
 }
 
 /** Counts a caller who asks for a node where it no longer is. A skin tells of each address that leads nowhere. */
-export function noteFormerAddress(world: World, address: string): void {
-  const fault = leftIn.get(world)?.get(address);
-  if (fault !== undefined) noteFired(world, fault);
+export function noteFormerAddress(sim: SimulatedCluster, address: string): void {
+  const fault = leftIn.get(sim)?.get(address);
+  if (fault !== undefined) noteFired(sim, fault);
 }

@@ -1,6 +1,6 @@
 import type { FaultOf, TalosctlCommand, TalosctlFaultKind } from "../fault";
 import type { Random } from "../seeded-random";
-import type { World } from "../types";
+import type { SimulatedCluster } from "../types";
 import { armedOf, type FaultEntry, noteFired, oneOf, plainFault, strikesAnywhere } from "./armed";
 
 const hour = 3_600_000;
@@ -59,27 +59,27 @@ function drawMoment(random: Random): { afterMs: number; command: TalosctlCommand
 }
 
 /** How far our clock is ahead of the world's, in milliseconds. */
-export function clockOffset(world: World): number {
+export function clockOffset(sim: SimulatedCluster): number {
   let offset = 0;
-  for (const fault of armedOf(world, "clock-jumps")) {
-    noteFired(world, fault);
+  for (const fault of armedOf(sim, "clock-jumps")) {
+    noteFired(sim, fault);
     offset += fault.ms;
   }
   return offset;
 }
 
 /** True when what is written now fails. */
-export function isDiskFull(world: World): boolean {
-  return strikesAnywhere(world, "disk-full") !== undefined;
+export function isDiskFull(sim: SimulatedCluster): boolean {
+  return strikesAnywhere(sim, "disk-full") !== undefined;
 }
 
 /** The armed fault of a kind that strikes a command. */
 export function talosctlFault<Kind extends TalosctlFaultKind>(
-  world: World,
+  sim: SimulatedCluster,
   kind: Kind,
   command: TalosctlCommand,
 ): FaultOf<Kind> | undefined {
-  for (const fault of armedOf(world, kind))
+  for (const fault of armedOf(sim, kind))
     // Every kind of TalosctlFaultKind has this field, which TypeScript cannot see of a type parameter.
     if ((fault as { readonly command: TalosctlCommand }).command === command) return fault;
   return undefined;

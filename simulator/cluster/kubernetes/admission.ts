@@ -1,7 +1,7 @@
 import { internalsOf } from "../internals";
 import type { KubernetesObject } from "../object-store";
-import type { World } from "../types";
-import { WorldError } from "../cluster-error";
+import type { SimulatedCluster } from "../types";
+import { ClusterError } from "../cluster-error";
 import { isPodReady, isShuttingDown, isTerminating, nodeNameOf } from "./read-objects";
 import { type LabelSelector, matchesSelector } from "./selectors";
 
@@ -38,16 +38,19 @@ interface AdmissionRequest {
 }
 
 /** @throws WorldError `internal` while a fail-closed webhook that matches the request is unavailable. */
-export function demandAdmission(world: World, request: AdmissionRequest): void {
-  const failure = admissionFailure(world, request);
-  if (failure !== undefined) throw new WorldError("internal", failure);
+export function demandAdmission(sim: SimulatedCluster, request: AdmissionRequest): void {
+  const failure = admissionFailure(sim, request);
+  if (failure !== undefined) throw new ClusterError("internal", failure);
 }
 
 /** The API server's message if a fail-closed webhook that matches the request is unavailable. */
-export function admissionFailure(world: World, request: AdmissionRequest): string | undefined {
+export function admissionFailure(
+  sim: SimulatedCluster,
+  request: AdmissionRequest,
+): string | undefined {
   // Webhooks never see their own configuration, so that a broken one can be removed.
   if (request.object.kind.endsWith("WebhookConfiguration")) return undefined;
-  const webhook = unavailableWebhooks(world).find((each) => matches(world, each, request));
+  const webhook = unavailableWebhooks(sim).find((each) => matches(sim, each, request));
   if (webhook?.clientConfig.service === undefined) return undefined;
   const { name, namespace, port = 443, path = "/" } = webhook.clientConfig.service;
   const url = `https://${name}.${namespace}.svc:${String(port)}${path}?timeout=${String(webhook.timeoutSeconds ?? 10)}s`;
@@ -55,20 +58,23 @@ export function admissionFailure(world: World, request: AdmissionRequest): strin
 }
 
 /** Why a controller cannot create a pod from the `spec.template` of this workload now. */
-export function podCreationFailure(world: World, workload: KubernetesObject): string | undefined {
+export function podCreationFailure(
+  sim: SimulatedCluster,
+  workload: KubernetesObject,
+): string | undefined {
   const { template } = (workload.spec ?? {}) as { template?: { metadata?: object } };
   const { namespace = "default" } = workload.metadata;
   const metadata = { ...template?.metadata, name: "", namespace };
   const object = { apiVersion: "v1", kind: "Pod", metadata };
-  return admissionFailure(world, { operation: "CREATE", object });
+  return admissionFailure(sim, { operation: "CREATE", object });
 }
 
-export function hasUnavailableWebhook(world: World): boolean {
-  return unavailableWebhooks(world).length > 0;
+export function hasUnavailableWebhook(sim: SimulatedCluster): boolean {
+  return unavailableWebhooks(sim).length > 0;
 }
 
-function unavailableWebhooks(world: World): readonly Webhook[] {
-  const { store, isBeginning } = internalsOf(world);
+function unavailableWebhooks(sim: SimulatedCluster): readonly Webhook[] {
+  const { store, isBeginning } = internalsOf(sim);
   // What exists from the beginning is older than the webhooks.
   if (isBeginning) return [];
   return ["MutatingWebhookConfiguration", "ValidatingWebhookConfiguration"]
@@ -78,36 +84,36 @@ function unavailableWebhooks(world: World): readonly Webhook[] {
       ({ failurePolicy, clientConfig: { service } }) =>
         failurePolicy !== "Ignore" &&
         service !== undefined &&
-        endpointsOf(world, service).length === 0,
+        endpointsOf(sim, service).length === 0,
     );
 }
 
 /** The pods that serve a Service. One whose node is down does not, even while it is still reported Ready. */
 export function endpointsOf(
-  world: World,
+  sim: SimulatedCluster,
   { namespace, name }: Pick<ServiceReference, "namespace" | "name">,
 ): readonly KubernetesObject[] {
-  const { store } = internalsOf(world);
+  const { store } = internalsOf(sim);
   const { selector } = (store.peek("Service", namespace, name)?.spec ?? {}) as {
     selector?: Readonly<Record<string, string>>;
   };
   if (selector === undefined) return [];
   return store.peekAll("Pod", namespace).filter((pod) => {
-    const node = world.nodes.get(nodeNameOf(pod) ?? "");
+    const node = sim.nodes.get(nodeNameOf(pod) ?? "");
     if (node?.isUp !== true || isShuttingDown(node)) return false;
     const isSelected = matchesSelector({ matchLabels: selector }, pod.metadata.labels ?? {});
     return isSelected && isPodReady(pod) && !isTerminating(pod);
   });
 }
 
-function matches(world: World, webhook: Webhook, request: AdmissionRequest): boolean {
+function matches(sim: SimulatedCluster, webhook: Webhook, request: AdmissionRequest): boolean {
   const { rules = [], objectSelector = {}, namespaceSelector = {} } = webhook;
   const { namespace, labels = {} } = request.object.metadata;
   if (!rules.some((rule) => matchesRule(rule, request))) return false;
   if (!matchesSelector(objectSelector, labels)) return false;
   if (namespace === undefined) return true;
   return matchesSelector(namespaceSelector, {
-    ...internalsOf(world).store.peek("Namespace", undefined, namespace)?.metadata.labels,
+    ...internalsOf(sim).store.peek("Namespace", undefined, namespace)?.metadata.labels,
     "kubernetes.io/metadata.name": namespace,
   });
 }

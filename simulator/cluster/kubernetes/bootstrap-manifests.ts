@@ -2,15 +2,15 @@ import { inlineObjects } from "./inline-manifests";
 import { configurationOf } from "../machine-configuration/read";
 import { controlPlanesOf } from "../nodes";
 import type { KubernetesObject } from "../object-store";
-import type { World } from "../types";
+import type { SimulatedCluster } from "../types";
 
 /**
  * What the `Manifests` resources of a control-plane node hold, by default of the first one. Shortened from v1.12.0
  * internal/app/machined/pkg/controllers/k8s/internal/k8stemplates.
  */
 export function bootstrapManifests(
-  world: World,
-  node = controlPlanesOf(world)[0],
+  sim: SimulatedCluster,
+  node = controlPlanesOf(sim)[0],
 ): KubernetesObject[] {
   if (node === undefined) return [];
   const { proxyImage, cluster, disabled } = configurationOf(node);

@@ -3,8 +3,8 @@ import { internalsOf } from "../internals";
 import { isJsonObject } from "../json";
 import type { KubernetesObject } from "../object-store";
 import { recordMutation } from "../record";
-import type { World } from "../types";
-import { WorldError } from "../cluster-error";
+import type { SimulatedCluster } from "../types";
+import { ClusterError } from "../cluster-error";
 import { demandAdmission } from "./admission";
 import { replicasOf, scaledValue, unlessSettled } from "./deployments";
 import { terminatePod } from "./pods";
@@ -23,19 +23,19 @@ import { demandQuorum } from "./recording-store";
 import { type LabelSelector, matchesSelector } from "./selectors";
 
 /** Keeps the status of every PodDisruptionBudget current (Kubernetes: pkg/controller/disruption/disruption.go). */
-export function reconcileBudgets(world: World): void {
-  const { store, changes } = internalsOf(world);
+export function reconcileBudgets(sim: SimulatedCluster): void {
+  const { store, changes } = internalsOf(sim);
   const definitions = store.peekAll("CustomResourceDefinition");
   for (const budget of store.peekAll("PodDisruptionBudget")) {
     const seen = [changes.within(budget.metadata.namespace), definitions];
-    unlessSettled(world, { object: budget, seen }, () => {
-      writeStatus(world, budget);
+    unlessSettled(sim, { object: budget, seen }, () => {
+      writeStatus(sim, budget);
     });
   }
 }
 
-function writeStatus(world: World, budget: KubernetesObject): void {
-  const { syncFailure, ...numbers } = budgetNumbers(world, budget);
+function writeStatus(sim: SimulatedCluster, budget: KubernetesObject): void {
+  const { syncFailure, ...numbers } = budgetNumbers(sim, budget);
   const before = (budget.status ?? {}) as { conditions?: Condition[] };
   const allowed = numbers.disruptionsAllowed > 0;
   const isSynced = syncFailure === undefined;
@@ -43,14 +43,14 @@ function writeStatus(world: World, budget: KubernetesObject): void {
     ...before,
     ...numbers,
     ...(isSynced ? { observedGeneration: budget.metadata.generation ?? 1 } : {}),
-    conditions: withCondition(world, before.conditions, {
+    conditions: withCondition(sim, before.conditions, {
       type: "DisruptionAllowed",
       status: allowed ? "True" : "False",
       reason: allowed ? "SufficientPods" : "InsufficientPods",
       ...(isSynced ? {} : { reason: "SyncFailed", message: syncFailure }),
     }),
   };
-  internalsOf(world).store.write({ ...budget, status });
+  internalsOf(sim).store.write({ ...budget, status });
 }
 
 /**
@@ -58,16 +58,16 @@ function writeStatus(world: World, budget: KubernetesObject): void {
  * are as many as the budget wants, or where it says so (Kubernetes: pkg/registry/core/pod/storage/eviction.go).
  */
 export function budgetThatForbids(
-  world: World,
+  sim: SimulatedCluster,
   pod: KubernetesObject,
 ): KubernetesObject | undefined {
   if (isUnguarded(pod)) return undefined;
   const isReady = isPodReady(pod);
-  return internalsOf(world)
+  return internalsOf(sim)
     .store.peekAll("PodDisruptionBudget", pod.metadata.namespace)
     .filter((budget) => guards(budget, pod))
-    .filter((budget) => isReady || !letsUnreadyGo(world, budget))
-    .find((budget) => budgetNumbers(world, budget).disruptionsAllowed === 0);
+    .filter((budget) => isReady || !letsUnreadyGo(sim, budget))
+    .find((budget) => budgetNumbers(sim, budget).disruptionsAllowed === 0);
 }
 
 /** A pod that is pending, has ended or is being deleted (Kubernetes: eviction.go, canIgnorePDB). */
@@ -87,10 +87,10 @@ function guards(budget: KubernetesObject, pod: KubernetesObject): boolean {
   return selector !== undefined && matchesSelector(selector, pod.metadata.labels ?? {});
 }
 
-function letsUnreadyGo(world: World, budget: KubernetesObject): boolean {
+function letsUnreadyGo(sim: SimulatedCluster, budget: KubernetesObject): boolean {
   const { unhealthyPodEvictionPolicy } = (budget.spec ?? {}) as BudgetSpec;
   if (unhealthyPodEvictionPolicy === "AlwaysAllow") return true;
-  const { currentHealthy, desiredHealthy } = budgetNumbers(world, budget);
+  const { currentHealthy, desiredHealthy } = budgetNumbers(sim, budget);
   return desiredHealthy > 0 && currentHealthy >= desiredHealthy;
 }
 
@@ -104,14 +104,14 @@ interface BudgetNumbers {
   readonly syncFailure?: string;
 }
 
-export function budgetNumbers(world: World, budget: KubernetesObject): BudgetNumbers {
+export function budgetNumbers(sim: SimulatedCluster, budget: KubernetesObject): BudgetNumbers {
   const { minAvailable, maxUnavailable } = (budget.spec ?? {}) as BudgetSpec;
-  const pods = internalsOf(world)
+  const pods = internalsOf(sim)
     .store.peekAll("Pod", budget.metadata.namespace)
     .filter((pod) => guards(budget, pod));
   const usesScale = maxUnavailable !== undefined || typeof minAvailable === "string";
   const countedPods = minAvailable === undefined ? 0 : pods.length;
-  const expectedPods = usesScale ? expectedScale(world, pods) : countedPods;
+  const expectedPods = usesScale ? expectedScale(sim, pods) : countedPods;
   if (typeof expectedPods === "string") return failSafe(budget, expectedPods);
   const currentHealthy = pods.filter((pod) => isPodReady(pod) && !isTerminating(pod)).length;
   const desiredHealthy =
@@ -129,14 +129,14 @@ function failSafe({ status }: KubernetesObject, syncFailure: string): BudgetNumb
 }
 
 /** The sum of the scales of the pods' controllers, or why there is none. Pods without a controller add nothing. */
-function expectedScale(world: World, pods: readonly KubernetesObject[]): number | string {
+function expectedScale(sim: SimulatedCluster, pods: readonly KubernetesObject[]): number | string {
   const scales = new Map<string | undefined, number>();
   for (const pod of pods) {
     const reference = controllerOf(pod);
     if (reference === undefined) continue;
-    const owner = scaledOwner(world, pod, reference);
+    const owner = scaledOwner(sim, pod, reference);
     if (owner === undefined) return `found no controllers for pod "${pod.metadata.name}"`;
-    const scale = scaleOf(world, owner);
+    const scale = scaleOf(sim, owner);
     if (scale === undefined) return `${owner.kind} does not implement the scale subresource`;
     scales.set(owner.metadata.uid, scale);
   }
@@ -145,14 +145,14 @@ function expectedScale(world: World, pods: readonly KubernetesObject[]): number 
 
 /** A Deployment stands for all its ReplicaSets. */
 function scaledOwner(
-  world: World,
+  sim: SimulatedCluster,
   { metadata }: KubernetesObject,
   { kind, name, uid }: OwnerReference,
 ): KubernetesObject | undefined {
-  const owner = internalsOf(world).store.peek(kind, metadata.namespace, name);
+  const owner = internalsOf(sim).store.peek(kind, metadata.namespace, name);
   if (owner?.metadata.uid !== uid) return undefined;
   const above = kind === "ReplicaSet" ? controllerOf(owner) : undefined;
-  return above?.kind === "Deployment" ? scaledOwner(world, owner, above) : owner;
+  return above?.kind === "Deployment" ? scaledOwner(sim, owner, above) : owner;
 }
 
 interface Definition {
@@ -162,9 +162,9 @@ interface Definition {
   }[];
 }
 
-function scaleOf(world: World, owner: KubernetesObject): number | undefined {
+function scaleOf(sim: SimulatedCluster, owner: KubernetesObject): number | undefined {
   if (["Deployment", "ReplicaSet", "StatefulSet"].includes(owner.kind)) return replicasOf(owner);
-  const path = internalsOf(world)
+  const path = internalsOf(sim)
     .store.peekAll("CustomResourceDefinition")
     .map(({ spec }) => spec as Definition)
     .find(({ names }) => names.kind === owner.kind)?.versions[0]?.subresources
@@ -185,11 +185,11 @@ interface Eviction {
 }
 
 /** Evicts a pod (policy/v1). @throws WorldError as `checkEviction` does. */
-export function evictPod(world: World, eviction: Eviction): void {
-  const pod = checkEviction(world, eviction);
+export function evictPod(sim: SimulatedCluster, eviction: Eviction): void {
+  const pod = checkEviction(sim, eviction);
   const detail = `${eviction.namespace}/${eviction.name}`;
-  recordMutation(world, { node: nodeNameOf(pod), action: "evict", detail });
-  terminatePod(world, pod);
+  recordMutation(sim, { node: nodeNameOf(pod), action: "evict", detail });
+  terminatePod(sim, pod);
 }
 
 /**
@@ -198,32 +198,35 @@ export function evictPod(world: World, eviction: Eviction): void {
  * @throws WorldError `conflict` for another uid, `too-many-requests` naming the budget that forbids it, `internal`
  * for a pod of several budgets or an unavailable webhook, `not-found`, `unavailable` without quorum.
  */
-export function checkEviction(world: World, { namespace, name, uid }: Eviction): KubernetesObject {
-  demandQuorum(world);
+export function checkEviction(
+  sim: SimulatedCluster,
+  { namespace, name, uid }: Eviction,
+): KubernetesObject {
+  demandQuorum(sim);
   // Object selectors are matched against the Eviction, which has none of the pod's labels.
   const object = { apiVersion: "v1", kind: "Pod", metadata: { namespace, name } };
-  demandAdmission(world, { operation: "CREATE", object, subresource: "eviction" });
-  const pod = internalsOf(world).store.peek("Pod", namespace, name);
-  if (pod === undefined) throw new WorldError("not-found", `pods "${name}" not found`);
-  const refused = refusalOfEviction(world, nodeNameOf(pod));
-  if (refused !== undefined) throw new WorldError("too-many-requests", refused);
-  if (hasManyBudgets(world, pod)) throw new WorldError("internal", manyBudgets);
-  const budget = budgetThatForbids(world, pod);
-  if (budget !== undefined) throw refusal(world, budget);
+  demandAdmission(sim, { operation: "CREATE", object, subresource: "eviction" });
+  const pod = internalsOf(sim).store.peek("Pod", namespace, name);
+  if (pod === undefined) throw new ClusterError("not-found", `pods "${name}" not found`);
+  const refused = refusalOfEviction(sim, nodeNameOf(pod));
+  if (refused !== undefined) throw new ClusterError("too-many-requests", refused);
+  if (hasManyBudgets(sim, pod)) throw new ClusterError("internal", manyBudgets);
+  const budget = budgetThatForbids(sim, pod);
+  if (budget !== undefined) throw refusal(sim, budget);
   if (uid !== undefined && uid !== pod.metadata.uid) throw anotherPod(uid, pod);
   return pod;
 }
 
 /** Whether more than one budget guards the pod. */
-function hasManyBudgets(world: World, pod: KubernetesObject): boolean {
+function hasManyBudgets(sim: SimulatedCluster, pod: KubernetesObject): boolean {
   if (isUnguarded(pod)) return false;
-  const budgets = internalsOf(world).store.peekAll("PodDisruptionBudget", pod.metadata.namespace);
+  const budgets = internalsOf(sim).store.peekAll("PodDisruptionBudget", pod.metadata.namespace);
   return budgets.filter((budget) => guards(budget, pod)).length > 1;
 }
 
-function refusal(world: World, budget: KubernetesObject): WorldError {
-  const { desiredHealthy, currentHealthy } = budgetNumbers(world, budget);
-  return new WorldError(
+function refusal(sim: SimulatedCluster, budget: KubernetesObject): ClusterError {
+  const { desiredHealthy, currentHealthy } = budgetNumbers(sim, budget);
+  return new ClusterError(
     "too-many-requests",
     "Cannot evict pod as it would violate the pod's disruption budget. " +
       `The disruption budget ${budget.metadata.name} needs ${String(desiredHealthy)} healthy pods and has ${String(currentHealthy)} currently`,
@@ -231,8 +234,8 @@ function refusal(world: World, budget: KubernetesObject): WorldError {
 }
 
 /** Kubernetes: apiserver pkg/storage/interfaces.go, Preconditions.Check. */
-function anotherPod(uid: string, { metadata }: KubernetesObject): WorldError {
-  return new WorldError(
+function anotherPod(uid: string, { metadata }: KubernetesObject): ClusterError {
+  return new ClusterError(
     "conflict",
     `Precondition failed: UID in precondition: ${uid}, UID in object meta: ${metadata.uid ?? ""}`,
   );

@@ -1,6 +1,6 @@
 import { internalsOf } from "../internals";
 import type { KubernetesObject } from "../object-store";
-import type { World } from "../types";
+import type { SimulatedCluster } from "../types";
 import { hasUnavailableWebhook, podCreationFailure } from "./admission";
 import { isOrphan } from "./change-index";
 import { ownedBy } from "./owners";
@@ -26,36 +26,42 @@ import { chooseNode } from "./schedule";
 export { ownedBy };
 
 /** Plays the Deployment and ReplicaSet controllers. */
-export function reconcileDeployments(world: World): void {
-  const { store, changes } = internalsOf(world);
+export function reconcileDeployments(sim: SimulatedCluster): void {
+  const { store, changes } = internalsOf(sim);
   for (const deployment of store.peekAll("Deployment")) {
-    unlessSettled(world, { object: deployment, seen: [changes.below(deployment)] }, () => {
-      scaleReplicaSets(world, deployment, ensureReplicaSet(world, deployment));
-      for (const set of replicaSetsOf(world, deployment)) reconcileReplicaSet(world, set);
-      writeStatus(world, deployment);
+    unlessSettled(sim, { object: deployment, seen: [changes.below(deployment)] }, () => {
+      scaleReplicaSets(sim, deployment, ensureReplicaSet(sim, deployment));
+      for (const set of replicaSetsOf(sim, deployment)) reconcileReplicaSet(sim, set);
+      writeStatus(sim, deployment);
     });
   }
 }
 
-function podsOf(world: World, set: KubernetesObject): readonly KubernetesObject[] {
-  return ownedBy(internalsOf(world).store.peekAll("Pod", set.metadata.namespace), set);
+function podsOf(sim: SimulatedCluster, set: KubernetesObject): readonly KubernetesObject[] {
+  return ownedBy(internalsOf(sim).store.peekAll("Pod", set.metadata.namespace), set);
 }
 
-function replicaSetsOf(world: World, deployment: KubernetesObject): readonly KubernetesObject[] {
-  const { store } = internalsOf(world);
+function replicaSetsOf(
+  sim: SimulatedCluster,
+  deployment: KubernetesObject,
+): readonly KubernetesObject[] {
+  const { store } = internalsOf(sim);
   return ownedBy(store.peekAll("ReplicaSet", deployment.metadata.namespace), deployment);
 }
 
 /** The active pods of a StatefulSet or a ReplicaSet, or of all ReplicaSets of a Deployment. */
-export function activePodsOf(world: World, workload: KubernetesObject): KubernetesObject[] {
-  const sets = workload.kind === "Deployment" ? replicaSetsOf(world, workload) : [workload];
+export function activePodsOf(
+  sim: SimulatedCluster,
+  workload: KubernetesObject,
+): KubernetesObject[] {
+  const sets = workload.kind === "Deployment" ? replicaSetsOf(sim, workload) : [workload];
   const active: KubernetesObject[] = [];
-  for (const set of sets) for (const pod of podsOf(world, set)) if (isActive(pod)) active.push(pod);
+  for (const set of sets) for (const pod of podsOf(sim, set)) if (isActive(pod)) active.push(pod);
   return active;
 }
 
-function readyCount(world: World, workload: KubernetesObject): number {
-  return activePodsOf(world, workload).filter(isPodReady).length;
+function readyCount(sim: SimulatedCluster, workload: KubernetesObject): number {
+  return activePodsOf(sim, workload).filter(isPodReady).length;
 }
 
 interface DeploymentSpec {
@@ -90,15 +96,15 @@ function limitsOf(deployment: KubernetesObject): { surge: number; unavailable: n
   return { surge, unavailable: surge === 0 ? Math.max(1, unavailable) : unavailable };
 }
 
-function ensureReplicaSet(world: World, deployment: KubernetesObject): KubernetesObject {
-  const { store } = internalsOf(world);
+function ensureReplicaSet(sim: SimulatedCluster, deployment: KubernetesObject): KubernetesObject {
+  const { store } = internalsOf(sim);
   const { name, namespace } = deployment.metadata;
   const hash = templateHash(deployment);
   const existing = store.peek("ReplicaSet", namespace, `${name}-${hash}`);
   if (existing !== undefined) return existing;
   const { metadata, spec } = templateOf(deployment);
   const labels = { ...metadata?.labels, "pod-template-hash": hash };
-  const revision = replicaSetsOf(world, deployment).length + 1;
+  const revision = replicaSetsOf(sim, deployment).length + 1;
   return store.create({
     apiVersion: "apps/v1",
     kind: "ReplicaSet",
@@ -119,31 +125,31 @@ function ensureReplicaSet(world: World, deployment: KubernetesObject): Kubernete
 
 /** One step of a rollout (Kubernetes: pkg/controller/deployment/rolling.go). */
 function scaleReplicaSets(
-  world: World,
+  sim: SimulatedCluster,
   deployment: KubernetesObject,
   current: KubernetesObject,
 ): void {
   const scale = (set: KubernetesObject, replicas: number): void => {
     if (replicas === replicasOf(set)) return;
-    internalsOf(world).store.write({ ...set, spec: { ...(set.spec as object), replicas } });
+    internalsOf(sim).store.write({ ...set, spec: { ...(set.spec as object), replicas } });
   };
   const wanted = replicasOf(deployment);
-  const old = replicaSetsOf(world, deployment).filter(
+  const old = replicaSetsOf(sim, deployment).filter(
     ({ metadata }) => metadata.uid !== current.metadata.uid,
   );
   if ((deployment.spec as DeploymentSpec | undefined)?.strategy?.type === "Recreate") {
     for (const set of old) scale(set, 0);
-    if (old.flatMap((set) => podsOf(world, set)).every(isFinished)) scale(current, wanted);
+    if (old.flatMap((set) => podsOf(sim, set)).every(isFinished)) scale(current, wanted);
     return;
   }
   const { surge, unavailable } = limitsOf(deployment);
   const oldReplicas = old.reduce((sum, set) => sum + replicasOf(set), 0);
   scale(current, Math.min(wanted, Math.max(replicasOf(current), wanted + surge - oldReplicas)));
   // Old replicas that are not ready are removed first, since that costs no availability.
-  let removable = oldReplicas + readyCount(world, current) - (wanted - unavailable);
-  let surplus = readyCount(world, deployment) - (wanted - unavailable);
+  let removable = oldReplicas + readyCount(sim, current) - (wanted - unavailable);
+  let surplus = readyCount(sim, deployment) - (wanted - unavailable);
   for (const set of old) {
-    const ready = Math.min(readyCount(world, set), replicasOf(set));
+    const ready = Math.min(readyCount(sim, set), replicasOf(set));
     const unhealthy = Math.max(0, Math.min(removable, replicasOf(set) - ready));
     const healthy = Math.max(0, Math.min(surplus, ready));
     removable -= unhealthy + healthy;
@@ -152,36 +158,40 @@ function scaleReplicaSets(
   }
 }
 
-function reconcileReplicaSet(world: World, set: KubernetesObject): void {
+function reconcileReplicaSet(sim: SimulatedCluster, set: KubernetesObject): void {
   const wanted = replicasOf(set);
-  const isShort = (): boolean => activePodsOf(world, set).length < wanted;
-  const failure = isShort() ? podCreationFailure(world, set) : undefined;
+  const isShort = (): boolean => activePodsOf(sim, set).length < wanted;
+  const failure = isShort() ? podCreationFailure(sim, set) : undefined;
   while (failure === undefined && isShort())
-    startReplica(world, set, chooseNode(world, set, activePodsOf(world, set)));
+    startReplica(sim, set, chooseNode(sim, set, activePodsOf(sim, set)));
   const worth = (pod: KubernetesObject): number =>
     Number(isPodReady(pod)) + Number(nodeNameOf(pod) !== undefined);
-  const ranked = activePodsOf(world, set).sort((left, right) => worth(right) - worth(left));
-  for (const pod of ranked.slice(wanted)) terminatePod(world, pod);
+  const ranked = activePodsOf(sim, set).sort((left, right) => worth(right) - worth(left));
+  for (const pod of ranked.slice(wanted)) terminatePod(sim, pod);
   const condition = { type: "ReplicaFailure", status: "True", reason: "FailedCreate" };
   const status = {
-    replicas: activePodsOf(world, set).length,
-    readyReplicas: readyCount(world, set),
+    replicas: activePodsOf(sim, set).length,
+    readyReplicas: readyCount(sim, set),
     ...(failure === undefined ? {} : { conditions: [{ ...condition, message: failure }] }),
   };
-  internalsOf(world).store.write({ ...set, status });
+  internalsOf(sim).store.write({ ...set, status });
 }
 
-function startReplica(world: World, set: KubernetesObject, node: PodOptions["node"]): void {
+function startReplica(
+  sim: SimulatedCluster,
+  set: KubernetesObject,
+  node: PodOptions["node"],
+): void {
   const { namespace = "default", name: prefix } = set.metadata;
-  const name = freshPodName(world, { namespace, prefix });
+  const name = freshPodName(sim, { namespace, prefix });
   const template = templateOf(set);
-  startPod(world, { namespace, name, labels: {}, owner: referenceTo(set), template, node });
+  startPod(sim, { namespace, name, labels: {}, owner: referenceTo(set), template, node });
 }
 
-function writeStatus(world: World, deployment: KubernetesObject): void {
-  const replicas = activePodsOf(world, deployment).length;
-  const updated = activePodsOf(world, ensureReplicaSet(world, deployment)).length;
-  const ready = readyCount(world, deployment);
+function writeStatus(sim: SimulatedCluster, deployment: KubernetesObject): void {
+  const replicas = activePodsOf(sim, deployment).length;
+  const updated = activePodsOf(sim, ensureReplicaSet(sim, deployment)).length;
+  const ready = readyCount(sim, deployment);
   const wanted = replicasOf(deployment);
   const isAvailable = ready >= wanted - limitsOf(deployment).unavailable;
   const status = {
@@ -196,7 +206,7 @@ function writeStatus(world: World, deployment: KubernetesObject): void {
       progressOf(deployment, { isUpdated: updated === replicas, isReady: ready === wanted }),
     ],
   };
-  internalsOf(world).store.write({ ...deployment, status });
+  internalsOf(sim).store.write({ ...deployment, status });
 }
 
 /** A finished rollout stays finished when pods are lost later. One that cannot finish has passed its deadline. */
@@ -216,29 +226,29 @@ function progressOf(
 
 /** Creates a Deployment whose first pod is on the given node. */
 export function placeDeployment(
-  world: World,
+  sim: SimulatedCluster,
   wanted: KubernetesObject,
   node: PodOptions["node"],
 ): void {
-  placeReplicas(world, internalsOf(world).store.create(wanted), [node]);
+  placeReplicas(sim, internalsOf(sim).store.create(wanted), [node]);
 }
 
 /** Starts a pod of a Deployment on each of the nodes. The scheduler places one without a node. */
 export function placeReplicas(
-  world: World,
+  sim: SimulatedCluster,
   deployment: KubernetesObject,
   nodes: readonly PodOptions["node"][],
 ): void {
-  const set = ensureReplicaSet(world, deployment);
-  for (const node of nodes) startReplica(world, set, node);
+  const set = ensureReplicaSet(sim, deployment);
+  for (const node of nodes) startReplica(sim, set, node);
 }
 
 /** Plays the garbage collector: what a deleted DaemonSet or Deployment owned goes too. */
-export function reconcileOrphans(world: World): void {
-  const { store } = internalsOf(world);
+export function reconcileOrphans(sim: SimulatedCluster): void {
+  const { store } = internalsOf(sim);
   for (const set of store.peekAll("ReplicaSet"))
     if (isOrphan(store, set)) store.delete("ReplicaSet", set.metadata.namespace, set.metadata.name);
-  for (const pod of store.peekAll("Pod")) if (isOrphan(store, pod)) terminatePod(world, pod);
+  for (const pod of store.peekAll("Pod")) if (isOrphan(store, pod)) terminatePod(sim, pod);
 }
 
 /** What a controller looked at when it last found nothing to do, by its own object, which a write replaces. */
@@ -246,18 +256,17 @@ const settled = new WeakMap<object, readonly unknown[]>();
 
 /** Lets a controller work on an object, unless it found nothing to write for the same things before. */
 export function unlessSettled(
-  world: World,
+  sim: SimulatedCluster,
   { object, seen }: { readonly object: object; readonly seen: readonly unknown[] },
   work: () => void,
 ): void {
   const before = settled.get(object);
   if (before !== undefined && isSameList(before, seen)) return;
-  const { store } = internalsOf(world);
+  const { store } = internalsOf(sim);
   const revision = store.resourceVersion;
   work();
   // A controller whose pods a webhook rejects writes nothing either, and must try again.
-  if (store.resourceVersion === revision && !hasUnavailableWebhook(world))
-    settled.set(object, seen);
+  if (store.resourceVersion === revision && !hasUnavailableWebhook(sim)) settled.set(object, seen);
   else settled.delete(object);
 }
 

@@ -1,6 +1,6 @@
 import { internalsOf } from "../internals";
 import type { KubernetesObject } from "../object-store";
-import type { World } from "../types";
+import type { SimulatedCluster } from "../types";
 import { podCreationFailure } from "./admission";
 import { ownedBy } from "./owners";
 import { behaviorOf } from "./pod-behavior";
@@ -11,25 +11,25 @@ import { hasCondition, isActive, phaseOf, referenceTo, withCondition } from "./r
  * Plays the Job controller for one completion: a pod that is evicted or fails is replaced until one succeeds. Jobs
  * whose template has no `runSeconds` are left alone.
  */
-export function reconcileJobs(world: World): void {
-  for (const job of internalsOf(world).store.peekAll("Job"))
+export function reconcileJobs(sim: SimulatedCluster): void {
+  for (const job of internalsOf(sim).store.peekAll("Job"))
     if (!hasCondition(job, "Complete") && behaviorOf(templateOf(job)).runSeconds !== undefined)
-      reconcileJob(world, job);
+      reconcileJob(sim, job);
 }
 
-function reconcileJob(world: World, job: KubernetesObject): void {
-  const { store } = internalsOf(world);
+function reconcileJob(sim: SimulatedCluster, job: KubernetesObject): void {
+  const { store } = internalsOf(sim);
   const { namespace = "default", name } = job.metadata;
   const pods = ownedBy(store.peekAll("Pod", namespace), job);
   if (pods.some((pod) => phaseOf(pod) === "Succeeded")) {
-    const conditions = withCondition(world, [], { type: "Complete", status: "True" });
+    const conditions = withCondition(sim, [], { type: "Complete", status: "True" });
     store.write({ ...job, status: { succeeded: 1, conditions } });
     return;
   }
-  if (pods.some(isActive) || podCreationFailure(world, job) !== undefined) return;
-  startPod(world, {
+  if (pods.some(isActive) || podCreationFailure(sim, job) !== undefined) return;
+  startPod(sim, {
     namespace,
-    name: freshPodName(world, { namespace, prefix: name }),
+    name: freshPodName(sim, { namespace, prefix: name }),
     labels: { "batch.kubernetes.io/job-name": name, "job-name": name },
     owner: referenceTo(job),
     template: templateOf(job),

@@ -2,7 +2,7 @@ import { apiVersion, longhornObject, namespace } from "../add-ons/longhorn-volum
 import { definitionObject } from "../add-ons/stateful-operators";
 import { internalsOf } from "../internals";
 import type { KubernetesObject } from "../object-store";
-import type { World } from "../types";
+import type { SimulatedCluster } from "../types";
 
 /** A copy of a volume: good from `healthyAt` until `failedAt` (Longhorn: k8s/pkg/apis/longhorn/v1beta2/replica.go). */
 interface CopySpec {
@@ -17,10 +17,13 @@ interface CopySpec {
  * and is good again `rebuildMs` after the node is back. Copies on removed nodes are given up. For its pods and PDBs too,
  * see add-ons/longhorn.ts.
  */
-export function installLonghorn(world: World, { rebuildMs }: { readonly rebuildMs: number }): void {
-  const { store } = internalsOf(world);
+export function installLonghorn(
+  sim: SimulatedCluster,
+  { rebuildMs }: { readonly rebuildMs: number },
+): void {
+  const { store } = internalsOf(sim);
   for (const kind of ["Volume", "Replica"]) store.create(definitionObject(apiVersion, kind));
-  const workers = [...world.nodes.values()].flatMap((node) =>
+  const workers = [...sim.nodes.values()].flatMap((node) =>
     node.role === "worker" ? [node.name] : [],
   );
   for (const [index, first] of workers.entries()) {
@@ -28,46 +31,46 @@ export function installLonghorn(world: World, { rebuildMs }: { readonly rebuildM
     const nodes = new Set([first, workers[(index + 1) % workers.length] ?? first]);
     store.create(longhornObject("Volume", volumeName, { spec: { numberOfReplicas: nodes.size } }));
     for (const nodeID of nodes) {
-      const spec: CopySpec = { volumeName, nodeID, healthyAt: timeOf(world), failedAt: "" };
+      const spec: CopySpec = { volumeName, nodeID, healthyAt: timeOf(sim), failedAt: "" };
       store.create(longhornObject("Replica", `${volumeName}-${nodeID}`, { spec }));
     }
   }
-  world.listeners.add((change) => {
+  sim.listeners.add((change) => {
     if (change.kind !== "log" || change.entry.node === undefined) return;
     const { action, node } = change.entry;
-    if (action === "down") changeCopies(world, node, { healthyAt: "", failedAt: timeOf(world) });
-    if (action === "left") giveUp(world, node);
+    if (action === "down") changeCopies(sim, node, { healthyAt: "", failedAt: timeOf(sim) });
+    if (action === "left") giveUp(sim, node);
     if (action !== "ready") return;
-    const bootId = world.nodes.get(node)?.bootId;
-    world.clock.after(rebuildMs, () => {
-      if (world.nodes.get(node)?.bootId !== bootId) return;
-      changeCopies(world, node, { healthyAt: timeOf(world), failedAt: "" });
+    const bootId = sim.nodes.get(node)?.bootId;
+    sim.clock.after(rebuildMs, () => {
+      if (sim.nodes.get(node)?.bootId !== bootId) return;
+      changeCopies(sim, node, { healthyAt: timeOf(sim), failedAt: "" });
     });
   });
 }
 
-function timeOf({ clock }: World): string {
+function timeOf({ clock }: SimulatedCluster): string {
   return new Date(clock.now()).toISOString();
 }
 
-function changeCopies(world: World, node: string, change: Partial<CopySpec>): void {
-  const { store } = internalsOf(world);
-  for (const object of copiesOn(world, node))
+function changeCopies(sim: SimulatedCluster, node: string, change: Partial<CopySpec>): void {
+  const { store } = internalsOf(sim);
+  for (const object of copiesOn(sim, node))
     store.update({
       ...structuredClone(object),
       spec: { ...(object.spec as unknown as CopySpec), ...change },
     });
 }
 
-function copiesOn(world: World, node: string): readonly KubernetesObject[] {
-  return internalsOf(world)
+function copiesOn(sim: SimulatedCluster, node: string): readonly KubernetesObject[] {
+  return internalsOf(sim)
     .store.peekAll("Replica")
     .filter(({ spec }) => (spec as unknown as CopySpec).nodeID === node);
 }
 
-function giveUp(world: World, node: string): void {
-  const { store } = internalsOf(world);
-  for (const { spec, metadata } of copiesOn(world, node)) {
+function giveUp(sim: SimulatedCluster, node: string): void {
+  const { store } = internalsOf(sim);
+  for (const { spec, metadata } of copiesOn(sim, node)) {
     store.delete("Replica", namespace, metadata.name);
     const { volumeName } = spec as unknown as CopySpec;
     const volume = store.get("Volume", namespace, volumeName);
@@ -81,8 +84,8 @@ interface VolumeCopy extends CopySpec {
 }
 
 /** All copies of all volumes; none where there is no Longhorn. */
-export function volumeCopies(world: World): readonly VolumeCopy[] {
-  const { store } = internalsOf(world);
+export function volumeCopies(sim: SimulatedCluster): readonly VolumeCopy[] {
+  const { store } = internalsOf(sim);
   return store.peekAll("Replica").flatMap(({ spec }) => {
     const copy = spec as unknown as CopySpec;
     const volume = store.peek("Volume", namespace, copy.volumeName);

@@ -6,7 +6,7 @@ import { internalsOf, requestReconcile } from "../internals";
 import { configurationOf } from "../machine-configuration/read";
 import type { KubernetesObject } from "../object-store";
 import { recordFact } from "../record";
-import type { World, WorldNode } from "../types";
+import type { SimulatedCluster, SimulatedNode } from "../types";
 import { admissionFailure } from "./admission";
 import {
   type Condition,
@@ -18,54 +18,54 @@ import {
 } from "./read-objects";
 
 /** Plays Talos' own cordon while the machine upgrades (v1.12.0 …/controllers/k8s/node_cordoned_spec.go). */
-export function reconcileCordons(world: World): void {
-  for (const node of world.nodes.values()) {
-    const object = internalsOf(world).store.peek("Node", undefined, node.name);
+export function reconcileCordons(sim: SimulatedCluster): void {
+  for (const node of sim.nodes.values()) {
+    const object = internalsOf(sim).store.peek("Node", undefined, node.name);
     if (object === undefined || !node.isUp) continue;
-    if (node.stage === "upgrading") cordon(world, node, object);
-    if (node.stage === "booting" || node.stage === "running") uncordon(world, node, object);
+    if (node.stage === "upgrading") cordon(sim, node, object);
+    if (node.stage === "booting" || node.stage === "running") uncordon(sim, node, object);
   }
 }
 
 /** The mark by which Talos knows a cordon of its own. */
 const talosCordon = "talos.dev/cordoned";
 
-function cordon(world: World, node: WorldNode, object: KubernetesObject): void {
-  if (isCordoned(object) || !mayUpdate(world, object)) return;
+function cordon(sim: SimulatedCluster, node: SimulatedNode, object: KubernetesObject): void {
+  if (isCordoned(object) || !mayUpdate(sim, object)) return;
   const annotations = { ...object.metadata.annotations, [talosCordon]: "true" };
-  internalsOf(world).store.write({
+  internalsOf(sim).store.write({
     ...object,
     metadata: { ...object.metadata, annotations },
     spec: { ...(object.spec as object | undefined), unschedulable: true },
   });
-  recordFact(world, { node: node.name, action: "cordon", detail: "by Talos" });
+  recordFact(sim, { node: node.name, action: "cordon", detail: "by Talos" });
 }
 
 /** The node writes with its kubelet's credentials, so it waits for kubelet after a boot. */
-function uncordon(world: World, node: WorldNode, object: KubernetesObject): void {
+function uncordon(sim: SimulatedCluster, node: SimulatedNode, object: KubernetesObject): void {
   const isMarked = object.metadata.annotations?.[talosCordon] !== undefined;
   if (!isMarked || !isCordoned(object) || !node.kubelet.isReporting) return;
-  if (!mayUpdate(world, object)) return;
+  if (!mayUpdate(sim, object)) return;
   const annotations = without(object.metadata.annotations ?? {}, talosCordon);
-  internalsOf(world).store.write({
+  internalsOf(sim).store.write({
     ...object,
     metadata: { ...object.metadata, annotations },
     spec: without(object.spec as Record<string, unknown>, "unschedulable"),
   });
-  recordFact(world, { node: node.name, action: "uncordon", detail: "by Talos" });
+  recordFact(sim, { node: node.name, action: "uncordon", detail: "by Talos" });
 }
 
-function mayUpdate(world: World, object: KubernetesObject): boolean {
-  return admissionFailure(world, { operation: "UPDATE", object }) === undefined;
+function mayUpdate(sim: SimulatedCluster, object: KubernetesObject): boolean {
+  return admissionFailure(sim, { operation: "UPDATE", object }) === undefined;
 }
 
 /** Plays the node lifecycle controller, which mirrors `spec.unschedulable` in a taint. */
-export function reconcileTaints(world: World): void {
-  const { store } = internalsOf(world);
+export function reconcileTaints(sim: SimulatedCluster): void {
+  const { store } = internalsOf(sim);
   for (const object of store.peekAll("Node")) {
     const others = taintsOf(object).filter(({ key }) => key !== unschedulableTaint.key);
     const taints = isCordoned(object) ? [...others, unschedulableTaint] : others;
-    if (taints.length === taintsOf(object).length || !mayUpdate(world, object)) continue;
+    if (taints.length === taintsOf(object).length || !mayUpdate(sim, object)) continue;
     const spec = without(object.spec as Record<string, unknown>, "taints");
     store.write({ ...object, spec: taints.length === 0 ? spec : { ...spec, taints } });
   }
@@ -76,13 +76,13 @@ function without<T>(record: Record<string, T>, key: string): Record<string, T> {
 }
 
 /** Keeps the Node object of every machine as its kubelet, or the silence of it, tells. */
-export function reconcileNodes(world: World): void {
-  for (const node of world.nodes.values()) reconcileNode(world, node);
+export function reconcileNodes(sim: SimulatedCluster): void {
+  for (const node of sim.nodes.values()) reconcileNode(sim, node);
 }
 
 /** What was told of a node last, and the Node as it then stood. While both are the same, there is nothing to write. */
 const reports = new WeakMap<
-  WorldNode,
+  SimulatedNode,
   { readonly object: KubernetesObject; readonly facts: readonly unknown[] }
 >();
 
@@ -93,23 +93,23 @@ const unknownCondition: Condition = {
   message: "Kubelet stopped posting node status.",
 };
 
-function reconcileNode(world: World, node: WorldNode): void {
+function reconcileNode(sim: SimulatedCluster, node: SimulatedNode): void {
   if (configurationOf(node).skipsRegistration) return;
-  const { store } = internalsOf(world);
+  const { store } = internalsOf(sim);
   const existing = store.peek("Node", undefined, node.name);
-  const silence = silenceOf(world, node);
+  const silence = silenceOf(sim, node);
   if (existing === undefined) {
-    if (silence === "reporting") store.create(withStatus(world, node, newNode(world, node)));
+    if (silence === "reporting") store.create(withStatus(sim, node, newNode(sim, node)));
     return;
   }
   if (silence === "unnoticed") return;
-  const facts = [silence, ...factsOf(world, node)];
+  const facts = [silence, ...factsOf(sim, node)];
   const last = reports.get(node);
   if (last?.object === existing && last.facts.every((fact, index) => fact === facts[index])) return;
   const object = store.write(
     silence === "reporting"
-      ? withStatus(world, node, existing)
-      : withReady(world, existing, unknownCondition),
+      ? withStatus(sim, node, existing)
+      : withReady(sim, existing, unknownCondition),
   );
   reports.set(node, { object, facts });
 }
@@ -120,7 +120,11 @@ interface NodeStatus {
   [key: string]: unknown;
 }
 
-function withStatus(world: World, node: WorldNode, object: KubernetesObject): KubernetesObject {
+function withStatus(
+  sim: SimulatedCluster,
+  node: SimulatedNode,
+  object: KubernetesObject,
+): KubernetesObject {
   const gpus = gpusOf(node);
   const devices = { pods: "110", ...(gpus === undefined ? {} : { "nvidia.com/gpu": gpus }) };
   const { conditions, ...before } = (object.status ?? {}) as NodeStatus;
@@ -138,16 +142,16 @@ function withStatus(world: World, node: WorldNode, object: KubernetesObject): Ku
     nodeInfo: nodeInfo(node),
     conditions,
   };
-  return withReady(world, { ...object, status }, readyCondition(world, node));
+  return withReady(sim, { ...object, status }, readyCondition(sim, node));
 }
 
 /** Undefined where it has none. */
-function gpusOf({ gpuUnknownTo, running }: WorldNode): string | undefined {
+function gpusOf({ gpuUnknownTo, running }: SimulatedNode): string | undefined {
   return gpuUnknownTo && (gpuUnknownTo === running.talosVersion ? "0" : "1");
 }
 
 /** Without what Talos reserves (v1.13.0 pkg/machinery/constants) and below which kubelet evicts, 100Mi. */
-function allocatableKiB({ memoryKiB, role }: WorldNode): number {
+function allocatableKiB({ memoryKiB, role }: SimulatedNode): number {
   const reservedMiB = (role === "controlplane" ? 512 : 384) + 100;
   return memoryKiB - reservedMiB * 1024;
 }
@@ -166,7 +170,7 @@ const runtimes: Readonly<Record<number, { readonly kernel: string; readonly cont
 
 const newestRuntime = { kernel: "6.18.44-talos", containerd: "2.3.3" };
 
-function nodeInfo(node: WorldNode): object {
+function nodeInfo(node: SimulatedNode): object {
   const { kernel, containerd } = runtimes[semver.minor(node.running.talosVersion)] ?? newestRuntime;
   return {
     architecture: "amd64",
@@ -182,16 +186,20 @@ function nodeInfo(node: WorldNode): object {
   };
 }
 
-function withReady(world: World, object: KubernetesObject, condition: Condition): KubernetesObject {
+function withReady(
+  sim: SimulatedCluster,
+  object: KubernetesObject,
+  condition: Condition,
+): KubernetesObject {
   const status = object.status as NodeStatus | undefined;
-  const conditions = withCondition(world, status?.conditions, condition);
+  const conditions = withCondition(sim, status?.conditions, condition);
   return { ...object, status: { ...status, conditions } };
 }
 
-function readyCondition(world: World, node: WorldNode): Condition {
-  const notReady = armedOn(world, "kubelet-not-ready", node.name);
+function readyCondition(sim: SimulatedCluster, node: SimulatedNode): Condition {
+  const notReady = armedOn(sim, "kubelet-not-ready", node.name);
   if (notReady !== undefined) {
-    noteFiredOnce(world, notReady);
+    noteFiredOnce(sim, notReady);
     return {
       type: "Ready",
       status: "False",
@@ -225,11 +233,11 @@ const statusReportInterval = 300_000;
 const heartbeats = new WeakMap<KubernetesObject, { at: number; view: KubernetesObject }>();
 
 /** A Node with the heartbeat of its Ready condition, computed on demand so that an idle world writes nothing. */
-export function withHeartbeat(world: World, object: KubernetesObject): KubernetesObject {
-  const node = world.nodes.get(object.metadata.name);
+export function withHeartbeat(sim: SimulatedCluster, object: KubernetesObject): KubernetesObject {
+  const node = sim.nodes.get(object.metadata.name);
   const status = object.status as NodeStatus | undefined;
   if (node === undefined || status?.conditions === undefined) return object;
-  const heard = world.clock.now() - (node.kubelet.isReporting ? 0 : silentFor(world, node));
+  const heard = sim.clock.now() - (node.kubelet.isReporting ? 0 : silentFor(sim, node));
   const at = heard - (Math.max(0, heard - node.lastUpAt) % statusReportInterval);
   const known = heartbeats.get(object);
   if (known?.at === at) return known.view;
@@ -243,7 +251,7 @@ export function withHeartbeat(world: World, object: KubernetesObject): Kubernete
   return view;
 }
 
-function newNode(world: World, node: WorldNode): KubernetesObject {
+function newNode(sim: SimulatedCluster, node: SimulatedNode): KubernetesObject {
   const isControlPlane = node.role === "controlplane";
   return {
     apiVersion: "v1",
@@ -261,7 +269,7 @@ function newNode(world: World, node: WorldNode): KubernetesObject {
       annotations: {},
     },
     spec:
-      isControlPlane && world.options.workers > 0
+      isControlPlane && sim.options.workers > 0
         ? { taints: [{ key: "node-role.kubernetes.io/control-plane", effect: "NoSchedule" }] }
         : {},
     status: { conditions: [networkCondition] },
@@ -269,9 +277,9 @@ function newNode(world: World, node: WorldNode): KubernetesObject {
 }
 
 /** All that the status of a Node follows from and that can change. */
-function factsOf(world: World, node: WorldNode): readonly unknown[] {
+function factsOf(sim: SimulatedCluster, node: SimulatedNode): readonly unknown[] {
   const { bootId, uuid, address, publicAddress, memoryKiB, running, kubelet } = node;
-  const { reason = "" } = readyCondition(world, node);
+  const { reason = "" } = readyCondition(sim, node);
   const { talosVersion } = running;
   const gpus = gpusOf(node);
   return [
@@ -293,26 +301,24 @@ export const unreachableToleration = 300_000;
 /** What the control plane knows of a node: its kubelet speaks, is silent for a moment, or has been for too long. */
 type Silence = "reporting" | "unnoticed" | "noticed";
 
-export function silenceOf(world: World, node: WorldNode): Silence {
+export function silenceOf(sim: SimulatedCluster, node: SimulatedNode): Silence {
   if (node.isUp && node.kubelet.isReporting) return "reporting";
-  return silentFor(world, node) >= world.options.durations.nodeMonitorGrace
-    ? "noticed"
-    : "unnoticed";
+  return silentFor(sim, node) >= sim.options.durations.nodeMonitorGrace ? "noticed" : "unnoticed";
 }
 
 /** Milliseconds since the kubelet of a node was last heard. */
-export function silentFor(world: World, node: WorldNode): number {
-  const since = node.kubelet.silentSince ?? world.clock.now();
-  return world.clock.now() - since;
+export function silentFor(sim: SimulatedCluster, node: SimulatedNode): number {
+  const since = node.kubelet.silentSince ?? sim.clock.now();
+  return sim.clock.now() - since;
 }
 
 /** From here on the Node is not heard of; after its grace the control plane notices. */
-export function silenceKubelet(world: World, node: WorldNode): void {
+export function silenceKubelet(sim: SimulatedCluster, node: SimulatedNode): void {
   if (!node.kubelet.isReporting) return;
   node.kubelet.isReporting = false;
-  node.kubelet.silentSince = world.clock.now();
-  for (const wait of [world.options.durations.nodeMonitorGrace, unreachableToleration])
-    world.clock.after(wait, () => {
-      requestReconcile(world);
+  node.kubelet.silentSince = sim.clock.now();
+  for (const wait of [sim.options.durations.nodeMonitorGrace, unreachableToleration])
+    sim.clock.after(wait, () => {
+      requestReconcile(sim);
     });
 }

@@ -4,7 +4,7 @@ import { isStuck, keepFinalizer } from "../faults/kubernetes-faults";
 import { internalsOf, reconcileAfter } from "../internals";
 import { copyJson } from "../json";
 import type { KubernetesObject } from "../object-store";
-import type { World, WorldNode } from "../types";
+import type { SimulatedCluster, SimulatedNode } from "../types";
 import { silenceOf, silentFor, unreachableToleration } from "./node-objects";
 import { behaviorOf } from "./pod-behavior";
 import {
@@ -25,59 +25,59 @@ import {
  * Creates a pod that is Ready once it had time to start. Without a node it waits for the scheduler. Admission is not
  * applied: controllers call `podCreationFailure` first.
  */
-export function startPod(world: World, options: PodOptions): KubernetesObject {
-  const pod = internalsOf(world).store.create(buildPod(options));
-  if (options.node !== undefined) startContainers(world, pod);
+export function startPod(sim: SimulatedCluster, options: PodOptions): KubernetesObject {
+  const pod = internalsOf(sim).store.create(buildPod(options));
+  if (options.node !== undefined) startContainers(sim, pod);
   return pod;
 }
 
 /** Assigns a pending pod to a node. It keeps its uid and its creation time. */
-export function bindPod(world: World, pod: KubernetesObject, node: WorldNode): void {
+export function bindPod(sim: SimulatedCluster, pod: KubernetesObject, node: SimulatedNode): void {
   const before = (pod.status ?? {}) as PodStatus;
   const scheduled = { type: "PodScheduled", status: "True" } as const;
-  const conditions = withCondition(world, before.conditions, scheduled);
-  internalsOf(world).store.write({
+  const conditions = withCondition(sim, before.conditions, scheduled);
+  internalsOf(sim).store.write({
     ...pod,
     spec: { ...(pod.spec as object), nodeName: node.name },
     status: { ...before, phase: "Pending", conditions, hostIP: node.address },
   });
-  startContainers(world, pod);
+  startContainers(sim, pod);
 }
 
-function startContainers(world: World, pod: KubernetesObject): void {
-  const { isBeginning, podReadyAt } = internalsOf(world);
+function startContainers(sim: SimulatedCluster, pod: KubernetesObject): void {
+  const { isBeginning, podReadyAt } = internalsOf(sim);
   const { runSeconds } = behaviorOf(pod);
-  const startMs = isBeginning ? 0 : startTimeOf(world, pod);
-  podReadyAt.set(pod.metadata.uid ?? "", world.clock.now() + startMs);
-  if (!isBeginning) reconcileAfter(world, startMs);
-  if (runSeconds !== undefined) reconcileAfter(world, startMs + runSeconds * 1000);
+  const startMs = isBeginning ? 0 : startTimeOf(sim, pod);
+  podReadyAt.set(pod.metadata.uid ?? "", sim.clock.now() + startMs);
+  if (!isBeginning) reconcileAfter(sim, startMs);
+  if (runSeconds !== undefined) reconcileAfter(sim, startMs + runSeconds * 1000);
 }
 
-function startTimeOf(world: World, { spec }: KubernetesObject): number {
+function startTimeOf(sim: SimulatedCluster, { spec }: KubernetesObject): number {
   const delays = ((spec as PodTemplate["spec"])?.containers ?? []).map(
     ({ readinessProbe }) => (readinessProbe?.initialDelaySeconds ?? 0) * 1000,
   );
-  return Math.max(world.options.durations.podStart, ...delays);
+  return Math.max(sim.options.durations.podStart, ...delays);
 }
 
 /** Marks a pod for deletion; it is gone after its grace, as far as its kubelet is there to see to it. */
-export function terminatePod(world: World, { metadata }: KubernetesObject): void {
-  const { store, podGoneAt } = internalsOf(world);
+export function terminatePod(sim: SimulatedCluster, { metadata }: KubernetesObject): void {
+  const { store, podGoneAt } = internalsOf(sim);
   const pod = store.peek("Pod", metadata.namespace, metadata.name);
   if (pod === undefined || isTerminating(pod)) return;
   const grace = gracePeriodOf(pod);
   const { terminationSeconds } = behaviorOf(pod);
   const terminationMs =
     terminationSeconds === undefined
-      ? world.options.durations.podTermination
+      ? sim.options.durations.podTermination
       : Math.min(terminationSeconds, grace) * 1000;
   const marked = copyJson(pod);
   // The API server sets the end of the grace period here, not the time of the request.
-  marked.metadata.deletionTimestamp = timestampAt(world.clock.now() + grace * 1000);
+  marked.metadata.deletionTimestamp = timestampAt(sim.clock.now() + grace * 1000);
   marked.metadata.deletionGracePeriodSeconds = grace;
-  keepFinalizer(world, marked, nodeNameOf(pod));
-  podGoneAt.set(pod.metadata.uid ?? "", world.clock.now() + terminationMs);
-  reconcileAfter(world, terminationMs);
+  keepFinalizer(sim, marked, nodeNameOf(pod));
+  podGoneAt.set(pod.metadata.uid ?? "", sim.clock.now() + terminationMs);
+  reconcileAfter(sim, terminationMs);
   store.write(marked);
 }
 
@@ -92,13 +92,13 @@ function gracePeriodOf(pod: KubernetesObject): number {
 }
 
 /** Keeps the status of every pod as its kubelet tells, and removes those that have ended. */
-export function reconcilePods(world: World): void {
-  for (const node of world.nodes.values()) if (isShuttingDown(node)) shutDownPods(world, node);
-  for (const pod of internalsOf(world).store.peekAll("Pod")) {
-    const node = world.nodes.get(nodeNameOf(pod) ?? "");
-    if (isTerminating(pod) && (node === undefined || isFinished(pod))) removePod(world, pod);
-    else if (node?.kubelet.isReporting !== true && isCollected(world, pod)) removePod(world, pod);
-    else if (node !== undefined) reconcilePod(world, node, pod);
+export function reconcilePods(sim: SimulatedCluster): void {
+  for (const node of sim.nodes.values()) if (isShuttingDown(node)) shutDownPods(sim, node);
+  for (const pod of internalsOf(sim).store.peekAll("Pod")) {
+    const node = sim.nodes.get(nodeNameOf(pod) ?? "");
+    if (isTerminating(pod) && (node === undefined || isFinished(pod))) removePod(sim, pod);
+    else if (node?.kubelet.isReporting !== true && isCollected(sim, pod)) removePod(sim, pod);
+    else if (node !== undefined) reconcilePod(sim, node, pod);
   }
 }
 
@@ -108,40 +108,40 @@ const quarantineMs = 40_000;
 /** When the garbage collector first missed the Node of a pod. */
 const orphanedAt = new WeakMap<KubernetesObject, number>();
 
-function isCollected(world: World, pod: KubernetesObject): boolean {
+function isCollected(sim: SimulatedCluster, pod: KubernetesObject): boolean {
   const name = nodeNameOf(pod);
-  if (name === undefined || internalsOf(world).store.peek("Node", undefined, name)) return false;
+  if (name === undefined || internalsOf(sim).store.peek("Node", undefined, name)) return false;
   const since = orphanedAt.get(pod);
-  if (since !== undefined) return world.clock.now() - since >= quarantineMs;
-  orphanedAt.set(pod, world.clock.now());
-  reconcileAfter(world, quarantineMs);
+  if (since !== undefined) return sim.clock.now() - since >= quarantineMs;
+  orphanedAt.set(pod, sim.clock.now());
+  reconcileAfter(sim, quarantineMs);
   return false;
 }
 
 /** The boot at whose end the kubelet of a node last shut its pods down. */
-const shutDownBoots = new WeakMap<WorldNode, string>();
+const shutDownBoots = new WeakMap<SimulatedNode, string>();
 
 /**
  * Graceful node shutdown: pods that were not drained fail, whatever their PodDisruptionBudgets say (Talos:
  * stopAndRemoveAllPods; Kubernetes: pkg/kubelet/nodeshutdown).
  */
-function shutDownPods(world: World, node: WorldNode): void {
+function shutDownPods(sim: SimulatedCluster, node: SimulatedNode): void {
   if (shutDownBoots.get(node) === node.bootId) return;
   shutDownBoots.set(node, node.bootId);
-  const { store } = internalsOf(world);
+  const { store } = internalsOf(sim);
   for (const pod of store.peekAll("Pod")) {
     if (nodeNameOf(pod) !== node.name || !mayMove(pod) || isFinished(pod)) continue;
     const message = "Pod was terminated in response to imminent node shutdown.";
-    store.write(asFinished(world, pod, { phase: "Failed", reason: "Terminated", message }));
+    store.write(asFinished(sim, pod, { phase: "Failed", reason: "Terminated", message }));
   }
 }
 
 function asFinished(
-  world: World,
+  sim: SimulatedCluster,
   pod: KubernetesObject,
   result: { readonly phase: string; readonly reason?: string; readonly message?: string },
 ): KubernetesObject {
-  const status = withPodReadiness(world, pod, false).status as PodStatus;
+  const status = withPodReadiness(sim, pod, false).status as PodStatus;
   const terminated =
     result.phase === "Succeeded"
       ? { exitCode: 0, reason: "Completed" }
@@ -163,41 +163,41 @@ function isClearedByOperator(pod: KubernetesObject): boolean {
   return (pod.status as PodStatus).reason === "Terminated";
 }
 
-function removePod(world: World, pod: KubernetesObject): void {
+function removePod(sim: SimulatedCluster, pod: KubernetesObject): void {
   if (isStuck(pod)) return;
-  const inside = internalsOf(world);
+  const inside = internalsOf(sim);
   inside.podReadyAt.delete(pod.metadata.uid ?? "");
   inside.podGoneAt.delete(pod.metadata.uid ?? "");
   inside.store.delete("Pod", pod.metadata.namespace, pod.metadata.name);
 }
 
-function reconcilePod(world: World, node: WorldNode, pod: KubernetesObject): void {
-  const inside = internalsOf(world);
+function reconcilePod(sim: SimulatedCluster, node: SimulatedNode, pod: KubernetesObject): void {
+  const inside = internalsOf(sim);
   const uid = pod.metadata.uid ?? "";
-  const now = world.clock.now();
-  const silence = silenceOf(world, node);
+  const now = sim.clock.now();
+  const silence = silenceOf(sim, node);
   if (silence === "unnoticed") return;
   if (isFinished(pod)) {
-    if (silence === "reporting" && isClearedByOperator(pod)) removePod(world, pod);
+    if (silence === "reporting" && isClearedByOperator(pod)) removePod(sim, pod);
     return;
   }
   if (silence === "noticed") {
-    reportReadiness(world, pod, false);
-    if (silentFor(world, node) >= unreachableToleration && mayMove(pod)) terminatePod(world, pod);
+    reportReadiness(sim, pod, false);
+    if (silentFor(sim, node) >= unreachableToleration && mayMove(pod)) terminatePod(sim, pod);
     return;
   }
   if (isTerminating(pod) && now >= (inside.podGoneAt.get(uid) ?? 0)) {
-    removePod(world, pod);
+    removePod(sim, pod);
     return;
   }
   if (isMirrorPod(pod)) return;
   if (isTerminating(pod)) return;
   const { runSeconds = Infinity, isNeverReady = false } = behaviorOf(pod);
   const readyAt = inside.podReadyAt.get(uid) ?? 0;
-  const isCrashed = isNeverReady || isCrashing(world, pod.metadata.labels?.app, node);
+  const isCrashed = isNeverReady || isCrashing(sim, pod.metadata.labels?.app, node);
   if (now >= readyAt + runSeconds * 1000)
-    inside.store.write(asFinished(world, pod, { phase: "Succeeded" }));
-  else reportReadiness(world, pod, !isCrashed && now >= readyAt);
+    inside.store.write(asFinished(sim, pod, { phase: "Succeeded" }));
+  else reportReadiness(sim, pod, !isCrashed && now >= readyAt);
 }
 
 interface PodContainer {
@@ -281,16 +281,16 @@ function hashOf(template: PodTemplate): string {
 
 /** A free name with five random letters, as the API server makes it of `generateName`. */
 export function freshPodName(
-  world: World,
+  sim: SimulatedCluster,
   { namespace, prefix }: { readonly namespace: string; readonly prefix: string },
 ): string {
   for (;;) {
-    const name = `${prefix}-${fiveLetters(world)}`;
-    if (internalsOf(world).store.peek("Pod", namespace, name) === undefined) return name;
+    const name = `${prefix}-${fiveLetters(sim)}`;
+    if (internalsOf(sim).store.peek("Pod", namespace, name) === undefined) return name;
   }
 }
 
-function fiveLetters({ random }: World): string {
+function fiveLetters({ random }: SimulatedCluster): string {
   const letters = "bcdfghjklmnpqrstvwxz2456789";
   return Array.from({ length: 5 }, () => letters.charAt(random.integer(letters.length))).join("");
 }
@@ -302,22 +302,26 @@ interface PodStatus {
 }
 
 /** Writes the pod's readiness where it is not yet what is written. */
-export function reportReadiness(world: World, pod: KubernetesObject, isReady: boolean): void {
+export function reportReadiness(
+  sim: SimulatedCluster,
+  pod: KubernetesObject,
+  isReady: boolean,
+): void {
   const { containerStatuses } = (pod.status ?? {}) as PodStatus;
   if (containerStatuses !== undefined && hasCondition(pod, "Ready") === isReady) return;
-  internalsOf(world).store.write(withPodReadiness(world, pod, isReady));
+  internalsOf(sim).store.write(withPodReadiness(sim, pod, isReady));
 }
 
 /** The pod as its kubelet reports it. */
 export function withPodReadiness(
-  world: World,
+  sim: SimulatedCluster,
   pod: KubernetesObject,
   isReady: boolean,
 ): KubernetesObject {
   const before = (pod.status ?? {}) as PodStatus;
   const containers = (pod.spec as PodSpec | undefined)?.containers ?? [];
   const verdict = isReady ? "True" : "False";
-  const contained = withCondition(world, before.conditions, {
+  const contained = withCondition(sim, before.conditions, {
     type: "ContainersReady",
     status: verdict,
   });
@@ -325,7 +329,7 @@ export function withPodReadiness(
   const status = {
     ...before,
     phase: isRunning ? "Running" : "Pending",
-    conditions: withCondition(world, contained, { type: "Ready", status: verdict }),
+    conditions: withCondition(sim, contained, { type: "Ready", status: verdict }),
     containerStatuses: containers.map(({ name, image }) => ({
       name,
       image,

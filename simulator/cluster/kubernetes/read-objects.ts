@@ -1,7 +1,7 @@
 import { beginning, timestampOf } from "../clocks";
 import { internalsOf } from "../internals";
 import type { KubernetesObject } from "../object-store";
-import type { World, WorldNode } from "../types";
+import type { SimulatedCluster, SimulatedNode } from "../types";
 
 export function isCordoned(object: KubernetesObject): boolean {
   return (object.spec as { unschedulable?: boolean } | undefined)?.unschedulable === true;
@@ -18,7 +18,7 @@ export interface Condition {
 
 /** The conditions with one of them replaced; its transition time moves only when its status does. */
 export function withCondition(
-  world: World,
+  sim: SimulatedCluster,
   conditions: readonly Condition[] | undefined,
   condition: Condition,
 ): Condition[] {
@@ -26,15 +26,15 @@ export function withCondition(
   const before = existing.find(({ type }) => type === condition.type);
   const since = before?.lastTransitionTime;
   const lastTransitionTime =
-    before?.status === condition.status && since !== undefined ? since : timestampOf(world);
+    before?.status === condition.status && since !== undefined ? since : timestampOf(sim);
   const next = { ...condition, lastTransitionTime };
   if (before === undefined) return [...existing, next];
   return existing.map((one) => (one === before ? next : one));
 }
 
 /** The Node object's condition Ready is True. */
-export function isNodeReady(world: World, name: string): boolean {
-  const node = internalsOf(world).store.peek("Node", undefined, name);
+export function isNodeReady(sim: SimulatedCluster, name: string): boolean {
+  const node = internalsOf(sim).store.peek("Node", undefined, name);
   return node !== undefined && hasCondition(node, "Ready");
 }
 
@@ -51,7 +51,7 @@ export function isSchedulable(node: KubernetesObject): boolean {
 
 /** What Talos says unless machines and Nodes match by address (v1.13.0 pkg/cluster/cluster.go, NodesMatch). */
 export function nodeMismatch(
-  machines: readonly Pick<WorldNode, "address">[],
+  machines: readonly Pick<SimulatedNode, "address">[],
   nodes: readonly KubernetesObject[],
 ): string | undefined {
   const left = nodes.map(addressesIn);
@@ -136,11 +136,11 @@ export function taintsOf({ spec }: KubernetesObject): readonly Taint[] {
 }
 
 /** Talos has stopped the kubelet on the way to a reboot, which is a graceful node shutdown. */
-export function isShuttingDown({ isUp, kubelet, stage }: WorldNode): boolean {
+export function isShuttingDown({ isUp, kubelet, stage }: SimulatedNode): boolean {
   return isUp && !kubelet.isReporting && stage !== "running" && stage !== "booting";
 }
 
 /** A moment of the world, in milliseconds, as Kubernetes writes it. */
-export function timestampAt(worldTime: number): string {
-  return new Date(beginning + worldTime).toISOString().replace(/\.\d+Z$/, "Z");
+export function timestampAt(simulatedTime: number): string {
+  return new Date(beginning + simulatedTime).toISOString().replace(/\.\d+Z$/, "Z");
 }

@@ -3,16 +3,16 @@ import { hasQuorum } from "../etcd/membership";
 import { demandApiServer, demandNoConflict } from "../faults/kubernetes-faults";
 import type { KubernetesObject, MemoryObjectStore, ObjectStore } from "../object-store";
 import { recordMutation } from "../record";
-import type { World } from "../types";
-import { WorldError } from "../cluster-error";
+import type { SimulatedCluster } from "../types";
+import { ClusterError } from "../cluster-error";
 import { demandAdmission } from "./admission";
 import { terminatePod } from "./pods";
 import { isCordoned } from "./read-objects";
 
 /** Kubernetes as callers see it: only while etcd has quorum, and every change stands in the log. */
-export function recordingStore(world: World, store: MemoryObjectStore): ObjectStore {
+export function recordingStore(sim: SimulatedCluster, store: MemoryObjectStore): ObjectStore {
   const guarded = <T>(call: () => T): T => {
-    demandQuorum(world);
+    demandQuorum(sim);
     return call();
   };
   return {
@@ -24,26 +24,30 @@ export function recordingStore(world: World, store: MemoryObjectStore): ObjectSt
     watch: (listener) => store.watch(listener),
     create: (object) =>
       guarded(() => {
-        demandAdmission(world, { operation: "CREATE", object });
+        demandAdmission(sim, { operation: "CREATE", object });
         const created = store.create(object);
-        recordWrite(world, "create", created);
+        recordWrite(sim, "create", created);
         return created;
       }),
-    update: (object) => guarded(() => updateAndRecord(world, store, object)),
+    update: (object) => guarded(() => updateAndRecord(sim, store, object)),
     delete: (kind, namespace, name) =>
       guarded(() => {
         const existing = store.get(kind, namespace, name);
         if (existing === undefined) return undefined;
-        demandAdmission(world, { operation: "DELETE", object: existing });
-        recordWrite(world, "delete", existing);
-        return deleteGently(world, store, existing);
+        demandAdmission(sim, { operation: "DELETE", object: existing });
+        recordWrite(sim, "delete", existing);
+        return deleteGently(sim, store, existing);
       }),
   };
 }
 
-function recordWrite(world: World, verb: string, { kind, metadata }: KubernetesObject): void {
+function recordWrite(
+  sim: SimulatedCluster,
+  verb: string,
+  { kind, metadata }: KubernetesObject,
+): void {
   const name = metadata.namespace === undefined ? "" : `${metadata.namespace}/`;
-  recordMutation(world, {
+  recordMutation(sim, {
     node: kind === "Node" ? metadata.name : undefined,
     action: `kubernetes-${verb}`,
     detail: `${kind} ${name}${metadata.name}`,
@@ -51,20 +55,20 @@ function recordWrite(world: World, verb: string, { kind, metadata }: KubernetesO
 }
 
 function updateAndRecord(
-  world: World,
+  sim: SimulatedCluster,
   store: MemoryObjectStore,
   object: KubernetesObject,
 ): KubernetesObject {
   const { kind, metadata } = object;
   const before = store.get(kind, metadata.namespace, metadata.name);
-  demandAdmission(world, { operation: "UPDATE", object });
-  if (kind === "Node") demandNoConflict(world, metadata.name);
+  demandAdmission(sim, { operation: "UPDATE", object });
+  if (kind === "Node") demandNoConflict(sim, metadata.name);
   const after = store.update(object);
   if (after.metadata.resourceVersion === before?.metadata.resourceVersion) return after;
   const action = kind === "Node" && before !== undefined ? cordonChange(before, after) : undefined;
-  if (action === undefined) recordWrite(world, "update", after);
+  if (action === undefined) recordWrite(sim, "update", after);
   if (action !== undefined)
-    recordMutation(world, { node: metadata.name, action, detail: `by ${callerOf(after)}` });
+    recordMutation(sim, { node: metadata.name, action, detail: `by ${callerOf(after)}` });
   return after;
 }
 
@@ -82,23 +86,23 @@ function callerOf(node: KubernetesObject): string {
 }
 
 function deleteGently(
-  world: World,
+  sim: SimulatedCluster,
   store: MemoryObjectStore,
   object: KubernetesObject,
 ): KubernetesObject | undefined {
   const { kind, metadata } = object;
   if (kind === "Pod") {
-    terminatePod(world, object);
+    terminatePod(sim, object);
     return store.get(kind, metadata.namespace, metadata.name);
   }
   if ((metadata.finalizers ?? []).length === 0)
     return store.delete(kind, metadata.namespace, metadata.name);
-  metadata.deletionTimestamp ??= timestampOf(world);
+  metadata.deletionTimestamp ??= timestampOf(sim);
   return store.update(object);
 }
 
 /** @throws WorldError `unavailable` while no API server answers or etcd has no quorum. */
-export function demandQuorum(world: World): void {
-  demandApiServer(world);
-  if (!hasQuorum(world.etcd)) throw new WorldError("unavailable", "etcdserver: no leader");
+export function demandQuorum(sim: SimulatedCluster): void {
+  demandApiServer(sim);
+  if (!hasQuorum(sim.etcd)) throw new ClusterError("unavailable", "etcdserver: no leader");
 }

@@ -1,6 +1,6 @@
 import { internalsOf } from "../internals";
 import type { KubernetesObject } from "../object-store";
-import type { Toleration, World, WorldNode } from "../types";
+import type { Toleration, SimulatedCluster, SimulatedNode } from "../types";
 import { ownedBy } from "./owners";
 import { bindPod, type PodTemplate, templateOf } from "./pods";
 import {
@@ -21,25 +21,25 @@ import { type LabelSelector, matchesNode, matchesSelector, type NodeSelector } f
 export { type LabelSelector, matchesSelector };
 
 /** Plays the scheduler: binds each pending pod, or records in its status why no node takes it. */
-export function reconcileScheduling(world: World): void {
-  const { store } = internalsOf(world);
+export function reconcileScheduling(sim: SimulatedCluster): void {
+  const { store } = internalsOf(sim);
   for (const pod of store.peekAll("Pod")) {
     if (nodeNameOf(pod) !== undefined || !isActive(pod)) continue;
     const uid = controllerOf(pod)?.uid ?? "";
     const siblings = ownedBy(store.peekAll("Pod", pod.metadata.namespace), { metadata: { uid } });
-    const node = leastUsed(feasibleNodes(world, pod), siblings.filter(isActive));
-    if (node === undefined) store.write(asUnschedulable(world, pod));
-    else bindPod(world, pod, node);
+    const node = leastUsed(feasibleNodes(sim, pod), siblings.filter(isActive));
+    if (node === undefined) store.write(asUnschedulable(sim, pod));
+    else bindPod(sim, pod, node);
   }
 }
 
-function asUnschedulable(world: World, pod: KubernetesObject): KubernetesObject {
-  const reasons = [...world.nodes.values()].map(filterFor(world, pod));
+function asUnschedulable(sim: SimulatedCluster, pod: KubernetesObject): KubernetesObject {
+  const reasons = [...sim.nodes.values()].map(filterFor(sim, pod));
   const counts = [...new Set(reasons)].map(
     (reason) => `${String(reasons.filter((each) => each === reason).length)} ${reason ?? ""}`,
   );
   const before = (pod.status ?? {}) as { conditions?: Condition[] };
-  const conditions = withCondition(world, before.conditions, {
+  const conditions = withCondition(sim, before.conditions, {
     type: "PodScheduled",
     status: "False",
     reason: "Unschedulable",
@@ -53,10 +53,10 @@ function asUnschedulable(world: World, pod: KubernetesObject): KubernetesObject 
  * Undefined when there is none.
  */
 export function chooseNode(
-  world: World,
+  sim: SimulatedCluster,
   workload: KubernetesObject,
   pods: readonly KubernetesObject[],
-): WorldNode | undefined {
+): SimulatedNode | undefined {
   const { metadata, spec } = templateOf(workload);
   const { namespace = "default" } = workload.metadata;
   const pod = {
@@ -65,18 +65,21 @@ export function chooseNode(
     metadata: { ...metadata, name: "", namespace },
     spec,
   };
-  return leastUsed(feasibleNodes(world, pod), pods);
+  return leastUsed(feasibleNodes(sim, pod), pods);
 }
 
-function leastUsed(nodes: WorldNode[], pods: readonly KubernetesObject[]): WorldNode | undefined {
-  const count = (node: WorldNode) => pods.filter((pod) => nodeNameOf(pod) === node.name).length;
+function leastUsed(
+  nodes: SimulatedNode[],
+  pods: readonly KubernetesObject[],
+): SimulatedNode | undefined {
+  const count = (node: SimulatedNode) => pods.filter((pod) => nodeNameOf(pod) === node.name).length;
   return nodes.sort((left, right) => count(left) - count(right))[0];
 }
 
 /** The nodes that could run this pod now. */
-function feasibleNodes(world: World, pod: KubernetesObject): WorldNode[] {
-  const rejects = filterFor(world, pod);
-  return [...world.nodes.values()].filter((node) => rejects(node) === undefined);
+function feasibleNodes(sim: SimulatedCluster, pod: KubernetesObject): SimulatedNode[] {
+  const rejects = filterFor(sim, pod);
+  return [...sim.nodes.values()].filter((node) => rejects(node) === undefined);
 }
 
 interface SchedulingSpec {
@@ -101,13 +104,16 @@ interface SchedulingSpec {
 }
 
 /** Returns why a node rejects the pod, in the scheduler's words; undefined if it does not. */
-function filterFor(world: World, pod: KubernetesObject): (node: WorldNode) => string | undefined {
+function filterFor(
+  sim: SimulatedCluster,
+  pod: KubernetesObject,
+): (node: SimulatedNode) => string | undefined {
   const { namespace = "default", uid } = pod.metadata;
   const spec = pod.spec as PodTemplate["spec"];
   const { tolerations = [] } = (spec ?? {}) as SchedulingSpec;
   const ports = hostPortsOf(pod);
   const wanted = requestsOf(spec);
-  const all = internalsOf(world).store.peekAll("Pod");
+  const all = internalsOf(sim).store.peekAll("Pod");
   // Most pods do not depend on their neighbors, which saves looking at all of them.
   const isDemanding =
     ports.length > 0 || wanted.cpuMillis > 0 || wanted.memoryBytes > 0 || hasAffinity(pod);
@@ -116,7 +122,7 @@ function filterFor(world: World, pod: KubernetesObject): (node: WorldNode) => st
       (isDemanding || hasAffinity(other)) && other.metadata.uid !== uid && !isFinished(other),
   );
   return (node) => {
-    const object = internalsOf(world).store.peek("Node", undefined, node.name);
+    const object = internalsOf(sim).store.peek("Node", undefined, node.name);
     if (object !== undefined && isCordoned(object) && !toleratesCordon(tolerations))
       return "node(s) were unschedulable";
     // A kubelet admits no pod from the start of a shutdown until it is back.
@@ -130,7 +136,7 @@ function filterFor(world: World, pod: KubernetesObject): (node: WorldNode) => st
       return "node(s) didn't have free ports for the requested pod ports";
     const shortage = shortageOn(object, here, wanted);
     if (shortage !== undefined) return shortage;
-    if (!reachesVolumes(world, { namespace, names: claimsOf(spec) }, node.name))
+    if (!reachesVolumes(sim, { namespace, names: claimsOf(spec) }, node.name))
       return "node(s) had volume node affinity conflict";
     if (here.some((other) => repels(pod, other) || repels(other, pod)))
       return "node(s) didn't match pod anti-affinity rules";
@@ -234,9 +240,9 @@ export function allocatableOf(node: KubernetesObject): Room {
 }
 
 /** What the pods of every node ask for, by the node's name. Pods on their way out count until they are gone. */
-export function requestedByNode(world: World): ReadonlyMap<string, Room> {
+export function requestedByNode(sim: SimulatedCluster): ReadonlyMap<string, Room> {
   const requested = new Map<string, Room>();
-  for (const pod of internalsOf(world).store.peekAll("Pod")) {
+  for (const pod of internalsOf(sim).store.peekAll("Pod")) {
     const node = nodeNameOf(pod);
     if (node === undefined || isFinished(pod)) continue;
     const own = requestsOf(pod.spec as PodTemplate["spec"]);
@@ -281,11 +287,11 @@ export function nodesOfVolume(volume: KubernetesObject): readonly string[] | und
 
 /** Whether every volume of these claims can be reached from a node. */
 export function reachesVolumes(
-  world: World,
+  sim: SimulatedCluster,
   claims: { readonly namespace: string; readonly names: readonly string[] },
   node: string,
 ): boolean {
-  const { store } = internalsOf(world);
+  const { store } = internalsOf(sim);
   return claims.names.every((name) => {
     const claim = store.peek("PersistentVolumeClaim", claims.namespace, name);
     const { volumeName } = (claim?.spec ?? {}) as { volumeName?: string };

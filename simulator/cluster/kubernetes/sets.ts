@@ -1,6 +1,6 @@
 import { internalsOf } from "../internals";
 import type { KubernetesObject } from "../object-store";
-import type { World, WorldNode } from "../types";
+import type { SimulatedCluster, SimulatedNode } from "../types";
 import { podCreationFailure } from "./admission";
 import { ownedBy, unlessSettled } from "./deployments";
 import {
@@ -15,39 +15,39 @@ import { isFinished, isPodReady, isTerminating, nodeNameOf, referenceTo } from "
 import { chooseNode, placementMismatch } from "./schedule";
 
 /** Plays the DaemonSet controller: one pod a node, rolled one at a time, with its numbers in the status. */
-export function reconcileDaemonSets(world: World): void {
-  const { store } = internalsOf(world);
+export function reconcileDaemonSets(sim: SimulatedCluster): void {
+  const { store } = internalsOf(sim);
   for (const set of store.peekAll("DaemonSet")) {
-    const seen = [...podsOf(world, set), ...eligibleNodes(world, set)];
-    unlessSettled(world, { object: set, seen }, () => {
-      createMissing(world, set);
-      replaceOutdated(world, set);
-      store.write(withNumbers(world, set));
+    const seen = [...podsOf(sim, set), ...eligibleNodes(sim, set)];
+    unlessSettled(sim, { object: set, seen }, () => {
+      createMissing(sim, set);
+      replaceOutdated(sim, set);
+      store.write(withNumbers(sim, set));
     });
   }
 }
 
-function podsOf(world: World, set: KubernetesObject): readonly KubernetesObject[] {
-  return ownedBy(internalsOf(world).store.peekAll("Pod", set.metadata.namespace), set);
+function podsOf(sim: SimulatedCluster, set: KubernetesObject): readonly KubernetesObject[] {
+  return ownedBy(internalsOf(sim).store.peekAll("Pod", set.metadata.namespace), set);
 }
 
-function eligibleNodes(world: World, set: KubernetesObject): WorldNode[] {
-  const { store } = internalsOf(world);
-  return [...world.nodes.values()].filter(({ name }) => {
+function eligibleNodes(sim: SimulatedCluster, set: KubernetesObject): SimulatedNode[] {
+  const { store } = internalsOf(sim);
+  return [...sim.nodes.values()].filter(({ name }) => {
     const object = store.peek("Node", undefined, name);
     return object !== undefined && placementMismatch(templateOf(set).spec, object) === undefined;
   });
 }
 
-function createMissing(world: World, set: KubernetesObject): void {
-  const pods = podsOf(world, set);
+function createMissing(sim: SimulatedCluster, set: KubernetesObject): void {
+  const pods = podsOf(sim, set);
   const namespace = set.metadata.namespace ?? "default";
-  for (const node of eligibleNodes(world, set)) {
+  for (const node of eligibleNodes(sim, set)) {
     if (pods.some((pod) => nodeNameOf(pod) === node.name)) continue;
-    if (podCreationFailure(world, set) !== undefined) return;
-    startPod(world, {
+    if (podCreationFailure(sim, set) !== undefined) return;
+    startPod(sim, {
       namespace,
-      name: freshPodName(world, { namespace, prefix: set.metadata.name }),
+      name: freshPodName(sim, { namespace, prefix: set.metadata.name }),
       labels: { "controller-revision-hash": templateHash(set) },
       owner: {
         apiVersion: "apps/v1",
@@ -62,14 +62,14 @@ function createMissing(world: World, set: KubernetesObject): void {
 }
 
 /** maxUnavailable is 1: an outdated pod goes only while every other pod is Ready, the unready ones first. */
-function replaceOutdated(world: World, set: KubernetesObject): void {
-  const pods = podsOf(world, set);
+function replaceOutdated(sim: SimulatedCluster, set: KubernetesObject): void {
+  const pods = podsOf(sim, set);
   const outdated = pods.filter((pod) => !isUpdated(set, pod) && !isTerminating(pod));
   const unavailable = pods.filter((pod) => !isPodReady(pod) || isTerminating(pod));
   const [next] = [...outdated].sort((left, right) => rank(left) - rank(right));
   if (next === undefined) return;
   const others = unavailable.filter((pod) => pod !== next);
-  if (others.length === 0) terminatePod(world, next);
+  if (others.length === 0) terminatePod(sim, next);
 }
 
 function isUpdated(set: KubernetesObject, pod: KubernetesObject): boolean {
@@ -80,10 +80,10 @@ function rank(pod: KubernetesObject): number {
   return isPodReady(pod) ? 1 : 0;
 }
 
-function withNumbers(world: World, set: KubernetesObject): KubernetesObject {
-  const pods = podsOf(world, set);
+function withNumbers(sim: SimulatedCluster, set: KubernetesObject): KubernetesObject {
+  const pods = podsOf(sim, set);
   const live = pods.filter((pod) => !isTerminating(pod));
-  const desired = eligibleNodes(world, set).length;
+  const desired = eligibleNodes(sim, set).length;
   const ready = live.filter(isPodReady).length;
   const status = {
     currentNumberScheduled: live.length,
@@ -103,37 +103,37 @@ function withNumbers(world: World, set: KubernetesObject): KubernetesObject {
  * its name has gone; one that is ending still counts as ready (Kubernetes:
  * pkg/controller/statefulset/stateful_set_control.go).
  */
-export function reconcileStatefulSets(world: World): void {
-  const { store, changes } = internalsOf(world);
+export function reconcileStatefulSets(sim: SimulatedCluster): void {
+  const { store, changes } = internalsOf(sim);
   for (const set of store.peekAll("StatefulSet"))
-    unlessSettled(world, { object: set, seen: [changes.within(set.metadata.namespace)] }, () => {
+    unlessSettled(sim, { object: set, seen: [changes.within(set.metadata.namespace)] }, () => {
       const { replicas = 1 } = (set.spec ?? {}) as { replicas?: number };
-      for (let ordinal = 0; ordinal < replicas; ordinal += 1) ensurePod(world, set, { ordinal });
-      writeNumbers(world, set);
+      for (let ordinal = 0; ordinal < replicas; ordinal += 1) ensurePod(sim, set, { ordinal });
+      writeNumbers(sim, set);
     });
 }
 
 /** Starts the pods of a StatefulSet on these nodes, by ordinal. The scheduler places one without a node. */
 export function placeOrdinals(
-  world: World,
+  sim: SimulatedCluster,
   set: KubernetesObject,
-  nodes: readonly (WorldNode | undefined)[],
+  nodes: readonly (SimulatedNode | undefined)[],
 ): void {
-  for (const [ordinal, node] of nodes.entries()) ensurePod(world, set, { ordinal, node });
+  for (const [ordinal, node] of nodes.entries()) ensurePod(sim, set, { ordinal, node });
 }
 
 function ensurePod(
-  world: World,
+  sim: SimulatedCluster,
   set: KubernetesObject,
-  { ordinal, node }: { readonly ordinal: number; readonly node?: WorldNode | undefined },
+  { ordinal, node }: { readonly ordinal: number; readonly node?: SimulatedNode | undefined },
 ): void {
   const { namespace = "default" } = set.metadata;
   const name = `${set.metadata.name}-${String(ordinal)}`;
-  const existing = internalsOf(world).store.peek("Pod", namespace, name);
-  if (existing !== undefined && isFinished(existing)) terminatePod(world, existing);
-  if (existing !== undefined || podCreationFailure(world, set) !== undefined) return;
-  const template = withClaims(world, set, name);
-  startPod(world, {
+  const existing = internalsOf(sim).store.peek("Pod", namespace, name);
+  if (existing !== undefined && isFinished(existing)) terminatePod(sim, existing);
+  if (existing !== undefined || podCreationFailure(sim, set) !== undefined) return;
+  const template = withClaims(sim, set, name);
+  startPod(sim, {
     namespace,
     name,
     labels: {
@@ -142,13 +142,13 @@ function ensurePod(
     },
     owner: referenceTo(set),
     template,
-    node: node ?? chooseNode(world, { ...set, spec: { template } }, podsOf(world, set)),
+    node: node ?? chooseNode(sim, { ...set, spec: { template } }, podsOf(sim, set)),
   });
 }
 
 /** The template of one replica with its own claims, which are created if missing and outlive the pod. */
-function withClaims(world: World, set: KubernetesObject, pod: string): PodTemplate {
-  const { store } = internalsOf(world);
+function withClaims(sim: SimulatedCluster, set: KubernetesObject, pod: string): PodTemplate {
+  const { store } = internalsOf(sim);
   const { namespace = "default" } = set.metadata;
   const template = templateOf(set);
   const { volumeClaimTemplates } = set.spec as {
@@ -172,8 +172,8 @@ function withClaims(world: World, set: KubernetesObject, pod: string): PodTempla
   return { ...template, spec: { ...template.spec, volumes: [...volumes, ...others] } };
 }
 
-function writeNumbers(world: World, set: KubernetesObject): void {
-  const pods = podsOf(world, set);
+function writeNumbers(sim: SimulatedCluster, set: KubernetesObject): void {
+  const pods = podsOf(sim, set);
   const ready = pods.filter(isPodReady).length;
   const status = {
     observedGeneration: set.metadata.generation ?? 1,
@@ -181,5 +181,5 @@ function writeNumbers(world: World, set: KubernetesObject): void {
     readyReplicas: ready,
     availableReplicas: ready,
   };
-  internalsOf(world).store.write({ ...set, status });
+  internalsOf(sim).store.write({ ...set, status });
 }

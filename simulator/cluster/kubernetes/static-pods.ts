@@ -4,23 +4,28 @@ import { imageVersion } from "../compatibility";
 import { internalsOf } from "../internals";
 import { configurationOf } from "../machine-configuration/read";
 import type { KubernetesObject } from "../object-store";
-import type { ControlPlaneComponentName, World, WorldNode, WorldStaticPod } from "../types";
+import type {
+  ControlPlaneComponentName,
+  SimulatedCluster,
+  SimulatedNode,
+  SimulatedStaticPod,
+} from "../types";
 import { silenceOf } from "./node-objects";
 import { buildPod, reportReadiness, withPodReadiness } from "./pods";
 
 /** Keeps the mirror pods of the control plane as the kubelets tell. */
-export function reconcileStaticPods(world: World): void {
-  for (const node of world.nodes.values()) {
+export function reconcileStaticPods(sim: SimulatedCluster): void {
+  for (const node of sim.nodes.values()) {
     if (configurationOf(node).skipsRegistration) continue;
     for (const [component, pod] of node.staticPods)
-      reconcileStaticPod(world, { node, component, pod });
+      reconcileStaticPod(sim, { node, component, pod });
   }
 }
 
 /** Stops the static pods that the node's configuration disables, and starts those that it enables again. */
-export function syncOptionalStaticPods(world: World, node: WorldNode): void {
+export function syncOptionalStaticPods(sim: SimulatedCluster, node: SimulatedNode): void {
   if (node.role !== "controlplane") return;
-  const { store } = internalsOf(world);
+  const { store } = internalsOf(sim);
   const { disabled, componentImages } = configurationOf(node);
   for (const component of ["kube-controller-manager", "kube-scheduler"] as const) {
     if (disabled.includes(component)) {
@@ -38,32 +43,32 @@ export function syncOptionalStaticPods(world: World, node: WorldNode): void {
 }
 
 interface StaticPodIdentity {
-  readonly node: WorldNode;
+  readonly node: SimulatedNode;
   readonly component: ControlPlaneComponentName;
-  readonly pod: WorldStaticPod;
+  readonly pod: SimulatedStaticPod;
 }
 
-function reconcileStaticPod(world: World, identity: StaticPodIdentity): void {
-  const { store } = internalsOf(world);
+function reconcileStaticPod(sim: SimulatedCluster, identity: StaticPodIdentity): void {
+  const { store } = internalsOf(sim);
   const { node, pod } = identity;
   const name = nameOf(identity);
   const existing = store.peek("Pod", "kube-system", name);
-  const silence = silenceOf(world, node);
+  const silence = silenceOf(sim, node);
   if (silence === "unnoticed") return;
   if (silence === "noticed") {
-    if (existing !== undefined) reportReadiness(world, existing, false);
+    if (existing !== undefined) reportReadiness(sim, existing, false);
     return;
   }
   if (existing !== undefined && isFromSameManifest(existing, pod)) {
-    reportReadiness(world, existing, pod.isReady);
+    reportReadiness(sim, existing, pod.isReady);
     return;
   }
   // The kubelet replaces a mirror pod whose manifest changed: another uid.
   if (existing !== undefined) store.delete("Pod", "kube-system", name);
-  store.create(withPodReadiness(world, mirrorPod(world, identity), pod.isReady));
+  store.create(withPodReadiness(sim, mirrorPod(sim, identity), pod.isReady));
 }
 
-const names = new WeakMap<WorldStaticPod, string>();
+const names = new WeakMap<SimulatedStaticPod, string>();
 
 /** Looked up at every look of the kubelets: one string for each pod. */
 function nameOf({ node, component, pod }: StaticPodIdentity): string {
@@ -76,11 +81,11 @@ function nameOf({ node, component, pod }: StaticPodIdentity): string {
 
 /** The last known manifest of each static pod. */
 const manifests = new WeakMap<
-  WorldStaticPod,
-  Pick<WorldStaticPod, "image" | "configVersion"> & { readonly hash: string }
+  SimulatedStaticPod,
+  Pick<SimulatedStaticPod, "image" | "configVersion"> & { readonly hash: string }
 >();
 
-function isFromSameManifest(existing: KubernetesObject, pod: WorldStaticPod): boolean {
+function isFromSameManifest(existing: KubernetesObject, pod: SimulatedStaticPod): boolean {
   const known = manifests.get(pod);
   const hash =
     known?.image === pod.image && known.configVersion === pod.configVersion
@@ -93,7 +98,7 @@ function isFromSameManifest(existing: KubernetesObject, pod: WorldStaticPod): bo
 
 const hashOf = remembered(100, (text) => createHash("md5").update(text).digest("hex"));
 
-function manifestHash({ image, configVersion }: WorldStaticPod): string {
+function manifestHash({ image, configVersion }: SimulatedStaticPod): string {
   return hashOf(`${image} ${String(configVersion)}`);
 }
 
@@ -104,10 +109,10 @@ const requests: Readonly<Record<ControlPlaneComponentName, Readonly<Record<strin
   "kube-scheduler": { cpu: "10m", memory: "64Mi" },
 };
 
-function mirrorPod(world: World, identity: StaticPodIdentity): KubernetesObject {
+function mirrorPod(sim: SimulatedCluster, identity: StaticPodIdentity): KubernetesObject {
   const { node, component, pod } = identity;
   const name = nameOf(identity);
-  const owner = internalsOf(world).store.peek("Node", undefined, node.name);
+  const owner = internalsOf(sim).store.peek("Node", undefined, node.name);
   const version = imageVersion(pod.image) ?? "";
   return buildPod({
     namespace: "kube-system",

@@ -1,5 +1,5 @@
 import semver from "semver";
-import type { ControlPlaneComponentName, WorldNode } from "../types";
+import type { ControlPlaneComponentName, SimulatedNode } from "../types";
 import { configurationOf } from "./read";
 
 /** DefaultKubernetesVersion from each Talos release on (pkg/machinery/constants/constants.go). Before 1.13, only that of each minor's first release. */
@@ -17,7 +17,7 @@ const defaults: readonly (readonly [talos: string, kubernetes: string])[] = [
 
 /** The image that Talos starts: the configured one, or else the default of the running release. */
 export function effectiveImage(
-  node: WorldNode,
+  node: SimulatedNode,
   component: ControlPlaneComponentName | "kubelet",
 ): string {
   const { kubeletImage, componentImages } = configurationOf(node);

@@ -1,8 +1,8 @@
 import { parseAllDocuments } from "yaml";
 import { imageVersion, judgesKubernetesInConfiguration, kubernetesProblem } from "../compatibility";
 import { isJsonObject, isSameJson, type JsonObject } from "../json";
-import type { ControlPlaneComponentName, WorldNode, AddedReleases } from "../types";
-import { WorldError } from "../cluster-error";
+import type { ControlPlaneComponentName, SimulatedNode, AddedReleases } from "../types";
+import { ClusterError } from "../cluster-error";
 
 /** The setting that disables each component (v1.13.0 …/controllers/k8s/control_plane.go). */
 export const disablingSettings = {
@@ -36,7 +36,7 @@ export interface Configuration {
 }
 
 /** The node's active configuration. */
-export function configurationOf(node: WorldNode): Configuration {
+export function configurationOf(node: SimulatedNode): Configuration {
   return readConfiguration(node.machineConfig);
 }
 
@@ -123,11 +123,11 @@ function findV1Alpha1(yaml: string): JsonObject {
   const documents = parseAllDocuments(yaml);
   const parsed = Array.isArray(documents) ? documents : [];
   const broken = parsed.flatMap(({ errors }) => errors)[0];
-  if (broken !== undefined) throw new WorldError("invalid-argument", `yaml: ${broken.message}`);
+  if (broken !== undefined) throw new ClusterError("invalid-argument", `yaml: ${broken.message}`);
   const values: unknown[] = parsed.map((document) => document.toJS() as unknown);
   const found = values.find((value) => isJsonObject(value) && value.version === "v1alpha1");
   if (!isJsonObject(found))
-    throw new WorldError(
+    throw new ClusterError(
       "invalid-argument",
       "the applied machine configuration doesn't contain v1alpha1 config, did you mean to patch the machine config instead?",
     );
@@ -141,7 +141,7 @@ export function sectionOf(parent: JsonObject, key: string): JsonObject {
 
 /** Why a node refuses a configuration; empty when it does not. */
 export function configurationProblems(
-  node: WorldNode,
+  node: SimulatedNode,
   wanted: Configuration,
   releases?: AddedReleases,
 ): string[] {
@@ -164,7 +164,11 @@ function argumentProblems({ extraKernelArgs, grubUseUkiCmdline }: Configuration)
 }
 
 /** Every Kubernetes image must fit the Talos that runs, from 1.11 on (talos.md §2.5). */
-function imageProblems(node: WorldNode, wanted: Configuration, releases?: AddedReleases): string[] {
+function imageProblems(
+  node: SimulatedNode,
+  wanted: Configuration,
+  releases?: AddedReleases,
+): string[] {
   if (!judgesKubernetesInConfiguration(node.running.talosVersion)) return [];
   const images = { kubelet: wanted.kubeletImage, ...componentImages(node, wanted) };
   return Object.entries(images).flatMap(([name, image]) => {
@@ -175,14 +179,14 @@ function imageProblems(node: WorldNode, wanted: Configuration, releases?: AddedR
 }
 
 function componentImages(
-  node: WorldNode,
+  node: SimulatedNode,
   wanted: Configuration,
 ): Configuration["componentImages"] | undefined {
   return node.role === "controlplane" ? wanted.componentImages : undefined;
 }
 
 function imageProblem(
-  node: WorldNode,
+  node: SimulatedNode,
   image: string,
   releases?: AddedReleases,
 ): string | undefined {
@@ -193,7 +197,7 @@ function imageProblem(
 }
 
 /** True when the change needs no reboot. */
-export function appliesImmediately(node: WorldNode, wanted: Configuration): boolean {
+export function appliesImmediately(node: SimulatedNode, wanted: Configuration): boolean {
   return isSameJson(lasting(configurationOf(node)), lasting(wanted));
 }
 

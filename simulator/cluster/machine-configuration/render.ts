@@ -3,11 +3,11 @@ import type { Role } from "../../../provider/model/node";
 import { remembered } from "../../../provider/model/memoize";
 import { isAtLeastMinor } from "../../../provider/model/version";
 import type { Random } from "../seeded-random";
-import type { WorldOptions } from "../types";
+import type { ClusterOptions } from "../types";
 import { noteConfiguration } from "./read";
 
 interface ConfigurationOptions {
-  readonly world: WorldOptions;
+  readonly sim: ClusterOptions;
   readonly role: Role;
   readonly installImage: string;
   readonly endpoint: string;
@@ -34,7 +34,7 @@ export function renderConfiguration(options: ConfigurationOptions): string {
 type Section = Readonly<Record<string, unknown>>;
 
 function machineSection(options: ConfigurationOptions): Section {
-  const { world, role, secrets } = options;
+  const { sim, role, secrets } = options;
   return {
     type: role,
     token: secrets.machineToken,
@@ -44,7 +44,7 @@ function machineSection(options: ConfigurationOptions): Section {
         : { crt: secrets.machineCertificate, key: "" },
     certSANs: [],
     kubelet: {
-      image: kubernetesImage(world, "ghcr.io/siderolabs/kubelet"),
+      image: kubernetesImage(sim, "ghcr.io/siderolabs/kubelet"),
       defaultRuntimeSeccompProfileEnabled: true,
       disableManifestsDirectory: true,
     },
@@ -54,23 +54,23 @@ function machineSection(options: ConfigurationOptions): Section {
   };
 }
 
-function installSection({ world, installImage }: ConfigurationOptions): object {
+function installSection({ sim, installImage }: ConfigurationOptions): object {
   return {
     disk: "/dev/sda",
     image: installImage,
     wipe: false,
-    ...(world.extraKernelArgs.length > 0 ? { extraKernelArgs: [...world.extraKernelArgs] } : {}),
+    ...(sim.extraKernelArgs.length > 0 ? { extraKernelArgs: [...sim.extraKernelArgs] } : {}),
     // New in 1.12 and true for configurations made since; those with extra arguments are older, and their nodes were
     // upgraded (v1.12.0 hack/release.toml).
-    ...(isAtLeastMinor(world.talosVersion, 12)
-      ? { grubUseUKICmdline: world.extraKernelArgs.length === 0 }
+    ...(isAtLeastMinor(sim.talosVersion, 12)
+      ? { grubUseUKICmdline: sim.extraKernelArgs.length === 0 }
       : {}),
   };
 }
 
 function controlPlaneSection(options: ConfigurationOptions): Section {
-  const { world, secrets } = options;
-  const image = (component: string) => kubernetesImage(world, `registry.k8s.io/${component}`);
+  const { sim, secrets } = options;
+  const image = (component: string) => kubernetesImage(sim, `registry.k8s.io/${component}`);
   return {
     ...clusterSection(options),
     ca: { crt: secrets.clusterCertificate, key: secrets.clusterKey },
@@ -83,18 +83,18 @@ function controlPlaneSection(options: ConfigurationOptions): Section {
     scheduler: { image: image("kube-scheduler") },
     etcd: {
       ca: { crt: secrets.machineCertificate, key: secrets.machineKey },
-      ...(world.etcdImage === undefined ? {} : { image: world.etcdImage }),
+      ...(sim.etcdImage === undefined ? {} : { image: sim.etcdImage }),
     },
-    ...(world.workers === 0 ? { allowSchedulingOnControlPlanes: true } : {}),
+    ...(sim.workers === 0 ? { allowSchedulingOnControlPlanes: true } : {}),
   };
 }
 
-function clusterSection({ world, endpoint, secrets }: ConfigurationOptions): Section {
+function clusterSection({ sim, endpoint, secrets }: ConfigurationOptions): Section {
   return {
     id: secrets.clusterId,
     secret: secrets.clusterSecret,
     controlPlane: { endpoint },
-    clusterName: world.clusterName,
+    clusterName: sim.clusterName,
     network: {
       dnsDomain: "cluster.local",
       podSubnets: ["10.244.0.0/16"],
@@ -107,9 +107,9 @@ function clusterSection({ world, endpoint, secrets }: ConfigurationOptions): Sec
 }
 
 /** An image of Kubernetes as the nodes have it from the start. */
-export function kubernetesImage(world: WorldOptions, repository: string): string {
-  const digest = world.kubernetesDigest === undefined ? "" : `@${world.kubernetesDigest}`;
-  return `${repository}:v${world.kubernetesVersion}${digest}`;
+export function kubernetesImage(sim: ClusterOptions, repository: string): string {
+  const digest = sim.kubernetesDigest === undefined ? "" : `@${sim.kubernetesDigest}`;
+  return `${repository}:v${sim.kubernetesVersion}${digest}`;
 }
 
 /** Stand-ins for what a machine configuration hides: random, of no use, and easy to find where they must not be. */

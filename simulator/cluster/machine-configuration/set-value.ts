@@ -1,9 +1,9 @@
 import { parseDocument } from "yaml";
-import type { WorldNode } from "../types";
+import type { SimulatedNode } from "../types";
 
 /** Changes one value of a node's machine configuration as if it had always been so: nothing is logged or restarted. */
 export function setConfigurationValue(
-  node: WorldNode,
+  node: SimulatedNode,
   path: readonly string[],
   value: unknown,
 ): void {

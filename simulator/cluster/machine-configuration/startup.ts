@@ -2,7 +2,7 @@ import semver from "semver";
 import { isAtLeastMinor } from "../../../provider/model/version";
 import { etcdVersion, imageVersion } from "../compatibility";
 import type { JsonObject } from "../json";
-import type { ControlPlaneComponentName, World, WorldNode } from "../types";
+import type { ControlPlaneComponentName, SimulatedCluster, SimulatedNode } from "../types";
 import { configurationOf, sectionOf } from "./read";
 
 // Settings that pass Talos' validation, and keep a component from starting.
@@ -17,7 +17,7 @@ const removedEtcdFlags = [
   ["3.7.0", /^(?:experimental-.*|discovery(?:-proxy)?)$/],
 ] as const;
 
-export function acceptsEtcdArguments({ options }: World, node: WorldNode): boolean {
+export function acceptsEtcdArguments({ options }: SimulatedCluster, node: SimulatedNode): boolean {
   const { talosVersion } = node.running;
   return Object.keys(extraArgsOf(configurationOf(node).cluster, "etcd")).every((flag) => {
     // Talos 1.14 asks for TLS 1.3, with which etcd takes no cipher suites (etcd v3.7.1 server/embed/config.go).
@@ -31,7 +31,10 @@ export function acceptsEtcdArguments({ options }: World, node: WorldNode): boole
 }
 
 /** Whether Talos gets as far as writing the static pod. */
-export function rendersStaticPod(node: WorldNode, component: ControlPlaneComponentName): boolean {
+export function rendersStaticPod(
+  node: SimulatedNode,
+  component: ControlPlaneComponentName,
+): boolean {
   const { talosVersion } = node.running;
   const { cluster } = configurationOf(node);
   // v1.13.3 …/controllers/k8s/render_config_static_pods.go panics (siderolabs/talos#13445).
@@ -55,7 +58,7 @@ const removedGates = new Map([
 ]);
 
 /** kubelet exits on a feature gate that it does not know. */
-export function startsKubelet(node: WorldNode, image: string): boolean {
+export function startsKubelet(node: SimulatedNode, image: string): boolean {
   const config = sectionOf(sectionOf(configurationOf(node).machine, "kubelet"), "extraConfig");
   return Object.keys(sectionOf(config, "featureGates")).every((gate) => {
     const [minor, version] = [removedGates.get(gate), imageVersion(image)];

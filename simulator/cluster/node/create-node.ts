@@ -10,14 +10,14 @@ import {
   type ControlPlaneComponentName,
   controlPlaneComponents,
   type InstalledSystem,
-  type WorldNode,
-  type WorldOptions,
-  type WorldStaticPod,
+  type SimulatedNode,
+  type ClusterOptions,
+  type SimulatedStaticPod,
 } from "../types";
 import { runningService, serviceIdsOf } from "./services";
 
 interface NodeOptions {
-  readonly world: WorldOptions;
+  readonly sim: ClusterOptions;
   readonly role: Role;
   readonly name: string;
   readonly address: string;
@@ -26,11 +26,11 @@ interface NodeOptions {
 }
 
 /** A machine that runs and is ready at the beginning of time. */
-export function createNode(options: NodeOptions, random: Random): WorldNode {
-  const { world, role } = options;
+export function createNode(options: NodeOptions, random: Random): SimulatedNode {
+  const { sim, role } = options;
   const bootId = random.uuid();
-  const running = firstSystem(world);
-  const node: WorldNode = {
+  const running = firstSystem(sim);
+  const node: SimulatedNode = {
     name: options.name,
     address: options.address,
     publicAddress: undefined,
@@ -62,11 +62,11 @@ export function createNode(options: NodeOptions, random: Random): WorldNode {
     componentVersions: { "kube-apiserver": 1, "kube-controller-manager": 1, "kube-scheduler": 1 },
     kubeletSpecVersion: 1,
     kubelet: {
-      image: kubernetesImage(world, "ghcr.io/siderolabs/kubelet"),
+      image: kubernetesImage(sim, "ghcr.io/siderolabs/kubelet"),
       isReporting: true,
       silentSince: undefined,
     },
-    staticPods: firstStaticPods(world, role),
+    staticPods: firstStaticPods(sim, role),
     stagedImage: undefined,
     services: new Map(),
     events: [],
@@ -77,15 +77,15 @@ export function createNode(options: NodeOptions, random: Random): WorldNode {
   return node;
 }
 
-function firstSystem(world: WorldOptions): InstalledSystem {
+function firstSystem(sim: ClusterOptions): InstalledSystem {
   return {
-    image: firstInstallerImage(world),
-    talosVersion: world.talosVersion,
-    schematicId: world.schematic?.id,
-    factory: world.schematic?.factory,
-    extensions: world.schematic?.extensions ?? [],
+    image: firstInstallerImage(sim),
+    talosVersion: sim.talosVersion,
+    schematicId: sim.schematic?.id,
+    factory: sim.schematic?.factory,
+    extensions: sim.schematic?.extensions ?? [],
     // With systemd-boot the arguments are part of the unified kernel image (v1.10.0 hack/release.toml).
-    extraKernelArgs: world.bootloader === "grub" ? [...world.extraKernelArgs] : [],
+    extraKernelArgs: sim.bootloader === "grub" ? [...sim.extraKernelArgs] : [],
   };
 }
 
@@ -95,15 +95,15 @@ function base62(random: Random, length: number): string {
 }
 
 function firstStaticPods(
-  world: WorldOptions,
+  sim: ClusterOptions,
   role: Role,
-): Map<ControlPlaneComponentName, WorldStaticPod> {
+): Map<ControlPlaneComponentName, SimulatedStaticPod> {
   if (role === "worker") return new Map();
   return new Map(
     controlPlaneComponents.map((component) => [
       component,
       {
-        image: kubernetesImage(world, `registry.k8s.io/${component}`),
+        image: kubernetesImage(sim, `registry.k8s.io/${component}`),
         configVersion: 1,
         isReady: true,
       },
@@ -112,7 +112,7 @@ function firstStaticPods(
 }
 
 /** The first image of a node. From 1.10 on it is named by platform (v1.10.0 hack/release.toml). */
-export function firstInstallerImage(options: WorldOptions): string {
+export function firstInstallerImage(options: ClusterOptions): string {
   const { schematic, talosVersion, platform, secureBoot } = options;
   if (schematic === undefined) return `ghcr.io/siderolabs/installer:v${talosVersion}`;
   const prefix = isAtLeastMinor(talosVersion, 10) ? `${platform}-` : "";

@@ -1,6 +1,6 @@
 import semver from "semver";
 import { documentsOfKind } from "../machine-configuration/documents";
-import type { ExtensionService, WorldNode } from "../types";
+import type { ExtensionService, SimulatedNode } from "../types";
 
 /**
  * Updates the start condition of an extension service named `multipathd`, which from Talos 1.14.0 on waits for a file
@@ -8,7 +8,7 @@ import type { ExtensionService, WorldNode } from "../types";
  *
  * The extension alone adds no service: a copy of a live cluster has the extension, but not the document.
  */
-export function syncMultipathService(node: WorldNode): ExtensionService | undefined {
+export function syncMultipathService(node: SimulatedNode): ExtensionService | undefined {
   const service = node.extensionServices.find(({ name }) => name === "multipathd");
   if (service === undefined) return undefined;
   const wasWaiting = service.startsAfterMs === Infinity;

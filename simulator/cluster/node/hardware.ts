@@ -2,7 +2,7 @@ import { isAtLeastMinor } from "../../../provider/model/version";
 import { bootPartitionBytesOf } from "../defects/seen-defects";
 import { documentsOfKind } from "../machine-configuration/documents";
 import { readConfiguration } from "../machine-configuration/read";
-import type { World, WorldNode } from "../types";
+import type { SimulatedCluster, SimulatedNode } from "../types";
 import { firstInstallerImage } from "./create-node";
 
 /** A partition of the system disk. */
@@ -26,12 +26,12 @@ const ephemeralBytes = 40 * 1024 * mebibyte;
  * The partitions as the first Talos of the node made them; upgrades keep them. Sizes: v1.9.5
  * internal/pkg/partition/constants.go, v1.13.0 pkg/machinery/imager/quirks (PartitionSizes).
  */
-export function partitionsOf(world: World, node: WorldNode): Partition[] {
-  const { talosVersion } = world.options;
+export function partitionsOf(sim: SimulatedCluster, node: SimulatedNode): Partition[] {
+  const { talosVersion } = sim.options;
   const usualBoot = (isAtLeastMinor(talosVersion, 11) ? 2000 : 1000) * mebibyte;
-  const planted = bootPartitionBytesOf(world, node.name);
+  const planted = bootPartitionBytesOf(sim, node.name);
   const boot =
-    world.options.bootloader === "systemd-boot"
+    sim.options.bootloader === "systemd-boot"
       ? [{ label: "EFI", sizeBytes: planted ?? usualBoot + 101 * mebibyte, content: "vfat" }]
       : [
           { label: "EFI", sizeBytes: 100 * mebibyte, content: "vfat" },
@@ -64,11 +64,11 @@ function inOrder(
  * image it stays, and with GRUB unless that was given the image's command line.
  */
 export function platformOf(
-  { options }: Pick<World, "options">,
+  { options }: Pick<SimulatedCluster, "options">,
   {
     running,
     machineConfig,
-  }: Pick<WorldNode, "running"> & Partial<Pick<WorldNode, "machineConfig">>,
+  }: Pick<SimulatedNode, "running"> & Partial<Pick<SimulatedNode, "machineConfig">>,
 ): string {
   const isUnified =
     options.bootloader === "systemd-boot"
@@ -89,7 +89,7 @@ function hasNoLegacyInstall(yaml: string): boolean {
 }
 
 /** What Talos tells of how a node has booted. */
-interface WorldSecurityState {
+interface SimulatedSecurityState {
   /** The firmware starts only signed images: false in setup mode. */
   readonly secureBoot: boolean;
   /** Undefined where Talos does not tell yet. */
@@ -100,9 +100,9 @@ interface WorldSecurityState {
 
 /** `bootedWithUKI` came with Talos 1.10; the key of a signed image is there in every version. */
 export function securityStateOf(
-  { options }: Pick<World, "options">,
-  { running }: Pick<WorldNode, "running">,
-): WorldSecurityState {
+  { options }: Pick<SimulatedCluster, "options">,
+  { running }: Pick<SimulatedNode, "running">,
+): SimulatedSecurityState {
   const isSigned = running.image.includes("-secureboot/");
   return {
     secureBoot: options.secureBoot && options.secureBootEnforced,

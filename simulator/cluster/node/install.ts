@@ -9,11 +9,11 @@ import { emptySchematic, findImage, pinned, withoutDigest } from "../factory/reg
 import { armedOn, noteFiredOnce, strikes } from "../faults/armed";
 import { pullTimeout } from "../faults/install-faults";
 import { configurationOf } from "../machine-configuration/read";
-import { answer, demandUp, type Story } from "../play";
+import { answer, demandUp, type Procedure } from "../play";
 import { announce, recordFact, recordMutation } from "../record";
-import type { InstalledSystem, World, WorldNode } from "../types";
+import type { InstalledSystem, SimulatedCluster, SimulatedNode } from "../types";
 import { versionTagOf } from "./version-tag";
-import { WorldError } from "../cluster-error";
+import { ClusterError } from "../cluster-error";
 
 interface InstallRequest {
   readonly image: string;
@@ -23,33 +23,33 @@ interface InstallRequest {
 
 /** Runs an installer and gives its exit code (v1.13.0 cmd/installer/pkg/install/{preflight,install}.go). */
 export function* runInstaller(
-  world: World,
-  node: WorldNode,
+  sim: SimulatedCluster,
+  node: SimulatedNode,
   request: InstallRequest,
   onLine: (line: string) => void,
-): Story<number> {
-  const { install } = world.options.durations;
+): Procedure<number> {
+  const { install } = sim.options.durations;
   onLine("running pre-flight checks");
   onLine(`host Talos version: ${versionTagOf(node)}`);
   yield install / 10;
-  const prepared = prepareInstall(world, node, request);
+  const prepared = prepareInstall(sim, node, request);
   if (prepared.kind === "refused") {
     onLine(`error: ${prepared.line}`);
-    recordFact(world, { node: node.name, action: "installer-failed", detail: prepared.line });
+    recordFact(sim, { node: node.name, action: "installer-failed", detail: prepared.line });
     return prepared.exitCode;
   }
   onLine("all pre-flight checks successful");
   yield (install * 9) / 10;
   const fail = (line: string): number => {
     onLine(`error: ${line}`);
-    recordFact(world, { node: node.name, action: "installer-failed", detail: line });
+    recordFact(sim, { node: node.name, action: "installer-failed", detail: line });
     return 1;
   };
-  if (strikes(world, "installer-fails", node.name) !== undefined)
+  if (strikes(sim, "installer-fails", node.name) !== undefined)
     return fail("failed to write boot assets: input/output error");
-  if (strikes(world, "upgrade-exits-without-doing", node.name) === undefined)
-    installSystem(world, node, prepared.system);
-  if (strikes(world, "installer-fails-late", node.name) !== undefined)
+  if (strikes(sim, "upgrade-exits-without-doing", node.name) === undefined)
+    installSystem(sim, node, prepared.system);
+  if (strikes(sim, "installer-fails-late", node.name) !== undefined)
     return fail("failed to sync the disk: input/output error");
   onLine(`installation of v${prepared.system.talosVersion} complete`);
   return 0;
@@ -62,16 +62,16 @@ type PreparedInstall =
 
 /** What the image would install, or why its installer refuses to. */
 export function prepareInstall(
-  world: World,
-  node: WorldNode,
+  sim: SimulatedCluster,
+  node: SimulatedNode,
   { image, path }: InstallRequest,
 ): PreparedInstall {
-  const found = findImage(world, image);
+  const found = findImage(sim, image);
   if (found?.kind !== "installer")
     return { kind: "refused", line: `${image} holds no installer`, exitCode: 1 };
   const target = found.system.talosVersion;
   const problem =
-    hostProblem(node.running.talosVersion, target, world.options.releases) ??
+    hostProblem(node.running.talosVersion, target, sim.options.releases) ??
     kubernetesOldInstallersRefuse(node, target);
   if (problem !== undefined)
     return {
@@ -80,12 +80,12 @@ export function prepareInstall(
       // v1.14.0-rc.1 pkg/machinery/constants: 4 is an environment error; before there was only 1.
       exitCode: isAtLeastMinor(target, 14) ? 4 : 1,
     };
-  const extraKernelArgs = kernelArguments(world, node, path);
+  const extraKernelArgs = kernelArguments(sim, node, path);
   return { kind: "ready", system: { ...found.system, extraKernelArgs } };
 }
 
 /** Installers up to 1.10 look at the images of kubelet and of the control plane (v1.10.0 …/preflight.go). */
-function kubernetesOldInstallersRefuse(node: WorldNode, target: string): string | undefined {
+function kubernetesOldInstallersRefuse(node: SimulatedNode, target: string): string | undefined {
   if (judgesKubernetesInConfiguration(target)) return undefined;
   const components = [...node.staticPods].map(([name, { image }]) => ({ name, image }));
   for (const { name, image } of [{ name: "kubelet", image: node.kubelet.image }, ...components]) {
@@ -101,33 +101,41 @@ function kubernetesOldInstallersRefuse(node: WorldNode, target: string): string 
  * systemd-boot, or GRUB that takes its command line from the unified image, they come from the schematic.
  */
 function kernelArguments(
-  world: World,
-  node: WorldNode,
+  sim: SimulatedCluster,
+  node: SimulatedNode,
   path: InstallRequest["path"],
 ): readonly string[] {
   const { extraKernelArgs, grubUseUkiCmdline } = configurationOf(node);
-  if (world.options.bootloader !== "grub" || grubUseUkiCmdline) return [];
+  if (sim.options.bootloader !== "grub" || grubUseUkiCmdline) return [];
   return path === "legacy" ? extraKernelArgs : [];
 }
 
 /** Writes the system into the other slot and makes it the one to boot. */
-export function installSystem(world: World, node: WorldNode, system: InstalledSystem): void {
+export function installSystem(
+  sim: SimulatedCluster,
+  node: SimulatedNode,
+  system: InstalledSystem,
+): void {
   node.fallback = node.running;
-  node.bootTarget = asServed(world, node, system);
+  node.bootTarget = asServed(sim, node, system);
   node.upgradeTag = true;
-  if (node.board.changesUuid === true) node.board.nextUuid = world.random.uuid();
-  recordFact(world, { node: node.name, action: "installed", detail: system.image });
-  announce(world, { kind: "node", node: node.name });
+  if (node.board.changesUuid === true) node.board.nextUuid = sim.random.uuid();
+  recordFact(sim, { node: node.name, action: "installed", detail: system.image });
+  announce(sim, { kind: "node", node: node.name });
 }
 
 /** What a registry serves to this node under the name of the image. */
-function asServed(world: World, node: WorldNode, system: InstalledSystem): InstalledSystem {
+function asServed(
+  sim: SimulatedCluster,
+  node: SimulatedNode,
+  system: InstalledSystem,
+): InstalledSystem {
   if (
     system.schematicId !== undefined &&
-    strikes(world, "another-schematic", node.name) !== undefined
+    strikes(sim, "another-schematic", node.name) !== undefined
   )
     return { ...system, schematicId: emptySchematic, extensions: [] };
-  if (system.extensions.length > 0 && strikes(world, "extensions-lost", node.name) !== undefined)
+  if (system.extensions.length > 0 && strikes(sim, "extensions-lost", node.name) !== undefined)
     return { ...system, extensions: [] };
   return system;
 }
@@ -149,28 +157,28 @@ export interface PullProgress {
  * `unavailable`, `invalid-argument` for a namespace that this Talos does not know, `not-found` for a missing image.
  */
 export function pullImage(
-  world: World,
-  node: WorldNode,
+  sim: SimulatedCluster,
+  node: SimulatedNode,
   request: PullRequest,
   onProgress: (progress: PullProgress) => void,
 ): Promise<{ name: string }> {
-  return answer(world, node, pull(world, node, request, onProgress));
+  return answer(sim, node, pull(sim, node, request, onProgress));
 }
 
 /** Pulls within another story, unless the image is there. */
 function* pull(
-  world: World,
-  node: WorldNode,
+  sim: SimulatedCluster,
+  node: SimulatedNode,
   { namespace, image }: PullRequest,
   onProgress: (progress: PullProgress) => void,
-): Story<{ name: string }> {
+): Procedure<{ name: string }> {
   demandUp(node);
   // `inmem` came with 1.13 (talos.md §1.3).
   if (namespace === "inmem" && !isAtLeastMinor(node.running.talosVersion, 13))
-    throw new WorldError("invalid-argument", `unsupported containerd namespace inmem`);
+    throw new ClusterError("invalid-argument", `unsupported containerd namespace inmem`);
   const stored = () => storedImage(node, { namespace, image });
-  if (stored() === undefined) yield* download(world, node, image, onProgress);
-  if (stored() === undefined) keep(world, node, { namespace, image });
+  if (stored() === undefined) yield* download(sim, node, image, onProgress);
+  if (stored() === undefined) keep(sim, node, { namespace, image });
   return { name: pinned(stored() ?? image) };
 }
 
@@ -181,28 +189,28 @@ const layers = [
 ];
 
 function* download(
-  world: World,
-  node: WorldNode,
+  sim: SimulatedCluster,
+  node: SimulatedNode,
   image: string,
   onProgress: (progress: PullProgress) => void,
-): Story {
-  const { pullImage: duration } = world.options.durations;
-  if (findImage(world, image) === undefined) {
+): Procedure {
+  const { pullImage: duration } = sim.options.durations;
+  if (findImage(sim, image) === undefined) {
     // The registry answers soon that there is nothing.
     yield duration / 20;
-    throw new WorldError(
+    throw new ClusterError(
       "not-found",
       `error pulling image: 1 error(s) occurred:\n\tfailed to pull image "${image}": failed to resolve reference "${image}": ${image}: not found`,
     );
   }
-  if (strikes(world, "pull-fails", node.name) !== undefined)
-    throw new WorldError(
+  if (strikes(sim, "pull-fails", node.name) !== undefined)
+    throw new ClusterError(
       "unknown",
       `failed to pull image "${image}": unexpected status from HEAD request: 503 Service Unavailable`,
     );
   for (const { layer, total } of layers)
     for (const part of [1, 2, 3, 4]) {
-      yield* stall(world, node, image);
+      yield* stall(sim, node, image);
       yield duration / (layers.length * 4);
       onProgress({ layer, offset: (total * part) / 4, total, isComplete: part === 4 });
     }
@@ -213,25 +221,25 @@ function* download(
 const stallStep = 5_000;
 
 /** Nothing comes while the fault is armed, until Talos gives up. */
-function* stall(world: World, node: WorldNode, image: string): Story {
+function* stall(sim: SimulatedCluster, node: SimulatedNode, image: string): Procedure {
   for (let waited = 0; waited < pullTimeout; waited += stallStep) {
-    const fault = armedOn(world, "pull-stalls", node.name);
+    const fault = armedOn(sim, "pull-stalls", node.name);
     if (fault === undefined) return;
-    noteFiredOnce(world, fault);
+    noteFiredOnce(sim, fault);
     yield stallStep;
   }
-  throw new WorldError("unknown", `failed to pull image "${image}": context deadline exceeded`);
+  throw new ClusterError("unknown", `failed to pull image "${image}": context deadline exceeded`);
 }
 
-function keep(world: World, node: WorldNode, { namespace, image }: PullRequest): void {
+function keep(sim: SimulatedCluster, node: SimulatedNode, { namespace, image }: PullRequest): void {
   node.images[namespace].add(withoutDigest(image));
-  recordMutation(world, { node: node.name, action: "pull-image", detail: `${namespace} ${image}` });
-  announce(world, { kind: "node", node: node.name });
+  recordMutation(sim, { node: node.name, action: "pull-image", detail: `${namespace} ${image}` });
+  announce(sim, { kind: "node", node: node.name });
 }
 
 /** The image with its tag, if it lies in that containerd namespace of the node: by tag, by digest or by both. */
 export function storedImage(
-  node: WorldNode,
+  node: SimulatedNode,
   { namespace, image }: PullRequest,
 ): string | undefined {
   const stored = node.images[namespace];

@@ -5,36 +5,40 @@ import { nodeNameOf } from "../kubernetes/read-objects";
 import { configurationOf } from "../machine-configuration/read";
 import { createSecrets } from "../machine-configuration/render";
 import { announce, recordFact } from "../record";
-import type { InstalledSystem, World, WorldNode } from "../types";
+import type { InstalledSystem, SimulatedCluster, SimulatedNode } from "../types";
 import { createNode } from "./create-node";
 
 /** Lets a machine join that runs what `model` runs. False where the name is taken or there is no model. */
-export function joinWorker(world: World, name: string, model: WorldNode | undefined): boolean {
-  if (model === undefined || world.nodes.has(name)) return false;
-  const { options, random } = world;
+export function joinWorker(
+  sim: SimulatedCluster,
+  name: string,
+  model: SimulatedNode | undefined,
+): boolean {
+  if (model === undefined || sim.nodes.has(name)) return false;
+  const { options, random } = sim;
   const secrets = createSecrets(random);
-  const address = freeAddress(world);
+  const address = freeAddress(sim);
   const endpoint = "";
   const node = createNode(
-    { world: options, role: "worker", name, address, endpoint, secrets },
+    { sim: options, role: "worker", name, address, endpoint, secrets },
     random,
   );
-  node.running = asBuilt(world, model.running);
+  node.running = asBuilt(sim, model.running);
   node.bootTarget = node.running;
   node.machineConfig = model.machineConfig;
   // From the configuration: a mirror may have served the model another image.
   node.kubelet.image = configurationOf(node).kubeletImage ?? model.kubelet.image;
-  node.lastUpAt = world.clock.now();
-  world.nodes.set(name, node);
-  recordFact(world, { node: name, action: "joined", detail: `Talos ${node.running.talosVersion}` });
-  internalsOf(world).reconcile();
-  announce(world, { kind: "node", node: name });
+  node.lastUpAt = sim.clock.now();
+  sim.nodes.set(name, node);
+  recordFact(sim, { node: name, action: "joined", detail: `Talos ${node.running.talosVersion}` });
+  internalsOf(sim).reconcile();
+  announce(sim, { kind: "node", node: name });
   return true;
 }
 
 /** Beyond every address that the world has given so far. */
-function freeAddress(world: World): string {
-  const hosts = [...world.nodes.values()].map(({ address }) => {
+function freeAddress(sim: SimulatedCluster): string {
+  const hosts = [...sim.nodes.values()].map(({ address }) => {
     const [, , high = "0", low = "0"] = address.split(".");
     return Number(high) * 256 + Number(low);
   });
@@ -43,28 +47,28 @@ function freeAddress(world: World): string {
 }
 
 /** The contents of the image by the registry: the model may have been served something else. */
-function asBuilt(world: World, running: InstalledSystem): InstalledSystem {
-  const found = findImage(world, running.image);
+function asBuilt(sim: SimulatedCluster, running: InstalledSystem): InstalledSystem {
+  const found = findImage(sim, running.image);
   if (found?.kind !== "installer") return running;
   return { ...found.system, extraKernelArgs: running.extraKernelArgs };
 }
 
 /** Takes a worker away for good: the machine is off, its Node is deleted, and its pods start elsewhere. */
-export function leaveCluster(world: World, node: WorldNode): void {
-  const inside = internalsOf(world);
-  silenceKubelet(world, node);
+export function leaveCluster(sim: SimulatedCluster, node: SimulatedNode): void {
+  const inside = internalsOf(sim);
+  silenceKubelet(sim, node);
   node.isUp = false;
   node.ready = false;
-  world.nodes.delete(node.name);
-  inside.departed.set(node, world.clock.now());
+  sim.nodes.delete(node.name);
+  inside.departed.set(node, sim.clock.now());
   inside.heldBoots.delete(node.name);
   inside.stagedConfigurations.delete(node.name);
-  recordFact(world, { node: node.name, action: "left", detail: "taken away" });
+  recordFact(sim, { node: node.name, action: "left", detail: "taken away" });
   for (const pod of inside.store.peekAll("Pod"))
     if (nodeNameOf(pod) === node.name)
       inside.store.delete("Pod", pod.metadata.namespace, pod.metadata.name);
   inside.store.delete("Node", undefined, node.name);
-  announce(world, { kind: "node", node: node.name });
+  announce(sim, { kind: "node", node: node.name });
 }
 
 /** v1.13.0 internal/app/machined/pkg/controllers/cluster/discovery_service.go, defaultDiscoveryTTL. */
@@ -74,17 +78,20 @@ const rememberedMs = 1_800_000;
  * The machines that a member's Talos discovery names: all present ones, and those that left less than half an hour
  * ago. While discovery is away, only the member itself.
  */
-export function discoveredNodes(world: World, member: WorldNode): readonly WorldNode[] {
-  if ([...world.defects].some(({ kind }) => kind === "discovery-away")) return [member];
-  const now = world.clock.now();
-  const departed = [...internalsOf(world).departed]
-    .filter(([{ name }, at]) => now - at < rememberedMs && !world.nodes.has(name))
+export function discoveredNodes(
+  sim: SimulatedCluster,
+  member: SimulatedNode,
+): readonly SimulatedNode[] {
+  if ([...sim.defects].some(({ kind }) => kind === "discovery-away")) return [member];
+  const now = sim.clock.now();
+  const departed = [...internalsOf(sim).departed]
+    .filter(([{ name }, at]) => now - at < rememberedMs && !sim.nodes.has(name))
     .map(([node]) => node);
-  return [...world.nodes.values(), ...departed];
+  return [...sim.nodes.values(), ...departed];
 }
 
 /** All addresses of a machine in the order in which Talos tells them: by number. */
-export function addressesOf({ address, publicAddress }: WorldNode): readonly string[] {
+export function addressesOf({ address, publicAddress }: SimulatedNode): readonly string[] {
   if (publicAddress === undefined) return [address];
   return [address, publicAddress].sort((left, right) => numberOf(left) - numberOf(right));
 }
@@ -97,8 +104,11 @@ function numberOf(address: string): number {
  * The machines that `talosctl health` checks by default. It takes the first address of each, and a firewall blocks
  * public ones.
  */
-export function nodesForHealth(world: World, member: WorldNode): readonly WorldNode[] {
-  return discoveredNodes(world, member).map((node) => {
+export function nodesForHealth(
+  sim: SimulatedCluster,
+  member: SimulatedNode,
+): readonly SimulatedNode[] {
+  return discoveredNodes(sim, member).map((node) => {
     const [address = node.address] = addressesOf(node);
     return address === node.address ? node : { ...node, address, isUp: false };
   });

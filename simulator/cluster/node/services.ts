@@ -4,19 +4,25 @@ import { isNodeReady } from "../kubernetes/read-objects";
 import { configurationOf } from "../machine-configuration/read";
 import { announce, recordFact } from "../record";
 import type { Random } from "../seeded-random";
-import type { NodeEvent, UnmetCondition, World, WorldNode, WorldService } from "../types";
+import type {
+  NodeEvent,
+  UnmetCondition,
+  SimulatedCluster,
+  SimulatedNode,
+  SimulatedService,
+} from "../types";
 
 /** Services of every node, in the order in which they start. */
 const servicesOfEveryNode = ["machined", "apid", "containerd", "udevd", "syslogd", "auditd", "cri"];
 
 /** Ids of the services of a node, in the order in which they start. */
-export function serviceIdsOf(node: WorldNode): string[] {
+export function serviceIdsOf(node: SimulatedNode): string[] {
   const own = node.role === "controlplane" ? ["trustd", "etcd", "kubelet"] : ["kubelet"];
   return [...servicesOfEveryNode, ...own];
 }
 
 /** A service that runs and is healthy. */
-export function runningService(id: string, at: number): WorldService {
+export function runningService(id: string, at: number): SimulatedService {
   return {
     id,
     state: "Running",
@@ -28,7 +34,7 @@ export function runningService(id: string, at: number): WorldService {
 
 interface ServiceChange {
   readonly id: string;
-  readonly state: WorldService["state"];
+  readonly state: SimulatedService["state"];
   /** Only counts while it runs; false by default. */
   readonly healthy?: boolean;
   /** By default what Talos says of the state. */
@@ -36,12 +42,16 @@ interface ServiceChange {
 }
 
 /** Moves a service to a state, tells it, and judges the machine anew. */
-export function setService(world: World, node: WorldNode, change: ServiceChange): void {
-  tellService(world, node, change);
-  judgeMachine(world, node);
+export function setService(
+  sim: SimulatedCluster,
+  node: SimulatedNode,
+  change: ServiceChange,
+): void {
+  tellService(sim, node, change);
+  judgeMachine(sim, node);
 }
 
-function tellService(world: World, node: WorldNode, change: ServiceChange): void {
+function tellService(sim: SimulatedCluster, node: SimulatedNode, change: ServiceChange): void {
   const healthy = change.state === "Running" && change.healthy === true;
   const message = change.message ?? messageFor(change.state, healthy);
   node.services.set(change.id, {
@@ -49,9 +59,9 @@ function tellService(world: World, node: WorldNode, change: ServiceChange): void
     state: change.state,
     healthy,
     lastMessage: message,
-    lastChange: world.clock.now(),
+    lastChange: sim.clock.now(),
   });
-  emitEvent(world, node, {
+  emitEvent(sim, node, {
     kind: "service",
     service: change.id,
     action: change.state,
@@ -60,7 +70,7 @@ function tellService(world: World, node: WorldNode, change: ServiceChange): void
   });
 }
 
-function messageFor(state: WorldService["state"], healthy: boolean): string {
+function messageFor(state: SimulatedService["state"], healthy: boolean): string {
   if (healthy) return "Health check successful";
   switch (state) {
     case "Preparing":
@@ -86,76 +96,76 @@ interface SlowServices {
 
 /** Starts services in their order; the machine is judged once, when all have been told. */
 export function startServices(
-  world: World,
-  node: WorldNode,
+  sim: SimulatedCluster,
+  node: SimulatedNode,
   { slow, waiting }: SlowServices,
 ): void {
   for (const id of serviceIdsOf(node)) {
-    tellService(world, node, { id, state: "Preparing" });
+    tellService(sim, node, { id, state: "Preparing" });
     if (waiting.includes(id)) continue;
-    tellService(world, node, { id, state: "Running" });
-    if (!slow.includes(id)) tellService(world, node, { id, state: "Running", healthy: true });
+    tellService(sim, node, { id, state: "Running" });
+    if (!slow.includes(id)) tellService(sim, node, { id, state: "Running", healthy: true });
   }
-  judgeMachine(world, node);
+  judgeMachine(sim, node);
 }
 
-export function stopService(world: World, node: WorldNode, id: string): void {
+export function stopService(sim: SimulatedCluster, node: SimulatedNode, id: string): void {
   const service = node.services.get(id);
   if (service === undefined || service.state === "Finished") return;
-  setService(world, node, { id, state: "Stopping" });
-  setService(world, node, { id, state: "Finished" });
+  setService(sim, node, { id, state: "Stopping" });
+  setService(sim, node, { id, state: "Finished" });
 }
 
 /** Services that depend on `cri`, and trustd: stopped before volumes are unmounted. */
 const ephemeralServices = ["kubelet", "etcd", "trustd", "cri"];
 
 /** What hangs on `cri`, and trustd (v1.12.0 StopServicesEphemeral). */
-export function ephemeralServicesOf(node: WorldNode): string[] {
+export function ephemeralServicesOf(node: SimulatedNode): string[] {
   return ephemeralServices.filter((id) => node.services.has(id));
 }
 
 /** Moves the machine to a stage, as the start or the end of a sequence does. */
-export function setStage(world: World, node: WorldNode, stage: MachineStage): void {
+export function setStage(sim: SimulatedCluster, node: SimulatedNode, stage: MachineStage): void {
   if (node.stage === stage) return;
   node.stage = stage;
-  publish(world, node, unmetConditions(world, node));
+  publish(sim, node, unmetConditions(sim, node));
 }
 
-function publish(world: World, node: WorldNode, unmet: UnmetCondition[]): void {
+function publish(sim: SimulatedCluster, node: SimulatedNode, unmet: UnmetCondition[]): void {
   node.unmet = unmet;
   node.ready = unmet.length === 0;
-  emitEvent(world, node, {
+  emitEvent(sim, node, {
     kind: "machine-status",
     stage: node.stage,
     ready: node.ready,
     unmet: copyJson(unmet),
   });
-  announce(world, { kind: "node", node: node.name });
-  if (node.stage === "running" && node.ready) commitUpgrade(world, node);
+  announce(sim, { kind: "node", node: node.name });
+  if (node.stage === "running" && node.ready) commitUpgrade(sim, node);
 }
 
 /** The upgrade counts from here on: META tag 6 goes (v1.14 …/runtime/drop_upgrade_fallback.go). */
-function commitUpgrade(world: World, node: WorldNode): void {
+function commitUpgrade(sim: SimulatedCluster, node: SimulatedNode): void {
   if (node.upgradeTag) {
     node.upgradeTag = false;
-    announce(world, { kind: "node", node: node.name });
+    announce(sim, { kind: "node", node: node.name });
   }
   const wasAnnounced = node.readyBootId === node.bootId;
   node.readyBootId = node.bootId;
   if (!wasAnnounced)
-    recordFact(world, {
+    recordFact(sim, {
       node: node.name,
       action: "ready",
       detail: `running and ready on Talos ${node.running.talosVersion}`,
     });
 }
 
-function unmetConditions(world: World, node: WorldNode): UnmetCondition[] {
+function unmetConditions(sim: SimulatedCluster, node: SimulatedNode): UnmetCondition[] {
   if (node.stage !== "booting" && node.stage !== "running") return [];
   return [
     { name: "services", reason: serviceProblems(node) },
     { name: "staticPods", reason: staticPodProblems(node) },
-    { name: "nodeReady", reason: nodeProblem(world, node) },
+    { name: "nodeReady", reason: nodeProblem(sim, node) },
   ].filter(({ reason }) => reason !== "");
 }
 
@@ -164,7 +174,7 @@ const requiredServices: Readonly<Record<Role, readonly string[]>> = {
   worker: ["apid", "machined", "kubelet"],
 };
 
-function serviceProblems(node: WorldNode): string {
+function serviceProblems(node: SimulatedNode): string {
   const problems: string[] = [];
   for (const { id, state, healthy } of node.services.values()) {
     if (state === "Running" && healthy) continue;
@@ -177,7 +187,7 @@ function serviceProblems(node: WorldNode): string {
   return problems.join(", ");
 }
 
-function staticPodProblems(node: WorldNode): string {
+function staticPodProblems(node: SimulatedNode): string {
   const problems: string[] = [];
   if (!node.tellsStaticPods) return "";
   for (const [name, pod] of node.staticPods)
@@ -185,20 +195,20 @@ function staticPodProblems(node: WorldNode): string {
   return problems.join(", ");
 }
 
-function nodeProblem(world: World, node: WorldNode): string {
+function nodeProblem(sim: SimulatedCluster, node: SimulatedNode): string {
   if (configurationOf(node).skipsRegistration) return "";
-  return isNodeReady(world, node.name) ? "" : `node "${node.name}" is not ready`;
+  return isNodeReady(sim, node.name) ? "" : `node "${node.name}" is not ready`;
 }
 
 /**
  * Judges readiness and tells when it changed. Conditions count while booting and running only; `upgrading` and
  * `rebooting` say ready=true (v1.12.0 internal/app/machined/pkg/controllers/runtime/machine_status.go).
  */
-export function judgeMachine(world: World, node: WorldNode): void {
+export function judgeMachine(sim: SimulatedCluster, node: SimulatedNode): void {
   if (!node.isUp) return;
-  const unmet = unmetConditions(world, node);
+  const unmet = unmetConditions(sim, node);
   if (unmet.length === 0 && node.unmet.length === 0) return;
-  if (!isSameJson(unmet, node.unmet)) publish(world, node, unmet);
+  if (!isSameJson(unmet, node.unmet)) publish(sim, node, unmet);
 }
 
 type WithoutIdentity<T> = T extends unknown ? Omit<T, "id" | "actorId" | "at"> : never;
@@ -207,10 +217,15 @@ type WithoutIdentity<T> = T extends unknown ? Omit<T, "id" | "actorId" | "at"> :
 type EventBody = WithoutIdentity<NodeEvent>;
 
 /** Publishes an event on a node. `actorId` is that of the request which caused it, else empty. */
-export function emitEvent(world: World, node: WorldNode, body: EventBody, actorId = ""): void {
-  const event: NodeEvent = { ...body, id: xid(world.random), actorId, at: world.clock.now() };
+export function emitEvent(
+  sim: SimulatedCluster,
+  node: SimulatedNode,
+  body: EventBody,
+  actorId = "",
+): void {
+  const event: NodeEvent = { ...body, id: xid(sim.random), actorId, at: sim.clock.now() };
   node.events.push(event);
-  announce(world, { kind: "event", node: node.name, event });
+  announce(sim, { kind: "event", node: node.name, event });
 }
 
 /** 12 bytes as 20 characters of base32hex: the form of every Talos event id. */

@@ -10,7 +10,7 @@ import {
   readConfiguration,
 } from "../machine-configuration/read";
 import { syncMultipathService } from "../node/extension-services";
-import { demandUp, playOn, type Story } from "../play";
+import { demandUp, playOn, type Procedure } from "../play";
 import { recordFact, recordMutation } from "../record";
 import { startExtensionService } from "../sequences/boot";
 import {
@@ -19,8 +19,8 @@ import {
   restartKubelet,
 } from "../sequences/configuration-work";
 import { startSequence } from "../sequences/shutdown";
-import type { World, WorldNode } from "../types";
-import { WorldError } from "../cluster-error";
+import type { SimulatedCluster, SimulatedNode } from "../types";
+import { ClusterError } from "../cluster-error";
 import { rebootSequence } from "./power";
 
 export interface ApplyRequest {
@@ -52,15 +52,15 @@ const details: Readonly<Record<Mode, string>> = {
  * @throws WorldError `unavailable`, or `invalid-argument` for what this Talos would refuse.
  */
 export function applyConfiguration(
-  world: World,
-  node: WorldNode,
+  sim: SimulatedCluster,
+  node: SimulatedNode,
   request: ApplyRequest,
 ): ApplyResult {
   demandUp(node);
   const wanted = readConfiguration(request.yaml);
   requireKnownKinds(node, request.yaml);
-  const problems = configurationProblems(node, wanted, world.options.releases);
-  if (problems.length > 0) throw new WorldError("invalid-argument", multierror(problems));
+  const problems = configurationProblems(node, wanted, sim.options.releases);
+  if (problems.length > 0) throw new ClusterError("invalid-argument", multierror(problems));
   const mode = chooseMode(node, request, wanted);
   if (request.dryRun)
     return {
@@ -68,16 +68,16 @@ export function applyConfiguration(
       mode,
       modeDetails: `Dry run summary:\n${details[mode]} (skipped in dry-run).\n`,
     };
-  record(world, node, { wanted, mode });
-  apply(world, node, { yaml: request.yaml, mode });
+  record(sim, node, { wanted, mode });
+  apply(sim, node, { yaml: request.yaml, mode });
   return { warnings: [], mode, modeDetails: details[mode] };
 }
 
 /** EtcFileConfig came with Talos 1.14 (v1.13.9 pkg/machinery/config/internal/registry). */
-function requireKnownKinds({ running }: WorldNode, yaml: string): void {
+function requireKnownKinds({ running }: SimulatedNode, yaml: string): void {
   if (isAtLeastMinor(running.talosVersion, 14)) return;
   if (documentsOfKind(yaml, "EtcFileConfig").length > 0)
-    throw new WorldError("invalid-argument", '"EtcFileConfig" "v1alpha1": not registered');
+    throw new ClusterError("invalid-argument", '"EtcFileConfig" "v1alpha1": not registered');
 }
 
 function multierror(problems: readonly string[]): string {
@@ -86,11 +86,11 @@ function multierror(problems: readonly string[]): string {
   return `${String(problems.length)} ${noun} occurred:\n${lines}\n\n`;
 }
 
-function chooseMode(node: WorldNode, { mode }: ApplyRequest, wanted: Configuration): Mode {
+function chooseMode(node: SimulatedNode, { mode }: ApplyRequest, wanted: Configuration): Mode {
   const isImmediate = appliesImmediately(node, wanted);
   if (mode === "auto") return isImmediate ? "no-reboot" : "reboot";
   if ((mode === "no-reboot" || mode === "try") && !isImmediate)
-    throw new WorldError(
+    throw new ClusterError(
       "invalid-argument",
       "this config change can't be applied in immediate mode",
     );
@@ -99,8 +99,8 @@ function chooseMode(node: WorldNode, { mode }: ApplyRequest, wanted: Configurati
 
 /** The same configuration once more is told, but changes nothing. */
 function record(
-  world: World,
-  node: WorldNode,
+  sim: SimulatedCluster,
+  node: SimulatedNode,
   { wanted, mode }: { wanted: Configuration; mode: Mode },
 ): void {
   const changes = changedImages(configurationOf(node), wanted);
@@ -110,8 +110,8 @@ function record(
     action: "apply-configuration",
     detail: [mode, ...(isSame ? ["unchanged"] : changes)].join(", "),
   };
-  if (isSame) recordFact(world, entry);
-  if (!isSame) recordMutation(world, entry);
+  if (isSame) recordFact(sim, entry);
+  if (!isSame) recordMutation(sim, entry);
 }
 
 function changedImages(before: Configuration, after: Configuration): string[] {
@@ -124,40 +124,39 @@ function changedImages(before: Configuration, after: Configuration): string[] {
   return images(after).filter((image) => image !== undefined && !known.includes(image)) as string[];
 }
 
-function apply(world: World, node: WorldNode, { yaml, mode }: { yaml: string; mode: Mode }): void {
-  if (mode !== "try") internalsOf(world).stagedConfigurations.set(node.name, yaml);
+function apply(
+  sim: SimulatedCluster,
+  node: SimulatedNode,
+  { yaml, mode }: { yaml: string; mode: Mode },
+): void {
+  if (mode !== "try") internalsOf(sim).stagedConfigurations.set(node.name, yaml);
   switch (mode) {
     case "no-reboot":
-      adoptAndFollow(world, node, yaml);
+      adoptAndFollow(sim, node, yaml);
       return;
     case "try":
-      playOn(world, node, revertAfterTrial(world, node, node.machineConfig));
-      adoptAndFollow(world, node, yaml);
+      playOn(sim, node, revertAfterTrial(sim, node, node.machineConfig));
+      adoptAndFollow(sim, node, yaml);
       return;
     case "staged":
       return;
     case "reboot":
-      startSequence(
-        world,
-        node,
-        rebootSequence(world, node, { mode: "default", actorId: "" }),
-        true,
-      );
+      startSequence(sim, node, rebootSequence(sim, node, { mode: "default", actorId: "" }), true);
   }
 }
 
-function adoptAndFollow(world: World, node: WorldNode, yaml: string): void {
-  followConfiguration(world, node, adoptConfiguration(world, node, yaml));
+function adoptAndFollow(sim: SimulatedCluster, node: SimulatedNode, yaml: string): void {
+  followConfiguration(sim, node, adoptConfiguration(sim, node, yaml));
   const released = syncMultipathService(node);
-  if (released !== undefined) startExtensionService(world, node, released);
+  if (released !== undefined) startExtensionService(sim, node, released);
 }
 
 /** v1.12.0 pkg/machinery/constants ConfigTryTimeout, in milliseconds. */
 const tryTimeout = 60_000;
 
-function* revertAfterTrial(world: World, node: WorldNode, former: string): Story {
+function* revertAfterTrial(sim: SimulatedCluster, node: SimulatedNode, former: string): Procedure {
   yield tryTimeout;
-  adoptAndFollow(world, node, former);
+  adoptAndFollow(sim, node, former);
 }
 
 interface ServiceRequest {
@@ -172,17 +171,20 @@ const pastTense = { start: "started", stop: "stopped", restart: "restarted" };
  * and none stopped (v1.12.0 internal/app/machined/pkg/system/services). WorldErrors: `unavailable`, `unknown`.
  */
 export function changeService(
-  world: World,
-  node: WorldNode,
+  sim: SimulatedCluster,
+  node: SimulatedNode,
   { id, action }: ServiceRequest,
 ): { response: string } {
   demandUp(node);
   const service = node.services.get(id);
-  if (service === undefined) throw new WorldError("unknown", `service "${id}" is not registered`);
+  if (service === undefined) throw new ClusterError("unknown", `service "${id}" is not registered`);
   if (id !== "kubelet" || action === "stop")
-    throw new WorldError("unknown", `service "${id}" doesn't support ${action} operation via API`);
-  recordMutation(world, { node: node.name, action: `service-${action}`, detail: id });
+    throw new ClusterError(
+      "unknown",
+      `service "${id}" doesn't support ${action} operation via API`,
+    );
+  recordMutation(sim, { node: node.name, action: `service-${action}`, detail: id });
   if (action === "restart" || service.state !== "Running")
-    playOn(world, node, restartKubelet(world, node));
+    playOn(sim, node, restartKubelet(sim, node));
   return { response: `Service "${id}" ${pastTense[action]}` };
 }

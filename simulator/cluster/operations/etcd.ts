@@ -5,10 +5,10 @@ import { etcdBuckets, etcdKeys, restoreSnapshot } from "../etcd/snapshot";
 import { demandControlPlane, localMember } from "../etcd/status";
 import { etcdDataOf, internalsOf, setEtcdData } from "../internals";
 import { setService } from "../node/services";
-import { demandUp, playOn, type Story } from "../play";
+import { demandUp, playOn, type Procedure } from "../play";
 import { announce, recordFact, recordMutation } from "../record";
-import type { World, WorldNode } from "../types";
-import { WorldError } from "../cluster-error";
+import type { SimulatedCluster, SimulatedNode } from "../types";
+import { ClusterError } from "../cluster-error";
 
 interface BootstrapRequest {
   readonly recoverEtcd: boolean;
@@ -23,61 +23,69 @@ interface BootstrapRequest {
  * @throws WorldError `unavailable`; `already-exists` while there is data or a cluster to join; `failed-precondition`
  * before etcd waits; `unimplemented` on workers, and without a snapshot.
  */
-export function bootstrapEtcd(world: World, node: WorldNode, request: BootstrapRequest): void {
+export function bootstrapEtcd(
+  sim: SimulatedCluster,
+  node: SimulatedNode,
+  request: BootstrapRequest,
+): void {
   demandUp(node);
   const state = node.services.get("etcd")?.state;
   if (node.sequence !== undefined && node.sequence !== "boot")
-    throw new WorldError("failed-precondition", "bootstrap is not available yet");
+    throw new ClusterError("failed-precondition", "bootstrap is not available yet");
   demandControlPlane(node, "bootstrap");
-  if (etcdDataOf(world, node) !== "empty" || hasQuorum(world.etcd))
-    throw new WorldError("already-exists", "etcd data directory is not empty");
+  if (etcdDataOf(sim, node) !== "empty" || hasQuorum(sim.etcd))
+    throw new ClusterError("already-exists", "etcd data directory is not empty");
   if (state !== "Preparing" && state !== "Failed")
-    throw new WorldError("failed-precondition", "bootstrap is not available yet");
+    throw new ClusterError("failed-precondition", "bootstrap is not available yet");
   if (!request.recoverEtcd)
-    throw new WorldError(
+    throw new ClusterError(
       "unimplemented",
       "this cluster is there already: it can only be recovered",
     );
-  recordMutation(world, { node: node.name, action: "bootstrap", detail: "from a snapshot" });
-  setEtcdData(world, node, "recovering");
-  setService(world, node, { id: "etcd", state: "Finished", message: "Bootstrap requested" });
-  setService(world, node, { id: "etcd", state: "Preparing" });
-  playOn(world, node, recovery(world, node, request));
+  recordMutation(sim, { node: node.name, action: "bootstrap", detail: "from a snapshot" });
+  setEtcdData(sim, node, "recovering");
+  setService(sim, node, { id: "etcd", state: "Finished", message: "Bootstrap requested" });
+  setService(sim, node, { id: "etcd", state: "Preparing" });
+  playOn(sim, node, recovery(sim, node, request));
 }
 
-function* recovery(world: World, node: WorldNode, request: BootstrapRequest): Story {
-  yield world.options.durations.etcdRejoin;
-  const { uploadedSnapshots } = internalsOf(world);
+function* recovery(
+  sim: SimulatedCluster,
+  node: SimulatedNode,
+  request: BootstrapRequest,
+): Procedure {
+  yield sim.options.durations.etcdRejoin;
+  const { uploadedSnapshots } = internalsOf(sim);
   const file = uploadedSnapshots.get(node.name);
   if (file === undefined) {
-    setEtcdData(world, node, "empty");
+    setEtcdData(sim, node, "empty");
     fail(
-      world,
+      sim,
       node,
       "error verifying snapshot: stat /var/lib/etcd.snapshot: no such file or directory",
     );
     return;
   }
   try {
-    restoreSnapshot(world, node, { file, skipHashCheck: request.recoverSkipHashCheck });
+    restoreSnapshot(sim, node, { file, skipHashCheck: request.recoverSkipHashCheck });
   } catch (error) {
-    if (!(error instanceof WorldError)) throw error;
+    if (!(error instanceof ClusterError)) throw error;
     // The hash is compared when the file has been copied, and the copy stays.
-    setEtcdData(world, node, "damaged");
-    fail(world, node, `error recovering from the snapshot: ${error.message}`);
+    setEtcdData(sim, node, "damaged");
+    fail(sim, node, `error recovering from the snapshot: ${error.message}`);
     return;
   }
   uploadedSnapshots.delete(node.name);
-  setEtcdData(world, node, "sound");
-  const detail = `revision ${String(world.etcd.revision)}`;
-  recordFact(world, { node: node.name, action: "etcd-recovered", detail });
-  setService(world, node, { id: "etcd", state: "Running" });
-  announce(world, { kind: "etcd" });
+  setEtcdData(sim, node, "sound");
+  const detail = `revision ${String(sim.etcd.revision)}`;
+  recordFact(sim, { node: node.name, action: "etcd-recovered", detail });
+  setService(sim, node, { id: "etcd", state: "Running" });
+  announce(sim, { kind: "etcd" });
 }
 
-function fail(world: World, node: WorldNode, reason: string): void {
+function fail(sim: SimulatedCluster, node: SimulatedNode, reason: string): void {
   const message = `Failed to run pre stage: ${reason}`;
-  setService(world, node, { id: "etcd", state: "Failed", message });
+  setService(sim, node, { id: "etcd", state: "Failed", message });
 }
 
 /**
@@ -86,33 +94,33 @@ function fail(world: World, node: WorldNode, reason: string): void {
  *
  * @throws WorldError `unavailable`, `unimplemented` on workers, `unknown` when no other member can lead.
  */
-export function forfeitLeadership(world: World, node: WorldNode): { member: string } {
+export function forfeitLeadership(sim: SimulatedCluster, node: SimulatedNode): { member: string } {
   demandUp(node);
-  const member = localMember(world, node, "etcd forfeit leadership");
-  if (world.etcd.members.length === 1)
-    throw new WorldError(
+  const member = localMember(sim, node, "etcd forfeit leadership");
+  if (sim.etcd.members.length === 1)
+    throw new ClusterError(
       "unknown",
       "failed to forfeit leadership: cannot forfeit leadership, only one member",
     );
-  if (world.etcd.leader !== member.id) return { member: "" };
-  const next = moveLeader(world, member);
+  if (sim.etcd.leader !== member.id) return { member: "" };
+  const next = moveLeader(sim, member);
   if (next === undefined)
-    throw new WorldError(
+    throw new ClusterError(
       "unknown",
       "failed to forfeit leadership: etcdserver: bad leader transferee",
     );
-  recordMutation(world, { node: node.name, action: "forfeit-leadership", detail: next.name });
+  recordMutation(sim, { node: node.name, action: "forfeit-leadership", detail: next.name });
   return { member: next.name };
 }
 
 /** The disaster: the data directory of this node's etcd is damaged, and its member does not start again. */
-export function loseEtcd(world: World, node: WorldNode): void {
+export function loseEtcd(sim: SimulatedCluster, node: SimulatedNode): void {
   if (node.role !== "controlplane") return;
-  setEtcdData(world, node, "damaged");
-  recordFact(world, { node: node.name, action: "etcd-lost", detail: "its data are gone" });
+  setEtcdData(sim, node, "damaged");
+  recordFact(sim, { node: node.name, action: "etcd-lost", detail: "its data are gone" });
   if (!node.isUp) return;
-  stopMember(world, node);
-  setService(world, node, { id: "etcd", state: "Failed" });
+  stopMember(sim, node);
+  setService(sim, node, { id: "etcd", state: "Failed" });
 }
 
 /**
@@ -121,21 +129,21 @@ export function loseEtcd(world: World, node: WorldNode): void {
  *
  * @throws WorldError `unavailable`, or `unimplemented` on workers.
  */
-export function snapshotEtcd(world: World, node: WorldNode): Uint8Array {
+export function snapshotEtcd(sim: SimulatedCluster, node: SimulatedNode): Uint8Array {
   demandUp(node);
-  localMember(world, node, "etcd snapshot");
-  const database = writeDatabase(etcdBuckets(world));
+  localMember(sim, node, "etcd snapshot");
+  const database = writeDatabase(etcdBuckets(sim));
   const tail = createHash("sha256").update(database).digest();
-  recordFact(world, {
+  recordFact(sim, {
     node: node.name,
     action: "etcd-snapshot",
-    detail: `revision ${String(world.etcd.revision)}`,
+    detail: `revision ${String(sim.etcd.revision)}`,
   });
   const file = Buffer.concat([database, tail]);
   const digest = createHash("sha256").update(file).digest("hex");
-  internalsOf(world).snapshots.set(
+  internalsOf(sim).snapshots.set(
     digest,
-    etcdKeys(world).map(({ key }) => key),
+    etcdKeys(sim).map(({ key }) => key),
   );
   return file;
 }
@@ -146,8 +154,8 @@ export function snapshotEtcd(world: World, node: WorldNode): Uint8Array {
  *
  * @throws WorldError `unavailable`, or `unimplemented` on workers.
  */
-export function uploadSnapshot(world: World, node: WorldNode, file: Uint8Array): void {
+export function uploadSnapshot(sim: SimulatedCluster, node: SimulatedNode, file: Uint8Array): void {
   demandUp(node);
   demandControlPlane(node, "etcd recover");
-  internalsOf(world).uploadedSnapshots.set(node.name, file);
+  internalsOf(sim).uploadedSnapshots.set(node.name, file);
 }

@@ -1,30 +1,34 @@
 import { isAtLeastMinor } from "../../../provider/model/version";
 import { hasQuorum, removeMember } from "../etcd/membership";
 import { internalsOf, setEtcdData } from "../internals";
-import { demandUp, type Story } from "../play";
+import { demandUp, type Procedure } from "../play";
 import { announce, recordMutation } from "../record";
 import { rebootPhases, resetPhases, type Sequence, SequenceError } from "../sequences/run-sequence";
 import { drain, shutdownWork, startSequence } from "../sequences/shutdown";
-import type { World, WorldNode } from "../types";
-import { WorldError } from "../cluster-error";
+import type { SimulatedCluster, SimulatedNode } from "../types";
+import { ClusterError } from "../cluster-error";
 
 type RebootMode = "default" | "powercycle" | "force";
 
 /** `MachineService.Reboot`, without a drain. @throws WorldError `unavailable`, `invalid-argument`. */
-export function reboot(world: World, node: WorldNode, mode: RebootMode): { actorId: string } {
+export function reboot(
+  sim: SimulatedCluster,
+  node: SimulatedNode,
+  mode: RebootMode,
+): { actorId: string } {
   demandUp(node);
   if (mode === "force" && !isAtLeastMinor(node.running.talosVersion, 12))
-    throw new WorldError("invalid-argument", "invalid reboot mode");
-  const actorId = world.random.uuid();
-  recordMutation(world, { node: node.name, action: "reboot", detail: mode });
-  startSequence(world, node, rebootSequence(world, node, { mode, actorId }));
+    throw new ClusterError("invalid-argument", "invalid reboot mode");
+  const actorId = sim.random.uuid();
+  recordMutation(sim, { node: node.name, action: "reboot", detail: mode });
+  startSequence(sim, node, rebootSequence(sim, node, { mode, actorId }));
   return { actorId };
 }
 
 /** The reboot sequence as this Talos runs it. */
 export function rebootSequence(
-  world: World,
-  node: WorldNode,
+  sim: SimulatedCluster,
+  node: SimulatedNode,
   { mode, actorId }: { mode: RebootMode; actorId: string },
 ): Sequence {
   return {
@@ -32,7 +36,7 @@ export function rebootSequence(
     actorId,
     stage: "rebooting",
     phases: rebootPhases(node.running.talosVersion, mode),
-    work: shutdownWork(world, node, "reboot"),
+    work: shutdownWork(sim, node, "reboot"),
   };
 }
 
@@ -52,25 +56,25 @@ interface ResetRequest {
  * @throws WorldError `unavailable`; `unimplemented` for what would leave a machine off or without configuration.
  */
 export function resetNode(
-  world: World,
-  node: WorldNode,
+  sim: SimulatedCluster,
+  node: SimulatedNode,
   { graceful, reboot, systemPartitions }: ResetRequest,
 ): { actorId: string } {
   demandUp(node);
   if (!reboot || !systemPartitions.includes("EPHEMERAL"))
-    throw new WorldError("unimplemented", "only EPHEMERAL can be reset here, with a reboot");
+    throw new ClusterError("unimplemented", "only EPHEMERAL can be reset here, with a reboot");
   const wipesEtcdVolume = systemPartitions.includes("ETCD");
   // A directory has no place on a disk; from 1.14 on it goes with its partition, and may be named beside it.
   if (
     wipesEtcdVolume &&
-    !world.options.hasEtcdVolume &&
+    !sim.options.hasEtcdVolume &&
     !isAtLeastMinor(node.running.talosVersion, 14)
   )
-    throw new WorldError("unknown", 'failed to reset: volume "ETCD" is not located');
-  const actorId = world.random.uuid();
+    throw new ClusterError("unknown", 'failed to reset: volume "ETCD" is not located');
+  const actorId = sim.random.uuid();
   const detail = graceful ? "EPHEMERAL" : "EPHEMERAL, not graceful";
-  recordMutation(world, { node: node.name, action: "reset", detail });
-  startSequence(world, node, {
+  recordMutation(sim, { node: node.name, action: "reset", detail });
+  startSequence(sim, node, {
     name: "reset",
     actorId,
     stage: "resetting",
@@ -79,35 +83,35 @@ export function resetNode(
       isControlPlane: isControlPlane(node),
     }),
     work: {
-      ...shutdownWork(world, node, "reset"),
-      drain: () => drain(world, node),
-      leave: () => leaveEtcd(world, node),
-      resetSpec: () => wipe(world, node, { wipesEtcdVolume }),
+      ...shutdownWork(sim, node, "reset"),
+      drain: () => drain(sim, node),
+      leave: () => leaveEtcd(sim, node),
+      resetSpec: () => wipe(sim, node, { wipesEtcdVolume }),
     },
   });
   return { actorId };
 }
 
-function isControlPlane({ role }: WorldNode): boolean {
+function isControlPlane({ role }: SimulatedNode): boolean {
   return role === "controlplane";
 }
 
-function* leaveEtcd(world: World, node: WorldNode): Story {
+function* leaveEtcd(sim: SimulatedCluster, node: SimulatedNode): Procedure {
   yield 0;
-  if (!hasQuorum(world.etcd))
+  if (!hasQuorum(sim.etcd))
     throw new SequenceError("failed to leave cluster: etcdserver: no leader");
-  removeMember(world, node);
+  removeMember(sim, node);
 }
 
 function* wipe(
-  world: World,
-  node: WorldNode,
+  sim: SimulatedCluster,
+  node: SimulatedNode,
   { wipesEtcdVolume }: { readonly wipesEtcdVolume: boolean },
-): Story {
+): Procedure {
   yield 0;
-  const hasEtcdData = wipesEtcdVolume || !world.options.hasEtcdVolume;
-  if (isControlPlane(node) && hasEtcdData) setEtcdData(world, node, "empty");
-  internalsOf(world).uploadedSnapshots.delete(node.name);
+  const hasEtcdData = wipesEtcdVolume || !sim.options.hasEtcdVolume;
+  if (isControlPlane(node) && hasEtcdData) setEtcdData(sim, node, "empty");
+  internalsOf(sim).uploadedSnapshots.delete(node.name);
   for (const images of Object.values(node.images)) images.clear();
 }
 
@@ -116,14 +120,14 @@ function* wipe(
  *
  * @throws WorldError `unavailable`, or `unknown` when there is no other slot.
  */
-export function rollback(world: World, node: WorldNode): void {
+export function rollback(sim: SimulatedCluster, node: SimulatedNode): void {
   demandUp(node);
   const target = node.bootTarget === node.running ? node.fallback : node.running;
-  if (target === undefined) throw new WorldError("unknown", "no UKI to revert to found");
-  recordMutation(world, { node: node.name, action: "rollback", detail: target.image });
+  if (target === undefined) throw new ClusterError("unknown", "no UKI to revert to found");
+  recordMutation(sim, { node: node.name, action: "rollback", detail: target.image });
   node.bootTarget = target;
   node.upgradeTag = false;
-  announce(world, { kind: "node", node: node.name });
-  const sequence = rebootSequence(world, node, { mode: "default", actorId: "" });
-  startSequence(world, node, sequence, true);
+  announce(sim, { kind: "node", node: node.name });
+  const sequence = rebootSequence(sim, node, { mode: "default", actorId: "" });
+  startSequence(sim, node, sequence, true);
 }

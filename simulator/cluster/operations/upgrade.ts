@@ -6,7 +6,7 @@ import { moveLeaderAtWorst, noteEtcdSeen } from "../faults/etcd-faults";
 import { isMutexHeldElsewhere } from "../faults/talos-api-faults";
 import { internalsOf } from "../internals";
 import { storedImage, type PullRequest, runInstaller } from "../node/install";
-import { answer, demandUp, type Story } from "../play";
+import { answer, demandUp, type Procedure } from "../play";
 import { announce, recordFact, recordMutation } from "../record";
 import {
   type Sequence,
@@ -15,8 +15,8 @@ import {
   upgradePhases,
 } from "../sequences/run-sequence";
 import { drain, shutdownWork, startSequence } from "../sequences/shutdown";
-import type { World, WorldNode } from "../types";
-import { WorldError } from "../cluster-error";
+import type { SimulatedCluster, SimulatedNode } from "../types";
+import { ClusterError } from "../cluster-error";
 
 export interface LegacyUpgradeRequest {
   readonly image: string;
@@ -33,53 +33,53 @@ export interface LegacyUpgradeRequest {
  * @throws WorldError `unavailable`, or `unknown` for every refusal.
  */
 export function upgradeLegacy(
-  world: World,
-  node: WorldNode,
+  sim: SimulatedCluster,
+  node: SimulatedNode,
   request: LegacyUpgradeRequest,
 ): Promise<{ actorId: string }> {
-  return answer(world, node, accept(world, node, request));
+  return answer(sim, node, accept(sim, node, request));
 }
 
 function* accept(
-  world: World,
-  node: WorldNode,
+  sim: SimulatedCluster,
+  node: SimulatedNode,
   request: LegacyUpgradeRequest,
-): Story<{ actorId: string }> {
+): Procedure<{ actorId: string }> {
   demandUp(node);
-  moveLeaderAtWorst(world, node);
+  moveLeaderAtWorst(sim, node);
   try {
-    yield* validateImage(world, node, request.image);
-    if (asksEtcd(node, request)) yield* checkUnderMutex(world, node);
+    yield* validateImage(sim, node, request.image);
+    if (asksEtcd(node, request)) yield* checkUnderMutex(sim, node);
   } catch (error) {
-    if (error instanceof WorldError)
-      recordFact(world, { node: node.name, action: "upgrade-refused", detail: error.message });
+    if (error instanceof ClusterError)
+      recordFact(sim, { node: node.name, action: "upgrade-refused", detail: error.message });
     throw error;
   }
-  const actorId = world.random.uuid();
-  recordMutation(world, { node: node.name, action: "upgrade", detail: request.image });
+  const actorId = sim.random.uuid();
+  recordMutation(sim, { node: node.name, action: "upgrade", detail: request.image });
   if (request.stage) node.stagedImage = request.image;
-  startSequence(world, node, sequenceFor(world, node, { request, actorId }));
+  startSequence(sim, node, sequenceFor(sim, node, { request, actorId }));
   return { actorId };
 }
 
 /** The installer image is started once with `--help` to see that it is one. */
 const validationTime = 500;
 
-function* validateImage(world: World, node: WorldNode, image: string): Story {
+function* validateImage(sim: SimulatedCluster, node: SimulatedNode, image: string): Procedure {
   const refuse = (reason: string) =>
-    new WorldError("unknown", `error validating installer image "${image}": ${reason}`);
+    new ClusterError("unknown", `error validating installer image "${image}": ${reason}`);
   const isPresent = node.images.inmem.has(image);
   if (!isPresent) {
-    yield world.options.durations.pullImage;
-    if (findImage(world, image) === undefined) throw refuse(`${image}: not found`);
+    yield sim.options.durations.pullImage;
+    if (findImage(sim, image) === undefined) throw refuse(`${image}: not found`);
     node.images.inmem.add(image);
   }
   yield validationTime;
-  if (findImage(world, image)?.kind !== "installer")
+  if (findImage(sim, image)?.kind !== "installer")
     throw refuse("installer help returned non-zero exit code: 127");
 }
 
-function asksEtcd(node: WorldNode, { force, preserve }: LegacyUpgradeRequest): boolean {
+function asksEtcd(node: SimulatedNode, { force, preserve }: LegacyUpgradeRequest): boolean {
   if (node.role !== "controlplane" || force) return false;
   return !(preserve && preserveSkipsEtcdCheck(node.running.talosVersion));
 }
@@ -88,37 +88,37 @@ function asksEtcd(node: WorldNode, { force, preserve }: LegacyUpgradeRequest): b
 const etcdCheckTime = 500;
 
 /** The mutex guards the check alone: it is free again before the node goes down (talos.md §2.1). */
-function* checkUnderMutex(world: World, node: WorldNode): Story {
-  const { etcd } = world;
-  if (etcd.upgradeMutex !== undefined || isMutexHeldElsewhere(world))
-    throw new WorldError(
+function* checkUnderMutex(sim: SimulatedCluster, node: SimulatedNode): Procedure {
+  const { etcd } = sim;
+  if (etcd.upgradeMutex !== undefined || isMutexHeldElsewhere(sim))
+    throw new ClusterError(
       "unknown",
       "failed to acquire upgrade mutex: error trying to lock etcd upgrade mutex: mutex: Locked by another session",
     );
-  setMutex(world, node.name);
+  setMutex(sim, node.name);
   try {
     yield etcdCheckTime;
     const problem = validateForUpgrade(etcd);
     if (problem === undefined) return;
-    noteEtcdSeen(world);
-    throw new WorldError("unknown", `error validating etcd for upgrade: ${problem}`);
+    noteEtcdSeen(sim);
+    throw new ClusterError("unknown", `error validating etcd for upgrade: ${problem}`);
   } finally {
-    setMutex(world, undefined);
+    setMutex(sim, undefined);
   }
 }
 
-function setMutex(world: World, holder: string | undefined): void {
-  world.etcd.upgradeMutex = holder;
-  announce(world, { kind: "etcd" });
+function setMutex(sim: SimulatedCluster, holder: string | undefined): void {
+  sim.etcd.upgradeMutex = holder;
+  announce(sim, { kind: "etcd" });
 }
 
 function sequenceFor(
-  world: World,
-  node: WorldNode,
+  sim: SimulatedCluster,
+  node: SimulatedNode,
   { request, actorId }: { request: LegacyUpgradeRequest; actorId: string },
 ): Sequence {
   const { talosVersion } = node.running;
-  const stopping = shutdownWork(world, node, request.stage ? "staged upgrade" : "upgrade");
+  const stopping = shutdownWork(sim, node, request.stage ? "staged upgrade" : "upgrade");
   if (request.stage)
     return {
       name: "stageUpgrade",
@@ -134,14 +134,14 @@ function sequenceFor(
     phases: upgradePhases(talosVersion, request.powercycle),
     work: {
       ...stopping,
-      drain: () => drain(world, node),
-      upgrade: () => install(world, node, request.image),
+      drain: () => drain(sim, node),
+      upgrade: () => install(sim, node, request.image),
     },
   };
 }
 
-function* install(world: World, node: WorldNode, image: string): Story {
-  const exitCode = yield* runInstaller(world, node, { image, path: "legacy" }, () => undefined);
+function* install(sim: SimulatedCluster, node: SimulatedNode, image: string): Procedure {
+  const exitCode = yield* runInstaller(sim, node, { image, path: "legacy" }, () => undefined);
   if (exitCode !== 0)
     throw new SequenceError(`task "upgrade" failed: exit code ${String(exitCode)}`);
 }
@@ -154,70 +154,74 @@ function* install(world: World, node: WorldNode, image: string): Story {
  * `invalid-argument` without an image, `internal` for an image that was not pulled into that namespace.
  */
 export function upgradeLifecycle(
-  world: World,
-  node: WorldNode,
+  sim: SimulatedCluster,
+  node: SimulatedNode,
   request: PullRequest,
   onLine: (line: string) => void,
 ): Promise<{ exitCode: number }> {
-  const installation = answer(world, node, installInNamespace(world, node, request, onLine));
-  return strikes(world, "apid-stream-dies", node.name) === undefined
+  const installation = answer(sim, node, installInNamespace(sim, node, request, onLine));
+  return strikes(sim, "apid-stream-dies", node.name) === undefined
     ? installation
-    : breakOff(world, installation);
+    : breakOff(sim, installation);
 }
 
 function* installInNamespace(
-  world: World,
-  node: WorldNode,
+  sim: SimulatedCluster,
+  node: SimulatedNode,
   request: PullRequest,
   onLine: (line: string) => void,
-): Story<{ exitCode: number }> {
+): Procedure<{ exitCode: number }> {
   demandUp(node);
-  moveLeaderAtWorst(world, node);
+  moveLeaderAtWorst(sim, node);
   const image = acceptedImage(node, request);
-  recordMutation(world, { node: node.name, action: "lifecycle-upgrade", detail: image });
-  setInstalling(world, node, true);
-  const exitCode = yield* runInstaller(world, node, { image, path: "lifecycle" }, onLine);
-  setInstalling(world, node, false);
+  recordMutation(sim, { node: node.name, action: "lifecycle-upgrade", detail: image });
+  setInstalling(sim, node, true);
+  const exitCode = yield* runInstaller(sim, node, { image, path: "lifecycle" }, onLine);
+  setInstalling(sim, node, false);
   return { exitCode };
 }
 
-function acceptedImage(node: WorldNode, request: PullRequest): string {
+function acceptedImage(node: SimulatedNode, request: PullRequest): string {
   if (!hasLifecycleApi(node.running.talosVersion))
-    throw new WorldError("unimplemented", "unknown service machine.LifecycleService");
+    throw new ClusterError("unimplemented", "unknown service machine.LifecycleService");
   if (node.isInstalling)
-    throw new WorldError(
+    throw new ClusterError(
       "failed-precondition",
       "another installation/upgrade is already in progress",
     );
   if (request.image === "")
-    throw new WorldError("invalid-argument", "installer image name is required");
+    throw new ClusterError("invalid-argument", "installer image name is required");
   const image = storedImage(node, request);
   if (image === undefined)
-    throw new WorldError(
+    throw new ClusterError(
       "internal",
       `upgrade failed: image "${request.image}" not found in containerd store`,
     );
   return image;
 }
 
-function setInstalling(world: World, node: WorldNode, isInstalling: boolean): void {
+function setInstalling(sim: SimulatedCluster, node: SimulatedNode, isInstalling: boolean): void {
   node.isInstalling = isInstalling;
-  announce(world, { kind: "node", node: node.name });
+  announce(sim, { kind: "node", node: node.name });
 }
 
 /** The stream dies while the installer works, which goes on (v1.13.0 internal/app/lifecycle/container.go). */
-function breakOff<T>(world: World, installation: Promise<T>): Promise<T> {
+function breakOff<T>(sim: SimulatedCluster, installation: Promise<T>): Promise<T> {
   installation.catch(() => undefined);
   return new Promise((_resolve, reject) => {
     installation.catch(reject);
-    world.clock.after(world.options.durations.install / 2, () => {
-      reject(new WorldError("unavailable", "error reading from server: EOF"));
+    sim.clock.after(sim.options.durations.install / 2, () => {
+      reject(new ClusterError("unavailable", "error reading from server: EOF"));
     });
   });
 }
 
 /** Gives a node another Talos version at once, with a new boot, as if another tool had upgraded it meanwhile. */
-export function upgradeOutOfBand(world: World, node: WorldNode, talosVersion: string): void {
+export function upgradeOutOfBand(
+  sim: SimulatedCluster,
+  node: SimulatedNode,
+  talosVersion: string,
+): void {
   node.fallback = node.running;
   node.running = {
     ...node.running,
@@ -225,12 +229,12 @@ export function upgradeOutOfBand(world: World, node: WorldNode, talosVersion: st
     image: node.running.image.replace(/:v[^:]+$/, `:v${talosVersion}`),
   };
   node.bootTarget = node.running;
-  node.bootId = world.random.uuid();
+  node.bootId = sim.random.uuid();
   node.readyBootId = node.bootId;
   node.bootCount += 1;
-  node.lastDownAt = world.clock.now();
-  node.lastUpAt = world.clock.now();
-  internalsOf(world).reconcile();
-  recordFact(world, { node: node.name, action: "out-of-band", detail: `Talos ${talosVersion}` });
-  announce(world, { kind: "node", node: node.name });
+  node.lastDownAt = sim.clock.now();
+  node.lastUpAt = sim.clock.now();
+  internalsOf(sim).reconcile();
+  recordFact(sim, { node: node.name, action: "out-of-band", detail: `Talos ${talosVersion}` });
+  announce(sim, { kind: "node", node: node.name });
 }

@@ -9,13 +9,13 @@ import { effectiveImage } from "../machine-configuration/default-images";
 import { configurationOf, readConfiguration } from "../machine-configuration/read";
 import { extraArgsOf, rendersStaticPod, startsKubelet } from "../machine-configuration/startup";
 import { judgeMachine, setService, stopService } from "../node/services";
-import { playOn, type Story } from "../play";
+import { playOn, type Procedure } from "../play";
 import { announce } from "../record";
 import {
   type ControlPlaneComponentName,
   controlPlaneComponents,
-  type World,
-  type WorldNode,
+  type SimulatedCluster,
+  type SimulatedNode,
 } from "../types";
 
 /** What a new configuration changes. */
@@ -26,8 +26,8 @@ interface ConfigurationChange {
 
 /** Makes the configuration the active one and counts up the versions of the resources that follow from it. */
 export function adoptConfiguration(
-  world: World,
-  node: WorldNode,
+  sim: SimulatedCluster,
+  node: SimulatedNode,
   yaml: string,
 ): ConfigurationChange {
   const before = configurationOf(node);
@@ -44,10 +44,10 @@ export function adoptConfiguration(
         )),
   );
   for (const component of components) node.componentVersions[component] += 1;
-  if (before.disabled.join() !== after.disabled.join()) syncOptionalStaticPods(world, node);
+  if (before.disabled.join() !== after.disabled.join()) syncOptionalStaticPods(sim, node);
   const kubelet = before.kubeletImage !== after.kubeletImage;
   if (kubelet) node.kubeletSpecVersion += 1;
-  announce(world, { kind: "node", node: node.name });
+  announce(sim, { kind: "node", node: node.name });
   return { kubelet, components };
 }
 
@@ -55,17 +55,20 @@ export function adoptConfiguration(
  * What Talos has as `persistent`: from 1.10 on, and only once a configuration was applied since the last boot
  * (v1.10.0 and v1.13.9 …/controllers/config/acquire.go, …/v1alpha1_server.go).
  */
-export function persistentConfiguration(world: World, node: WorldNode): string | undefined {
+export function persistentConfiguration(
+  sim: SimulatedCluster,
+  node: SimulatedNode,
+): string | undefined {
   if (!isAtLeastMinor(node.running.talosVersion, 10)) return undefined;
-  return internalsOf(world).stagedConfigurations.get(node.name);
+  return internalsOf(sim).stagedConfigurations.get(node.name);
 }
 
 /** Takes over a configuration that waited for this boot. Everything starts from it, so nothing is restarted. */
-export function adoptStagedConfiguration(world: World, node: WorldNode): void {
-  const { stagedConfigurations } = internalsOf(world);
+export function adoptStagedConfiguration(sim: SimulatedCluster, node: SimulatedNode): void {
+  const { stagedConfigurations } = internalsOf(sim);
   const yaml = stagedConfigurations.get(node.name);
   stagedConfigurations.delete(node.name);
-  if (yaml !== undefined && yaml !== node.machineConfig) adoptConfiguration(world, node, yaml);
+  if (yaml !== undefined && yaml !== node.machineConfig) adoptConfiguration(sim, node, yaml);
 }
 
 /**
@@ -73,90 +76,94 @@ export function adoptStagedConfiguration(world: World, node: WorldNode): void {
  * (v1.13.0 pkg/cluster/kubernetes/talos_managed.go PerformManifestsSync).
  */
 export function followConfiguration(
-  world: World,
-  node: WorldNode,
+  sim: SimulatedCluster,
+  node: SimulatedNode,
   change: ConfigurationChange,
 ): void {
   for (const component of change.components)
-    playOn(world, node, restartStaticPod(world, node, component));
-  if (change.kubelet) playOn(world, node, restartKubelet(world, node));
+    playOn(sim, node, restartStaticPod(sim, node, component));
+  if (change.kubelet) playOn(sim, node, restartKubelet(sim, node));
 }
 
 /** kubelet starts with the image of the configuration, unless it rejects its settings. */
-export function startKubelet(world: World, node: WorldNode): void {
+export function startKubelet(sim: SimulatedCluster, node: SimulatedNode): void {
   const image = effectiveImage(node, "kubelet");
-  if (startsKubelet(node, image)) registerKubelet(world, node, image);
-  else setService(world, node, { id: "kubelet", state: "Failed" });
+  if (startsKubelet(node, image)) registerKubelet(sim, node, image);
+  else setService(sim, node, { id: "kubelet", state: "Failed" });
 }
 
 /** kubelet has registered: first the Node shows it, then the service, for which talosctl waits (talos.md §12.4). */
-export function registerKubelet(world: World, node: WorldNode, image: string): void {
-  node.kubelet.image = startedKubeletImage(world, node, image);
+export function registerKubelet(sim: SimulatedCluster, node: SimulatedNode, image: string): void {
+  node.kubelet.image = startedKubeletImage(sim, node, image);
   node.kubelet.isReporting = true;
   node.kubelet.silentSince = undefined;
-  internalsOf(world).reconcile();
-  setService(world, node, { id: "kubelet", state: "Running", healthy: true });
-  announce(world, { kind: "node", node: node.name });
+  internalsOf(sim).reconcile();
+  setService(sim, node, { id: "kubelet", state: "Running", healthy: true });
+  announce(sim, { kind: "node", node: node.name });
 }
 
 /** kubelet stops, comes back with the image of the configuration, and is healthy again. */
-export function* restartKubelet(world: World, node: WorldNode): Story {
+export function* restartKubelet(sim: SimulatedCluster, node: SimulatedNode): Procedure {
   const { kubeletSpecVersion, bootId } = node;
-  stopService(world, node, "kubelet");
-  silenceKubelet(world, node);
-  yield world.options.durations.kubeletRestart / 2;
-  setService(world, node, { id: "kubelet", state: "Preparing" });
-  setService(world, node, { id: "kubelet", state: "Running" });
-  yield world.options.durations.kubeletRestart / 2;
+  stopService(sim, node, "kubelet");
+  silenceKubelet(sim, node);
+  yield sim.options.durations.kubeletRestart / 2;
+  setService(sim, node, { id: "kubelet", state: "Preparing" });
+  setService(sim, node, { id: "kubelet", state: "Running" });
+  yield sim.options.durations.kubeletRestart / 2;
   // A newer configuration restarts it once more; that story tells the end.
   if (node.kubeletSpecVersion !== kubeletSpecVersion || node.bootId !== bootId) return;
   if (node.services.get("kubelet")?.state !== "Running") return;
-  startKubelet(world, node);
+  startKubelet(sim, node);
 }
 
 /** Every static pod runs what the configuration says. */
-export function runStaticPods(world: World, node: WorldNode): void {
+export function runStaticPods(sim: SimulatedCluster, node: SimulatedNode): void {
   for (const [component, pod] of node.staticPods) {
     pod.image = effectiveImage(node, component);
     pod.configVersion = node.componentVersions[component];
-    pod.isReady = canRun(world, node, component);
+    pod.isReady = canRun(sim, node, component);
   }
-  internalsOf(world).reconcile();
-  announce(world, { kind: "node", node: node.name });
+  internalsOf(sim).reconcile();
+  announce(sim, { kind: "node", node: node.name });
 }
 
 /** The old pod ends, the new one is pulled, starts and gets Ready; a newer configuration takes over in between. */
 export function* restartStaticPod(
-  world: World,
-  node: WorldNode,
+  sim: SimulatedCluster,
+  node: SimulatedNode,
   component: ControlPlaneComponentName,
-): Story {
-  const { staticPodRestart } = world.options.durations;
+): Procedure {
+  const { staticPodRestart } = sim.options.durations;
   const version = node.componentVersions[component];
   yield staticPodRestart / 3;
-  setReady(world, node, component, false);
+  setReady(sim, node, component, false);
   yield (staticPodRestart * 2) / 3;
   const pod = node.staticPods.get(component);
   if (pod === undefined || node.componentVersions[component] !== version) return;
   pod.image = effectiveImage(node, component);
   pod.configVersion = version;
-  setReady(world, node, component, canRun(world, node, component));
+  setReady(sim, node, component, canRun(sim, node, component));
 }
 
-function canRun(world: World, node: WorldNode, component: ControlPlaneComponentName): boolean {
-  const image = findImage(world, effectiveImage(node, component));
+function canRun(
+  sim: SimulatedCluster,
+  node: SimulatedNode,
+  component: ControlPlaneComponentName,
+): boolean {
+  const image = findImage(sim, effectiveImage(node, component));
   return image !== undefined && rendersStaticPod(node, component);
 }
 
 function setReady(
-  world: World,
-  node: WorldNode,
+  sim: SimulatedCluster,
+  node: SimulatedNode,
   component: ControlPlaneComponentName,
   isReady: boolean,
 ): void {
   const pod = node.staticPods.get(component);
   if (pod !== undefined) pod.isReady = isReady;
-  internalsOf(world).reconcile();
-  judgeMachine(world, node);
-  announce(world, { kind: "node", node: node.name });
+  internalsOf(sim).reconcile();
+  judgeMachine(sim, node);
+  announce(sim, { kind: "node", node: node.name });
 }

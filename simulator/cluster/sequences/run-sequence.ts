@@ -1,8 +1,8 @@
 import type { MachineStage } from "../../../provider/model/node";
 import { isAtLeastMinor } from "../../../provider/model/version";
 import { emitEvent, setStage } from "../node/services";
-import type { Story } from "../play";
-import type { World, WorldNode } from "../types";
+import type { Procedure } from "../play";
+import type { SimulatedCluster, SimulatedNode } from "../types";
 
 interface Phase {
   readonly name: string;
@@ -17,24 +17,28 @@ export interface Sequence {
   readonly stage: MachineStage;
   readonly phases: readonly Phase[];
   /** What a phase does; a phase that is not here takes no time and does nothing. */
-  readonly work: Readonly<Record<string, () => Story>>;
+  readonly work: Readonly<Record<string, () => Procedure>>;
 }
 
 /** What ends a sequence in the middle. */
 export class SequenceError extends Error {}
 
 /** Tells and does phase after phase. @throws SequenceError with Talos' words when one fails. */
-export function* runSequence(world: World, node: WorldNode, sequence: Sequence): Story {
+export function* runSequence(
+  sim: SimulatedCluster,
+  node: SimulatedNode,
+  sequence: Sequence,
+): Procedure {
   const { name, actorId } = sequence;
   const tell = (action: "START" | "STOP") => {
-    emitEvent(world, node, { kind: "sequence", sequence: name, action, error: undefined }, actorId);
+    emitEvent(sim, node, { kind: "sequence", sequence: name, action, error: undefined }, actorId);
   };
   node.sequence = name;
   tell("START");
-  setStage(world, node, sequence.stage);
+  setStage(sim, node, sequence.stage);
   for (const [index, phase] of sequence.phases.entries()) {
     try {
-      yield* runPhase(world, node, { sequence, phase });
+      yield* runPhase(sim, node, { sequence, phase });
     } catch (error) {
       tell("STOP");
       node.sequence = undefined;
@@ -49,19 +53,19 @@ export function* runSequence(world: World, node: WorldNode, sequence: Sequence):
 }
 
 function* runPhase(
-  world: World,
-  node: WorldNode,
+  sim: SimulatedCluster,
+  node: SimulatedNode,
   { sequence, phase }: { sequence: Sequence; phase: Phase },
-): Story {
+): Procedure {
   const { actorId } = sequence;
-  emitEvent(world, node, { kind: "phase", phase: phase.name, action: "START" }, actorId);
-  if (phase.name === "kexec") setStage(world, node, "rebooting");
+  emitEvent(sim, node, { kind: "phase", phase: phase.name, action: "START" }, actorId);
+  if (phase.name === "kexec") setStage(sim, node, "rebooting");
   for (const task of phase.tasks)
-    emitEvent(world, node, { kind: "task", task, action: "START" }, actorId);
+    emitEvent(sim, node, { kind: "task", task, action: "START" }, actorId);
   yield* sequence.work[phase.name]?.() ?? [];
   for (const task of phase.tasks)
-    emitEvent(world, node, { kind: "task", task, action: "STOP" }, actorId);
-  emitEvent(world, node, { kind: "phase", phase: phase.name, action: "STOP" }, actorId);
+    emitEvent(sim, node, { kind: "task", task, action: "STOP" }, actorId);
+  emitEvent(sim, node, { kind: "phase", phase: phase.name, action: "STOP" }, actorId);
 }
 
 /** Only the listed entries whose condition holds. */

@@ -7,9 +7,9 @@ import { terminatePod } from "../kubernetes/pods";
 import { isCordoned, isMirrorPod, isTerminating, nodeNameOf } from "../kubernetes/read-objects";
 import { emitEvent, ephemeralServicesOf, setStage, stopService } from "../node/services";
 import type { KubernetesObject } from "../object-store";
-import { playOn, type Story } from "../play";
+import { playOn, type Procedure } from "../play";
 import { announce, recordFact } from "../record";
-import type { World, WorldNode } from "../types";
+import type { SimulatedCluster, SimulatedNode } from "../types";
 import { boot } from "./boot";
 import { runSequence, type Sequence, SequenceError } from "./run-sequence";
 
@@ -25,20 +25,20 @@ const pauseAfterRefusal = 5_000;
  * Talos' own drain: waits for the cordon and evicts every pod that has a controller, again every 5 s where a budget
  * refuses. After five minutes it goes on silently: what is left dies with the node (talos#9882).
  */
-export function* drain(world: World, node: WorldNode): Story {
-  yield* waitForCordon(world, node);
-  const end = world.clock.now() + drainTimeout;
-  const listed = new Set(evictablePods(world, node).map(nameOf));
-  const stillThere = () => evictablePods(world, node).filter((pod) => listed.has(nameOf(pod)));
-  while (world.clock.now() < end) {
+export function* drain(sim: SimulatedCluster, node: SimulatedNode): Procedure {
+  yield* waitForCordon(sim, node);
+  const end = sim.clock.now() + drainTimeout;
+  const listed = new Set(evictablePods(sim, node).map(nameOf));
+  const stillThere = () => evictablePods(sim, node).filter((pod) => listed.has(nameOf(pod)));
+  while (sim.clock.now() < end) {
     const pods = stillThere();
     if (pods.length === 0) return;
-    const refused = pods.filter((pod) => !isTerminating(pod) && !evict(world, node, pod));
+    const refused = pods.filter((pod) => !isTerminating(pod) && !evict(sim, node, pod));
     yield refused.length === 0 ? pollInterval : pauseAfterRefusal;
   }
   const left = stillThere().map(({ metadata }) => metadata.name);
   if (left.length > 0)
-    recordFact(world, {
+    recordFact(sim, {
       node: node.name,
       action: "drain-gave-up",
       detail: `pods that die with the node: ${left.join(", ")}`,
@@ -47,18 +47,18 @@ export function* drain(world: World, node: WorldNode): Story {
 
 const cordonTimeout = 60_000;
 
-function* waitForCordon(world: World, node: WorldNode): Story {
-  requestReconcile(world);
+function* waitForCordon(sim: SimulatedCluster, node: SimulatedNode): Procedure {
+  requestReconcile(sim);
   for (let waited = 0; waited < cordonTimeout; waited += pollInterval) {
     yield pollInterval;
-    const object = internalsOf(world).store.peek("Node", undefined, node.name);
+    const object = internalsOf(sim).store.peek("Node", undefined, node.name);
     if (object !== undefined && isCordoned(object)) return;
   }
 }
 
 /** Mirror pods, DaemonSet pods and pods without a controller are skipped. */
-function evictablePods(world: World, node: WorldNode): KubernetesObject[] {
-  return internalsOf(world)
+function evictablePods(sim: SimulatedCluster, node: SimulatedNode): KubernetesObject[] {
+  return internalsOf(sim)
     .store.peekAll("Pod")
     .filter((pod) => nodeNameOf(pod) === node.name && !isMirrorPod(pod))
     .filter(({ metadata }) => {
@@ -72,11 +72,11 @@ function nameOf({ metadata }: KubernetesObject): string {
   return `${metadata.namespace ?? ""}/${metadata.name}`;
 }
 
-function evict(world: World, node: WorldNode, pod: KubernetesObject): boolean {
-  if (!hasQuorum(world.etcd) || budgetThatForbids(world, pod) !== undefined) return false;
-  if (refusalOfEviction(world, node.name) !== undefined) return false;
-  terminatePod(world, pod);
-  recordFact(world, {
+function evict(sim: SimulatedCluster, node: SimulatedNode, pod: KubernetesObject): boolean {
+  if (!hasQuorum(sim.etcd) || budgetThatForbids(sim, pod) !== undefined) return false;
+  if (refusalOfEviction(sim, node.name) !== undefined) return false;
+  terminatePod(sim, pod);
+  recordFact(sim, {
     node: node.name,
     action: "evict",
     detail: `${nameOf(pod)} by Talos`,
@@ -85,49 +85,49 @@ function evict(world: World, node: WorldNode, pod: KubernetesObject): boolean {
 }
 
 /** Nothing on the node answers any more, and the machine starts again. */
-export function goDown(world: World, node: WorldNode, cause: string): void {
-  silenceKubelet(world, node);
-  loseMember(world, node);
+export function goDown(sim: SimulatedCluster, node: SimulatedNode, cause: string): void {
+  silenceKubelet(sim, node);
+  loseMember(sim, node);
   for (const pod of node.staticPods.values()) pod.isReady = false;
   node.isUp = false;
   node.ready = false;
   node.sequence = undefined;
   node.isInstalling = false;
-  node.lastDownAt = world.clock.now();
-  if (world.etcd.upgradeMutex === node.name) world.etcd.upgradeMutex = undefined;
-  recordFact(world, { node: node.name, action: "down", detail: cause });
-  announce(world, { kind: "node", node: node.name });
-  boot(world, node);
+  node.lastDownAt = sim.clock.now();
+  if (sim.etcd.upgradeMutex === node.name) sim.etcd.upgradeMutex = undefined;
+  recordFact(sim, { node: node.name, action: "down", detail: cause });
+  announce(sim, { kind: "node", node: node.name });
+  boot(sim, node);
 }
 
 /** What stopping does, phase by phase. The three waits together are `stopServices` of the durations. */
 export function shutdownWork(
-  world: World,
-  node: WorldNode,
+  sim: SimulatedCluster,
+  node: SimulatedNode,
   cause: string,
-): Record<string, () => Story> {
-  const wait = world.options.durations.stopServices / 3;
+): Record<string, () => Procedure> {
+  const wait = sim.options.durations.stopServices / 3;
   return {
     *cleanup() {
       // Pods are stopped behind the back of kubelet, so it goes first (v1.12.0 stopAndRemoveAllPods).
-      stopService(world, node, "kubelet");
-      silenceKubelet(world, node);
+      stopService(sim, node, "kubelet");
+      silenceKubelet(sim, node);
       for (const pod of node.staticPods.values()) pod.isReady = false;
-      announce(world, { kind: "node", node: node.name });
+      announce(sim, { kind: "node", node: node.name });
       yield wait;
     },
     *stopServices() {
-      stopMember(world, node);
-      for (const id of ephemeralServicesOf(node)) stopService(world, node, id);
+      stopMember(sim, node);
+      for (const id of ephemeralServicesOf(node)) stopService(sim, node, id);
       yield wait;
     },
     *stopEverything() {
-      for (const id of node.services.keys()) if (id !== "machined") stopService(world, node, id);
+      for (const id of node.services.keys()) if (id !== "machined") stopService(sim, node, id);
       yield wait;
     },
     // Nothing follows on this boot: the sequence is forgotten with it.
     *reboot() {
-      goDown(world, node, cause);
+      goDown(sim, node, cause);
       yield 0;
     },
   };
@@ -135,53 +135,58 @@ export function shutdownWork(
 
 /** Starts a sequence unless another one runs; a takeover ends that (v1.12.0 …/v1alpha1_controller.go Run). */
 export function startSequence(
-  world: World,
-  node: WorldNode,
+  sim: SimulatedCluster,
+  node: SimulatedNode,
   sequence: Sequence,
   takeover = false,
 ): void {
   if (node.sequence !== undefined && !takeover) {
-    emitFailure(world, node, sequence, "sequence not started: locked");
+    emitFailure(sim, node, sequence, "sequence not started: locked");
     return;
   }
-  const { currentSequences } = internalsOf(world);
+  const { currentSequences } = internalsOf(sim);
   node.sequence = sequence.name;
   currentSequences.set(node.name, sequence);
   playOn(
-    world,
+    sim,
     node,
-    guarded(world, node, sequence),
+    guarded(sim, node, sequence),
     () => currentSequences.get(node.name) === sequence,
   );
 }
 
-function emitFailure(world: World, node: WorldNode, sequence: Sequence, error: string): void {
+function emitFailure(
+  sim: SimulatedCluster,
+  node: SimulatedNode,
+  sequence: Sequence,
+  error: string,
+): void {
   const { name, actorId } = sequence;
-  emitEvent(world, node, { kind: "sequence", sequence: name, action: "NOOP", error }, actorId);
+  emitEvent(sim, node, { kind: "sequence", sequence: name, action: "NOOP", error }, actorId);
 }
 
 /** machined counts down before it reboots after a fatal error (v1.12.0 internal/app/machined/main.go). */
 const fatalRebootDelay = 11_000;
 
 /** It begins after the call that asked for it has been answered. */
-function* guarded(world: World, node: WorldNode, sequence: Sequence): Story {
+function* guarded(sim: SimulatedCluster, node: SimulatedNode, sequence: Sequence): Procedure {
   yield 0;
   try {
-    yield* runSequence(world, node, sequence);
+    yield* runSequence(sim, node, sequence);
   } catch (error) {
     if (!(error instanceof SequenceError)) throw error;
-    emitFailure(world, node, sequence, error.message);
-    setStage(world, node, "rebooting");
-    revertBootTarget(world, node);
+    emitFailure(sim, node, sequence, error.message);
+    setStage(sim, node, "rebooting");
+    revertBootTarget(sim, node);
     yield fatalRebootDelay;
-    goDown(world, node, `${sequence.name} failed`);
+    goDown(sim, node, `${sequence.name} failed`);
   }
 }
 
 /** A fatal error while an upgrade is not committed switches back to the running system (v1.12.0 …/revert.go). */
-function revertBootTarget(world: World, node: WorldNode): void {
+function revertBootTarget(sim: SimulatedCluster, node: SimulatedNode): void {
   if (!node.upgradeTag) return;
   node.bootTarget = node.running;
   node.upgradeTag = false;
-  announce(world, { kind: "node", node: node.name });
+  announce(sim, { kind: "node", node: node.name });
 }

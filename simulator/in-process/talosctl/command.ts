@@ -4,8 +4,8 @@ import { internalsOf } from "../../cluster/internals";
 import { demandQuorum } from "../../cluster/kubernetes/recording-store";
 import { findNode } from "../../cluster/nodes";
 import type { MemoryObjectStore } from "../../cluster/object-store";
-import type { World, WorldNode } from "../../cluster/types";
-import { WorldError } from "../../cluster/cluster-error";
+import type { SimulatedCluster, SimulatedNode } from "../../cluster/types";
+import { ClusterError } from "../../cluster/cluster-error";
 import type { Lifeline } from "../lifeline";
 
 /** A pause of a command: its length in milliseconds, and the error with which the command ends after it. */
@@ -16,7 +16,7 @@ interface Pause {
 
 /** A talosctl that runs: what it prints, and how it lets time pass. */
 export interface RunningCommand {
-  readonly world: World;
+  readonly sim: SimulatedCluster;
   readonly lifeline: Lifeline;
   readonly stdout: (line: string) => void;
   readonly stderr: (line: string) => void;
@@ -38,26 +38,26 @@ class Ended extends Error {}
 
 /** Runs a simulated talosctl: exit code 1 when the body throws CommandFailure or WorldError, none when it is ended. */
 export async function runCommand(
-  place: { readonly world: World; readonly lifeline: Lifeline },
+  place: { readonly sim: SimulatedCluster; readonly lifeline: Lifeline },
   options: CommandOptions,
   body: (command: RunningCommand) => Promise<void>,
 ): Promise<CommandResult> {
-  const { world, lifeline } = place;
-  const started = world.clock.now();
+  const { sim, lifeline } = place;
+  const started = sim.clock.now();
   const output = { stdout: "", stderr: "" };
   const print = (stream: "stdout" | "stderr") => (line: string) => {
     output[stream] += `${line}\n`;
     options.onLine?.(line);
   };
   const pause = (ms: number): Pause => {
-    const left = started + options.deadlineMs - world.clock.now();
+    const left = started + options.deadlineMs - sim.clock.now();
     return {
       ms: Math.max(0, Math.min(ms, left)),
       end: () => (options.signal?.aborted === true || ms >= left ? new Ended() : undefined),
     };
   };
   const command: RunningCommand = {
-    world,
+    sim,
     lifeline,
     stdout: print("stdout"),
     stderr: print("stderr"),
@@ -70,7 +70,7 @@ export async function runCommand(
     signal: typeof end === "number" ? undefined : end,
     timedOut: end === "SIGINT" && !isAborted,
     ...output,
-    durationMs: world.clock.now() - started,
+    durationMs: sim.clock.now() - started,
   };
 }
 
@@ -85,7 +85,7 @@ async function endOf(
   } catch (error) {
     if (error instanceof Ended) return "SIGINT";
     if (error instanceof Killed) return "SIGKILL";
-    if (error instanceof WorldError) command.stderr(grpcError(error));
+    if (error instanceof ClusterError) command.stderr(grpcError(error));
     else if (error instanceof CommandFailure) command.stderr(error.message);
     else throw error;
     return 1;
@@ -111,7 +111,7 @@ export function waitsOf(
 }
 
 /** As grpc-go prints a status. */
-export function grpcError({ code, message }: WorldError): string {
+export function grpcError({ code, message }: ClusterError): string {
   const name = code
     .split("-")
     .map((word) => word.charAt(0).toUpperCase() + word.slice(1))
@@ -133,11 +133,11 @@ export async function during<T>(command: RunningCommand, call: Promise<T>): Prom
 }
 
 /** The node that a command is to talk to, when it answers. Throws WorldError `unavailable`. */
-export function nodeAt(world: World, address: string): WorldNode {
-  const node = findNode(world, address);
-  if (node === undefined) noteFormerAddress(world, address);
+export function nodeAt(sim: SimulatedCluster, address: string): SimulatedNode {
+  const node = findNode(sim, address);
+  if (node === undefined) noteFormerAddress(sim, address);
   if (node?.isUp === true) return node;
-  throw new WorldError("unavailable", `connection error: dial tcp ${address}:50000: no answer`);
+  throw new ClusterError("unavailable", `connection error: dial tcp ${address}:50000: no answer`);
 }
 
 /** Something that a command waits for; times in milliseconds. */
@@ -151,7 +151,7 @@ interface Poll {
 
 /** Looks until there is no problem. Throws CommandFailure with the last one when the limit is over. */
 export async function poll(command: RunningCommand, wait: Poll): Promise<void> {
-  const { clock } = command.world;
+  const { clock } = command.sim;
   const until = clock.now() + wait.limitMs;
   let told: string | undefined;
   let problem = wait.problem();
@@ -167,7 +167,9 @@ export async function poll(command: RunningCommand, wait: Poll): Promise<void> {
 }
 
 /** What Kubernetes holds now, only to read. @throws WorldError `unavailable`. */
-export function lookAtKubernetes(world: World): Pick<MemoryObjectStore, "peek" | "peekAll"> {
-  demandQuorum(world);
-  return internalsOf(world).store;
+export function lookAtKubernetes(
+  sim: SimulatedCluster,
+): Pick<MemoryObjectStore, "peek" | "peekAll"> {
+  demandQuorum(sim);
+  return internalsOf(sim).store;
 }

@@ -6,7 +6,11 @@ import {
   nodeMismatch,
 } from "../../cluster/kubernetes/read-objects";
 import { nodesForHealth } from "../../cluster/node/join-and-leave";
-import { controlPlaneComponents, type World, type WorldNode } from "../../cluster/types";
+import {
+  controlPlaneComponents,
+  type SimulatedCluster,
+  type SimulatedNode,
+} from "../../cluster/types";
 import { lookAtKubernetes, nodeAt, poll, type RunningCommand } from "./command";
 
 interface HealthTask extends Pick<HealthOptions, "nodes"> {
@@ -17,7 +21,7 @@ interface HealthTask extends Pick<HealthOptions, "nodes"> {
 interface HealthCheck {
   readonly name: string;
   /** Undefined when it passes. */
-  readonly problem: (world: World, nodes: readonly WorldNode[]) => string | undefined;
+  readonly problem: (sim: SimulatedCluster, nodes: readonly SimulatedNode[]) => string | undefined;
 }
 
 /** In the order of pkg/cluster/check/default.go (v1.9 to v1.14); sizes of memory and disk are always enough here. */
@@ -55,32 +59,38 @@ function serviceProblem(id: string): HealthCheck["problem"] {
   });
 }
 
-function everyNode(holds: (node: WorldNode) => boolean): HealthCheck["problem"] {
+function everyNode(holds: (node: SimulatedNode) => boolean): HealthCheck["problem"] {
   return (_world, nodes) => {
     const bad = nodes.filter((node) => !holds(node));
     return bad.length === 0 ? undefined : `not so on ${bad.map(({ name }) => name).join(", ")}`;
   };
 }
 
-function memberProblem({ etcd }: World): string | undefined {
+function memberProblem({ etcd }: SimulatedCluster): string | undefined {
   const bad = etcd.members.filter(({ isStarted, isLearner }) => !isStarted || isLearner);
   return bad.length === 0 ? undefined : `${bad.length} etcd members are not started`;
 }
 
 /** The world's etcd listens where its node does. */
-function strangeMembers(world: World, nodes: readonly WorldNode[]): string | undefined {
+function strangeMembers(
+  sim: SimulatedCluster,
+  nodes: readonly SimulatedNode[],
+): string | undefined {
   const known = nodes.flatMap(({ role, address }) => (role === "controlplane" ? address : []));
-  const members = world.etcd.members.map(({ node }) => world.nodes.get(node)?.address ?? "");
+  const members = sim.etcd.members.map(({ node }) => sim.nodes.get(node)?.address ?? "");
   if (members.every((address) => known.includes(address))) return undefined;
   return `etcd member ips ["${members.join('" "')}"] are not subset of control plane node ips ["${known.join('" "')}"]`;
 }
 
-function unexpectedNodes(world: World, nodes: readonly WorldNode[]): string | undefined {
-  return nodeMismatch(nodes, lookAtKubernetes(world).peekAll("Node"));
+function unexpectedNodes(
+  sim: SimulatedCluster,
+  nodes: readonly SimulatedNode[],
+): string | undefined {
+  return nodeMismatch(nodes, lookAtKubernetes(sim).peekAll("Node"));
 }
 
-function unreadyNodes(world: World): string | undefined {
-  const bad = lookAtKubernetes(world)
+function unreadyNodes(sim: SimulatedCluster): string | undefined {
+  const bad = lookAtKubernetes(sim)
     .peekAll("Node")
     .filter((node) => !hasCondition(node, "Ready"));
   if (bad.length === 0) return undefined;
@@ -89,9 +99,9 @@ function unreadyNodes(world: World): string | undefined {
 
 /** Skipped without the workload; with it, at least one pod is required (pkg/cluster/check/kubernetes.go). */
 function unreadyPods(kind: string, app: string): HealthCheck["problem"] {
-  return (world) => {
+  return (sim) => {
     const labelled = (wanted: string) =>
-      lookAtKubernetes(world)
+      lookAtKubernetes(sim)
         .peekAll(wanted, "kube-system")
         .filter(({ metadata }) => metadata.labels?.["k8s-app"] === app);
     if (labelled(kind).length === 0) return undefined;
@@ -101,8 +111,8 @@ function unreadyPods(kind: string, app: string): HealthCheck["problem"] {
   };
 }
 
-function cordonedNodes(world: World): string | undefined {
-  const bad = lookAtKubernetes(world).peekAll("Node").filter(isCordoned);
+function cordonedNodes(sim: SimulatedCluster): string | undefined {
+  const bad = lookAtKubernetes(sim).peekAll("Node").filter(isCordoned);
   if (bad.length === 0) return undefined;
   return `some nodes are not schedulable: [${bad.map(({ metadata }) => metadata.name).join(" ")}]`;
 }
@@ -116,18 +126,18 @@ export async function health(
   command: RunningCommand,
   { node, limitMs, nodes }: HealthTask,
 ): Promise<void> {
-  const { world, stderr } = command;
-  const member = nodeAt(world, node);
-  const until = world.clock.now() + limitMs;
-  const checked = checkedNodes(member, { world, given: nodes });
+  const { sim, stderr } = command;
+  const member = nodeAt(sim, node);
+  const until = sim.clock.now() + limitMs;
+  const checked = checkedNodes(member, { sim, given: nodes });
   stderr(`discovered nodes: ["${checked.map(({ address }) => address).join('" "')}"]`);
   for (const { name, problem } of healthChecks) {
     stderr(`waiting for ${name}: ...`);
     await command.wait(roundTripMs);
     await poll(command, {
       intervalMs,
-      limitMs: until - world.clock.now(),
-      problem: () => problem(world, checked.map(nowAtAddressOf(world))),
+      limitMs: until - sim.clock.now(),
+      problem: () => problem(sim, checked.map(nowAtAddressOf(sim))),
       onProblem: (text) => {
         stderr(`waiting for ${name}: ${text}`);
       },
@@ -137,16 +147,16 @@ export async function health(
 }
 
 function checkedNodes(
-  member: WorldNode,
-  { world, given }: { readonly world: World; readonly given: HealthTask["nodes"] },
-): readonly WorldNode[] {
-  if (given === undefined) return nodesForHealth(world, member);
+  member: SimulatedNode,
+  { sim, given }: { readonly sim: SimulatedCluster; readonly given: HealthTask["nodes"] },
+): readonly SimulatedNode[] {
+  if (given === undefined) return nodesForHealth(sim, member);
   const addresses = [...given.controlPlane, ...given.workers];
-  return [...world.nodes.values()].filter(({ address }) => addresses.includes(address));
+  return [...sim.nodes.values()].filter(({ address }) => addresses.includes(address));
 }
 
 /** It was told addresses, and asks whichever machine has them by now. */
-function nowAtAddressOf({ nodes }: World): (node: WorldNode) => WorldNode {
+function nowAtAddressOf({ nodes }: SimulatedCluster): (node: SimulatedNode) => SimulatedNode {
   const byAddress = new Map([...nodes.values()].map((node) => [node.address, node]));
   return (node) => byAddress.get(node.address) ?? node;
 }

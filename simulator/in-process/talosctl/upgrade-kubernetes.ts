@@ -17,8 +17,8 @@ import { applyConfiguration } from "../../cluster/operations/apply-configuration
 import {
   type ControlPlaneComponentName,
   controlPlaneComponents,
-  type World,
-  type WorldNode,
+  type SimulatedCluster,
+  type SimulatedNode,
 } from "../../cluster/types";
 import {
   CommandFailure,
@@ -42,16 +42,16 @@ export async function upgradeKubernetes(
   command: RunningCommand,
   { node, to, from, endpoint, images, clientVersion }: KubernetesTask,
 ): Promise<void> {
-  const { world, stdout } = command;
-  nodeAt(world, node);
-  requireResolved(world, endpoint);
+  const { sim, stdout } = command;
+  nodeAt(sim, node);
+  requireResolved(sim, endpoint);
   const lowest = from ?? lowestRunning(command, clientVersion);
   if (from === undefined) stdout(`automatically detected the lowest Kubernetes version ${lowest}`);
   requirePath(lowest, to);
   requireMachines(command);
   const imageOf: ImageOf = (part) => `${images?.[part] ?? stock(part)}:v${to}`;
-  const nodes = [...world.nodes.values()];
-  const controlPlane = controlPlanesOf(world);
+  const nodes = [...sim.nodes.values()];
+  const controlPlane = controlPlanesOf(sim);
   const inOrder = [...controlPlane, ...nodes.filter(({ role }) => role === "worker")];
   stdout(
     `discovered controlplane nodes ["${controlPlane.map(({ address }) => address).join('" "')}"]`,
@@ -64,14 +64,14 @@ export async function upgradeKubernetes(
       await updateStaticPod(command, { node: target, to, imageOf }, component);
   }
   stdout(`updating kube-proxy to version "${to}"`);
-  for (const target of controlPlane) setImage(world, target, "proxy", imageOf("kube-proxy"));
+  for (const target of controlPlane) setImage(sim, target, "proxy", imageOf("kube-proxy"));
   stdout(`updating kubelet to version "${to}"`);
   for (const target of inOrder) await updateKubelet(command, { node: target, to, imageOf });
-  await syncManifests(command, nodeAt(world, node));
+  await syncManifests(command, nodeAt(sim, node));
 }
 
 /** It uses the kubeconfig from Talos, unless `--endpoint` is given (v1.13.0 pkg/cluster/kubernetes.go). */
-function requireResolved({ options }: World, endpoint: string | undefined): void {
+function requireResolved({ options }: SimulatedCluster, endpoint: string | undefined): void {
   if (options.namedEndpoint === undefined || endpoint !== undefined) return;
   const { host, hostname } = new URL(options.namedEndpoint);
   throw new CommandFailure(
@@ -80,8 +80,8 @@ function requireResolved({ options }: World, endpoint: string | undefined): void
 }
 
 /** From pods alone, so that a run that was broken off among the kubelets goes on with them (detect.go). */
-function lowestRunning({ world }: RunningCommand, clientVersion: string): string {
-  const versions = lookAtKubernetes(world)
+function lowestRunning({ sim }: RunningCommand, clientVersion: string): string {
+  const versions = lookAtKubernetes(sim)
     .peekAll("Pod", "kube-system")
     .filter(({ metadata }) => isVersioned(metadata.labels?.["k8s-app"]))
     .flatMap(({ spec }) => (spec as { containers: { image: string }[] }).containers)
@@ -119,12 +119,12 @@ function requirePath(from: string, to: string): void {
 }
 
 /** It takes every Node for a Talos machine (pkg/kubernetes/kubernetes.go, NodeIPs). */
-function requireMachines({ world }: RunningCommand): void {
-  const nodes = lookAtKubernetes(world).peekAll("Node");
-  if (!nodes.some(({ metadata }) => world.nodes.get(metadata.name)?.role === "controlplane"))
+function requireMachines({ sim }: RunningCommand): void {
+  const nodes = lookAtKubernetes(sim).peekAll("Node");
+  if (!nodes.some(({ metadata }) => sim.nodes.get(metadata.name)?.role === "controlplane"))
     throw new CommandFailure("no controlplane nodes discovered");
   for (const node of nodes)
-    for (const address of addressesIn(node).slice(0, 1)) nodeAt(world, address);
+    for (const address of addressesIn(node).slice(0, 1)) nodeAt(sim, address);
 }
 
 function stock(part: Part): string {
@@ -133,30 +133,30 @@ function stock(part: Part): string {
 
 /** A node to be patched, with the version that it is to get. */
 interface Target {
-  readonly node: WorldNode;
+  readonly node: SimulatedNode;
   readonly to: string;
   readonly imageOf: ImageOf;
 }
 
-function requireTalos({ world }: RunningCommand, { node, to }: Omit<Target, "imageOf">): void {
-  const { talosVersion } = nodeAt(world, node.address).running;
-  const problem = kubernetesProblem(talosVersion, to, world.options.releases);
+function requireTalos({ sim }: RunningCommand, { node, to }: Omit<Target, "imageOf">): void {
+  const { talosVersion } = nodeAt(sim, node.address).running;
+  const problem = kubernetesProblem(talosVersion, to, sim.options.releases);
   if (problem !== undefined) throw new CommandFailure(problem);
 }
 
 async function prePull(
   command: RunningCommand,
-  plan: { readonly controlPlane: WorldNode[]; readonly inOrder: WorldNode[] } & Pick<
+  plan: { readonly controlPlane: SimulatedNode[]; readonly inOrder: SimulatedNode[] } & Pick<
     Target,
     "imageOf"
   >,
 ): Promise<void> {
-  const pull = async (node: WorldNode, image: string): Promise<void> => {
+  const pull = async (node: SimulatedNode, image: string): Promise<void> => {
     command.stdout(` > "${node.address}": pre-pulling ${image}`);
     const request = { namespace: "cri", image } as const;
     await during(
       command,
-      pullImage(command.world, nodeAt(command.world, node.address), request, () => undefined),
+      pullImage(command.sim, nodeAt(command.sim, node.address), request, () => undefined),
     );
   };
   for (const component of controlPlaneComponents) {
@@ -170,9 +170,9 @@ async function updateStaticPod(
   { node, to, imageOf }: Target,
   component: ControlPlaneComponentName,
 ): Promise<void> {
-  const { world, stdout } = command;
+  const { sim, stdout } = command;
   stdout(` > "${node.address}": starting update`);
-  if (!setImage(world, nodeAt(world, node.address), component, imageOf(component))) {
+  if (!setImage(sim, nodeAt(sim, node.address), component, imageOf(component))) {
     stdout(` > "${node.address}": already at version ${to}`);
   }
   await poll(command, {
@@ -187,11 +187,11 @@ async function updateStaticPod(
 }
 
 function staticPodProblem(
-  { world }: RunningCommand,
-  node: WorldNode,
+  { sim }: RunningCommand,
+  node: SimulatedNode,
   component: ControlPlaneComponentName,
 ): string | undefined {
-  const pod = lookAtKubernetes(world).peek("Pod", "kube-system", `${component}-${node.name}`);
+  const pod = lookAtKubernetes(sim).peek("Pod", "kube-system", `${component}-${node.name}`);
   const version = pod?.metadata.annotations?.["talos.dev/config-version"];
   if (pod === undefined || version !== String(node.componentVersions[component])) {
     return `waiting for ${component} to be updated`;
@@ -203,9 +203,9 @@ async function updateKubelet(
   command: RunningCommand,
   { node, to, imageOf }: Target,
 ): Promise<void> {
-  const { world, stdout } = command;
+  const { sim, stdout } = command;
   stdout(` > "${node.address}": starting update`);
-  const isPatched = setImage(world, nodeAt(world, node.address), "kubelet", imageOf("kubelet"));
+  const isPatched = setImage(sim, nodeAt(sim, node.address), "kubelet", imageOf("kubelet"));
   const limitMs = 180_000;
   if (isPatched) await command.wait(2_000);
   await poll(command, {
@@ -220,10 +220,10 @@ async function updateKubelet(
 }
 
 function kubeletProblem(
-  { world }: RunningCommand,
+  { sim }: RunningCommand,
   { node, to }: Omit<Target, "imageOf">,
 ): string | undefined {
-  const object = lookAtKubernetes(world).peek("Node", undefined, node.name);
+  const object = lookAtKubernetes(sim).peek("Node", undefined, node.name);
   const status = object?.status as { nodeInfo?: { kubeletVersion?: string } } | undefined;
   if (object === undefined || status?.nodeInfo?.kubeletVersion !== `v${to}`) {
     return "waiting for kubelet to be updated";
@@ -235,18 +235,18 @@ function kubeletProblem(
 const readingTime = 1_000;
 
 /** Writes what differs from the manifests of the node that was asked, and waits for the DaemonSets. */
-async function syncManifests(command: RunningCommand, node: WorldNode): Promise<void> {
-  const { world, stdout } = command;
+async function syncManifests(command: RunningCommand, node: SimulatedNode): Promise<void> {
+  const { sim, stdout } = command;
   stdout("updating manifests");
   // It reads the inventory and every object before it writes the first (go-kubernetes v0.2.36 kubernetes/ssa/apply.go).
   await command.wait(readingTime);
-  const manifests = bootstrapManifests(world, node);
+  const manifests = bootstrapManifests(sim, node);
   for (const wanted of manifests) {
     const { namespace, name } = wanted.metadata;
-    const live = world.kubernetes.get(wanted.kind, namespace, name);
-    if (live === undefined) world.kubernetes.create(wanted);
+    const live = sim.kubernetes.get(wanted.kind, namespace, name);
+    if (live === undefined) sim.kubernetes.create(wanted);
     else if (wanted.spec !== undefined)
-      world.kubernetes.update({
+      sim.kubernetes.update({
         ...live,
         spec: { ...(live.spec as object), ...(wanted.spec as object) },
       });
@@ -261,10 +261,10 @@ async function syncManifests(command: RunningCommand, node: WorldNode): Promise<
 
 /** It waits only for what it applied, so not for a leftover DaemonSet. */
 function rolloutProblem(
-  { world }: RunningCommand,
+  { sim }: RunningCommand,
   manifests: readonly KubernetesObject[],
 ): string | undefined {
-  const kubernetes = lookAtKubernetes(world);
+  const kubernetes = lookAtKubernetes(sim);
   const sets = manifests
     .filter(({ kind }) => kind === "DaemonSet")
     .flatMap(
@@ -290,8 +290,8 @@ const imagePaths = {
 
 /** Applies the machine configuration with another image; false when the node runs that already, if only by default. */
 export function setImage(
-  world: World,
-  node: WorldNode,
+  sim: SimulatedCluster,
+  node: SimulatedNode,
   part: keyof typeof imagePaths,
   to: string,
 ): boolean {
@@ -300,7 +300,7 @@ export function setImage(
   const from = sectionOf(configurationOf(node)[section], component).image;
   if ((part === "proxy" ? from : effectiveImage(node, part)) === to) return false;
   const yaml = replaceImage(node, { path, from, to }) ?? setInDocument(node, { path, to });
-  applyConfiguration(world, node, { yaml, mode: "no-reboot", dryRun: false });
+  applyConfiguration(sim, node, { yaml, mode: "no-reboot", dryRun: false });
   return true;
 }
 
@@ -311,7 +311,7 @@ interface ImageChange {
 }
 
 /** Where the line is beyond doubt, nothing is parsed, and nothing need be parsed later. Undefined elsewhere. */
-function replaceImage(node: WorldNode, { path, from, to }: ImageChange): string | undefined {
+function replaceImage(node: SimulatedNode, { path, from, to }: ImageChange): string | undefined {
   const [before, after, ...others] = node.machineConfig.split(`image: ${String(from)}\n`);
   if (before === undefined || after === undefined || others.length > 0) return undefined;
   const yaml = `${before}image: ${to}\n${after}`;
@@ -323,7 +323,7 @@ function replaceImage(node: WorldNode, { path, from, to }: ImageChange): string 
   return yaml;
 }
 
-function setInDocument(node: WorldNode, { path, to }: Omit<ImageChange, "from">): string {
+function setInDocument(node: SimulatedNode, { path, to }: Omit<ImageChange, "from">): string {
   const document = parseDocument(node.machineConfig);
   document.setIn([...path, "image"], to);
   return document.toString();

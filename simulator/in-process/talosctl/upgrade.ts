@@ -6,7 +6,7 @@ import { pullImage } from "../../cluster/node/install";
 import { controlPlanesOf } from "../../cluster/nodes";
 import { reboot } from "../../cluster/operations/power";
 import { upgradeLegacy, upgradeLifecycle } from "../../cluster/operations/upgrade";
-import type { NodeEvent, WorldNode } from "../../cluster/types";
+import type { NodeEvent, SimulatedNode } from "../../cluster/types";
 import { CommandFailure, during, nodeAt, poll, type RunningCommand } from "./command";
 
 interface UpgradeTask extends UpgradeCommand {
@@ -17,7 +17,7 @@ interface UpgradeTask extends UpgradeCommand {
 /** `talosctl upgrade --drain=false` on one node (talosctl v1.13, cmd/talosctl/cmd/talos/upgrade.go). */
 export async function upgrade(command: RunningCommand, task: UpgradeTask): Promise<void> {
   requireEndpoint(command, task);
-  const node = nodeAt(command.world, task.node);
+  const node = nodeAt(command.sim, task.node);
   const knowsLifecycle = isAtLeastMinor(task.clientVersion, 13) && !task.legacy;
   if (knowsLifecycle && hasLifecycleApi(node.running.talosVersion)) {
     await upgradeByLifecycle(command, node, task);
@@ -27,29 +27,29 @@ export async function upgrade(command: RunningCommand, task: UpgradeTask): Promi
   await upgradeByLegacy(command, node, task);
 }
 
-function requireEndpoint({ world }: RunningCommand, { endpoints }: UpgradeTask): void {
-  const controlPlane = controlPlanesOf(world);
+function requireEndpoint({ sim }: RunningCommand, { endpoints }: UpgradeTask): void {
+  const controlPlane = controlPlanesOf(sim);
   const usable = endpoints.length === 0 ? controlPlane.map(({ address }) => address) : endpoints;
-  if (controlPlane.some((node) => usable.includes(node.address) && isUsableEndpoint(world, node)))
+  if (controlPlane.some((node) => usable.includes(node.address) && isUsableEndpoint(sim, node)))
     return;
   throw new CommandFailure("rpc error: code = Unavailable desc = no endpoint answers");
 }
 
 async function upgradeByLifecycle(
   command: RunningCommand,
-  node: WorldNode,
+  node: SimulatedNode,
   { image, limitMs, rebootMode }: UpgradeTask,
 ): Promise<void> {
-  const { world } = command;
+  const { sim } = command;
   const { bootId } = node;
   const { name } = await during(
     command,
-    pullImage(world, node, { namespace: "system", image }, () => undefined),
+    pullImage(sim, node, { namespace: "system", image }, () => undefined),
   );
   command.stderr(`${node.address}: pulled image ${name}`);
   const { exitCode } = await during(
     command,
-    upgradeLifecycle(world, node, { namespace: "system", image: name }, (line) => {
+    upgradeLifecycle(sim, node, { namespace: "system", image: name }, (line) => {
       command.stderr(`${node.address}: ${line}`);
     }),
   );
@@ -58,26 +58,26 @@ async function upgradeByLifecycle(
     throw new CommandFailure(`${node.address}: upgrade failed with exit code ${exitCode}`);
   }
   command.stderr(`${node.address}: upgrade completed`);
-  const { actorId } = reboot(world, node, rebootMode);
+  const { actorId } = reboot(sim, node, rebootMode);
   await trackReboot(command, { node, actorId, bootId, limitMs });
 }
 
 async function upgradeByLegacy(
   command: RunningCommand,
-  node: WorldNode,
+  node: SimulatedNode,
   { image, limitMs, rebootMode }: UpgradeTask,
 ): Promise<void> {
   const { bootId } = node;
   const powercycle = rebootMode === "powercycle";
   const request = { image, preserve: false, stage: false, force: false, powercycle };
-  const { actorId } = await during(command, upgradeLegacy(command.world, node, request));
+  const { actorId } = await during(command, upgradeLegacy(command.sim, node, request));
   command.stderr(`"${node.address}": actor ID: ${actorId}`);
   await trackReboot(command, { node, actorId, bootId, limitMs });
 }
 
 /** A sequence that was asked for, as the tracker knows it. */
 interface TrackedSequence {
-  readonly node: WorldNode;
+  readonly node: SimulatedNode;
   readonly actorId: string;
   /** Boot id before it was asked for. */
   readonly bootId: string;
@@ -98,7 +98,7 @@ export async function trackReboot(
   const say = (text: string): void => {
     command.stderr(`"${node.address}": ${text}`);
   };
-  const started = command.world.clock.now();
+  const started = command.sim.clock.now();
   await poll(command, {
     intervalMs,
     limitMs,
@@ -134,7 +134,7 @@ function saysReady(event: NodeEvent, started: number): boolean {
   );
 }
 
-function lastOf(node: WorldNode): string {
+function lastOf(node: SimulatedNode): string {
   const event = node.events.at(-1);
   switch (event?.kind) {
     case "sequence":

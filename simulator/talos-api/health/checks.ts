@@ -5,7 +5,7 @@ import {
   nodeMismatch,
 } from "../../cluster/kubernetes/read-objects";
 import type { KubernetesObject } from "../../cluster/object-store";
-import type { World, WorldNode } from "../../cluster/types";
+import type { SimulatedCluster, SimulatedNode } from "../../cluster/types";
 
 const second = 1000;
 
@@ -47,10 +47,10 @@ function wrong(text: string): Finding {
 }
 
 function nodesReport(cluster: CheckedCluster): Finding {
-  return matching(allNodes(cluster), cluster.world.kubernetes.list("Node"));
+  return matching(allNodes(cluster), cluster.sim.kubernetes.list("Node"));
 }
 
-function matching(machines: readonly WorldNode[], nodes: readonly KubernetesObject[]): Finding {
+function matching(machines: readonly SimulatedNode[], nodes: readonly KubernetesObject[]): Finding {
   const mismatch = nodeMismatch(machines, nodes);
   return mismatch === undefined ? "OK" : wrong(mismatch);
 }
@@ -75,14 +75,14 @@ function goList(values: readonly string[]): string {
   return `[${values.join(" ")}]`;
 }
 
-function componentsReady({ world, controlPlanes }: CheckedCluster): Finding {
-  const labelled = world.kubernetes
+function componentsReady({ sim, controlPlanes }: CheckedCluster): Finding {
+  const labelled = sim.kubernetes
     .list("Node")
     .filter(({ metadata }) => "node-role.kubernetes.io/control-plane" in (metadata.labels ?? {}));
   const nodes = matching(controlPlanes, labelled);
   if (nodes !== "OK") return nodes;
   for (const component of components) {
-    const pods = podsOf(world.kubernetes.list("Pod", "kube-system"), component);
+    const pods = podsOf(sim.kubernetes.list("Pod", "kube-system"), component);
     if (pods.length !== controlPlanes.length) {
       return wrong(
         `expected number of pods for ${component} to be ${controlPlanes.length}, got ${pods.length}`,
@@ -102,9 +102,9 @@ function podsOf(objects: readonly KubernetesObject[], app: string): KubernetesOb
   return objects.filter(({ metadata }) => metadata.labels?.["k8s-app"] === app);
 }
 
-function nodesReady({ world }: CheckedCluster): Finding {
+function nodesReady({ sim }: CheckedCluster): Finding {
   const waiting = namesOf(
-    world.kubernetes.list("Node").filter((node) => !hasCondition(node, "Ready")),
+    sim.kubernetes.list("Node").filter((node) => !hasCondition(node, "Ready")),
   );
   return waiting.length === 0 ? "OK" : wrong(`some nodes are not ready: ${goList(waiting)}`);
 }
@@ -114,15 +114,15 @@ function namesOf(objects: readonly KubernetesObject[]): string[] {
 }
 
 function kubeProxyReady(cluster: CheckedCluster): Finding {
-  const { kubernetes } = cluster.world;
+  const { kubernetes } = cluster.sim;
   const daemonSet = kubernetes.get("DaemonSet", "kube-system", "kube-proxy");
   if (daemonSet === undefined) return "SKIP";
   const status = daemonSet.status as { desiredNumberScheduled?: number } | undefined;
   return podsReady(cluster, "kube-proxy", status?.desiredNumberScheduled ?? 0);
 }
 
-function podsReady({ world }: CheckedCluster, app: string, replicas: number): Finding {
-  const pods = podsOf(world.kubernetes.list("Pod", "kube-system"), app);
+function podsReady({ sim }: CheckedCluster, app: string, replicas: number): Finding {
+  const pods = podsOf(sim.kubernetes.list("Pod", "kube-system"), app);
   const selector = `namespace "kube-system" and label selector "k8s-app=${app}"`;
   if (pods.length === 0) return wrong(`no pods found for ${selector}`);
   const living = pods.filter(
@@ -136,15 +136,15 @@ function podsReady({ world }: CheckedCluster, app: string, replicas: number): Fi
 }
 
 function coreDnsReady(cluster: CheckedCluster): Finding {
-  const deployments = cluster.world.kubernetes.list("Deployment", "kube-system");
+  const deployments = cluster.sim.kubernetes.list("Deployment", "kube-system");
   const [deployment] = podsOf(deployments, "kube-dns");
   if (deployment === undefined) return "SKIP";
   const spec = deployment.spec as { replicas?: number } | undefined;
   return podsReady(cluster, "kube-dns", spec?.replicas ?? 1);
 }
 
-function nodesSchedulable({ world }: CheckedCluster): Finding {
-  const cordoned = world.kubernetes.list("Node").find(isCordoned);
+function nodesSchedulable({ sim }: CheckedCluster): Finding {
+  const cordoned = sim.kubernetes.list("Node").find(isCordoned);
   if (cordoned === undefined) return "OK";
   return wrong(`some nodes are not schedulable: ${goList([cordoned.metadata.name])}`);
 }
@@ -177,7 +177,7 @@ function serviceHealth({ controlPlanes }: CheckedCluster, id: string): Finding {
   return complaints.length === 0 ? "OK" : wrong(joined(complaints));
 }
 
-function complaintOf({ address, services }: WorldNode, id: string): string | undefined {
+function complaintOf({ address, services }: SimulatedNode, id: string): string | undefined {
   const service = services.get(id);
   if (service === undefined) return undefined;
   if (service.state !== "Running") {
@@ -193,26 +193,26 @@ function joined(complaints: readonly string[]): string {
 }
 
 /** The world has one list of members, so a member that has not started shows as a node without an answer. */
-function etcdMembersConsistent({ world, controlPlanes }: CheckedCluster): Finding {
+function etcdMembersConsistent({ sim, controlPlanes }: CheckedCluster): Finding {
   const lost = unreachable(controlPlanes);
   if (lost !== undefined) return lost;
-  if (world.etcd.leader === undefined) {
+  if (sim.etcd.leader === undefined) {
     return wrong("rpc error: code = Unavailable desc = etcdserver: no leader");
   }
-  const silent = world.etcd.members.find(
+  const silent = sim.etcd.members.find(
     (member) => !member.isStarted && controlPlanes.some((node) => node.name === member.node),
   );
   if (silent === undefined) return "OK";
   return wrong(`${addressOf(controlPlanes, silent.node)}: etcd member is not started`);
 }
 
-function addressOf(nodes: readonly WorldNode[], name: string): string {
+function addressOf(nodes: readonly SimulatedNode[], name: string): string {
   return nodes.find((node) => node.name === name)?.address ?? name;
 }
 
-function etcdMembersAreControlPlanes({ world, controlPlanes }: CheckedCluster): Finding {
+function etcdMembersAreControlPlanes({ sim, controlPlanes }: CheckedCluster): Finding {
   const expected = controlPlanes.map(({ address }) => address);
-  const actual = world.etcd.members.map(({ node }) => world.nodes.get(node)?.address ?? "");
+  const actual = sim.etcd.members.map(({ node }) => sim.nodes.get(node)?.address ?? "");
   if (actual.every((address) => expected.includes(address))) return "OK";
   return wrong(
     `etcd member ips ${JSON.stringify(actual)} are not subset of control plane node ips ${JSON.stringify(expected)}`,
@@ -252,11 +252,11 @@ function bootFinished(cluster: CheckedCluster): Finding {
 
 /** The nodes that a health check looks at. */
 export interface CheckedCluster {
-  readonly world: World;
+  readonly sim: SimulatedCluster;
   /** The node that checks. */
-  readonly endpoint: WorldNode;
-  readonly controlPlanes: readonly WorldNode[];
-  readonly workers: readonly WorldNode[];
+  readonly endpoint: SimulatedNode;
+  readonly controlPlanes: readonly SimulatedNode[];
+  readonly workers: readonly SimulatedNode[];
   readonly isKubernetesUp: boolean;
 }
 
@@ -273,12 +273,12 @@ export interface HealthCheck {
   readonly attempt: (cluster: CheckedCluster) => Finding;
 }
 
-export function allNodes({ controlPlanes, workers }: CheckedCluster): readonly WorldNode[] {
+export function allNodes({ controlPlanes, workers }: CheckedCluster): readonly SimulatedNode[] {
   return [...controlPlanes, ...workers];
 }
 
 /** The error of a call to several nodes of which some do not answer, or undefined. */
-export function unreachable(nodes: readonly WorldNode[]): Finding | undefined {
+export function unreachable(nodes: readonly SimulatedNode[]): Finding | undefined {
   const down = nodes.filter(({ isUp }) => !isUp);
   if (down.length === 0) return undefined;
   const lines = down.map(

@@ -54,24 +54,24 @@ function refuseOnWorker({ node }: NodeCall): void {
 }
 
 function checkedNodes(
-  { world, node: endpoint, isKubernetesUp }: NodeCall,
+  { sim, node: endpoint, isKubernetesUp }: NodeCall,
   { clusterInfo }: HealthCheckRequest,
 ): () => CheckedCluster {
   const given = clusterInfo ?? { controlPlaneNodes: [], workerNodes: [] };
   const isGiven = given.controlPlaneNodes.length + given.workerNodes.length > 0;
-  const all = [...world.nodes.values()];
+  const all = [...sim.nodes.values()];
   const named = (targets: readonly string[]) =>
     targets.map(
-      (target) => all.find(({ address }) => address === target) ?? reachNode(world, target),
+      (target) => all.find(({ address }) => address === target) ?? reachNode(sim, target),
     );
-  const members = nodesForHealth(world, endpoint);
+  const members = nodesForHealth(sim, endpoint);
   const controlPlanes = isGiven
     ? named(given.controlPlaneNodes)
     : members.filter(({ role }) => role === "controlplane");
   const workers = isGiven
     ? named(given.workerNodes)
     : members.filter(({ role }) => role === "worker");
-  return () => ({ world, endpoint, controlPlanes, workers, isKubernetesUp: isKubernetesUp() });
+  return () => ({ sim, endpoint, controlPlanes, workers, isKubernetesUp: isKubernetesUp() });
 }
 
 function deadlineAfter(
@@ -104,7 +104,7 @@ async function passes(
   check: HealthCheck,
   { nodes, report }: { nodes: () => CheckedCluster; report: Report },
 ): Promise<void> {
-  const started = call.world.clock.now();
+  const started = call.sim.clock.now();
   let line = `waiting for ${check.name}: ...`;
   report(line);
   while (!call.signal.aborted) {
@@ -113,8 +113,8 @@ async function passes(
     if (next !== line) report(next);
     line = next;
     if (finding === "OK" || finding === "SKIP") return;
-    if (call.world.clock.now() - started >= check.timeout) throw deadlineExceeded();
-    await new Promise<void>((resolve) => call.world.clock.after(check.interval, resolve));
+    if (call.sim.clock.now() - started >= check.timeout) throw deadlineExceeded();
+    await new Promise<void>((resolve) => call.sim.clock.after(check.interval, resolve));
   }
 }
 

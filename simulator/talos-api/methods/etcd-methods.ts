@@ -34,7 +34,7 @@ import {
 } from "../../cluster/etcd/status";
 import { noteEtcdSeen } from "../../cluster/faults/etcd-faults";
 import { announce } from "../../cluster/record";
-import type { WorldEtcdMember } from "../../cluster/types";
+import type { SimulatedEtcdMember } from "../../cluster/types";
 import { type NodeCall, StatusError, type UnaryMethod } from "../router/node-call";
 
 /**
@@ -47,14 +47,14 @@ export function etcdMemberList(
   call: NodeCall,
   { queryLocal }: Pick<EtcdMemberListRequest, "queryLocal">,
 ): EtcdMemberListResponse {
-  const local = localMember(call.world, call.node, "member list");
+  const local = localMember(call.sim, call.node, "member list");
   if (queryLocal) refuseAsLearner(local);
-  const { etcd, nodes } = call.world;
+  const { etcd, nodes } = call.sim;
   if (etcd.leader === undefined) {
     throw new StatusError(status.UNAVAILABLE, "etcdserver: no leader");
   }
-  const members = membersSeenFrom(call.world, call.node);
-  const addressOf = (member: WorldEtcdMember): string => nodes.get(member.node)?.address ?? "";
+  const members = membersSeenFrom(call.sim, call.node);
+  const addressOf = (member: SimulatedEtcdMember): string => nodes.get(member.node)?.address ?? "";
   return create(EtcdMemberListResponseSchema, {
     messages: [
       {
@@ -73,11 +73,11 @@ export function etcdMemberList(
 
 /** The status of this node's own member. */
 export function etcdStatus(call: NodeCall): EtcdStatusResponse {
-  const member = localMember(call.world, call.node, "etcd status");
-  noteEtcdSeen(call.world);
-  const { etcd } = call.world;
-  const progress = progressOf(call.world, member);
-  const runs = etcdVersion(call.node.running.talosVersion, call.world.options);
+  const member = localMember(call.sim, call.node, "etcd status");
+  noteEtcdSeen(call.sim);
+  const { etcd } = call.sim;
+  const progress = progressOf(call.sim, member);
+  const runs = etcdVersion(call.node.running.talosVersion, call.sim.options);
   return create(EtcdStatusResponseSchema, {
     messages: [
       {
@@ -91,7 +91,7 @@ export function etcdStatus(call: NodeCall): EtcdStatusResponse {
           raftIndex: BigInt(progress.raftIndex),
           raftAppliedIndex: BigInt(progress.raftAppliedIndex),
           raftTerm: BigInt(etcd.term),
-          errors: [...statusErrors(call.world, member)],
+          errors: [...statusErrors(call.sim, member)],
           isLearner: member.isLearner,
         },
       },
@@ -102,15 +102,15 @@ export function etcdStatus(call: NodeCall): EtcdStatusResponse {
 /** All alarms of the cluster, as any member tells them. */
 export function etcdAlarmList(call: NodeCall): EtcdAlarmListResponse {
   refuseAsLearner(
-    localMember(call.world, call.node, "etcd alarm list"),
+    localMember(call.sim, call.node, "etcd alarm list"),
     "failed to list etcd alarms",
   );
   return create(EtcdAlarmListResponseSchema, { messages: [{ memberAlarms: alarmsOf(call) }] });
 }
 
-function alarmsOf({ world }: NodeCall): { memberId: bigint; alarm: EtcdMemberAlarm_AlarmType }[] {
-  noteEtcdSeen(world);
-  return world.etcd.members.flatMap(({ id, alarms }) =>
+function alarmsOf({ sim }: NodeCall): { memberId: bigint; alarm: EtcdMemberAlarm_AlarmType }[] {
+  noteEtcdSeen(sim);
+  return sim.etcd.members.flatMap(({ id, alarms }) =>
     alarms.map((alarm) => ({ memberId: id, alarm: EtcdMemberAlarm_AlarmType[alarm] })),
   );
 }
@@ -118,12 +118,12 @@ function alarmsOf({ world }: NodeCall): { memberId: bigint; alarm: EtcdMemberAla
 /** Takes the alarms back and tells which they were. */
 export function etcdAlarmDisarm(call: NodeCall): EtcdAlarmDisarmResponse {
   refuseAsLearner(
-    localMember(call.world, call.node, "etcd alarm list"),
+    localMember(call.sim, call.node, "etcd alarm list"),
     "failed to disarm etcd alarm",
   );
   const memberAlarms = alarmsOf(call);
-  for (const member of call.world.etcd.members) member.alarms = [];
-  announce(call.world, { kind: "etcd" });
+  for (const member of call.sim.etcd.members) member.alarms = [];
+  announce(call.sim, { kind: "etcd" });
   return create(EtcdAlarmDisarmResponseSchema, { messages: [{ memberAlarms }] });
 }
 
@@ -131,7 +131,7 @@ export function etcdAlarmDisarm(call: NodeCall): EtcdAlarmDisarmResponse {
 export async function etcdForfeitLeadership(
   call: NodeCall,
 ): Promise<EtcdForfeitLeadershipResponse> {
-  const { member } = await call.operations.forfeitLeadership(call.world, call.node);
+  const { member } = await call.operations.forfeitLeadership(call.sim, call.node);
   return create(EtcdForfeitLeadershipResponseSchema, { messages: [{ member }] });
 }
 
@@ -144,7 +144,7 @@ export async function etcdSnapshot(
   send: (frame: Data) => void,
 ): Promise<void> {
   demandControlPlane(call.node, "etcd snapshot");
-  const file = await call.operations.snapshotEtcd(call.world, call.node);
+  const file = await call.operations.snapshotEtcd(call.sim, call.node);
   for (let offset = 0; offset < file.length; offset += chunkBytes) {
     send(create(DataSchema, { bytes: Buffer.from(file.subarray(offset, offset + chunkBytes)) }));
   }
@@ -157,36 +157,36 @@ export function seeingEtcd<Request, Response>(
   return async (call, request) => {
     if (call.seeEtcd === undefined) return method(call, request);
     const etcd = await call.seeEtcd(call.node);
-    return method({ ...call, world: { ...call.world, etcd } }, request);
+    return method({ ...call, sim: { ...call.sim, etcd } }, request);
   };
 }
 
 /** Takes a snapshot in chunks, for the bootstrap that follows. */
 export function etcdRecover(
-  { operations, world, node }: NodeCall,
+  { operations, sim, node }: NodeCall,
   chunks: readonly Pick<Data, "bytes">[],
 ): EtcdRecoverResponse {
-  operations.uploadSnapshot(world, node, Buffer.concat(chunks.map(({ bytes }) => bytes)));
+  operations.uploadSnapshot(sim, node, Buffer.concat(chunks.map(({ bytes }) => bytes)));
   return create(EtcdRecoverResponseSchema, { messages: [{}] });
 }
 
 /** etcd starts after the answer. */
 export function bootstrap(
-  { operations, world, node }: NodeCall,
+  { operations, sim, node }: NodeCall,
   request: Pick<BootstrapRequest, "recoverEtcd" | "recoverSkipHashCheck">,
 ): BootstrapResponse {
-  operations.bootstrapEtcd(world, node, request);
+  operations.bootstrapEtcd(sim, node, request);
   return create(BootstrapResponseSchema, { messages: [{}] });
 }
 
 /** The sequence goes on after the answer. */
 export function reset(
-  { operations, world, node }: NodeCall,
+  { operations, sim, node }: NodeCall,
   { graceful, reboot, systemPartitionsToWipe }: ResetRequest,
 ): ResetResponse {
   const systemPartitions = systemPartitionsToWipe
     .filter(({ wipe }) => wipe)
     .map(({ label }) => label);
-  const { actorId } = operations.resetNode(world, node, { graceful, reboot, systemPartitions });
+  const { actorId } = operations.resetNode(sim, node, { graceful, reboot, systemPartitions });
   return create(ResetResponseSchema, { messages: [{ actorId }] });
 }

@@ -16,7 +16,7 @@ import {
   TaskEventSchema,
 } from "../../proto/generated/machine_pb";
 import { encode } from "../../proto/grpc";
-import type { NodeEvent, WorldChange } from "../../cluster/types";
+import type { NodeEvent, SimulatedChange } from "../../cluster/types";
 import { stageNumber } from "../resources/resource-kind";
 import { type NodeCall, StatusError } from "../router/node-call";
 
@@ -35,13 +35,13 @@ export async function events(
     request.withActorId === "" || event.actorId === request.withActorId;
   send(create(EventSchema, {}));
   for (const event of retained(call, request).filter(isWanted)) send(encodeEvent(event));
-  const onChange = (change: WorldChange): void => {
+  const onChange = (change: SimulatedChange): void => {
     if (change.kind !== "event" || change.node !== call.node.name) return;
     if (isWanted(change.event)) send(encodeEvent(change.event));
   };
-  call.world.listeners.add(onChange);
+  call.sim.listeners.add(onChange);
   await ended(call.signal);
-  call.world.listeners.delete(onChange);
+  call.sim.listeners.delete(onChange);
 }
 
 async function ended(signal: AbortSignal): Promise<void> {
@@ -55,14 +55,14 @@ async function ended(signal: AbortSignal): Promise<void> {
 
 /** The retained events that a request wants to be told again. */
 export function retained(
-  { node, world }: Pick<NodeCall, "node" | "world">,
+  { node, sim }: Pick<NodeCall, "node" | "sim">,
   { tailEvents, tailId, tailSeconds }: Pick<EventsRequest, "tailEvents" | "tailId" | "tailSeconds">,
 ): readonly NodeEvent[] {
   if (tailId !== "") {
     return node.events.slice(node.events.findIndex(({ id }) => id === tailId) + 1);
   }
   if (tailSeconds > 0) {
-    const oldest = world.clock.now() - tailSeconds * 1000;
+    const oldest = sim.clock.now() - tailSeconds * 1000;
     return node.events.filter(({ at }) => at >= oldest);
   }
   if (tailEvents < 0) return [...node.events];

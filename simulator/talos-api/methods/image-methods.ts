@@ -23,11 +23,11 @@ import { type NodeCall, refuseBefore, StatusError } from "../router/node-call";
 
 /** `MachineService.ImagePull`: answers when the image is there. */
 export async function imagePull(
-  { operations, world, node }: NodeCall,
+  { operations, sim, node }: NodeCall,
   { namespace, reference }: Pick<ImagePullRequest, "namespace" | "reference">,
 ): Promise<ImagePullResponse> {
   const request = { namespace: namespaceOf(namespace), image: reference };
-  await operations.pullImage(world, node, request, () => undefined);
+  await operations.pullImage(sim, node, request, () => undefined);
   return create(ImagePullResponseSchema, { messages: [{}] });
 }
 
@@ -66,13 +66,13 @@ const imageService = "machine.ImageService";
 
 /** `ImageService.Pull`, from Talos 1.13: progress of each layer, then the reference with its digest. */
 export async function imageServicePull(
-  { operations, world, node }: NodeCall,
+  { operations, sim, node }: NodeCall,
   { containerd, imageRef }: { readonly containerd?: Containerd; readonly imageRef: string },
   send: (frame: ImageServicePullResponse) => void,
 ): Promise<void> {
   refuseBefore(node, "1.13.0", imageService);
   const request = { namespace: namespaceOf(containerd?.namespace), image: imageRef };
-  const { name } = await operations.pullImage(world, node, request, (progress) => {
+  const { name } = await operations.pullImage(sim, node, request, (progress) => {
     const value = {
       layerId: progress.layer,
       progress: {
@@ -114,7 +114,7 @@ type Source = Pick<InstallArtifactsSource, "imageName">;
  * @throws StatusError InvalidArgument without an image (v1.13.0 internal/app/lifecycle/lifecycle.go).
  */
 export async function lifecycleUpgrade(
-  { operations, world, node }: NodeCall,
+  { operations, sim, node }: NodeCall,
   { containerd, source }: { readonly containerd?: Containerd; readonly source?: Source },
   send: (frame: LifecycleServiceUpgradeResponse) => void,
 ): Promise<void> {
@@ -129,7 +129,7 @@ export async function lifecycleUpgrade(
     send(create(LifecycleServiceUpgradeResponseSchema, { progress: { response } }));
   };
   const request = { namespace: namespaceOf(containerd?.namespace), image };
-  const { exitCode } = await operations.upgradeLifecycle(world, node, request, (line) => {
+  const { exitCode } = await operations.upgradeLifecycle(sim, node, request, (line) => {
     progress({ case: "message", value: line });
   });
   progress({ case: "exitCode", value: exitCode });

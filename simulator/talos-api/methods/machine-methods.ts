@@ -39,28 +39,28 @@ import { demandControlPlane } from "../../cluster/etcd/status";
 import { configurationOf } from "../../cluster/machine-configuration/read";
 import { platformOf } from "../../cluster/node/hardware";
 import { versionTagOf } from "../../cluster/node/version-tag";
-import type { WorldNode } from "../../cluster/types";
-import { WorldError } from "../../cluster/cluster-error";
+import type { SimulatedNode } from "../../cluster/types";
+import { ClusterError } from "../../cluster/cluster-error";
 import { type NodeCall, StatusError } from "../router/node-call";
 
 /** Legacy upgrade; the sequence goes on after the answer. */
 export async function upgrade(
-  { operations, world, node }: NodeCall,
+  { operations, sim, node }: NodeCall,
   { image, preserve, stage, force, rebootMode }: UpgradeRequest,
 ): Promise<UpgradeResponse> {
   const powercycle = rebootMode === UpgradeRequest_RebootMode.POWERCYCLE;
   const request = { image, preserve, stage, force, powercycle };
-  const { actorId } = await operations.upgradeLegacy(world, node, request);
+  const { actorId } = await operations.upgradeLegacy(sim, node, request);
   return create(UpgradeResponseSchema, {
     messages: [{ ack: "Upgrade request received", actorId }],
   });
 }
 
 export function reboot(
-  { operations, world, node }: NodeCall,
+  { operations, sim, node }: NodeCall,
   { mode }: Pick<RebootRequest, "mode">,
 ): RebootResponse {
-  const { actorId } = operations.reboot(world, node, rebootMode(mode));
+  const { actorId } = operations.reboot(sim, node, rebootMode(mode));
   return create(RebootResponseSchema, { messages: [{ actorId }] });
 }
 
@@ -69,16 +69,16 @@ function rebootMode(mode: RebootRequest_Mode): "default" | "powercycle" | "force
   return mode === RebootRequest_Mode.FORCE ? "force" : "default";
 }
 
-export function rollback({ operations, world, node }: NodeCall): RollbackResponse {
-  operations.rollback(world, node);
+export function rollback({ operations, sim, node }: NodeCall): RollbackResponse {
+  operations.rollback(sim, node);
   return create(RollbackResponseSchema, { messages: [{}] });
 }
 
 export function applyConfiguration(
-  { operations, world, node }: NodeCall,
+  { operations, sim, node }: NodeCall,
   { data, mode, dryRun }: ApplyConfigurationRequest,
 ): ApplyConfigurationResponse {
-  const applied = operations.applyConfiguration(world, node, {
+  const applied = operations.applyConfiguration(sim, node, {
     yaml: Buffer.from(data).toString("utf8"),
     mode: applyMode(mode),
     dryRun,
@@ -134,11 +134,11 @@ export function serviceStart(call: NodeCall, { id }: { id: string }): ServiceSta
 }
 
 function change(
-  { operations, world, node }: NodeCall,
+  { operations, sim, node }: NodeCall,
   id: string,
   action: "start" | "stop" | "restart",
 ): { messages: { resp: string }[] } {
-  const { response } = operations.changeService(world, node, { id, action });
+  const { response } = operations.changeService(sim, node, { id, action });
   return { messages: [{ resp: response }] };
 }
 
@@ -151,8 +151,8 @@ export function serviceRestart(call: NodeCall, { id }: { id: string }): ServiceR
 }
 
 /** What the node's Talos and platform are. Commit and Go version are made up. */
-export function version({ node, world }: NodeCall): VersionResponse {
-  const platform = platformOf(world, node);
+export function version({ node, sim }: NodeCall): VersionResponse {
+  const platform = platformOf(sim, node);
   return create(VersionResponseSchema, {
     messages: [
       {
@@ -183,7 +183,7 @@ export function memory({ node }: NodeCall): MemoryResponse {
   return create(MemoryResponseSchema, { messages: [{ meminfo }] });
 }
 
-const files: ReadonlyMap<string, (node: WorldNode) => string> = new Map([
+const files: ReadonlyMap<string, (node: SimulatedNode) => string> = new Map([
   ["/proc/sys/kernel/random/boot_id", (node) => `${node.bootId}\n`],
   ["/sys/class/dmi/id/product_uuid", (node) => `${node.uuid}\n`],
   ["/etc/machine-id", (node) => node.uuid.replaceAll("-", "")],
@@ -220,7 +220,7 @@ export async function kubeconfig(
   demandControlPlane(call.node, "kubeconfig");
   // Talos 1.14 can run without Kubernetes (v1.14.0-rc.1 v1alpha1_server.go Kubeconfig).
   if (configurationOf(call.node).cluster.ca === undefined)
-    throw new WorldError("failed-precondition", "k8s API server CA config is not set");
+    throw new ClusterError("failed-precondition", "k8s API server CA config is not set");
   const archive = pack();
   archive.entry({ name: "kubeconfig", mode: 0o600 }, call.kubeconfig());
   archive.finalize();

@@ -3,7 +3,7 @@ import { stringify } from "yaml";
 import { type DiscoveredVolume, DiscoveredVolumeSchema } from "../../proto/generated/specs_pb";
 import { encode } from "../../proto/grpc";
 import { type Partition, partitionsOf } from "../../cluster/node/hardware";
-import type { WorldNode } from "../../cluster/types";
+import type { SimulatedNode } from "../../cluster/types";
 import { runsSince } from "../router/node-call";
 import { type NodeResource, resourceKind } from "./resource-kind";
 
@@ -20,8 +20,8 @@ export const discoveredVolumes = resourceKind({
     { name: "Label", jsonPath: "{.label}" },
     { name: "PartitionLabel", jsonPath: "{.partition_label}" },
   ],
-  list: (world, node) => {
-    const partitions = partitionsOf(world, node);
+  list: (sim, node) => {
+    const partitions = partitionsOf(sim, node);
     return [
       wholeDisk(node, partitions),
       ...partitions.map((partition) => volumeOf(node, partition)),
@@ -31,7 +31,7 @@ export const discoveredVolumes = resourceKind({
 
 const disk = "vda";
 
-function wholeDisk(node: WorldNode, partitions: readonly Partition[]): NodeResource {
+function wholeDisk(node: SimulatedNode, partitions: readonly Partition[]): NodeResource {
   const used = partitions.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
   return resourceOf(node, {
     ...{ id: disk, type: "disk", parent: "", offset: 0 },
@@ -55,7 +55,7 @@ interface Volume {
 /** Most nodes have the same disk, so that each different volume is written once. Forgets all after a few thousand. */
 const written = new Map<string, NodeResource>();
 
-function resourceOf(node: WorldNode, volume: Volume): NodeResource {
+function resourceOf(node: SimulatedNode, volume: Volume): NodeResource {
   const key = JSON.stringify([node.running.talosVersion, volume]);
   const known = written.get(key);
   if (known !== undefined) return known;
@@ -65,7 +65,7 @@ function resourceOf(node: WorldNode, volume: Volume): NodeResource {
   return resource;
 }
 
-function writeVolume(node: WorldNode, volume: Volume): NodeResource {
+function writeVolume(node: SimulatedNode, volume: Volume): NodeResource {
   const { id, type, parent, offset, size, name, partitionLabel, partitionIndex } = volume;
   const devicePath = `/sys/devices/pci0000:00/0000:00:05.0/virtio2/block/${disk}`;
   const spec = create(DiscoveredVolumeSchema, {
@@ -100,7 +100,7 @@ function prettySize(bytes: number): string {
 }
 
 /** With the key `dev_dath` up to 1.10, and the offset from 1.12 on (discovered_volume.go of each tag). */
-function shown(node: WorldNode, spec: DiscoveredVolume): object {
+function shown(node: SimulatedNode, spec: DiscoveredVolume): object {
   const {
     devPath,
     type,
@@ -132,7 +132,7 @@ function filled(key: string, text: string): object {
   return text === "" ? {} : { [key]: text };
 }
 
-function volumeOf(node: WorldNode, partition: Partition): NodeResource {
+function volumeOf(node: SimulatedNode, partition: Partition): NodeResource {
   const { label, index, offsetBytes, sizeBytes, content } = partition;
   return resourceOf(node, {
     ...{ id: `${disk}${index}`, type: "partition", parent: disk },

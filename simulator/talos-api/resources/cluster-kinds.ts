@@ -13,7 +13,7 @@ import { addressesOf, discoveredNodes } from "../../cluster/node/join-and-leave"
 import { versionTagOf } from "../../cluster/node/version-tag";
 import type { KubernetesObject } from "../../cluster/object-store";
 import { persistentConfiguration } from "../../cluster/sequences/configuration-work";
-import type { WorldNode } from "../../cluster/types";
+import type { SimulatedNode } from "../../cluster/types";
 import { runsSince } from "../router/node-call";
 import { ipBytes, type NodeResource, resourceKind } from "./resource-kind";
 
@@ -29,8 +29,8 @@ export const members = resourceKind({
     { name: "OS", jsonPath: "{.operatingSystem}" },
     { name: "Addresses", jsonPath: "{.addresses}" },
   ],
-  list: (world, member) =>
-    discoveredNodes(world, member).map((node) => {
+  list: (sim, member) =>
+    discoveredNodes(sim, member).map((node) => {
       const addresses = addressesOf(node);
       const operatingSystem = `Talos (${versionTagOf(node)})`;
       const isControlPlane = node.role === "controlplane";
@@ -94,9 +94,9 @@ export const manifests = resourceKind({
   singular: "Manifest",
   namespace: "controlplane",
   owner: "k8s.ManifestController",
-  list: (world, node) => {
+  list: (sim, node) => {
     if (node.role !== "controlplane") return [];
-    return [...byName(bootstrapManifests(world, node))].map(([id, objects]) => ({
+    return [...byName(bootstrapManifests(sim, node))].map(([id, objects]) => ({
       id,
       yaml: { value: objects },
       proto: encode(ManifestSchema, {
@@ -143,10 +143,10 @@ export const machineConfigs = resourceKind({
   // machined writes it itself, and not by a controller.
   owner: "",
   isSensitive: true,
-  list: (world, node) => {
+  list: (sim, node) => {
     const texts = {
       v1alpha1: node.machineConfig,
-      persistent: persistentConfiguration(world, node),
+      persistent: persistentConfiguration(sim, node),
     };
     return Object.entries(texts).flatMap(([id, text]) =>
       text === undefined
@@ -159,12 +159,12 @@ export const machineConfigs = resourceKind({
 type Written = Pick<NodeResource, "annotations" | "yaml" | "proto">;
 
 const known = new WeakMap<
-  WorldNode,
+  SimulatedNode,
   { readonly text: string; readonly isScalar: boolean; readonly written: Written }
 >();
 
 /** Every look reads it of every node, and it hardly changes. */
-function writtenFor(node: WorldNode, text: string): Written {
+function writtenFor(node: SimulatedNode, text: string): Written {
   const isScalar = runsSince(node, "1.12.0");
   const before = known.get(node);
   if (before?.text === text && before.isScalar === isScalar) return before.written;

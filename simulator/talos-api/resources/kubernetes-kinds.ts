@@ -17,10 +17,10 @@ import type { KubernetesObject } from "../../cluster/object-store";
 import {
   type ControlPlaneComponentName,
   controlPlaneComponents,
-  type World,
-  type WorldNode,
+  type SimulatedCluster,
+  type SimulatedNode,
 } from "../../cluster/types";
-import { WorldError } from "../../cluster/cluster-error";
+import { ClusterError } from "../../cluster/cluster-error";
 import { type NodeResource, resourceKind, type ResourceKind } from "./resource-kind";
 
 export const kubeletSpecs = resourceKind({
@@ -73,8 +73,8 @@ export const nodeStatuses = resourceKind({
     { name: "Ready", jsonPath: "{.nodeReady}" },
     { name: "Unschedulable", jsonPath: "{.unschedulable}" },
   ],
-  list: (world, { name }) => {
-    const object = nodeObject(world, name);
+  list: (sim, { name }) => {
+    const object = nodeObject(sim, name);
     if (object === undefined) return [];
     const spec = {
       nodename: name,
@@ -89,11 +89,11 @@ export const nodeStatuses = resourceKind({
 });
 
 /** The Node object; undefined while etcd has no quorum. */
-function nodeObject(world: World, name: string): KubernetesObject | undefined {
+function nodeObject(sim: SimulatedCluster, name: string): KubernetesObject | undefined {
   try {
-    return world.kubernetes.get("Node", undefined, name);
+    return sim.kubernetes.get("Node", undefined, name);
   } catch (error) {
-    if (error instanceof WorldError && error.code === "unavailable") return undefined;
+    if (error instanceof ClusterError && error.code === "unavailable") return undefined;
     throw error;
   }
 }
@@ -132,14 +132,14 @@ export const staticPods = resourceKind({
 });
 
 function ofControlPlane(
-  node: WorldNode,
+  node: SimulatedNode,
   resourceOf: (component: ControlPlaneComponentName) => NodeResource | undefined,
 ): NodeResource[] {
   if (node.role !== "controlplane") return [];
   return controlPlaneComponents.map(resourceOf).filter((resource) => resource !== undefined);
 }
 
-function imageOf(node: WorldNode, component: ControlPlaneComponentName): string {
+function imageOf(node: SimulatedNode, component: ControlPlaneComponentName): string {
   return configurationOf(node).componentImages[component] ?? "";
 }
 
@@ -155,7 +155,7 @@ export const staticPodStatuses = resourceKind({
 });
 
 function staticPodStatus(
-  node: WorldNode,
+  node: SimulatedNode,
   component: ControlPlaneComponentName,
 ): NodeResource | undefined {
   const pod = node.staticPods.get(component);

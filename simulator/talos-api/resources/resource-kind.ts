@@ -3,12 +3,9 @@ import { timestampFromDate } from "@bufbuild/protobuf/wkt";
 import { stringify } from "yaml";
 import { type Resource, ResourceSchema } from "../../proto/generated/cosi_pb";
 import { MachineStatusEvent_MachineStage as Stage } from "../../proto/generated/machine_pb";
-import {
-  type ResourceDefinition,
-  ResourceDefinitionSchema,
-} from "../../proto/generated/specs_pb";
+import { type ResourceDefinition, ResourceDefinitionSchema } from "../../proto/generated/specs_pb";
 import { encode } from "../../proto/grpc";
-import type { World, WorldNode } from "../../cluster/types";
+import type { SimulatedCluster, SimulatedNode } from "../../cluster/types";
 import { runsSince } from "../router/node-call";
 
 /** One COSI resource of a node, without what the history of its versions adds. */
@@ -38,7 +35,7 @@ export interface ResourceKind {
   readonly isSensitive: boolean;
   /** First Talos version that has the type; undefined for all. */
   readonly since: string | undefined;
-  readonly list: (world: World, node: WorldNode) => NodeResource[];
+  readonly list: (sim: SimulatedCluster, node: SimulatedNode) => NodeResource[];
 }
 
 /** A kind that every Talos has, that all may read, with the usual defaults. */
@@ -120,7 +117,7 @@ export function ipBytes(address: string): Buffer {
   return Buffer.from(address.split(".").map(Number));
 }
 
-const numbers: Record<WorldNode["stage"], Stage> = {
+const numbers: Record<SimulatedNode["stage"], Stage> = {
   unknown: Stage.UNKNOWN,
   booting: Stage.BOOTING,
   installing: Stage.INSTALLING,
@@ -133,14 +130,14 @@ const numbers: Record<WorldNode["stage"], Stage> = {
 };
 
 /** The number of a machine stage, the same in events and in the MachineStatus resource. */
-export function stageNumber(stage: WorldNode["stage"]): Stage {
+export function stageNumber(stage: SimulatedNode["stage"]): Stage {
   return numbers[stage];
 }
 
 /** COSI resources of the nodes, with versions that grow with each change and begin anew with each boot. */
 export interface ResourceHistory {
   /** All of a kind, or the one with this id. */
-  list(node: WorldNode, kind: ResourceKind, id?: string): Resource[];
+  list(node: SimulatedNode, kind: ResourceKind, id?: string): Resource[];
 }
 
 interface Seen {
@@ -152,15 +149,15 @@ interface Seen {
 
 /** Begins a history; `calendar` gives the date of a moment of the world in its milliseconds. */
 export function createResourceHistory(
-  world: World,
-  calendar: (worldTime: number) => Date,
+  sim: SimulatedCluster,
+  calendar: (simulatedTime: number) => Date,
 ): ResourceHistory {
   const seen = new Map<string, Seen>();
   const yamlOf = yamlWriter();
   const observe = (key: string, resource: NodeResource, spec: Seen["content"]): Seen => {
     const before = seen.get(key);
     if (before?.content === spec) return before;
-    const now = calendar(world.clock.now());
+    const now = calendar(sim.clock.now());
     const after = {
       content: spec,
       version: resource.version ?? (before?.version ?? 0) + 1,
@@ -174,7 +171,7 @@ export function createResourceHistory(
     list: (node, kind, id) => {
       if (kind.since !== undefined && !runsSince(node, kind.since)) return [];
       const resources = kind
-        .list(world, node)
+        .list(sim, node)
         .filter((resource) => id === undefined || resource.id === id)
         .sort((a, b) => (a.id < b.id ? -1 : 1));
       return resources.map((resource) => {

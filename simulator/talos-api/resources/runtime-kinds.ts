@@ -10,7 +10,7 @@ import {
 } from "../../proto/generated/specs_pb";
 import { encode } from "../../proto/grpc";
 import { securityStateOf } from "../../cluster/node/hardware";
-import type { WorldNode } from "../../cluster/types";
+import type { SimulatedNode } from "../../cluster/types";
 import { runsSince } from "../router/node-call";
 import { resourceKind, stageNumber } from "./resource-kind";
 
@@ -48,7 +48,7 @@ interface ExtensionMetadata {
   readonly extraInfo: string;
 }
 
-function extensionLayers({ running }: WorldNode): ExtensionMetadata[] {
+function extensionLayers({ running }: SimulatedNode): ExtensionMetadata[] {
   const compatibility = { talos: { version: ">= 1.0.0" } };
   const baked = running.extensions.map(({ name, version }) => ({
     name,
@@ -134,8 +134,8 @@ export const securityStates = resourceKind({
   namespace: "runtime",
   owner: "runtime.SecurityStateController",
   printColumns: [{ name: "SecureBoot", jsonPath: "{.secureBoot}" }],
-  list: (world, node) => {
-    const { secureBoot, bootedWithUki = false, ...others } = securityStateOf(world, node);
+  list: (sim, node) => {
+    const { secureBoot, bootedWithUki = false, ...others } = securityStateOf(sim, node);
     const { pcrSigningKeyFingerprint } = others;
     return [
       {

@@ -102,15 +102,15 @@ async function watchResources(
     for (const event of changes(known, now)) send({ event: [event] });
     known = now;
   };
-  call.world.listeners.add(onChange);
-  const unwatch = call.world.kubernetes.watch(onChange);
+  call.sim.listeners.add(onChange);
+  const unwatch = call.sim.kubernetes.watch(onChange);
   await new Promise<void>((resolve) => {
     call.signal.addEventListener("abort", () => {
       resolve();
     });
   });
   unwatch();
-  call.world.listeners.delete(onChange);
+  call.sim.listeners.delete(onChange);
 }
 
 function byId(

@@ -4,7 +4,7 @@ import { pause } from "../../cluster/clocks";
 import { strangeCertificateOf } from "../../cluster/faults/install-faults";
 import { answererFor, apidDelayOf, noteFormerAddress } from "../../cluster/faults/talos-api-faults";
 import { findNode } from "../../cluster/nodes";
-import type { World, WorldNode } from "../../cluster/types";
+import type { SimulatedCluster, SimulatedNode } from "../../cluster/types";
 import { type Endpoint, type NodeCall, StatusError } from "./node-call";
 
 /** Port of apid on every node, to which endpoints forward. */
@@ -16,13 +16,13 @@ const apidPort = 50000;
  * @throws StatusError Unavailable with the text of a failed dial, Internal for a target with a port
  *   (v1.13.0 internal/app/apid/pkg/backend/apid.go).
  */
-export function reachNode(world: World, target: string): WorldNode {
+export function reachNode(sim: SimulatedCluster, target: string): SimulatedNode {
   if (target === "" || /^\[|^[^:]+:\d+$/.test(target)) {
     throw new StatusError(status.INTERNAL, `invalid target "${target}"`);
   }
-  const node = findNode(world, target);
+  const node = findNode(sim, target);
   if (node === undefined) {
-    noteFormerAddress(world, target);
+    noteFormerAddress(sim, target);
     throw unreachable(strangerReason(target));
   }
   const strangeCertificate = strangeCertificateOf(node);
@@ -66,14 +66,14 @@ export async function atNode<Result>(
   run: (call: NodeCall) => Result | Promise<Result>,
 ): Promise<Result> {
   const { endpoint, caller, path } = question;
-  const { world } = endpoint.setting;
-  const asked = question.target === undefined ? endpoint.node : reachNode(world, question.target);
+  const { sim } = endpoint.setting;
+  const asked = question.target === undefined ? endpoint.node : reachNode(sim, question.target);
   if (!mayCall(path, caller.roles)) {
     throw new StatusError(status.PERMISSION_DENIED, "not authorized");
   }
-  const node = isRead(path) ? answererFor(world, asked) : asked;
-  const delayMs = apidDelayOf(world, asked.name);
-  const ending = endWith(world, node, caller);
+  const node = isRead(path) ? answererFor(sim, asked) : asked;
+  const delayMs = apidDelayOf(sim, asked.name);
+  const ending = endWith(sim, node, caller);
   try {
     const call = {
       ...endpoint.setting,
@@ -84,7 +84,7 @@ export async function atNode<Result>(
       },
     };
     const answer = async (): Promise<Result> => {
-      if (delayMs > 0) await pause(world.clock, delayMs);
+      if (delayMs > 0) await pause(sim.clock, delayMs);
       return run(call);
     };
     return await Promise.race([answer(), ending.lost]);
@@ -114,7 +114,7 @@ function connectionLost(): StatusError {
   return new StatusError(status.UNAVAILABLE, "error reading from server: EOF");
 }
 
-function endWith(world: World, node: WorldNode, caller: Caller): Ending {
+function endWith(sim: SimulatedCluster, node: SimulatedNode, caller: Caller): Ending {
   let reject: (reason: StatusError) => void = () => undefined;
   const lost = new Promise<never>((_resolve, rejectLost) => (reject = rejectLost));
   lost.catch(() => undefined);
@@ -128,7 +128,7 @@ function endWith(world: World, node: WorldNode, caller: Caller): Ending {
   const onChange = (): void => {
     if (!node.isUp) end(connectionLost());
   };
-  world.listeners.add(onChange);
+  sim.listeners.add(onChange);
   const unhear = caller.onGone(() => {
     end(new StatusError(status.CANCELLED, "context canceled"));
   });
@@ -140,7 +140,7 @@ function endWith(world: World, node: WorldNode, caller: Caller): Ending {
     },
     lost,
     release: () => {
-      world.listeners.delete(onChange);
+      sim.listeners.delete(onChange);
       unhear();
       reason ??= released;
       controller?.abort(reason);

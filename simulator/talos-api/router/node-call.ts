@@ -15,16 +15,16 @@ import {
   ImagePullSchema,
 } from "../../proto/generated/machine_pb";
 import { encode } from "../../proto/grpc";
-import type { WorldClock } from "../../cluster/clocks";
+import type { SimulatedClock } from "../../cluster/clocks";
 import type { Operations } from "../../cluster/operations";
-import type { World, WorldEtcd, WorldNode } from "../../cluster/types";
-import { WorldError, type WorldErrorCode } from "../../cluster/cluster-error";
+import type { SimulatedCluster, SimulatedEtcd, SimulatedNode } from "../../cluster/types";
+import { ClusterError, type SimulatedErrorCode } from "../../cluster/cluster-error";
 
 /** There are few versions, and each of several hundred nodes is asked for some of its resources. */
 const answers = new Map<string, boolean>();
 
 /** Whether a node runs this Talos version or a newer one; its pre-releases count as the release. */
-export function runsSince(node: WorldNode, version: string): boolean {
+export function runsSince(node: SimulatedNode, version: string): boolean {
   const { talosVersion } = node.running;
   const question = `${talosVersion} ${version}`;
   const known = answers.get(question);
@@ -39,32 +39,32 @@ export function runsSince(node: WorldNode, version: string): boolean {
  *
  * @throws StatusError Unimplemented with the text of Go's gRPC server.
  */
-export function refuseBefore(node: WorldNode, version: string, service: string): void {
+export function refuseBefore(node: SimulatedNode, version: string, service: string): void {
   if (runsSince(node, version)) return;
   throw new StatusError(status.UNIMPLEMENTED, `unknown service ${service}`);
 }
 
 /** What the methods need beside the world. */
 export interface TalosApiSetting {
-  readonly world: World;
+  readonly sim: SimulatedCluster;
   readonly operations: Operations;
   /** The kubeconfig that Talos hands out. */
   readonly kubeconfig: () => string;
   /** Whether some Kubernetes API server answers. */
   readonly isKubernetesUp: () => boolean;
   /** Real time, for deadlines that callers give in seconds of theirs. */
-  readonly realClock: WorldClock;
+  readonly realClock: SimulatedClock;
   /** Calendar time of a moment of the world, given in its milliseconds. */
-  readonly calendar: (worldTime: number) => Date;
+  readonly calendar: (simulatedTime: number) => Date;
   /**
    * etcd as the member on this node knows it. Rejects with WorldError `unavailable`. Default: as the world knows it.
    */
-  readonly seeEtcd?: (node: WorldNode) => Promise<WorldEtcd>;
+  readonly seeEtcd?: (node: SimulatedNode) => Promise<SimulatedEtcd>;
 }
 
 /** One call at one node. */
 export interface NodeCall extends TalosApiSetting {
-  readonly node: WorldNode;
+  readonly node: SimulatedNode;
   readonly roles: readonly string[];
   /** Aborts when the caller goes away or the node goes down. */
   readonly signal: AbortSignal;
@@ -121,7 +121,7 @@ function goName(code: status): string {
     .join("");
 }
 
-const codes: Record<WorldErrorCode, status> = {
+const codes: Record<SimulatedErrorCode, status> = {
   unavailable: status.UNAVAILABLE,
   "failed-precondition": status.FAILED_PRECONDITION,
   "invalid-argument": status.INVALID_ARGUMENT,
@@ -138,7 +138,7 @@ const codes: Record<WorldErrorCode, status> = {
 /** Any thrown value as a refusal; what is neither ours nor the world's is an Internal error. */
 export function toStatusError(error: unknown): StatusError {
   if (error instanceof StatusError) return error;
-  if (error instanceof WorldError) return new StatusError(codes[error.code], error.message);
+  if (error instanceof ClusterError) return new StatusError(codes[error.code], error.message);
   return new StatusError(status.INTERNAL, error instanceof Error ? error.message : String(error));
 }
 
@@ -172,7 +172,7 @@ export function errorFrame<Frame>(decode: Decode<Frame>, target: string, error: 
 
 /** An endpoint: the node whose apid listens there, and what its methods need. */
 export interface Endpoint {
-  readonly node: WorldNode;
+  readonly node: SimulatedNode;
   readonly setting: TalosApiSetting;
 }
 

@@ -39,7 +39,11 @@ export interface Finding {
 /** Judges by the output of talosctl and kubectl before, during and after the upgrade, and by Pulumi's exit codes. */
 export function judge({ request, before, preview, upgrade }: Evidence): readonly Finding[] {
   return [
-    finding("before", illsOf(before), "healthy, every node ready, one list of etcd members"),
+    finding(
+      "before",
+      degradationsOf(before),
+      "healthy, every node ready, one list of etcd members",
+    ),
     ...(preview === undefined ? [] : [ended("preview", preview, "it ended well")]),
     ...(upgrade === undefined ? [] : judgeUpgrade(request, before, upgrade)),
   ];
@@ -60,7 +64,7 @@ function judgeUpgrade(
       otherKubernetes(before, after, request),
       `${request.kubernetes} ${nodes}`,
     ),
-    finding("after", illsOf(after), "healthy, every node ready, one list of etcd members"),
+    finding("after", degradationsOf(after), "healthy, every node ready, one list of etcd members"),
     finding("nodes", changes(before, after), "the same nodes and etcd members, cordons as before"),
     finding("extensions", otherExtensions(before, after), "schematic and extensions kept"),
     finding("pods", newlyUnready(before, after), "every workload as ready as before"),
@@ -121,7 +125,7 @@ function otherKubernetes(
 }
 
 /** What is wrong with a cluster, regardless of its state before. */
-function illsOf({ nodes, illness }: ClusterFacts): readonly string[] {
+function degradationsOf({ nodes, illness }: ClusterFacts): readonly string[] {
   const controlPlane = nodes.filter(({ isControlPlane }) => isControlPlane);
   const members = controlPlane[0]?.etcd ?? [];
   return [

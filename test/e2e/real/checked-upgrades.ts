@@ -6,7 +6,12 @@ import type { Access } from "../accept/commands";
 import { judge, type Versions } from "../accept/evaluate";
 import { look } from "../accept/observe";
 import { startWatching } from "../accept/watch";
-import { openEngine, succeed, type Engine, type StartedCommand } from "../../integration/engine/support/engine";
+import {
+  openEngine,
+  succeed,
+  type Engine,
+  type StartedCommand,
+} from "../../integration/engine/support/engine";
 import type { RealCluster } from "./real-cluster";
 
 /** Upgrades of a real cluster by `pulumi up`, which only talosctl and kubectl judge. */

@@ -10,7 +10,11 @@ import { pdbScenarios, pdbStatusOf } from "../../integration/contract/pdb-scenar
 import { askAll, requireRecorded, unknown } from "../../integration/contract/talos-answers";
 import { fail, succeed } from "../../integration/engine/support/engine";
 import { findTalosctl } from "../../../scripts/find-tools";
-import { endLanguageHostsOf, signalProvider, whenNobodyWorks } from "../../integration/engine/support/traces";
+import {
+  endLanguageHostsOf,
+  signalProvider,
+  whenNobodyWorks,
+} from "../../integration/engine/support/traces";
 import { program } from "../../unit/cli/run-program";
 import { type JudgedUpgrades, openUpgrades, tellOutcome } from "./checked-upgrades";
 import { longestMs, type RealCluster, startRealNodes } from "./real-cluster";

@@ -9,19 +9,19 @@ import type { Context } from "mocha";
 import { askTalos, type Access } from "../../e2e/accept/commands";
 import { look } from "../../e2e/accept/observe";
 import { startWatching } from "../../e2e/accept/watch";
-import { startSandbox, type Sandbox } from "../../../simulator/start-simulator";
+import { startSimulator, type Simulator } from "../../../simulator/start-simulator";
 import { armFault } from "../../../simulator/cluster/faults";
 import { findTalosctl } from "../../../scripts/find-tools";
 import { projectRoot } from "../../../scripts/project-root";
 import { skipBecause } from "../../support/skip-because";
 
-const world = { talosVersion: "1.12.0", kubernetesVersion: "1.34.1", workers: 0, workloads: [] };
+const sim = { talosVersion: "1.12.0", kubernetesVersion: "1.34.1", workers: 0, workloads: [] };
 const machines = join(projectRoot(), "scratch/accept/machines");
 
 describe("accept", function () {
   let directory: string;
   let talosctl: string;
-  let sandbox: Sandbox | undefined;
+  let simulator: Simulator | undefined;
 
   before(async function () {
     const kubectl = spawnSync("kubectl", ["version", "--client"]);
@@ -31,9 +31,9 @@ describe("accept", function () {
   });
 
   afterEach(async () => {
-    await sandbox?.servers?.stop();
-    sandbox?.stop();
-    sandbox = undefined;
+    await simulator?.servers?.stop();
+    simulator?.stop();
+    simulator = undefined;
   });
 
   after(async () => {
@@ -41,25 +41,25 @@ describe("accept", function () {
   });
 
   it("upgrades a cluster, and finds nothing wrong", async () => {
-    sandbox = await startSandbox({ directory, factor: 0.05, world, referee: {} });
-    const { code, printed } = await accept(sandbox, "--to", "1.13.0/1.35.1", "--yes");
+    simulator = await startSimulator({ directory, factor: 0.05, sim, checker: {} });
+    const { code, printed } = await accept(simulator, "--to", "1.13.0/1.35.1", "--yes");
     assert.equal(code, 0, printed);
-    sandbox.referee?.finish();
+    simulator.checker?.finish();
     // The referee would count the test's own writes as the upgrade's.
     const ours = ({ detail }: { readonly detail: string }) => !detail.includes("default/accept-");
-    assert.deepEqual(sandbox.world.violations.filter(ours), []);
+    assert.deepEqual(simulator.sim.violations.filter(ours), []);
     const report = await readFile(join(projectRoot(), "scratch/accept/report.txt"), "utf8");
     assert.match(report, /control-plane-3 .* Talos 1\.13\.0 +Kubernetes 1\.35\.1/);
     assert.doesNotMatch(report, /WRONG|demo|10\.5\.0|127\.0/);
   });
 
   it("changes nothing without --to", async () => {
-    sandbox = await startSandbox({ directory, world });
-    const { code, printed } = await accept(sandbox);
+    simulator = await startSimulator({ directory, sim });
+    const { code, printed } = await accept(simulator);
     assert.equal(code, 0, printed);
     assert.match(printed, /Nothing was changed/);
     assert.deepEqual(
-      sandbox.world.log.filter(({ isMutation }) => isMutation),
+      simulator.sim.log.filter(({ isMutation }) => isMutation),
       [],
     );
   });
@@ -90,18 +90,18 @@ describe("accept", function () {
   });
 
   it("sees two control-plane nodes that are down at once", async () => {
-    sandbox = await startSandbox({ directory, world });
-    const access = accessTo(sandbox);
+    simulator = await startSimulator({ directory, sim });
+    const access = accessTo(simulator);
     const { nodes } = await look(access, { minutes: 1 });
     const watching = startWatching(access, nodes);
     const two = nodes.filter(({ isControlPlane }) => isControlPlane).slice(0, 2);
-    const lifts: (() => void)[] = [];
+    const clears: (() => void)[] = [];
     for (const { name, address } of two) {
-      lifts.push(armFault(sandbox.world, { kind: "node-stays-down", node: name }));
+      clears.push(armFault(simulator.sim, { kind: "node-stays-down", node: name }));
       await askTalos(access, ["-n", address, "reboot", "--wait=false"]);
     }
     await setTimeout(30_000);
-    for (const lift of lifts) lift();
+    for (const clear of clears) clear();
     const { down } = await watching.finish();
     assert.deepEqual(
       down,
@@ -109,7 +109,7 @@ describe("accept", function () {
     );
   });
 
-  function accessTo({ talosconfigPath, kubeconfigPath }: Sandbox): Access {
+  function accessTo({ talosconfigPath, kubeconfigPath }: Simulator): Access {
     return {
       talosctl,
       kubectl: "kubectl",
@@ -126,7 +126,7 @@ describe("accept", function () {
 
   /** With a talosctl whose virtual machines are the sandbox, and which runs a command while it makes them. */
   async function create(meanwhile: string, ...flags: string[]) {
-    sandbox = await startSandbox({ directory, world: { ...world, talosVersion: "1.13.0" } });
+    simulator = await startSimulator({ directory, sim: { ...sim, talosVersion: "1.13.0" } });
     const log = join(directory, "commands");
     await writeFile(log, "");
     const creating = join(directory, "talosctl");
@@ -136,7 +136,7 @@ command="$*"
 if [ "$2" = create ]; then
   while [ $# -gt 0 ]; do
     [ "$1" != --state ] || mkdir -p "$2/accept"
-    [ "$1" != --talosconfig-destination ] || cp ${sandbox.talosconfigPath} "$2"
+    [ "$1" != --talosconfig-destination ] || cp ${simulator.talosconfigPath} "$2"
     shift
   done
   ${meanwhile || ":"}
@@ -145,18 +145,18 @@ echo "$command" >> ${log}
 `;
     await writeFile(creating, script, { mode: 0o700 });
     const made = ["--create", "3+0", "--from", "1.13.0/1.34.1"];
-    const access = ["--kubeconfig", sandbox.kubeconfigPath];
-    const ended = await runAccept(sandbox, creating, [...made, ...access, ...flags]);
+    const access = ["--kubeconfig", simulator.kubeconfigPath];
+    const ended = await runAccept(simulator, creating, [...made, ...access, ...flags]);
     return { ...ended, commands: (await readFile(log, "utf8")).trimEnd().split("\n") };
   }
 
-  function accept(cluster: Sandbox, ...flags: string[]) {
+  function accept(cluster: Simulator, ...flags: string[]) {
     const { talosconfigPath, kubeconfigPath } = cluster;
     const access = ["--talosconfig", talosconfigPath, "--kubeconfig", kubeconfigPath];
     return runAccept(cluster, talosctl, [...access, ...flags]);
   }
 
-  function runAccept({ mirrors }: Sandbox, client: string, flags: readonly string[]) {
+  function runAccept({ mirrors }: Simulator, client: string, flags: readonly string[]) {
     const program = join(projectRoot(), "dist/test/e2e/accept/accept.js");
     return run(process.execPath, [program, ...flags], {
       PULUMI_TALOS_UPGRADE_TALOSCTL: client,

@@ -51,7 +51,7 @@ describe("upgrading from an earlier release", () => {
       const [today = ""] = readdirSync(folder).filter((file) => file.endsWith(".tgz"));
       const program = makeProgram(join(folder, `program-of-${name}`), source);
       const stage = await openStage({
-        world: { talosVersion: "1.12.0", kubernetesVersion: "1.34.1" },
+        sim: { talosVersion: "1.12.0", kubernetesVersion: "1.34.1" },
         engine: { program },
       });
       const run = async (...argv: readonly string[]) =>

@@ -19,7 +19,10 @@ export function oldFile(
     | "report-stopped"
     | "state",
 ): string {
-  return readFileSync(join(projectRoot(), "test/integration/compatibility/version-0.2.0", `${name}.json`), "utf8");
+  return readFileSync(
+    join(projectRoot(), "test/integration/compatibility/version-0.2.0", `${name}.json`),
+    "utf8",
+  );
 }
 
 export const oldReportName = "upgrade-20261226T101455Z.json";

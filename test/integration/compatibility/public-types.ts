@@ -2,7 +2,7 @@ import type * as backupCommand from "../../../cli/backup/backup";
 import type { listingsAsJson } from "../../../cli/backup/list-backups";
 import type { verificationAsJson } from "../../../cli/backup/verify-backup";
 import type { manifestText } from "../../../provider/backup/manifest";
-import type { journeyAsJson } from "../../../cli/path/path-summary";
+import type { pathSummaryJson } from "../../../cli/path/path-summary";
 import type { viewAsJson } from "../../../cli/plan/view";
 import type { ClusterCopy } from "../../../cli/rehearse/copy/schema";
 import type * as savedRehearsal from "../../../cli/rehearse/store-rehearsal";
@@ -10,7 +10,7 @@ import type { RehearsalAsJson } from "../../../cli/rehearse/rehearsal-json";
 import type { statusAsJson } from "../../../cli/status";
 import type { surveyAsJson } from "../../../cli/versions/survey-json";
 import type { frameAsJson } from "../../../cli/watch-view";
-import type { Story } from "../../../scripts/demo/scenario";
+import type { Scenario } from "../../../scripts/demo/scenario";
 import type * as durationsFile from "../../../provider/lifecycle/connect/durations-file";
 import type * as patchCache from "../../../provider/lifecycle/connect/patch-cache";
 import type { Hazard } from "../../../provider/model/request";
@@ -31,7 +31,7 @@ import type { Check } from "../../../provider/verify/check";
 export type PublicData = [
   ["json backup", typeof backupCommand],
   ["json list-backups", typeof listingsAsJson],
-  ["json path", typeof journeyAsJson],
+  ["json path", typeof pathSummaryJson],
   ["json plan", typeof viewAsJson],
   ["json rehearse", RehearsalAsJson],
   ["json report", UpgradeReport],
@@ -50,7 +50,7 @@ export type PublicData = [
   ["stored saved-cluster", ClusterCopy],
   ["stored support-matrix", Exclude<ReturnType<typeof parseReleaseData>, readonly unknown[]>],
   ["hazard", Hazard],
-  ["npm run demo --story", Story["name"]],
+  ["npm run demo --story", Scenario["name"]],
 ];
 
 /** Where check names, hook variables and the webhook payload come from. */

@@ -2,7 +2,10 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { manifestText, parseManifest } from "../../../provider/backup/manifest";
-import { journalIn, type ConfigMapObject } from "../../../provider/adapters/kubernetes/kubernetes-journals";
+import {
+  journalIn,
+  type ConfigMapObject,
+} from "../../../provider/adapters/kubernetes/kubernetes-journals";
 import {
   leaseFacts,
   leaseObject,

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { objectOf, smallWorld } from "../../unit/simulator/cluster/fixtures/small-world";
+import { objectOf, smallSimulated } from "../../unit/simulator/cluster/fixtures/small-world";
 import { type Manifest, pdbScenarios, pdbStatusOf } from "./pdb-scenarios";
 
 function inDefault(manifest: Manifest) {
@@ -9,13 +9,13 @@ function inDefault(manifest: Manifest) {
 describe("the simulator's PodDisruptionBudget status", () => {
   for (const { title, objects, updates, podDisruptionBudget, expected } of pdbScenarios)
     it(`is that of Kubernetes for ${title}`, () => {
-      const { world, rest } = smallWorld({ workers: 1, workloads: [] });
-      for (const object of objects) world.kubernetes.create(inDefault(object));
+      const { sim, rest } = smallSimulated({ workers: 1, workloads: [] });
+      for (const object of objects) sim.kubernetes.create(inDefault(object));
       rest();
-      for (const object of updates) world.kubernetes.update(inDefault(object));
-      const { kind, metadata } = world.kubernetes.create(inDefault(podDisruptionBudget));
+      for (const object of updates) sim.kubernetes.update(inDefault(object));
+      const { kind, metadata } = sim.kubernetes.create(inDefault(podDisruptionBudget));
       rest();
-      const { status } = objectOf(world, kind, metadata.name, "default");
+      const { status } = objectOf(sim, kind, metadata.name, "default");
       assert.deepEqual(pdbStatusOf(status), expected);
     });
 });

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
-import { askHealthChecks } from "../../../provider/health-checks/run-health-checks";
+import { runHealthChecks } from "../../../provider/health-checks/run-health-checks";
 import type { HealthCheck } from "../../../provider/model/request";
 import type { LeaseContent, LeaseKey, Leases } from "../../../provider/ports/leases";
 import type { ObjectCount } from "../../../provider/ports/object-counts";
@@ -93,7 +93,7 @@ export function customObjectsContract(cluster: () => KubernetesUnderTest): void 
   });
   const reasons = async (...checks: readonly HealthCheck[]): Promise<readonly string[]> => {
     const outside = { run: refuse, send: refuse };
-    const closed = await askHealthChecks(checks, { kubernetes: cluster().api, outside });
+    const closed = await runHealthChecks(checks, { kubernetes: cluster().api, outside });
     return closed.map(({ reason }) => reason);
   };
 

@@ -1,25 +1,25 @@
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { startSandbox } from "../../../simulator/start-simulator";
+import { startSimulator } from "../../../simulator/start-simulator";
 import { kubernetesSuite } from "./kubernetes-suite";
 import { openAccess } from "./kubernetes-under-test";
 
 kubernetesSuite("the sandbox", async () => {
   const directory = await mkdtemp(join(tmpdir(), "contract-"));
-  const sandbox = await startSandbox({
+  const simulator = await startSimulator({
     directory,
     factor: 0.02,
-    world: { controlPlanes: 1, workers: 0, workloads: [] },
+    sim: { controlPlanes: 1, workers: 0, workloads: [] },
   });
   return {
-    ...openAccess(sandbox.kubeconfig),
+    ...openAccess(simulator.kubeconfig),
     forgetChanges: () => {
-      sandbox.forgetChanges();
+      simulator.forgetChanges();
       return Promise.resolve();
     },
     stop: async () => {
-      sandbox.stop();
+      simulator.stop();
       await rm(directory, { recursive: true, force: true });
     },
   };

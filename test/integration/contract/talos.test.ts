@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { startSandbox } from "../../../simulator/start-simulator";
+import { startSimulator } from "../../../simulator/start-simulator";
 import { findTalosctl } from "../../../scripts/find-tools";
 import { askAll, readRecordedAnswers, unknown, type Answers } from "./talos-answers";
 
@@ -32,14 +32,14 @@ describe("the simulated Talos", () => {
   before(async () => {
     const directory = await mkdtemp(join(tmpdir(), "contract-"));
     const versions = { talosVersion: "1.13.0", kubernetesVersion: "1.34.0" };
-    const world = { controlPlanes: 1, workers: 1, workloads: [], ...versions };
-    const sandbox = await startSandbox({ directory, world });
-    const [controlPlane, worker] = sandbox.world.nodes.values();
+    const sim = { controlPlanes: 1, workers: 1, workloads: [], ...versions };
+    const simulator = await startSimulator({ directory, sim });
+    const [controlPlane, worker] = simulator.sim.nodes.values();
     const reader = join(directory, "reader");
-    await writeFile(reader, await sandbox.sign({ roles: ["os:reader"] }));
+    await writeFile(reader, await simulator.sign({ roles: ["os:reader"] }));
     simulated = await askAll({
       talosctl: await findTalosctl("1.13.0"),
-      admin: sandbox.talosconfigPath,
+      admin: simulator.talosconfigPath,
       reader,
       nodes: {
         controlPlane: controlPlane?.address,
@@ -48,7 +48,7 @@ describe("the simulated Talos", () => {
         unknown,
       },
     });
-    sandbox.stop();
+    simulator.stop();
     await rm(directory, { recursive: true, force: true });
   });
 

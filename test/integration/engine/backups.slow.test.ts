@@ -22,7 +22,7 @@ describe("engine: backups that are kept", function () {
       AWS_ACCESS_KEY_ID: s3.credentials.accessKeyId,
       AWS_SECRET_ACCESS_KEY: s3.credentials.secretAccessKey,
     };
-    stage = await openStage({ referee: { controlPlaneMayStop: true }, engine: { environment } });
+    stage = await openStage({ checker: { controlPlaneMayStop: true }, engine: { environment } });
     await stage.openStack("dev");
     const age = await import("age-encryption");
     identity = await age.generateX25519Identity();
@@ -36,7 +36,7 @@ describe("engine: backups that are kept", function () {
 
   const folders = () => ["one", "two"].map((name) => join(stage.engine.folder, name));
   const backupsTaken = () =>
-    stage.sandbox.world.log.filter(({ action }) => action === "etcd-snapshot").length;
+    stage.simulator.sim.log.filter(({ action }) => action === "etcd-snapshot").length;
   const request = (kubernetesVersion: string, change: object = {}) => {
     stage.configure({
       upgradeType: "k8s",
@@ -81,7 +81,7 @@ describe("engine: backups that are kept", function () {
       [],
     );
     assert.ok(!output.includes("AGE-SECRET-KEY"));
-    assert.deepEqual(stage.sandbox.world.violations, []);
+    assert.deepEqual(stage.simulator.sim.violations, []);
   });
 
   const changesSince = (before: number) =>
@@ -134,7 +134,7 @@ describe("engine: backups that are kept", function () {
     assert.equal(backupsTaken(), before);
     const { backup } = (await stage.engine.outputs("dev"))["lastUpgrade"] as LastUpgrade;
     assert.equal(backup?.reused, true);
-    assert.deepEqual(stage.sandbox.world.violations, []);
+    assert.deepEqual(stage.simulator.sim.violations, []);
   });
 
   it("lie encrypted in a bucket of S3, whose keys reach no state and no output", async () => {
@@ -154,7 +154,7 @@ describe("engine: backups that are kept", function () {
     for (const told of [output, stage.engine.state("dev")]) {
       assert.ok(!told.includes(secretAccessKey) && !told.includes(accessKeyId));
     }
-    assert.deepEqual(stage.sandbox.world.violations, []);
+    assert.deepEqual(stage.simulator.sim.violations, []);
   });
 });
 

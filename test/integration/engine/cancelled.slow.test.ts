@@ -11,7 +11,7 @@ describe("engine: Ctrl-C while a node is upgraded", () => {
 
   before(async function () {
     requireProcesses(this);
-    stage = await openStage({ world: { workers: 2 } });
+    stage = await openStage({ sim: { workers: 2 } });
     await stage.openStack("dev");
     stage.configure(request);
   });
@@ -21,7 +21,7 @@ describe("engine: Ctrl-C while a node is upgraded", () => {
   });
 
   it("finishes the node, begins no other, and stores what was reached", async () => {
-    const letBoot = armFault(stage.sandbox.world, {
+    const letBoot = armFault(stage.simulator.sim, {
       kind: "node-stays-down",
       node: "demo-worker-1",
     });
@@ -78,7 +78,7 @@ describe("engine: Ctrl-C during talosctl upgrade-k8s", () => {
   before(async function () {
     requireProcesses(this);
     // The interrupt must reach talosctl through Pulumi and our provider before it upgrades the kubelets.
-    stage = await openStage({ world: { durations: { staticPodRestart: 120_000 } } });
+    stage = await openStage({ sim: { durations: { staticPodRestart: 120_000 } } });
     await stage.openStack("dev");
     const request = { kubernetesVersion: "1.35.1", upgradeType: "k8s" };
     stage.configure(request);

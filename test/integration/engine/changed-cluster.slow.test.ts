@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import { createServer, type Server } from "node:net";
 import { changeOutOfBand } from "../../../simulator/control/control-server";
-import { type Sandbox, startSandbox } from "../../../simulator/start-simulator";
+import { type Simulator, startSimulator } from "../../../simulator/start-simulator";
 import { storedCluster } from "./support/engine";
 import { mutationsOf, openStage, type Stage } from "./support/stage";
 
@@ -10,7 +10,7 @@ describe("engine: a cluster that somebody else changes", function () {
   let stage: Stage;
 
   before(async () => {
-    stage = await openStage({ world: { controlPlanes: 1, workers: 2 } });
+    stage = await openStage({ sim: { controlPlanes: 1, workers: 2 } });
     await stage.openStack("dev");
     await stage.succeeds("up");
     stage.configure({ talosVersion: "1.13.0" });
@@ -22,7 +22,7 @@ describe("engine: a cluster that somebody else changes", function () {
 
   it("drops a node that was upgraded out of band from the plan", async () => {
     const before = await stage.plan();
-    changeOutOfBand(stage.sandbox.world, { node: "demo-worker-1", talosVersion: "1.13.0" });
+    changeOutOfBand(stage.simulator.sim, { node: "demo-worker-1", talosVersion: "1.13.0" });
     const after = await stage.plan();
     const movesIn = (plan: readonly string[]) => plan.filter((line) => /^\[.*→/.test(line));
     assert.equal(movesIn(before).filter((line) => line.includes("demo-worker-1")).length, 1);
@@ -50,7 +50,7 @@ describe("engine: a cluster that somebody else changes", function () {
 
   it("only writes into state what runs, once all nodes are where the request wants them", async () => {
     for (const node of ["demo-control-plane-1", "demo-worker-2"]) {
-      changeOutOfBand(stage.sandbox.world, { node, talosVersion: "1.13.0" });
+      changeOutOfBand(stage.simulator.sim, { node, talosVersion: "1.13.0" });
     }
     const before = mutationsOf(stage).length;
     assert.deepEqual(await stage.plan(), []);
@@ -63,21 +63,21 @@ describe("engine: a cluster that somebody else changes", function () {
 
 describe("engine: the identity of a cluster", function () {
   let stage: Stage;
-  let other: Sandbox;
+  let other: Simulator;
 
   before(async () => {
     stage = await openStage();
     await stage.openStack("dev");
     const directory = join(stage.engine.folder, "other");
-    const world = { controlPlanes: 1, workers: 1, workloads: [], seed: 2 };
-    other = await startSandbox({ world, directory });
+    const sim = { controlPlanes: 1, workers: 1, workloads: [], seed: 2 };
+    other = await startSimulator({ sim, directory });
     await stage.succeeds("up");
   });
 
   after(() => {
     assert.deepEqual(mutationsOf(stage), []);
     assert.deepEqual(
-      other.world.log.filter(({ isMutation }) => isMutation),
+      other.sim.log.filter(({ isMutation }) => isMutation),
       [],
     );
     other.stop();
@@ -90,7 +90,7 @@ describe("engine: the identity of a cluster", function () {
   });
 
   it("accepts the cluster's own kubeconfig", async () => {
-    stage.configure({ kubeconfigPath: stage.sandbox.kubeconfigPath });
+    stage.configure({ kubeconfigPath: stage.simulator.kubeconfigPath });
     await stage.succeeds("preview");
   });
 
@@ -112,7 +112,7 @@ describe("engine: the identity of a cluster", function () {
     const allow = ["control-plane-downtime", "cluster-changed"];
     stage.configure({ allow });
     await stage.succeeds("up");
-    const uid = other.world.kubernetes.get("Namespace", undefined, "kube-system")?.metadata.uid;
+    const uid = other.sim.kubernetes.get("Namespace", undefined, "kube-system")?.metadata.uid;
     assert.ok(typeof uid === "string" && stage.engine.state("dev").includes(uid));
     stage.configure();
     await stage.succeeds("preview --expect-no-changes");
@@ -131,7 +131,7 @@ describe("engine: a cluster that cannot be reached", function () {
     silence = createServer();
     await new Promise<void>((resolve) => silence.listen(0, "127.0.0.1", resolve));
     const port = (silence.address() as { port: number }).port;
-    const talosconfig = stage.sandbox.talosconfig.replace(
+    const talosconfig = stage.simulator.talosconfig.replace(
       /127\.0\.0\.1:\d+/g,
       `127.0.0.1:${String(port)}`,
     );
@@ -159,7 +159,7 @@ describe("engine: a cluster that cannot be reached", function () {
 
   it("keeps the cluster on refresh", async () => {
     // Refresh uses the credentials of the last `up`, which still lead to the sandbox.
-    stage.sandbox.stop();
+    stage.simulator.stop();
     stage.configure();
     const { output } = await stage.succeeds("refresh");
     assert.match(output, /the old ones are kept/);

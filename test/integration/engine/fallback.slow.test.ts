@@ -8,15 +8,15 @@ const node = "demo-control-plane-2";
 
 describe("engine: a node that fell back", function () {
   let stage: Stage;
-  let liftFault: () => void;
+  let clearFault: () => void;
   const request = { talosVersion: "1.13.0", upgradeType: "os" };
-  const markOf = () => nodeAnnotations(stage.sandbox.world, node)[fallbackMark];
+  const markOf = () => nodeAnnotations(stage.simulator.sim, node)[fallbackMark];
 
   before(async () => {
-    stage = await openStage({ world: { controlPlanes: 3, workers: 0 } });
+    stage = await openStage({ sim: { controlPlanes: 3, workers: 0 } });
     await stage.openStack("dev");
     stage.configure(request);
-    liftFault = armFault(stage.sandbox.world, { kind: "boot-fallback", node });
+    clearFault = armFault(stage.simulator.sim, { kind: "boot-fallback", node });
   });
 
   after(() => {
@@ -33,7 +33,7 @@ describe("engine: a node that fell back", function () {
   });
 
   it("is left alone by a plain up, which says why and what to write", async () => {
-    liftFault();
+    clearFault();
     const before = mutationsOf(stage).length;
     const output = await stage.fails("up");
     assert.match(output, /NODE_FELL_BACK_BEFORE/);
@@ -45,7 +45,7 @@ describe("engine: a node that fell back", function () {
   });
 
   it("is left alone as well where a human took its mark off: the lease tells, and preview says so", async () => {
-    const { kubernetes } = stage.sandbox.world;
+    const { kubernetes } = stage.simulator.sim;
     const object = kubernetes.get("Node", undefined, node);
     assert.ok(object);
     const { [fallbackMark]: _mark, ...annotations } = object.metadata.annotations ?? {};
@@ -55,7 +55,7 @@ describe("engine: a node that fell back", function () {
   });
 
   it("is left alone where somebody deleted the lease as well: the state tells", async () => {
-    stage.sandbox.world.kubernetes.delete("Lease", "kube-system", "pulumi-talos-upgrade");
+    stage.simulator.sim.kubernetes.delete("Lease", "kube-system", "pulumi-talos-upgrade");
     const before = mutationsOf(stage).length;
     const preview = await stage.succeeds("preview");
     assert.match(preview.output, /pulumi up will be refused/);

@@ -39,7 +39,7 @@ describe("engine: bad configuration", function () {
       talosVersion: "1.13",
       kubernetesVersion: "1.35.1+abc",
       talosVersoin: "1.13.0",
-      talosconfigPath: stage.sandbox.talosconfigPath,
+      talosconfigPath: stage.simulator.talosconfigPath,
       workers: { parallel: 0, paralel: 2 },
       allow: ["downtime"],
     }),
@@ -64,7 +64,7 @@ describe("engine: bad configuration", function () {
 
   it("refuses a talosconfig that expired, without printing it", async () => {
     const now = Date.now();
-    const expired = await stage.sandbox.sign({
+    const expired = await stage.simulator.sign({
       validity: { notBefore: new Date(now - 2 * hour), notAfter: new Date(now - hour) },
     });
     stage.configure();
@@ -137,7 +137,7 @@ describe("engine: a setting that was set with --secret", function () {
   let stage: Stage;
 
   before(async () => {
-    stage = await openStage({ world: { controlPlanes: 1, workers: 1 } });
+    stage = await openStage({ sim: { controlPlanes: 1, workers: 1 } });
     await stage.openStack("dev");
   });
 
@@ -170,7 +170,7 @@ describe("engine: a run of a large cluster that fails early", () => {
   it("ends, and stores what was reached, with 500 workers", async () => {
     const workers = 500;
     const environment = { PULUMI_TALOS_UPGRADE_TALOSCTL: talosctl };
-    const stage = await openStage({ world: { workers }, engine: { environment } });
+    const stage = await openStage({ sim: { workers }, engine: { environment } });
     try {
       await stage.openStack("dev");
       const request = { talosVersion: "1.13.0", kubernetesVersion: "1.34.1" };

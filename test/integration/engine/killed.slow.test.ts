@@ -22,7 +22,7 @@ const request = {
 
 /** A stack with one control-plane node and some workers, and a newer Talos requested. */
 async function openUpgrade(workers: number): Promise<Stage> {
-  const stage = await openStage({ world: { workers } });
+  const stage = await openStage({ sim: { workers } });
   await stage.openStack("dev");
   await stage.succeeds("up");
   stage.configure(request);
@@ -33,8 +33,8 @@ function whenFirstWorkerIsDown(stage: Stage): Promise<void> {
   return whenLogged(stage, ({ node, action }) => node === "demo-worker-1" && action === "down");
 }
 
-function holderOf({ sandbox }: Stage): unknown {
-  const lease = sandbox.world.kubernetes.get("Lease", "kube-system", "pulumi-talos-upgrade");
+function holderOf({ simulator }: Stage): unknown {
+  const lease = simulator.sim.kubernetes.get("Lease", "kube-system", "pulumi-talos-upgrade");
   return (lease?.["spec"] as { readonly holderIdentity?: string } | undefined)?.holderIdentity;
 }
 
@@ -84,7 +84,7 @@ describe("engine: Ctrl-C twice while a node is upgraded", () => {
   });
 
   it("ends at once, with talosctl and without secrets left, and says what was under way", async () => {
-    const letBoot = armFault(stage.sandbox.world, {
+    const letBoot = armFault(stage.simulator.sim, {
       kind: "node-stays-down",
       node: "demo-worker-1",
     });
@@ -115,7 +115,7 @@ describe("engine: Ctrl-C twice while a node is upgraded", () => {
       /was left by its holder\. This run takes it over; in flight was: demo-worker-1/,
     );
     assert.deepEqual(talosOn(stage), ["1.13.0", "1.13.0", "1.13.0"]);
-    assert.deepEqual(cordonedNodes(stage.sandbox.world), []);
+    assert.deepEqual(cordonedNodes(stage.simulator.sim), []);
     await stage.succeeds("preview --expect-no-changes");
     await assertNothingLeft(stage);
   });
@@ -136,7 +136,7 @@ describe("engine: the command line is killed while a node is upgraded", () => {
 
   it("finishes the node that nobody waits for any more, begins no other, and ends", async () => {
     // Gives the provider time to notice that its engine is gone.
-    armFault(stage.sandbox.world, { kind: "boot-slow", node: "demo-worker-1", ms: 600_000 });
+    armFault(stage.simulator.sim, { kind: "boot-slow", node: "demo-worker-1", ms: 600_000 });
     const up = stage.start("up");
     await whenFirstWorkerIsDown(stage);
     up.signal("SIGKILL");

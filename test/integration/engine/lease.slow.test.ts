@@ -22,10 +22,10 @@ describe("engine: the lease of a cluster", () => {
   };
 
   before(async () => {
-    stage = await openStage({ world: { workers: 2 } });
+    stage = await openStage({ sim: { workers: 2 } });
     await stage.openStack("dev");
     stage.configure(request);
-    leases = kubernetesLeases(stage.sandbox.kubeconfig, { clock: systemClock });
+    leases = kubernetesLeases(stage.simulator.kubeconfig, { clock: systemClock });
   });
 
   after(() => {
@@ -56,14 +56,14 @@ describe("engine: the lease of a cluster", () => {
   });
 
   it("carries a stop to the run that holds it, wherever that is", async () => {
-    const letBoot = armFault(stage.sandbox.world, {
+    const letBoot = armFault(stage.simulator.sim, {
       kind: "node-stays-down",
       node: "demo-worker-1",
     });
     const run = stage.start("up");
     const stopping = run.said(/Stopping: /);
     await whenLogged(stage, ({ node, action }) => node === "demo-worker-1" && action === "down");
-    await execa("node", [program, "stop", "--talosconfig", stage.sandbox.talosconfigPath]);
+    await execa("node", [program, "stop", "--talosconfig", stage.simulator.talosconfigPath]);
     await stopping;
     letBoot();
     const output = fail(await run.ended);
@@ -97,13 +97,13 @@ const halfWay = [
 
 describe("engine: a run that fails in the middle", () => {
   let stage: Stage;
-  let liftFault: () => void;
+  let clearFault: () => void;
 
   before(async () => {
-    stage = await openStage({ world: { workers: 2, ...start } });
+    stage = await openStage({ sim: { workers: 2, ...start } });
     await stage.openStack("dev");
     stage.configure(request);
-    liftFault = armFault(stage.sandbox.world, { kind: "installer-fails", node: "demo-worker-1" });
+    clearFault = armFault(stage.simulator.sim, { kind: "installer-fails", node: "demo-worker-1" });
   });
 
   after(() => {
@@ -152,13 +152,13 @@ describe("engine: a run that fails in the middle", () => {
   });
 
   it("is continued by the next up without a change of the inputs, with a backup of its own", async () => {
-    liftFault();
+    clearFault();
     await stage.succeeds("up");
     assert.deepEqual(
       runningOn(stage),
       halfWay.map((line) => line.replace(" 1.13.0 ", " 1.13.9 ")),
     );
-    const { log } = stage.sandbox.world;
+    const { log } = stage.simulator.sim;
     const downs = log.filter(({ action }) => action === "down").map(({ node }) => node);
     assert.deepEqual(downs, ["demo-control-plane-1", "demo-worker-1", "demo-worker-2"]);
     assert.equal(log.filter(({ action }) => action === "etcd-snapshot").length, 2);

@@ -18,10 +18,10 @@ describe("engine: a journey over several hops", function () {
   before(async () => {
     cache = mkdtempSync(join(tmpdir(), "journey-cache-"));
     stage = await openStage({
-      world: { controlPlanes: 1, workers: 1, talosVersion: "1.11.6", kubernetesVersion: "1.34.1" },
+      sim: { controlPlanes: 1, workers: 1, talosVersion: "1.11.6", kubernetesVersion: "1.34.1" },
       engine: { environment: { PULUMI_EXPERIMENTAL: "true", XDG_CACHE_HOME: cache } },
     });
-    changeFactory(stage.sandbox.world, { published: ["1.12.90"] });
+    changeFactory(stage.simulator.sim, { published: ["1.12.90"] });
     await stage.openStack("dev");
     succeed(await run("up", "--yes", "--skip-preview"));
     stage.configure(request);
@@ -49,7 +49,7 @@ describe("engine: a journey over several hops", function () {
   it("holds up to a saved plan: one that moved is refused before anything is touched", async () => {
     succeed(await run("preview", "--save-plan", planFile()));
     assert.match(readFileSync(planFile(), "utf8"), /hop 1 of 3/);
-    changeOutOfBand(stage.sandbox.world, { node: "demo-worker-1", talosVersion: "1.12.90" });
+    changeOutOfBand(stage.simulator.sim, { node: "demo-worker-1", talosVersion: "1.12.90" });
     const output = fail(await run("up", "--yes", "--skip-preview", "--plan", planFile()));
     assert.match(output, /violates plan/);
     assert.deepEqual(mutationsOf(stage), []);
@@ -58,14 +58,14 @@ describe("engine: a journey over several hops", function () {
 
   it("goes all the way, and takes one backup for it, by a saved plan that a new patch does not change", async () => {
     succeed(await run("preview", "--save-plan", planFile()));
-    changeFactory(stage.sandbox.world, { published: ["1.12.91"] });
+    changeFactory(stage.simulator.sim, { published: ["1.12.91"] });
     const { output } = succeed(await run("up", "--yes", "--skip-preview", "--plan", planFile()));
     assert.match(output, /Hop 3 of 3: Talos 1\.12\.90 → 1\.13\.0/i);
     assert.deepEqual(runningOn(stage), [
       "demo-control-plane-1 1.13.0 1.35.1",
       "demo-worker-1 1.13.0 1.35.1",
     ]);
-    const snapshots = stage.sandbox.world.log.filter(({ action }) => action === "etcd-snapshot");
+    const snapshots = stage.simulator.sim.log.filter(({ action }) => action === "etcd-snapshot");
     assert.equal(snapshots.length, 1);
     succeed(await run("preview", "--expect-no-changes"));
   });

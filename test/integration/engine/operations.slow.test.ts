@@ -68,13 +68,13 @@ describe("engine: the commands of docs/operations.md", () => {
   const pulumi = (command: string): Promise<CommandOutcome> => startPulumi(command).ended;
   const kubectl = async (command: string): Promise<string> => {
     const request = asKubectl(type(command).replace("node w-3", "node demo-worker-2"));
-    const { code, body } = await rawRequests(stage.sandbox.kubeconfig).send(request);
+    const { code, body } = await rawRequests(stage.simulator.kubeconfig).send(request);
     assert.equal(code, 200);
     return JSON.stringify(body);
   };
   const ours = async (command: string, ...more: readonly string[]) => {
     const [, , ...argv] = type(command).split(" ");
-    const access = argv.map((word) => (word === "<file>" ? stage.sandbox.talosconfigPath : word));
+    const access = argv.map((word) => (word === "<file>" ? stage.simulator.talosconfigPath : word));
     return execa("node", [ourProgram, ...access, ...more], { reject: false });
   };
   const wishFor = (leaseSeconds: number): void => {
@@ -85,7 +85,7 @@ describe("engine: the commands of docs/operations.md", () => {
   before(async function () {
     requireProcesses(this);
     const environment = { PULUMI_TALOS_UPGRADE_PACE: "0.05" };
-    stage = await openStage({ world: { workers: 2 }, engine: { environment } });
+    stage = await openStage({ sim: { workers: 2 }, engine: { environment } });
     await stage.openStack("dev");
     // With a short lease the run sees sooner that it should stop.
     wishFor(15);
@@ -111,7 +111,7 @@ describe("engine: the commands of docs/operations.md", () => {
   it("stop a run, which finishes the node under way and begins no other", async () => {
     const node = "demo-worker-1";
     // The node stays down until the command has reached the run.
-    const letBoot = armFault(stage.sandbox.world, { kind: "node-stays-down", node });
+    const letBoot = armFault(stage.simulator.sim, { kind: "node-stays-down", node });
     const up = startPulumi("pulumi up");
     const stopping = up.said(/Stopping: /);
     await whenLogged(stage, (entry) => entry.node === node && entry.action === "down");

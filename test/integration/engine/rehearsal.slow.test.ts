@@ -10,7 +10,7 @@ describe("engine: what a preview rehearses", function () {
   const worker = "demo-worker-1";
 
   before(async () => {
-    stage = await openStage({ world: { controlPlanes: 1, workers: 2 } });
+    stage = await openStage({ sim: { controlPlanes: 1, workers: 2 } });
     await stage.openStack("dev");
     stage.configure(request);
   });
@@ -32,7 +32,7 @@ describe("engine: what a preview rehearses", function () {
     const healthy = await rehearsed();
     const codes = healthy.told.match(/\((?:[a-z]+-)+[a-z]+\)$/gm);
     assert.deepEqual(codes, ["(talos-patch-newer)"]);
-    const lift = plantDefect(stage.sandbox.world, {
+    const clear = plantDefect(stage.simulator.sim, {
       kind: "long-grace-period",
       node: worker,
       seconds: 7_200,
@@ -40,14 +40,14 @@ describe("engine: what a preview rehearses", function () {
     const { plan, told } = await rehearsed();
     assert.match(told, /\[demo-worker-1\] .*\(grace-period-too-long\)/);
     assert.deepEqual(plan, healthy.plan);
-    lift();
+    clear();
   });
 
   it("refuses what cannot work, all of it at once, with the remedies", async () => {
-    const lifts = [
-      plantDefect(stage.sandbox.world, { kind: "budget-without-disruptions", node: worker }),
-      plantDefect(stage.sandbox.world, { kind: "managed-elsewhere", by: "omni" }),
-      plantDefect(stage.sandbox.world, {
+    const clears = [
+      plantDefect(stage.simulator.sim, { kind: "budget-without-disruptions", node: worker }),
+      plantDefect(stage.simulator.sim, { kind: "managed-elsewhere", by: "omni" }),
+      plantDefect(stage.simulator.sim, {
         kind: "missing-permission",
         verb: "create",
         resource: "leases",
@@ -57,30 +57,30 @@ describe("engine: what a preview rehearses", function () {
     assert.match(output, /\(drain-blocked-by-budget\)/);
     assert.match(output, /\(managed-by-omni\)/);
     assert.match(output, /may not create leases\.coordination\.k8s\.io.* kube-system\./);
-    for (const lift of lifts) lift();
+    for (const clear of clears) clear();
   });
 
   it("asks the factory for the image before the plan is called good", async () => {
     const image =
       "factory.talos.dev/metal-installer/613e1592b2da41ae5e265e8789429f22e121aab91cb4deb6bc3c0b6262961245:v1.13.0";
-    const lift = armFault(stage.sandbox.world, { kind: "image-missing", reference: image });
+    const clear = armFault(stage.simulator.sim, { kind: "image-missing", reference: image });
     const output = await stage.fails("preview --diff");
     assert.match(output, /\(image-missing\)/);
-    lift();
+    clear();
   });
 
   it("takes a factory that cannot be asked from here for unknown", async () => {
-    const lift = armFault(stage.sandbox.world, { kind: "factory-unreachable" });
+    const clear = armFault(stage.simulator.sim, { kind: "factory-unreachable" });
     const { output } = await stage.succeeds("preview --diff");
     assert.match(output, /\(image-unknown\)/);
-    lift();
+    clear();
   });
 
   it("refuses a talosconfig that may only read, before the cluster is asked", async () => {
-    const talosconfig = await stage.sandbox.sign({ roles: ["os:reader"] });
+    const talosconfig = await stage.simulator.sign({ roles: ["os:reader"] });
     await stage.engine.setSecret("dev", "talosconfig", talosconfig);
     const output = await stage.fails("preview --diff");
     assert.match(output, /os:reader[^]*\(role-too-weak\)/);
-    await stage.engine.setSecret("dev", "talosconfig", stage.sandbox.talosconfig);
+    await stage.engine.setSecret("dev", "talosconfig", stage.simulator.talosconfig);
   });
 });

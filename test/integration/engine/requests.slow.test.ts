@@ -7,14 +7,14 @@ import { mutationsOf, openStage, runningOn, type Stage } from "./support/stage";
 
 describe("engine: upgradeType", function () {
   let stage: Stage;
-  const backups = () => stage.sandbox.world.log.filter(({ action }) => action === "etcd-snapshot");
+  const backups = () => stage.simulator.sim.log.filter(({ action }) => action === "etcd-snapshot");
 
   before(async () => {
     const environment = {
       PULUMI_TALOS_UPGRADE_ETCD: await findEtcd(),
       PULUMI_TALOS_UPGRADE_ETCDUTL: await findEtcdutl(),
     };
-    stage = await openStage({ referee: { controlPlaneMayStop: true }, engine: { environment } });
+    stage = await openStage({ checker: { controlPlaneMayStop: true }, engine: { environment } });
     await stage.openStack("dev");
   });
 
@@ -57,7 +57,7 @@ describe("engine: upgradeType", function () {
       ),
       [],
     );
-    assert.deepEqual(stage.sandbox.world.violations, []);
+    assert.deepEqual(stage.simulator.sim.violations, []);
   });
 
   it("both finds nothing left to do", async () => {
@@ -75,7 +75,7 @@ describe("engine: a schematic given as a customization", function () {
   };
 
   before(async () => {
-    stage = await openStage({ world: { controlPlanes: 1, workers: 0 } });
+    stage = await openStage({ sim: { controlPlanes: 1, workers: 0 } });
     await stage.openStack("dev");
     await stage.succeeds("up");
   });
@@ -95,12 +95,12 @@ describe("engine: a schematic given as a customization", function () {
     const messages = (digest.diagnostics ?? []).map(({ message }) => message).join("\n");
     assert.match(messages, /\(schematic-new\)/);
     assert.deepEqual(mutationsOf(stage), []);
-    assert.ok(!stage.sandbox.world.log.some(({ action }) => action === "schematic-created"));
+    assert.ok(!stage.simulator.sim.log.some(({ action }) => action === "schematic-created"));
   });
 
   it("is an upgrade like any other: the node boots it", async () => {
     await stage.succeeds("up");
-    const [node] = [...stage.sandbox.world.nodes.values()];
+    const [node] = [...stage.simulator.sim.nodes.values()];
     assert.equal(node?.running.talosVersion, "1.12.0");
     assert.deepEqual(node.running.extensions.map(({ name }) => name).toSorted(), [
       "iscsi-tools",
@@ -157,7 +157,7 @@ describe("engine: maintenance windows", function () {
   it("let the same upgrade run while one is open", async () => {
     request(windowIn(10), windowIn(-1));
     await stage.succeeds("up");
-    for (const { name, running } of stage.sandbox.world.nodes.values()) {
+    for (const { name, running } of stage.simulator.sim.nodes.values()) {
       assert.equal(running.talosVersion, "1.12.4", name);
     }
   });

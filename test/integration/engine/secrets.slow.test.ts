@@ -5,7 +5,7 @@ import { createServer, type Server } from "node:http";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { parse, stringify } from "yaml";
-import { startSandbox, type Sandbox } from "../../../simulator/start-simulator";
+import { startSimulator, type Simulator } from "../../../simulator/start-simulator";
 import { projectRoot } from "../../../scripts/project-root";
 import { makeProgram, succeed } from "./support/engine";
 import { openStage, secretsOf, type Stage } from "./support/stage";
@@ -72,7 +72,7 @@ exports.openStore = ({ token, directory }) => {
 
 describe("engine: secrets that a program passes", function () {
   let stage: Stage;
-  let other: Sandbox;
+  let other: Simulator;
   let server: Server;
   let url: string;
   let refused: Readonly<Record<string, Case>>;
@@ -85,9 +85,9 @@ describe("engine: secrets that a program passes", function () {
     // With credentials in the environment the AWS SDK does not look for others.
     const environment = { AWS_ACCESS_KEY_ID: "anna", AWS_SECRET_ACCESS_KEY: awsKey };
     const engine = { folder, program, environment };
-    stage = await openStage({ engine, referee: { controlPlaneMayStop: true } });
-    const world = { controlPlanes: 1, workers: 1, workloads: [], seed: 2 };
-    other = await startSandbox({ world, directory: join(folder, "other") });
+    stage = await openStage({ engine, checker: { controlPlaneMayStop: true } });
+    const sim = { controlPlanes: 1, workers: 1, workloads: [], seed: 2 };
+    other = await startSimulator({ sim, directory: join(folder, "other") });
     // Refuses everything, and quotes the request.
     server = createServer((request, response) => {
       response.statusCode = 403;
@@ -129,12 +129,12 @@ describe("engine: secrets that a program passes", function () {
   };
 
   const holdsSecret = (text: string): boolean =>
-    [...secretsOf(stage), ...secretsOf({ sandbox: other }), marker, awsKey].some((secret) =>
+    [...secretsOf(stage), ...secretsOf({ simulator: other }), marker, awsKey].some((secret) =>
       text.includes(secret),
     );
 
   async function makeRefused(): Promise<Record<string, Case>> {
-    const { talosconfig, kubeconfig, sign } = stage.sandbox;
+    const { talosconfig, kubeconfig, sign } = stage.simulator;
     const good = { ...stage.settings, talosconfig };
     const behind = { ...good, talosVersion: "1.13.0" };
     const { ca, crt, key } = onlyContext(talosconfig);
@@ -283,7 +283,7 @@ describe("engine: secrets that a program passes", function () {
   }
 
   function makeRuns(): Record<string, Case> {
-    const good = { ...stage.settings, talosconfig: stage.sandbox.talosconfig };
+    const good = { ...stage.settings, talosconfig: stage.simulator.talosconfig };
     const behind = { ...good, talosVersion: "1.13.0" };
     const backup = stage.settings["backup"] as object;
     const webhook = `http://${url}/services/${marker}`;
@@ -353,7 +353,7 @@ describe("engine: secrets that a program passes", function () {
       const { told, exitCode } = await tell("up", "--yes", "--diff");
       for (const text of runs[name]?.says ?? [/$^/]) assert.match(told, text);
       assert.equal(exitCode === 0, name === "an upgrade");
-      const { kubernetes } = stage.sandbox.world;
+      const { kubernetes } = stage.simulator.sim;
       const backups = join(stage.engine.folder, "backups");
       const files = readdirSync(backups).filter((file) => /\.(?:log|json)$/.test(file));
       const written = {

@@ -28,13 +28,13 @@ describe("engine: a cluster that another stack provisions", function () {
       program: join(projectRoot(), "stacks", "provisioning"),
     });
     await provisioning.init("provisioning");
-    const { world, talosconfigPath, kubeconfigPath } = stage.sandbox;
+    const { sim, talosconfigPath, kubeconfigPath } = stage.simulator;
     provisioning.configure("provisioning", {
       profile,
       talosconfigPath,
       kubeconfigPath,
       talosctl: await findTalosctl("1.12.0"),
-      machines: [...world.nodes.values()].map(({ name, address, role, running }) => ({
+      machines: [...sim.nodes.values()].map(({ name, address, role, running }) => ({
         name,
         address,
         role,
@@ -96,13 +96,13 @@ describe("engine: a cluster that another stack provisions", function () {
   it("lets that stack run again without moving anything back", async () => {
     const upgraded = ["demo-control-plane-1 1.13.0 1.35.1", "demo-worker-1 1.13.0 1.35.1"];
     assert.deepEqual(runningOn(stage), upgraded);
-    const boots = [...stage.sandbox.world.nodes.values()].map(({ bootId }) => bootId);
+    const boots = [...stage.simulator.sim.nodes.values()].map(({ bootId }) => bootId);
     succeed(await provisioning.run("provisioning", "up", "--yes", "--skip-preview"));
     const { output } = await stage.succeeds("preview --expect-no-changes");
     assert.doesNotMatch(output, /still declares/);
     assert.deepEqual(runningOn(stage), upgraded);
     assert.deepEqual(
-      [...stage.sandbox.world.nodes.values()].map(({ bootId }) => bootId),
+      [...stage.simulator.sim.nodes.values()].map(({ bootId }) => bootId),
       boots,
     );
   });

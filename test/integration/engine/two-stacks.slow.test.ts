@@ -39,8 +39,8 @@ describe("engine: two stacks share a backup directory and run at the same time",
       ["prod", 1, 2],
       ["test", 2, 1],
     ] as const) {
-      const world = { seed, workers, talosVersion: "1.12.0", kubernetesVersion: "1.34.1" };
-      const stage = await openStage({ world, engine: { folder } });
+      const sim = { seed, workers, talosVersion: "1.12.0", kubernetesVersion: "1.34.1" };
+      const stage = await openStage({ sim, engine: { folder } });
       stages.set(stack, stage);
       await stage.openStack(stack);
       stage.engine.configure(stack, { ...stage.settings, talosVersion: "1.13.0" });
@@ -53,7 +53,7 @@ describe("engine: two stacks share a backup directory and run at the same time",
 
   it("reports each stack's own upgrade", async () => {
     const fault = { kind: "node-stays-down", node: "demo-worker-1" } as const;
-    const letBoot = armFault(stageOf("prod").sandbox.world, fault);
+    const letBoot = armFault(stageOf("prod").simulator.sim, fault);
     const [prod, test] = [up("prod"), up("test")];
     const stopping = prod.said(/Stopping: /);
     await whenLogged(

@@ -36,7 +36,7 @@ describe("engine: the life of a cluster in a stack", function () {
 
   before(async () => {
     const environment = { PULUMI_TALOS_UPGRADE_PACE: "0.05" };
-    stage = await openStage({ world: guarded, referee: {}, engine: { environment } });
+    stage = await openStage({ sim: guarded, checker: {}, engine: { environment } });
     await stage.openStack("dev");
   });
 
@@ -83,7 +83,7 @@ describe("engine: the life of a cluster in a stack", function () {
       "demo-worker-1 1.13.0 1.35.1",
       "demo-worker-2 1.13.0 1.35.1",
     ]);
-    assert.deepEqual(stage.sandbox.world.violations, []);
+    assert.deepEqual(stage.simulator.sim.violations, []);
   });
 
   it("exports the live truth and the proven backup", async () => {
@@ -109,8 +109,8 @@ describe("engine: the life of a cluster in a stack", function () {
   });
 
   it("has nothing pending afterwards, also with renewed credentials", async () => {
-    const talosconfig = await stage.sandbox.sign({});
-    assert.notEqual(talosconfig, stage.sandbox.talosconfig);
+    const talosconfig = await stage.simulator.sign({});
+    assert.notEqual(talosconfig, stage.simulator.talosconfig);
     await stage.engine.setSecret("dev", "talosconfig", talosconfig);
     succeed(await run("preview", "--expect-no-changes"));
   });

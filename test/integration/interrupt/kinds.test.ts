@@ -136,20 +136,20 @@ async function interruptTwice(_scene: Scene, run: StartedCommand): Promise<void>
 }
 
 function cutTheNetwork({ stage }: Scene): void {
-  const { world } = stage.sandbox;
-  const endpoints = [...world.nodes.values()].filter(({ role }) => role === "controlplane");
+  const { sim } = stage.simulator;
+  const endpoints = [...sim.nodes.values()].filter(({ role }) => role === "controlplane");
   const faults: readonly Fault[] = [
     { kind: "kubernetes-api-away" },
     ...endpoints.map(({ name }): Fault => ({ kind: "endpoint-dead", node: name })),
   ];
-  const lifts = faults.map((fault) => armFault(world, fault));
+  const clears = faults.map((fault) => armFault(sim, fault));
   setTimeout(() => {
-    for (const lift of lifts) lift();
+    for (const clear of clears) clear();
   }, cutMs);
 }
 
 async function stealLease({ stage }: Scene): Promise<void> {
-  const leases = kubernetesLeases(stage.sandbox.kubeconfig, { clock: systemClock });
+  const leases = kubernetesLeases(stage.simulator.kubeconfig, { clock: systemClock });
   const thief = "mallory@elsewhere, stack dev, process 1, run 1";
   for (;;) {
     const found = await leases.read(key);
@@ -167,7 +167,7 @@ async function endTheft(scene: Scene, outcome: CommandOutcome): Promise<void> {
   failed(scene, outcome);
   assert.match(outcome.output, /Code: LEASE_LOST/);
   const { stage } = scene;
-  const leases = kubernetesLeases(stage.sandbox.kubeconfig, { clock: systemClock });
+  const leases = kubernetesLeases(stage.simulator.kubeconfig, { clock: systemClock });
   const stolen = await leases.read(key);
   assert.match(stolen?.holder ?? "", /^mallory/);
   if (stolen !== undefined) await leases.replace(withoutHolder(stolen));
@@ -179,13 +179,13 @@ function upFromElsewhere(): Interruption {
     prepare: async ({ stage, request }) => {
       engine = await openEngine({ environment: stage.environment });
       await engine.init("other");
-      await engine.setSecret("other", "talosconfig", stage.sandbox.talosconfig);
+      await engine.setSecret("other", "talosconfig", stage.simulator.talosconfig);
       engine.configure("other", { ...stage.settings, ...request, upgradeType: "os" });
     },
     act: async ({ stage }) => {
       assert.ok(engine !== undefined);
       // The first run takes no other node down until this one is back, however long the second run needs.
-      const lift = armFault(stage.sandbox.world, {
+      const clear = armFault(stage.simulator.sim, {
         kind: "kubelet-not-ready",
         node: "demo-worker-2",
       });
@@ -194,7 +194,7 @@ function upFromElsewhere(): Interruption {
         assert.notEqual(exitCode, 0);
         assert.match(output, /Code: LEASE_HELD/, output);
       } finally {
-        lift();
+        clear();
       }
     },
     after: wentWell,

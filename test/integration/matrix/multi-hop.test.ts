@@ -14,7 +14,7 @@ describe("talosctl 1.13.0 goes the whole way from Talos 1.9.5 with Kubernetes 1.
     talos: "1.9.5",
     kubernetes: { from: "1.30.4", to: "1.36.1" },
   };
-  const cluster = useWireCluster(pair, { world: { controlPlanes: 1, workers: 0 }, factor: 0.02 });
+  const cluster = useWireCluster(pair, { sim: { controlPlanes: 1, workers: 0 }, factor: 0.02 });
 
   for (const hop of farHops) {
     it(hop, async function () {

@@ -1,4 +1,7 @@
-import { joinAsLearner, untilAccepted } from "../../unit/simulator/processes/fixtures/join-as-learner";
+import {
+  joinAsLearner,
+  untilAccepted,
+} from "../../unit/simulator/processes/fixtures/join-as-learner";
 import { waitUntil } from "../wire/wait-until";
 import { demandMember, lead, type Stage, type StageOptions } from "./stage";
 import { type EngineWatch, saysIn } from "./witness";
@@ -19,7 +22,7 @@ export interface Harm {
   readonly what: string;
   /** What the engine must print while it waits. */
   readonly told: RegExp;
-  readonly lift: () => Promise<void> | void;
+  readonly clear: () => Promise<void> | void;
 }
 
 /** One scenario of an upgrade. */
@@ -46,7 +49,7 @@ const all = [first, second, "demo-control-plane-3"];
  * itself.
  */
 const small: StageOptions = {
-  world: { workers: 0, workloads: [], talosVersion: "1.13.0", kubernetesVersion: "1.35.1" },
+  sim: { workers: 0, workloads: [], talosVersion: "1.13.0", kubernetesVersion: "1.35.1" },
   request: {
     upgradeType: "os",
     talosVersion: "1.13.9",
@@ -88,7 +91,7 @@ export const legs = {
     title: "a member has become a learner before a node goes",
     options: oneNode,
     nodes: [second],
-    disturb: joinAnew,
+    disturb: rejoin,
     ownLeaderMoves: 0,
   },
   leaderMoved: {
@@ -111,7 +114,7 @@ const keysPerEntry = 32;
 const toldOfSilence = /waiting for etcd to be safe without it: .* no answer/;
 
 async function untilRefused({ stage, engine, node }: Scene, told: RegExp): Promise<void> {
-  const address = stage.world.nodes.get(node)?.address ?? "";
+  const address = stage.sim.nodes.get(node)?.address ?? "";
   const before = engine.asked(address);
   const isRefused = (): boolean =>
     engine.asked(address) > before + refusals && saysIn(engine, told);
@@ -125,7 +128,7 @@ function freeze(scene: Scene): Promise<Harm> {
   return Promise.resolve({
     what: `${other} stands still`,
     told: toldOfSilence,
-    lift: async () => {
+    clear: async () => {
       await untilRefused(scene, toldOfSilence);
       process.thaw();
     },
@@ -146,11 +149,11 @@ async function fallBehind(scene: Scene): Promise<Harm> {
     [...living.keys()].map((name) => demandMember(stage.etcd, name).clientUrl),
     6_000,
   );
-  const address = stage.world.nodes.get(other)?.address ?? "";
+  const address = stage.sim.nodes.get(other)?.address ?? "";
   return {
     what: `${other} stands still, far behind`,
     told: toldOfSilence,
-    lift: async () => {
+    clear: async () => {
       await waitUntil("the guard waits", () => saysIn(engine, toldOfSilence));
       const asked = engine.asked(address);
       const isAsked = (): boolean => engine.asked(address) > asked && engine.waiting(address) > 0;
@@ -186,7 +189,7 @@ function putsOf(entry: number): readonly object[] {
 }
 
 /** Removes the member of the other node and lets it join again. */
-async function joinAnew(scene: Scene): Promise<Harm> {
+async function rejoin(scene: Scene): Promise<Harm> {
   const { stage, other } = scene;
   const id = await joinAsLearner(stage.etcd, other);
   const { statuses } = stage.leaders;
@@ -200,7 +203,7 @@ async function joinAnew(scene: Scene): Promise<Harm> {
   return {
     what: `${other} is a learner`,
     told,
-    lift: async () => {
+    clear: async () => {
       await untilRefused(scene, told);
       const voter = [...stage.etcd.members.values()].find(({ name }) => name !== other);
       if (voter === undefined) throw new Error("There is no other member.");

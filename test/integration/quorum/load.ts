@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { setTimeout } from "node:timers/promises";
 import { electionMs } from "../../../simulator/processes/real-etcd";
-import type { World } from "../../../simulator/cluster/types";
+import type { SimulatedCluster } from "../../../simulator/cluster/types";
 import { waitUntil } from "../wire/wait-until";
 import {
   keyPrefix,
@@ -78,7 +78,7 @@ export function describeLoad(
   return `     quorum, ${what}: ${parts.join("; ")}`;
 }
 
-export function handOffsIn({ log }: World): number {
+export function handOffsIn({ log }: SimulatedCluster): number {
   return log.filter(({ action }) => action === "forfeit-leadership").length;
 }
 

@@ -29,12 +29,12 @@ export async function playLeg(name: LegName): Promise<LegReport> {
     const held = play.begin(stage, witness);
     const result = await Promise.race([stage.run(), witness.rash, held.failed]);
     const runMs = performance.now() - began;
-    stage.referee.finish();
+    stage.checker.finish();
     const report = {
       leg: name,
       runMs,
       heldMs: held.ms(),
-      handOffs: handOffsIn(stage.world),
+      handOffs: handOffsIn(stage.sim),
       leaderChanges: stage.leaders.changes(),
       ...(await stage.load.finish()),
     };
@@ -95,7 +95,7 @@ function otherThan({ leaders }: Stage, node: string): string {
 /** Keeps up the harm until it is lifted. The engine must have printed why it waits. */
 async function hold({ engine }: Scene, harm: Harm, witness: Witness): Promise<void> {
   witness.harms.add(harm.what);
-  await harm.lift();
+  await harm.clear();
   witness.harms.delete(harm.what);
   await waitUntil(`it is said that ${harm.what}`, () => saysIn(engine, harm.told)).catch(
     (error: unknown) => {
@@ -113,11 +113,11 @@ function judge(
   const request = leg.options.request?.talosVersion;
   for (const name of leg.nodes) {
     assert.equal(
-      `${name} ${stage.world.nodes.get(name)?.running.talosVersion}`,
+      `${name} ${stage.sim.nodes.get(name)?.running.talosVersion}`,
       `${name} ${request}`,
     );
   }
-  assert.deepEqual(stage.world.violations, []);
+  assert.deepEqual(stage.sim.violations, []);
   assert.ok((result.backup?.etcdRevision ?? 0) > 1, "the backup is not of the real member");
   assert.equal(report.heldMs !== undefined, leg.disturb !== undefined && leg.ownLeaderMoves === 0);
   judgeLoad(report, { least: leastLoad, ownMoves: leg.ownLeaderMoves });

@@ -10,28 +10,28 @@ import type { InProcess } from "../../../simulator/in-process";
 import { EtcdFailure, type EtcdGateway } from "../../../simulator/processes/etcd-gateway";
 import { etcdOperations } from "../../../simulator/processes/follow-members";
 import { type RealEtcd, type RealMember } from "../../../simulator/processes/real-etcd";
-import type { World, WorldNode } from "../../../simulator/cluster/types";
-import { WorldError } from "../../../simulator/cluster/cluster-error";
+import type { SimulatedCluster, SimulatedNode } from "../../../simulator/cluster/types";
+import { ClusterError } from "../../../simulator/cluster/cluster-error";
 
 /** How long the engine waits for a silent member, in real milliseconds. The real adapter waits 10 s. */
 const silenceMs = 500;
 
 /** The engine's ports with etcd data from the real processes, read at each call. */
-export function withRealEtcd(ports: InProcess, world: World, etcd: RealEtcd): InProcess {
+export function withRealEtcd(ports: InProcess, sim: SimulatedCluster, etcd: RealEtcd): InProcess {
   return {
     ...ports,
-    talos: { ...ports.talos, ...etcdReads(world, etcd) },
-    talosctl: { ...ports.talosctl, ...etcdCommands(ports, world, etcd) },
+    talos: { ...ports.talos, ...etcdReads(sim, etcd) },
+    talosctl: { ...ports.talosctl, ...etcdCommands(ports, sim, etcd) },
   };
 }
 
 function etcdReads(
-  world: World,
+  sim: SimulatedCluster,
   etcd: RealEtcd,
 ): Pick<TalosApi, "etcdStatus" | "etcdMembers" | "etcdAlarms"> {
   const ask = <T>(address: string, read: (gateway: EtcdGateway) => Promise<T>): Promise<T> =>
     inPortWords(() => {
-      const { name } = reachNode(world, address);
+      const { name } = reachNode(sim, address);
       const member = etcd.members.get(name);
       if (member !== undefined) return askMember(member, silenceMs, read);
       const message = "etcd is only available on control plane nodes";
@@ -40,37 +40,37 @@ function etcdReads(
   return {
     etcdStatus: (address) => ask(address, statusOf),
     etcdMembers: (address) => ask(address, membersOf),
-    etcdAlarms: (address = anyEndpoint(world)) => ask(address, alarmsOf),
+    etcdAlarms: (address = anyEndpoint(sim)) => ask(address, alarmsOf),
   };
 }
 
 function etcdCommands(
   { files }: InProcess,
-  world: World,
+  sim: SimulatedCluster,
   etcd: RealEtcd,
 ): Pick<Talosctl, "etcdSnapshot" | "forfeitLeadership"> {
   const operations = etcdOperations(etcd);
   return {
     etcdSnapshot: (address, path) =>
       asCommand(async () => {
-        const bytes = await operations.snapshotEtcd(world, reachNode(world, address));
+        const bytes = await operations.snapshotEtcd(sim, reachNode(sim, address));
         files.writeBytes(path, bytes);
       }),
     forfeitLeadership: (address) =>
       asCommand(async () => {
-        await operations.forfeitLeadership(world, reachNode(world, address));
+        await operations.forfeitLeadership(sim, reachNode(sim, address));
       }),
   };
 }
 
 /** The first control-plane node whose apid answers. */
-function anyEndpoint({ nodes }: World): string {
+function anyEndpoint({ nodes }: SimulatedCluster): string {
   const endpoints = [...nodes.values()].filter(({ role }) => role === "controlplane");
   return endpoints.find(({ isUp }) => isUp)?.address ?? "";
 }
 
-function reachNode(world: World, address: string): WorldNode {
-  const node = [...world.nodes.values()].find((candidate) => candidate.address === address);
+function reachNode(sim: SimulatedCluster, address: string): SimulatedNode {
+  const node = [...sim.nodes.values()].find((candidate) => candidate.address === address);
   if (node?.isUp === true) return node;
   throw new PortError({ kind: "unreachable", message: `${address} does not answer` });
 }
@@ -121,7 +121,7 @@ async function asCommand(act: () => Promise<void>): Promise<CommandResult> {
     await act();
     return { ...end, exitCode: 0, stderr: "" };
   } catch (error) {
-    if (!(error instanceof WorldError) && !(error instanceof PortError)) throw error;
+    if (!(error instanceof ClusterError) && !(error instanceof PortError)) throw error;
     return { ...end, exitCode: 1, stderr: error.message };
   }
 }

@@ -7,7 +7,7 @@ import { makePlan } from "../../../provider/plan/make-plan";
 import { createStopping } from "../../../provider/run/stopping";
 import { runUpgrade } from "../../../provider/run/run";
 import type { RunResult } from "../../../provider/run/run-result";
-import { type Referee, watchInvariants } from "../../../simulator/invariants";
+import { type InvariantChecker, watchInvariants } from "../../../simulator/invariants";
 import { type InProcess, inProcessPorts } from "../../../simulator/in-process";
 import {
   etcdAsService,
@@ -16,9 +16,12 @@ import {
   startRealEtcd,
 } from "../../../simulator/processes/real-etcd";
 import { followMembers } from "../../../simulator/processes/follow-members";
-import { createWorld, type CreateWorldOptions } from "../../../simulator/cluster/create-cluster";
-import { scaledClock, type WorldClock } from "../../../simulator/cluster/clocks";
-import type { World } from "../../../simulator/cluster/types";
+import {
+  createCluster,
+  type CreateClusterOptions,
+} from "../../../simulator/cluster/create-cluster";
+import { scaledClock, type SimulatedClock } from "../../../simulator/cluster/clocks";
+import type { SimulatedCluster } from "../../../simulator/cluster/types";
 import { findEtcd } from "../../../scripts/find-tools";
 import type { EtcdStatus } from "../../../simulator/processes/etcd-gateway";
 import { buildRequest } from "../../support/request-builder";
@@ -41,7 +44,7 @@ const durations = {
 };
 
 export interface StageOptions {
-  readonly world?: CreateWorldOptions;
+  readonly sim?: CreateClusterOptions;
   readonly request?: Partial<Request>;
   /** Wraps the engine's ports. */
   readonly ports?: (ports: InProcess, stage: Omit<Stage, "run" | "close">) => InProcess;
@@ -49,11 +52,11 @@ export interface StageOptions {
 
 /** A world with real etcd processes under load. */
 export interface Stage {
-  readonly world: World;
+  readonly sim: SimulatedCluster;
   readonly etcd: RealEtcd;
   readonly leaders: FollowedLeaders;
   readonly load: Load;
-  readonly referee: Referee;
+  readonly checker: InvariantChecker;
   readonly urls: () => readonly string[];
   /** Runs the real engine from the first step to the last. */
   run(): Promise<RunResult>;
@@ -64,33 +67,33 @@ export interface Stage {
 export async function openStage(options: StageOptions): Promise<Stage> {
   const directory = await mkdtemp(join(tmpdir(), "quorum-"));
   const realTime = scaledClock(1);
-  const worldTime = scaledClock(factor);
+  const simulatedTime = scaledClock(factor);
   const ending: (() => Promise<void> | void)[] = [
     () => rm(directory, { recursive: true, force: true, maxRetries: 5 }),
     () => {
       realTime.close();
-      worldTime.close();
+      simulatedTime.close();
     },
   ];
   const close = async (): Promise<void> => {
     for (let end = ending.pop(); end !== undefined; end = ending.pop()) await end();
   };
   try {
-    const world = createWorld({ ...options.world, durations }, worldTime);
+    const sim = createCluster({ ...options.sim, durations }, simulatedTime);
     const etcd = await startRealEtcd({
       program: await findEtcd(),
       directory: join(directory, "etcd"),
-      names: controlPlanesOf(world),
+      names: controlPlanesOf(sim),
       clock: realTime,
     });
     ending.push(() => etcd.stop());
-    await lead(etcd, controlPlanesOf(world)[0] ?? "");
-    const members = await followMembers(world, etcd, realTime);
+    await lead(etcd, controlPlanesOf(sim)[0] ?? "");
+    const members = await followMembers(sim, etcd, realTime);
     ending.push(
       () => {
         members.stop();
       },
-      etcdAsService(world, etcd),
+      etcdAsService(sim, etcd),
     );
     const leaders = followLeaders(etcd, realTime);
     const urls = (): readonly string[] =>
@@ -102,8 +105,8 @@ export async function openStage(options: StageOptions): Promise<Stage> {
       },
       () => load.stop(),
     );
-    const referee = watchInvariants(world);
-    const stage = { world, etcd, leaders, load, referee, urls };
+    const checker = watchInvariants(sim);
+    const stage = { sim, etcd, leaders, load, checker, urls };
     return { ...stage, run: () => run(stage, options), close };
   } catch (error) {
     await close();
@@ -112,15 +115,15 @@ export async function openStage(options: StageOptions): Promise<Stage> {
 }
 
 function run(stage: Omit<Stage, "run" | "close">, options: StageOptions): Promise<RunResult> {
-  const { world, etcd } = stage;
-  const simulated = inProcessPorts(world, { talosctlVersion: "1.13.0" });
-  const real = withRealEtcd(simulated, world, etcd);
+  const { sim, etcd } = stage;
+  const simulated = inProcessPorts(sim, { talosctlVersion: "1.13.0" });
+  const real = withRealEtcd(simulated, sim, etcd);
   const ports = options.ports?.(real, stage) ?? real;
   const request = buildRequest(options.request);
   return runUpgrade({
     ports,
     request,
-    clusterName: world.options.clusterName,
+    clusterName: sim.options.clusterName,
     toolVersion: "0.0.0",
     neededBackups: () => Promise.resolve([]),
     isUnverified: false,
@@ -132,7 +135,7 @@ function run(stage: Omit<Stage, "run" | "close">, options: StageOptions): Promis
 }
 
 /** Names in the order of the upgrade. */
-function controlPlanesOf({ nodes }: World): readonly string[] {
+function controlPlanesOf({ nodes }: SimulatedCluster): readonly string[] {
   return [...nodes.values()].filter(({ role }) => role === "controlplane").map(({ name }) => name);
 }
 
@@ -164,7 +167,7 @@ export interface FollowedLeaders {
 }
 
 /** Asks every process for its status again and again. `clock` is real time. */
-function followLeaders(etcd: RealEtcd, clock: WorldClock): FollowedLeaders {
+function followLeaders(etcd: RealEtcd, clock: SimulatedClock): FollowedLeaders {
   const statuses = new Map<string, EtcdStatus>();
   const terms = new Set<number>();
   const isAsked = new Set<string>();

@@ -4,7 +4,7 @@ import { once } from "node:events";
 import { mkdtemp, readdir, rm, stat } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { type Sandbox, startSandbox } from "../../../simulator/start-simulator";
+import { type Simulator, startSimulator } from "../../../simulator/start-simulator";
 import { imageVersion } from "../../../simulator/cluster/compatibility";
 import { findEtcd, findKubeApiserver, findTalosctl } from "../../../scripts/find-tools";
 import {
@@ -20,7 +20,7 @@ import type { RollAnswer } from "./roll-process";
 /** Real time per world time: a boot of a minute takes 2.4 s, longer than two elections. */
 const factor = 0.04;
 const request = { talosVersion: "1.13.0", kubernetesVersion: "1.35.1" };
-const world = {
+const sim = {
   controlPlanes: 3,
   workers: 2,
   talosVersion: "1.12.0",
@@ -33,24 +33,24 @@ describe("a roll over real etcd members and a real kube-apiserver, with the real
     const directory = await mkdtemp(join(tmpdir(), "quorum-wire-"));
     const [etcd, kubeApiserver] = await Promise.all([findEtcd(), findKubeApiserver()]);
     const real = { etcd, kubeApiserver };
-    const sandbox = await startSandbox({ directory, factor, world, referee: {}, real });
+    const simulator = await startSimulator({ directory, factor, sim, checker: {}, real });
     try {
-      const report = await rollUnderLoad(sandbox);
+      const report = await rollUnderLoad(simulator);
       const moves = `API server killed and started elsewhere ${report.apiserverMoves} times`;
       process.stdout.write(`${describeLoad("wire", report, [moves])}\n`);
       assert.deepEqual(report.outcome, { kind: "done", text: "" });
-      judgeWorld(sandbox);
+      judgeSimulated(simulator);
       judgeLoad(report, { least: 100 });
-      await judgeServers(sandbox, report);
+      await judgeServers(simulator, report);
     } finally {
-      await sandbox.servers?.stop();
-      sandbox.stop();
+      await simulator.servers?.stop();
+      simulator.stop();
       await rm(directory, { recursive: true, force: true, maxRetries: 5 });
     }
   });
 });
 
-function judgeWorld({ world: { nodes, violations } }: Sandbox): void {
+function judgeSimulated({ sim: { nodes, violations } }: Simulator): void {
   for (const { name, running, kubelet } of nodes.values()) {
     const runs = { name, talos: running.talosVersion, kubelet: imageVersion(kubelet.image) };
     assert.deepEqual(runs, {
@@ -62,7 +62,7 @@ function judgeWorld({ world: { nodes, violations } }: Sandbox): void {
   assert.deepEqual(violations, []);
 }
 
-async function judgeServers({ world: { etcd }, servers }: Sandbox, report: RollReport) {
+async function judgeServers({ sim: { etcd }, servers }: Simulator, report: RollReport) {
   assert.ok(servers);
   assert.deepEqual(servers.mirror.refusals, []);
   assert.ok(report.apiserverMoves >= 1, "the API server outlived its node");
@@ -88,24 +88,24 @@ interface RollReport extends LoadReport, LeaderReport {
 }
 
 /** Upgrades the cluster under load, with the real talosctl and the real lifecycle. */
-async function rollUnderLoad(sandbox: Sandbox): Promise<RollReport> {
-  const { servers, world, directory } = sandbox;
+async function rollUnderLoad(simulator: Simulator): Promise<RollReport> {
+  const { servers, sim, directory } = simulator;
   if (servers === undefined) throw new Error("The servers are not real.");
   const urls = [...servers.etcd.members.values()].map(({ clientUrl }) => clientUrl);
   const backups = join(directory, "backups");
-  const before = world.etcd.term;
+  const before = sim.etcd.term;
   const load = startLoad(() => urls, 1);
   try {
     const began = performance.now();
-    const outcome = await runInProcess(sandbox, { ...request, backup: { directory: backups } });
+    const outcome = await runInProcess(simulator, { ...request, backup: { directory: backups } });
     const runMs = performance.now() - began;
-    sandbox.referee?.finish();
+    simulator.checker?.finish();
     return {
       ...(await load.finish()),
       outcome,
       runMs,
-      leaderChanges: world.etcd.term - before,
-      handOffs: handOffsIn(world),
+      leaderChanges: sim.etcd.term - before,
+      handOffs: handOffsIn(sim),
       apiserverMoves: servers.apiserver.process.starts() - 1,
       backupBytes: await bytesOf(backups),
     };
@@ -114,7 +114,7 @@ async function rollUnderLoad(sandbox: Sandbox): Promise<RollReport> {
   }
 }
 
-async function runInProcess(sandbox: Sandbox, request: object): Promise<RollAnswer> {
+async function runInProcess(simulator: Simulator, request: object): Promise<RollAnswer> {
   const child = fork(join(__dirname, "roll-process.js"), {
     execArgv: [],
     stdio: ["ignore", "ignore", "ignore", "ipc"],
@@ -124,14 +124,14 @@ async function runInProcess(sandbox: Sandbox, request: object): Promise<RollAnsw
       NO_PROXY: "127.0.0.1,localhost",
       PULUMI_TALOS_UPGRADE_TALOSCTL: await findTalosctl("1.13.0"),
       PULUMI_TALOS_UPGRADE_PACE: "0.1",
-      PULUMI_TALOS_UPGRADE_MIRRORS: sandbox.mirrors,
+      PULUMI_TALOS_UPGRADE_MIRRORS: simulator.mirrors,
       // The sandbox is in a temporary folder, where backups are otherwise refused.
-      PULUMI_TALOS_UPGRADE_TEMPORARY_FOLDERS: join(sandbox.directory, "tmp"),
+      PULUMI_TALOS_UPGRADE_TEMPORARY_FOLDERS: join(simulator.directory, "tmp"),
     },
   });
   try {
     const answered = once(child, "message");
-    child.send({ ...request, talosconfig: sandbox.talosconfig });
+    child.send({ ...request, talosconfig: simulator.talosconfig });
     const [answer] = (await Promise.race([answered, once(child, "exit").then(refuse)])) as [
       RollAnswer,
     ];

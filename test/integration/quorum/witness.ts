@@ -1,5 +1,5 @@
 import type { RealEtcd } from "../../../simulator/processes/real-etcd";
-import type { World, WorldChange } from "../../../simulator/cluster/types";
+import type { SimulatedCluster, SimulatedChange } from "../../../simulator/cluster/types";
 import { attemptMark } from "../../../provider/model/fallback";
 import type { Clock } from "../../../provider/ports";
 import type { InProcess } from "../../../simulator/in-process";
@@ -20,7 +20,7 @@ const passing = 100;
 
 const requests = new Set(["upgrade", "lifecycle-upgrade", "reboot"]);
 
-export function watchRequests({ world, leaders, etcd }: Stage): Witness {
+export function watchRequests({ sim, leaders, etcd }: Stage): Witness {
   const harms = new Set<string>();
   const told: string[] = [];
   let reject: (error: Error) => void = () => undefined;
@@ -31,8 +31,8 @@ export function watchRequests({ world, leaders, etcd }: Stage): Witness {
   const object = (node: string, reasons: readonly string[]): void => {
     if (reasons.length > 0) reject(new Error(`${node} was told to go while ${reasons.join(", ")}`));
   };
-  world.listeners.add((change) => {
-    const node = nodeToldIn(world, change);
+  sim.listeners.add((change) => {
+    const node = nodeToldIn(sim, change);
     if (node === undefined) return;
     told.push(node);
     object(node, [...harms]);
@@ -49,9 +49,9 @@ export function watchRequests({ world, leaders, etcd }: Stage): Witness {
   return { harms, told, rash };
 }
 
-function nodeToldIn(world: World, change: WorldChange): string | undefined {
+function nodeToldIn(sim: SimulatedCluster, change: SimulatedChange): string | undefined {
   if (change.kind !== "log" || !requests.has(change.entry.action)) return undefined;
-  const node = world.nodes.get(change.entry.node ?? "");
+  const node = sim.nodes.get(change.entry.node ?? "");
   return node?.role === "controlplane" ? node.name : undefined;
 }
 

@@ -11,7 +11,7 @@ import {
 import { tmpdir } from "node:os";
 import { delimiter, dirname, join } from "node:path";
 import { execa } from "execa";
-import { startSandbox, type Sandbox } from "../../../simulator/start-simulator";
+import { startSimulator, type Simulator } from "../../../simulator/start-simulator";
 import { findPulumi, findTalosctl } from "../../../scripts/find-tools";
 import { projectRoot } from "../../../scripts/project-root";
 import { steady } from "./steady";
@@ -34,7 +34,7 @@ const recording = join(projectRoot(), "test/integration/recording/first-hour.txt
 describe("the first hour of a new user, on a terminal of 100 columns", () => {
   let folder: string;
   let project: string;
-  let sandbox: Sandbox;
+  let simulator: Simulator;
   let terminal: Terminal;
 
   before(async () => {
@@ -46,13 +46,13 @@ describe("the first hour of a new user, on a terminal of 100 columns", () => {
     writeFileSync(join(project, "index.js"), program);
     const pack = ["pack", "--silent", "--ignore-scripts", "--pack-destination", project];
     await execa("npm", pack, { cwd: projectRoot() });
-    sandbox = await startSandbox({
-      world: { controlPlanes: 3, workers: 2, talosVersion: "1.12.0", kubernetesVersion: "1.34.1" },
+    simulator = await startSimulator({
+      sim: { controlPlanes: 3, workers: 2, talosVersion: "1.12.0", kubernetesVersion: "1.34.1" },
       factor: 0.03,
-      referee: {},
+      checker: {},
       directory: join(folder, "sandbox"),
     });
-    writeFileSync(join(project, "talosconfig"), sandbox.talosconfig, { mode: 0o600 });
+    writeFileSync(join(project, "talosconfig"), simulator.talosconfig, { mode: 0o600 });
     const { directory } = await findPulumi();
     terminal = openTerminal({
       columns: 100,
@@ -69,7 +69,7 @@ describe("the first hour of a new user, on a terminal of 100 columns", () => {
         PULUMI_CONFIG_PASSPHRASE: "",
         PULUMI_SKIP_UPDATE_CHECK: "true",
         PULUMI_TALOS_UPGRADE_TALOS_RELEASES: await releasesIn(folder),
-        PULUMI_TALOS_UPGRADE_MIRRORS: sandbox.mirrors,
+        PULUMI_TALOS_UPGRADE_MIRRORS: simulator.mirrors,
         PULUMI_TALOS_UPGRADE_PACE: "0.2",
         PULUMI_TALOS_UPGRADE_TEMPORARY_FOLDERS: join(folder, "tmp"),
         NO_PROXY: "127.0.0.1",
@@ -79,7 +79,7 @@ describe("the first hour of a new user, on a terminal of 100 columns", () => {
 
   after(() => {
     terminal.close();
-    sandbox.stop();
+    simulator.stop();
     removeFolder(folder);
   });
 
@@ -125,9 +125,9 @@ describe("the first hour of a new user, on a terminal of 100 columns", () => {
     run("pulumi preview");
     await show("After another pulumi up", ended);
 
-    const running = [...sandbox.world.nodes.values()].map((node) => node.running.talosVersion);
+    const running = [...simulator.sim.nodes.values()].map((node) => node.running.talosVersion);
     assert.deepEqual(new Set(running), new Set(["1.13.0"]));
-    assert.deepEqual(sandbox.world.violations, []);
+    assert.deepEqual(simulator.sim.violations, []);
     const seen = frames.join("\n");
     if (process.env["RECORD"] === "1") writeFileSync(recording, seen);
     assert.equal(seen, readFileSync(recording, "utf8"));

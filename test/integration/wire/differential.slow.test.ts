@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { seededRandom } from "../../../simulator/cluster/seeded-random";
 import { armFault } from "../../../simulator/cluster/faults";
-import type { CreateWorldOptions } from "../../../simulator/cluster/create-cluster";
+import type { CreateClusterOptions } from "../../../simulator/cluster/create-cluster";
 import type { Fault, NodeFaultKind } from "../../../simulator/cluster/fault";
-import type { World } from "../../../simulator/cluster/types";
+import type { SimulatedCluster } from "../../../simulator/cluster/types";
 import { skipBecause } from "../../support/skip-because";
 import { simulate } from "../../simulation/simulate";
 import { talosctlBinary } from "./wire-cluster";
@@ -27,8 +27,8 @@ const talosVersion = "1.13.9";
 const atOnce = 5;
 
 /** A cluster and its fault. */
-interface DrawnStory {
-  readonly world: CreateWorldOptions;
+interface GeneratedScenario {
+  readonly sim: CreateClusterOptions;
   readonly faults: readonly Fault[];
 }
 
@@ -64,8 +64,8 @@ describe("the same seeds in memory and over the wire with talosctl 1.13.0", func
   });
 
   for (const seed of seeds) {
-    const { world, faults } = draw(seed);
-    const cluster = `${world.controlPlanes}+${world.workers}`;
+    const { sim, faults } = draw(seed);
+    const cluster = `${sim.controlPlanes}+${sim.workers}`;
     const names = faults.map((fault) => ("node" in fault ? `${fault.kind} on ${fault.node}` : ""));
     it(`seed ${seed}, ${cluster}, ${names.join(", ") || "no fault"}`, async () => {
       assert.deepEqual(await overTheWire.get(seed)?.(), await playInMemory(draw(seed)));
@@ -73,7 +73,7 @@ describe("the same seeds in memory and over the wire with talosctl 1.13.0", func
   }
 });
 
-function draw(seed: number): DrawnStory {
+function draw(seed: number): GeneratedScenario {
   const random = seededRandom(seed);
   for (let turn = 0; turn < 4; turn += 1) random.integer(2);
   const controlPlanes = random.integer(2) === 0 ? 1 : 3;
@@ -86,7 +86,7 @@ function draw(seed: number): DrawnStory {
   const isOfEtcd = kind?.startsWith("etcd") === true;
   const node = names[random.integer(isOfEtcd ? controlPlanes : names.length)] ?? "";
   return {
-    world: {
+    sim: {
       seed,
       controlPlanes,
       workers,
@@ -98,9 +98,9 @@ function draw(seed: number): DrawnStory {
   };
 }
 
-async function playInMemory({ world: options, faults }: DrawnStory): Promise<States> {
-  const { world, clock, start } = simulate({
-    world: options,
+async function playInMemory({ sim: options, faults }: GeneratedScenario): Promise<States> {
+  const { sim, clock, start } = simulate({
+    sim: options,
     request: {
       talosVersion,
       kubernetesVersion: undefined,
@@ -108,20 +108,20 @@ async function playInMemory({ world: options, faults }: DrawnStory): Promise<Sta
       allow: ["control-plane-downtime"],
     },
   });
-  for (const fault of faults) armFault(world, fault);
-  const states = follow(world);
+  for (const fault of faults) armFault(sim, fault);
+  const states = follow(sim);
   const result = await start().run();
   clock.advance(300_000);
   return states(result.kind === "done" ? "done" : result.error.code);
 }
 
-async function playOverTheWire(story: DrawnStory, talosctl: string): Promise<States> {
+async function playOverTheWire(scenario: GeneratedScenario, talosctl: string): Promise<States> {
   const request = { talosVersion, upgradeType: "os", allow: ["control-plane-downtime"] };
-  const roll = await openWireRoll({ world: story.world, talosctl, request });
+  const roll = await openWireRoll({ sim: scenario.sim, talosctl, request });
   try {
-    const { world } = roll.sandbox;
-    for (const fault of story.faults) armFault(world, fault);
-    const states = follow(world);
+    const { sim } = roll.simulator;
+    for (const fault of scenario.faults) armFault(sim, fault);
+    const states = follow(sim);
     const end = await roll.up();
     return states(end.kind === "done" ? "done" : end.code);
   } finally {
@@ -129,23 +129,23 @@ async function playOverTheWire(story: DrawnStory, talosctl: string): Promise<Sta
   }
 }
 
-const telling: ReadonlySet<string> = new Set(["installed", "down", "up"]);
+const progress: ReadonlySet<string> = new Set(["installed", "down", "up"]);
 
 /** Records what each node runs and will boot next, at every change. */
-function follow(world: World): (end: string) => States {
+function follow(sim: SimulatedCluster): (end: string) => States {
   const nodes = Object.fromEntries(
-    [...world.nodes].map(([name, { running }]) => [name, [`runs ${running.talosVersion}`]]),
+    [...sim.nodes].map(([name, { running }]) => [name, [`runs ${running.talosVersion}`]]),
   );
   const downs: string[] = [];
-  world.listeners.add((change) => {
-    if (change.kind !== "log" || !telling.has(change.entry.action)) return;
+  sim.listeners.add((change) => {
+    if (change.kind !== "log" || !progress.has(change.entry.action)) return;
     const { node: name = "", action } = change.entry;
-    const node = world.nodes.get(name);
+    const node = sim.nodes.get(name);
     if (node === undefined) return;
     if (action === "down") downs.push(name);
     const { running, bootTarget } = node;
     const slots = `${running.talosVersion} ${running.schematicId ?? ""}, boots ${bootTarget.talosVersion}`;
     nodes[name]?.push(`${action}: ${slots}, ${running.extensions.length} extensions`);
   });
-  return (end) => ({ end, nodes, downs, fired: [...world.fired.keys()] });
+  return (end) => ({ end, nodes, downs, fired: [...sim.fired.keys()] });
 }

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import type { World } from "../../../simulator/cluster/types";
+import type { SimulatedCluster } from "../../../simulator/cluster/types";
 import { watchOneRun } from "../../simulation/assertions";
 import { skipBecause } from "../../support/skip-because";
 import { mutations, talosctlBinary } from "./wire-cluster";
@@ -15,8 +15,8 @@ describe("a downgrade with talosctl 1.13.0 from Talos 1.13.0", () => {
   before(async function () {
     const binary = await talosctlBinary("1.13.0");
     if ("reason" in binary) skipBecause(this, binary.reason);
-    const world = { ...from, controlPlanes: 3, workers: 2 };
-    roll = await openWireRoll({ world, talosctl: binary.path, request });
+    const sim = { ...from, controlPlanes: 3, workers: 2 };
+    roll = await openWireRoll({ sim, talosctl: binary.path, request });
   });
 
   after(async () => roll?.close());
@@ -30,21 +30,21 @@ describe("a downgrade with talosctl 1.13.0 from Talos 1.13.0", () => {
     const end = await opened().up();
     assert.ok(end.kind === "failed");
     assert.match(end.message, /allow: \[?"?downgrade/);
-    assert.deepEqual(mutations(opened().sandbox.world), []);
+    assert.deepEqual(mutations(opened().simulator.sim), []);
   });
 
   it("goes one minor down on every node where it is allowed, one control-plane node at a time", async function () {
-    const { world } = opened().sandbox;
-    const watched = watchOneRun(world, { talosMayGoBack: true });
+    const { sim } = opened().simulator;
+    const watched = watchOneRun(sim, { talosMayGoBack: true });
     const end = await opened().up({ allow: ["downgrade"] });
     watched.finish();
     const told = opened().told().slice(-15).join("\n");
     assert.equal(end.kind, "done", end.kind === "failed" ? `${end.message}\n${told}` : told);
-    assert.deepEqual(versionsOf(world), [request.talosVersion]);
-    assert.deepEqual(world.violations, []);
+    assert.deepEqual(versionsOf(sim), [request.talosVersion]);
+    assert.deepEqual(sim.violations, []);
   });
 });
 
-function versionsOf({ nodes }: World): string[] {
+function versionsOf({ nodes }: SimulatedCluster): string[] {
   return [...new Set([...nodes.values()].map(({ running }) => running.talosVersion))];
 }

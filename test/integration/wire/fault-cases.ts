@@ -1,5 +1,8 @@
 import type { ErrorCode } from "../../../provider/errors/catalogue";
-import { type CreateWorldOptions, defaultWorldOptions } from "../../../simulator/cluster/create-cluster";
+import {
+  type CreateClusterOptions,
+  defaultSimulatedOptions,
+} from "../../../simulator/cluster/create-cluster";
 import type { Fault } from "../../../simulator/cluster/fault";
 
 /** A fault, and the expected result of a run. */
@@ -7,7 +10,7 @@ export interface FaultCase {
   readonly fault: Fault;
   /** The error code of the run, or `done`. */
   readonly end: ErrorCode | "done";
-  readonly world?: CreateWorldOptions;
+  readonly sim?: CreateClusterOptions;
   /** Further arguments of the first run and of the run after the fault. */
   readonly request?: Readonly<Record<string, unknown>>;
   /** Further arguments of the run after the fault. */
@@ -21,13 +24,13 @@ export interface FaultCase {
 }
 
 /** One control-plane node and one worker, so that pods cannot move. */
-const small: CreateWorldOptions = { controlPlanes: 1, workers: 1, workloads: [] };
-const wide: CreateWorldOptions = {
+const small: CreateClusterOptions = { controlPlanes: 1, workers: 1, workloads: [] };
+const wide: CreateClusterOptions = {
   controlPlanes: 1,
   workers: 2,
   workloads: [{ namespace: "default", name: "web", replicas: 2, minAvailable: 1 }],
 };
-const members: CreateWorldOptions = { controlPlanes: 3, workers: 0, workloads: [] };
+const members: CreateClusterOptions = { controlPlanes: 3, workers: 0, workloads: [] };
 
 const worker = "demo-worker-1";
 const member = "demo-control-plane-2";
@@ -43,7 +46,7 @@ const ofWorkers: readonly FaultCase[] = [
   {
     fault: { kind: "another-schematic", node: worker },
     end: "NODE_CAME_BACK_DIFFERENT",
-    wishAfter: { schematicId: defaultWorldOptions.schematic?.id },
+    wishAfter: { schematicId: defaultSimulatedOptions.schematic?.id },
   },
   {
     fault: { kind: "maintenance-mode", node: worker },
@@ -130,13 +133,13 @@ const ofKubernetes: readonly FaultCase[] = [
   {
     fault: { kind: "eviction-refused", node: worker },
     end: "DRAIN_TIMED_OUT",
-    world: wide,
+    sim: wide,
     request: { drain: { timeoutSeconds: 100 } },
   },
   {
     fault: { kind: "pod-stuck-terminating", node: worker },
     end: "DRAIN_TIMED_OUT",
-    world: wide,
+    sim: wide,
     request: { drain: { timeoutSeconds: 100 } },
   },
 ];
@@ -145,7 +148,7 @@ const ofOthers: readonly FaultCase[] = [
   {
     fault: { kind: "second-upgrader", node: "demo-worker-2", act: "reboot" },
     end: "done",
-    world: wide,
+    sim: wide,
     since: "cordon",
   },
   {
@@ -156,13 +159,13 @@ const ofOthers: readonly FaultCase[] = [
   {
     fault: { kind: "operator-removes-worker", node: "demo-worker-2" },
     end: "done",
-    world: { ...small, workers: 2 },
+    sim: { ...small, workers: 2 },
     since: "lifecycle-upgrade",
   },
   {
     fault: { kind: "operator-replaces-worker", node: "demo-worker-2" },
     end: "done",
-    world: { ...small, workers: 2 },
+    sim: { ...small, workers: 2 },
     since: "lifecycle-upgrade",
   },
   { fault: { kind: "operator-cordons", node: worker }, end: "done", since: "cordon" },
@@ -180,10 +183,10 @@ const ofOthers: readonly FaultCase[] = [
 
 /** Every fault that can occur with the real talosctl. */
 export const faultCases: readonly FaultCase[] = [
-  ...ofWorkers.map((each) => ({ world: small, ...each })),
-  ...ofMembers.map((each) => ({ world: members, ...each })),
-  ...ofKubernetes.map((each) => ({ world: small, ...each })),
-  ...ofOthers.map((each) => ({ world: small, ...each })),
+  ...ofWorkers.map((each) => ({ sim: small, ...each })),
+  ...ofMembers.map((each) => ({ sim: members, ...each })),
+  ...ofKubernetes.map((each) => ({ sim: small, ...each })),
+  ...ofOthers.map((each) => ({ sim: small, ...each })),
 ];
 
 /** Shell code around the real talosctl for the command `upgrade`, so that its result is wrong. */

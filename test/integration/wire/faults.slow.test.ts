@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { armFault } from "../../../simulator/cluster/faults";
 import { announce } from "../../../simulator/cluster/record";
-import type { World } from "../../../simulator/cluster/types";
+import type { SimulatedCluster } from "../../../simulator/cluster/types";
 import { skipBecause } from "../../support/skip-because";
 import { watchOneRun } from "../../simulation/assertions";
 import { talosctlBinary } from "./wire-cluster";
@@ -27,7 +27,7 @@ interface Played {
   readonly second: RollEnd;
   /** What was not as requested after the second run. */
   readonly left: readonly string[];
-  readonly world: World;
+  readonly sim: SimulatedCluster;
   readonly told: readonly string[];
 }
 
@@ -35,14 +35,14 @@ interface Played {
 describe("faults with talosctl 1.13.0 against Talos 1.13.0", function () {
   // World time is fifty times faster: if the machine is busy for a second, a minute is lost, and the story changes.
   this.retries(2);
-  const stories = [...faultCases, ...wrongWords];
-  const plays = new Map<(typeof stories)[number], () => Promise<Played>>();
+  const scenarios = [...faultCases, ...wrongWords];
+  const plays = new Map<(typeof scenarios)[number], () => Promise<Played>>();
 
   before(async function () {
     const binary = await talosctlBinary("1.13.0");
     if ("reason" in binary) skipBecause(this, binary.reason);
     const oneOfFew = atMost(atOnce);
-    for (const each of stories) {
+    for (const each of scenarios) {
       const play = () =>
         "fault" in each ? playFault(each, binary.path) : playWord(each, binary.path);
       plays.set(
@@ -52,26 +52,26 @@ describe("faults with talosctl 1.13.0 against Talos 1.13.0", function () {
     }
   });
 
-  for (const each of stories) {
+  for (const each of scenarios) {
     const title = each.title ?? ("fault" in each ? each.fault.kind : "");
     it(`${title}: ${each.end}`, async () => {
       const played = await plays.get(each)?.();
       assert.ok(played);
-      assertStory(played, each);
+      assertScenario(played, each);
       assert.ok(played.fired > 0, "the fault has struck");
     });
   }
 });
 
-function assertStory(played: Played, { end }: Pick<FaultCase, "end">): void {
-  const { first, second, world, told } = played;
+function assertScenario(played: Played, { end }: Pick<FaultCase, "end">): void {
+  const { first, second, sim, told } = played;
   const report = told.slice(-15).join("\n");
   assert.equal(first.kind === "done" ? "done" : first.code, end, `${textOf(first)}\n${report}`);
   // A successful run has reached the request, and a failed one has not.
   assert.equal(played.missing.length === 0, end === "done", played.missing.join("; "));
   assert.equal(second.kind, "done", textOf(second));
   assert.deepEqual(played.left, []);
-  assert.deepEqual(world.violations, []);
+  assert.deepEqual(sim.violations, []);
 }
 
 function textOf(end: RollEnd): string {
@@ -79,23 +79,23 @@ function textOf(end: RollEnd): string {
 }
 
 async function playFault(each: FaultCase, talosctl: string): Promise<Played> {
-  const { world = {}, request = {}, wishAfter = {} } = each;
-  const options = { world, request, wishAfter, talosctl };
+  const { sim = {}, request = {}, wishAfter = {} } = each;
+  const options = { sim, request, wishAfter, talosctl };
   return play(options, async (roll) => {
-    const { world } = roll.sandbox;
-    const lift = armWhenDue(world, each);
+    const { sim } = roll.simulator;
+    const clear = armWhenDue(sim, each);
     const first = await roll.up();
-    const missing = missingIn(world);
-    lift();
-    return { first, missing, fired: world.fired.get(each.fault.kind) ?? 0 };
+    const missing = missingIn(sim);
+    clear();
+    return { first, missing, fired: sim.fired.get(each.fault.kind) ?? 0 };
   });
 }
 
 function playWord({ wrapper }: (typeof wrongWords)[number], talosctl: string): Promise<Played> {
-  const world = { controlPlanes: 1, workers: 0, workloads: [] };
-  return play({ world, wrapper, talosctl }, async (roll) => {
+  const sim = { controlPlanes: 1, workers: 0, workloads: [] };
+  return play({ sim, wrapper, talosctl }, async (roll) => {
     const first = await roll.up();
-    const missing = missingIn(roll.sandbox.world);
+    const missing = missingIn(roll.simulator.sim);
     roll.straighten();
     return { first, missing, fired: 1 };
   });
@@ -108,34 +108,34 @@ async function play(
 ): Promise<Played> {
   const roll = await openWireRoll({
     ...options,
-    world: { ...from, ...options.world },
+    sim: { ...from, ...options.sim },
     request: { ...request, ...options.request },
   });
   try {
-    const { world } = roll.sandbox;
-    const watched = watchOneRun(world, {});
+    const { sim } = roll.simulator;
+    const watched = watchOneRun(sim, {});
     const first = await firstRun(roll);
     watched.finish();
-    await waitUntil("every node is ready", () => isSettled(world), 60_000);
+    await waitUntil("every node is ready", () => isSettled(sim), 60_000);
     const hasFallen = first.first.kind === "failed" && /BACK|MAINTENANCE/.test(first.first.code);
-    const retryFallback = hasFallen ? [...world.nodes.keys()] : [];
-    const watchedAgain = watchOneRun(world, { retryFallback });
+    const retryFallback = hasFallen ? [...sim.nodes.keys()] : [];
+    const watchedAgain = watchOneRun(sim, { retryFallback });
     const retries = retryFallback.map((node) => `retry-fallback:${node}`);
     const allow = [...request.allow, ...retries];
     const second = await roll.up({ allow, timeouts: {}, ...options.wishAfter });
     watchedAgain.finish();
-    return { ...first, second, left: missingIn(world), world, told: roll.told() };
+    return { ...first, second, left: missingIn(sim), sim, told: roll.told() };
   } finally {
     await roll.close();
   }
 }
 
-function isSettled({ nodes }: World): boolean {
+function isSettled({ nodes }: SimulatedCluster): boolean {
   return [...nodes.values()].every(({ isUp, ready, sequence }) => isUp && ready && !sequence);
 }
 
 /** Differences between the world and the request. */
-function missingIn({ nodes, options }: World): readonly string[] {
+function missingIn({ nodes, options }: SimulatedCluster): readonly string[] {
   return [...nodes.values()].flatMap(({ name, running, ready }) => [
     ...(running.talosVersion === request.talosVersion
       ? []
@@ -147,32 +147,32 @@ function missingIn({ nodes, options }: World): readonly string[] {
 }
 
 /** Starts the fault now or at its moment. Returns the function that ends it. */
-function armWhenDue(world: World, { fault, since, lastsMs }: FaultCase): () => void {
-  let lift: (() => void) | undefined;
+function armWhenDue(sim: SimulatedCluster, { fault, since, lastsMs }: FaultCase): () => void {
+  let clear: (() => void) | undefined;
   const arm = (): void => {
-    const disarm = armFault(world, fault);
-    lift = () => {
+    const disarm = armFault(sim, fault);
+    clear = () => {
       disarm();
-      tellListeners(world, fault);
+      tellListeners(sim, fault);
     };
-    tellListeners(world, fault);
-    if (lastsMs !== undefined) world.clock.after(lastsMs, lift);
+    tellListeners(sim, fault);
+    if (lastsMs !== undefined) sim.clock.after(lastsMs, clear);
   };
   if (since === undefined) arm();
-  else atAction(world, since, arm);
-  return () => lift?.();
+  else atAction(sim, since, arm);
+  return () => clear?.();
 }
 
 /** Tells the sandbox's servers that the node has changed. */
-function tellListeners(world: World, fault: FaultCase["fault"]): void {
-  if ("node" in fault) announce(world, { kind: "node", node: fault.node });
+function tellListeners(sim: SimulatedCluster, fault: FaultCase["fault"]): void {
+  if ("node" in fault) announce(sim, { kind: "node", node: fault.node });
 }
 
-function atAction(world: World, action: string, happen: () => void): void {
-  const listener: Parameters<World["listeners"]["add"]>[0] = (change) => {
+function atAction(sim: SimulatedCluster, action: string, happen: () => void): void {
+  const listener: Parameters<SimulatedCluster["listeners"]["add"]>[0] = (change) => {
     if (change.kind !== "log" || change.entry.action !== action) return;
-    world.listeners.delete(listener);
+    sim.listeners.delete(listener);
     happen();
   };
-  world.listeners.add(listener);
+  sim.listeners.add(listener);
 }

@@ -14,23 +14,23 @@ function learnerSuite(pair: WirePair): void {
 
     it("tells its status, and refuses to list members and alarms", async () => {
       const { address, name } = nodeAt(cluster().controlPlanes, 1);
-      const lift = armFault(cluster().sandbox.world, { kind: "etcd-learner", node: name });
+      const clear = armFault(cluster().simulator.sim, { kind: "etcd-learner", node: name });
       assert.match((await cluster().succeeds(`etcd status -n ${address}`)).stdout, / true /);
       for (const what of ["members", "alarm list"]) {
         const refused = await cluster().fails(`etcd ${what} -n ${address}`);
         assert.match(refused, /code = Unknown .*rpc not supported for learner/s);
       }
-      lift();
+      clear();
       await cluster().succeeds(`etcd members -n ${address}`);
     });
 
     it("is read as a learner by us", async () => {
-      const { controlPlanes, sandbox } = cluster();
+      const { controlPlanes, simulator } = cluster();
       const { name } = nodeAt(controlPlanes, 1);
-      const parsed = parseTalosconfig(sandbox.talosconfig, { now: Date.now() });
+      const parsed = parseTalosconfig(simulator.talosconfig, { now: Date.now() });
       assert.equal(parsed.kind, "access");
       const talos = talosApi(parsed.access, { clock: systemClock });
-      const lift = armFault(sandbox.world, { kind: "etcd-learner", node: name });
+      const clear = armFault(simulator.sim, { kind: "etcd-learner", node: name });
       try {
         const inRun = await readEtcd(talos, controlPlanes);
         const expected = controlPlanes.map((node) => (node.name === name ? [true, 0] : [false, 3]));
@@ -45,7 +45,7 @@ function learnerSuite(pair: WirePair): void {
           expected,
         );
       } finally {
-        lift();
+        clear();
         talos.close();
       }
     });

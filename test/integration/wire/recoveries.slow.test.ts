@@ -3,7 +3,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout } from "node:timers/promises";
 import { loseEtcd } from "../../../simulator/cluster/operations/etcd";
-import type { WorldNode } from "../../../simulator/cluster/types";
+import type { SimulatedNode } from "../../../simulator/cluster/types";
 import {
   nodeAt,
   titleOf,
@@ -39,13 +39,13 @@ function recoverySuite(pair: WirePair): void {
     });
 
     it("brings back what the snapshot holds, and every member", async () => {
-      const { sandbox, controlPlanes, scratch } = cluster();
-      const { kubernetes } = sandbox.world;
+      const { simulator, controlPlanes, scratch } = cluster();
+      const { kubernetes } = simulator.sim;
       const [first, second] = [nodeAt(controlPlanes, 0), nodeAt(controlPlanes, 1)];
       const snapshot = await takeSnapshot(cluster(), first.address);
       const nodes = kubernetes.list("Node").map(({ metadata }) => metadata.uid);
       kubernetes.delete("Deployment", "default", "web");
-      for (const node of controlPlanes) loseEtcd(sandbox.world, node);
+      for (const node of controlPlanes) loseEtcd(simulator.sim, node);
       await emptyEtcd(cluster());
       const damaged = join(scratch, "damaged.snapshot");
       writeFileSync(damaged, withoutHash(readFileSync(snapshot)), { mode: 0o600 });
@@ -54,7 +54,7 @@ function recoverySuite(pair: WirePair): void {
       const recovered = await recover(cluster(), second.address, snapshot);
       assert.equal(recovered.exitCode, 0, recovered.stderr);
       assert.match(recovered.stdout, /recovering from snapshot .*: hash [0-9a-f]{8}, revision \d+/);
-      await waitUntil("etcd serves", () => sandbox.world.etcd.leader !== undefined);
+      await waitUntil("etcd serves", () => simulator.sim.etcd.leader !== undefined);
       await emptyEtcd(cluster(), [first]);
       await waitUntil("every member votes", () => votersOf(cluster()) === controlPlanes.length);
       await waitUntil("every node is ready", () => controlPlanes.every(({ ready }) => ready));
@@ -93,7 +93,7 @@ async function emptyEtcd(cluster: WireCluster, nodes = cluster.controlPlanes): P
     assert.equal(last.exitCode, 0, last.stderr);
   }
   await waitUntil("they boot", () => nodes.every(({ bootCount }) => bootCount > 1));
-  if (cluster.sandbox.world.etcd.leader !== undefined) return;
+  if (cluster.simulator.sim.etcd.leader !== undefined) return;
   await waitUntil("etcd waits", () => nodes.every((node) => etcdOf(node) === "Preparing"));
   const { stdout } = await cluster.talosctl("service", "etcd", "-n", nodeAt(nodes, 0).address);
   assert.match(stdout, /STATE +Preparing/);
@@ -102,7 +102,7 @@ async function emptyEtcd(cluster: WireCluster, nodes = cluster.controlPlanes): P
 /** Etcd refuses a snapshot without its hash only after Talos has answered, and leaves its data directory behind. */
 async function failsToRecover(
   cluster: WireCluster,
-  node: WorldNode,
+  node: SimulatedNode,
   snapshot: string,
 ): Promise<void> {
   const accepted = await recover(cluster, node.address, snapshot);
@@ -118,12 +118,12 @@ function withoutHash(file: Buffer): Buffer {
   return file.subarray(0, -32);
 }
 
-function etcdOf(node: WorldNode): string | undefined {
+function etcdOf(node: SimulatedNode): string | undefined {
   return node.services.get("etcd")?.state;
 }
 
-function votersOf({ sandbox }: WireCluster): number {
-  const { members } = sandbox.world.etcd;
+function votersOf({ simulator }: WireCluster): number {
+  const { members } = simulator.sim.etcd;
   return members.filter(({ isLearner, isStarted }) => isStarted && !isLearner).length;
 }
 

@@ -2,7 +2,10 @@ import assert from "node:assert/strict";
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { execa } from "execa";
-import { type ScheduleObjects, talosFolder } from "../../../components/backup-schedule/schedule-objects";
+import {
+  type ScheduleObjects,
+  talosFolder,
+} from "../../../components/backup-schedule/schedule-objects";
 import {
   readScheduleSettings,
   type ScheduleSettings,

@@ -3,9 +3,15 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { scheduleObjects, type ScheduleObjects } from "../../../components/backup-schedule/schedule-objects";
-import { inClusterKubeconfig, parseKubeconfig } from "../../../provider/adapters/kubernetes/kubeconfig";
-import { startSandbox, type Sandbox } from "../../../simulator/start-simulator";
+import {
+  scheduleObjects,
+  type ScheduleObjects,
+} from "../../../components/backup-schedule/schedule-objects";
+import {
+  inClusterKubeconfig,
+  parseKubeconfig,
+} from "../../../provider/adapters/kubernetes/kubeconfig";
+import { startSimulator, type Simulator } from "../../../simulator/start-simulator";
 import { findEtcd, findKubeApiserver } from "../../../scripts/find-tools";
 import type { Json } from "../contract/kubernetes-under-test";
 import { rawRequests } from "../contract/kubernetes-under-test";
@@ -37,15 +43,15 @@ describe("A backup on a schedule, by the rights of its service account on a real
   const pair = wirePairs["1.13"];
   const s3 = useRealS3();
   let folder: string;
-  let sandbox: Sandbox;
+  let simulator: Simulator;
   let send: ReturnType<typeof rawRequests>["send"];
 
   before(async () => {
     folder = await mkdtemp(join(tmpdir(), "rights-"));
     writeFileSync(join(folder, "policy.json"), JSON.stringify(auditPolicy));
-    sandbox = await startSandbox({
+    simulator = await startSimulator({
       directory: join(folder, "sandbox"),
-      world: { talosVersion: pair.talos, kubernetesVersion: pair.kubernetes.from },
+      sim: { talosVersion: pair.talos, kubernetesVersion: pair.kubernetes.from },
       real: {
         etcd: await findEtcd(),
         kubeApiserver: await findKubeApiserver(),
@@ -55,12 +61,12 @@ describe("A backup on a schedule, by the rights of its service account on a real
         ],
       },
     });
-    ({ send } = rawRequests(sandbox.kubeconfig));
+    ({ send } = rawRequests(simulator.kubeconfig));
   });
 
   after(async () => {
-    await sandbox.servers?.stop();
-    sandbox.stop();
+    await simulator.servers?.stop();
+    simulator.stop();
     await rm(folder, { recursive: true, force: true });
   });
 
@@ -70,7 +76,9 @@ describe("A backup on a schedule, by the rights of its service account on a real
       const settings = { ...nightlyInto(setting, proof), namespace: `backup-${proof}` };
       const objects = scheduleObjects("nightly", settings);
       const kubeconfig = await declare(objects);
-      const talosconfig = await sandbox.signServiceAccount(objects.talosServiceAccount.spec.roles);
+      const talosconfig = await simulator.signServiceAccount(
+        objects.talosServiceAccount.spec.roles,
+      );
       const config = layOutPod(join(folder, proof), objects, { talosconfig, kubeconfig });
       const { credentials } = s3.server();
       const { exitCode, stderr } = await runPod(config, { client: pair.client, credentials });
@@ -98,12 +106,12 @@ describe("A backup on a schedule, by the rights of its service account on a real
     await create(`${rbac}/clusterroles`, clusterRole);
     await create(`${rbac}/clusterrolebindings`, clusterRoleBinding);
     const { status } = await create(`${accounts}/${name}/token`, { spec: {} });
-    const { hostname, port } = new URL(sandbox.kubernetes);
+    const { hostname, port } = new URL(simulator.kubernetes);
     return inClusterKubeconfig({
       host: hostname,
       port,
       token: (status as { readonly token: string }).token,
-      certificateAuthority: String(parseKubeconfig(sandbox.kubeconfig).plain?.tls.ca),
+      certificateAuthority: String(parseKubeconfig(simulator.kubeconfig).plain?.tls.ca),
     });
   }
 

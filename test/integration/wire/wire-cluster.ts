@@ -3,8 +3,12 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { tmpdir } from "node:os";
 import { execa } from "execa";
-import { type Sandbox, type SandboxOptions, startSandbox } from "../../../simulator/start-simulator";
-import type { World, WorldNode } from "../../../simulator/cluster/types";
+import {
+  type Simulator,
+  type SimulatorOptions,
+  startSimulator,
+} from "../../../simulator/start-simulator";
+import type { SimulatedCluster, SimulatedNode } from "../../../simulator/cluster/types";
 import { findTalosctl, joiningVersion } from "../../../scripts/find-tools";
 import { isToolMissing } from "../../../scripts/tool";
 import { skipBecause } from "../../support/skip-because";
@@ -39,11 +43,11 @@ export function titleOf({ client, talos }: WirePair): string {
 }
 
 export interface WireCluster {
-  readonly sandbox: Sandbox;
+  readonly simulator: Simulator;
   readonly scratch: string;
   /** Control-plane nodes and workers, in order. */
-  readonly controlPlanes: readonly WorldNode[];
-  readonly workers: readonly WorldNode[];
+  readonly controlPlanes: readonly SimulatedNode[];
+  readonly workers: readonly SimulatedNode[];
   /** Runs talosctl with the administrator's talosconfig. */
   talosctl(...args: readonly string[]): Promise<TalosctlResult>;
   /** Runs a talosctl that does not end by itself, and stops it after this many real milliseconds. */
@@ -61,7 +65,7 @@ interface Printed<Spec> {
   readonly spec: Spec;
 }
 
-type WireOptions = Pick<SandboxOptions, "world" | "factor" | "etcdSnapshot">;
+type WireOptions = Pick<SimulatorOptions, "sim" | "factor" | "etcdSnapshot">;
 
 /** Creates a sandbox for the tests of a suite, and skips them if the talosctl is not available. */
 export function useWireCluster(pair: WirePair, options: WireOptions = {}): () => WireCluster {
@@ -74,7 +78,7 @@ export function useWireCluster(pair: WirePair, options: WireOptions = {}): () =>
   });
 
   after(async () => {
-    cluster?.sandbox.stop();
+    cluster?.simulator.stop();
     if (cluster !== undefined) await rm(cluster.scratch, { recursive: true, force: true });
   });
 
@@ -90,14 +94,14 @@ async function startCluster(
   options: WireOptions,
 ): Promise<WireCluster> {
   const scratch = await makeScratch();
-  const sandbox = await startSandbox({
+  const simulator = await startSimulator({
     ...options,
     directory: join(scratch, "sandbox"),
     factor: options.factor ?? 0.02,
-    world: { talosVersion: pair.talos, kubernetesVersion: pair.kubernetes.from, ...options.world },
+    sim: { talosVersion: pair.talos, kubernetesVersion: pair.kubernetes.from, ...options.sim },
   });
-  const nodes = [...sandbox.world.nodes.values()];
-  const { talosconfigPath } = sandbox;
+  const nodes = [...simulator.sim.nodes.values()];
+  const { talosconfigPath } = simulator;
   const talosctl = (...args: readonly string[]) =>
     runTalosctl({ binary, talosconfigPath, scratch }, ...args);
   const succeeds = async (command: string, ...args: readonly string[]) => {
@@ -106,7 +110,7 @@ async function startCluster(
     return result;
   };
   return {
-    sandbox,
+    simulator,
     scratch,
     controlPlanes: nodes.filter(({ role }) => role === "controlplane"),
     workers: nodes.filter(({ role }) => role === "worker"),
@@ -174,15 +178,15 @@ export function jsonObjects<Item>(stdout: string): Item[] {
 }
 
 /** The node at this index, which must exist. */
-export function nodeAt(nodes: readonly WorldNode[], index: number): WorldNode {
+export function nodeAt(nodes: readonly SimulatedNode[], index: number): SimulatedNode {
   const node = nodes[index];
   if (node === undefined) throw new Error(`There is no node ${index}.`);
   return node;
 }
 
 /** The logged changes of the cluster, without Kubernetes' own writes. */
-export function mutations(world: World): string[] {
-  return world.log.filter(({ isMutation }) => isMutation).map(({ action }) => action);
+export function mutations(sim: SimulatedCluster): string[] {
+  return sim.log.filter(({ isMutation }) => isMutation).map(({ action }) => action);
 }
 
 /** The path of the real talosctl of this version, or why it is missing. */

@@ -7,12 +7,12 @@ import { UpgradeError } from "../../../provider/errors/upgrade-error";
 import { createLifecycle } from "../../../provider/lifecycle/engine/create-lifecycle";
 import { PartialFailure } from "../../../provider/lifecycle/engine/outputs";
 import { withTalosctl } from "../../../provider/lifecycle/connect/with-talosctl";
-import { joints } from "../../../provider/lifecycle";
+import { dependencies } from "../../../provider/lifecycle";
 import type { Clock, Reporter } from "../../../provider/ports";
 import { readEnvironment } from "../../../provider/adapters/system/environment";
-import { type Sandbox, startSandbox } from "../../../simulator/start-simulator";
-import type { CreateWorldOptions } from "../../../simulator/cluster/create-cluster";
-import type { World } from "../../../simulator/cluster/types";
+import { type Simulator, startSimulator } from "../../../simulator/start-simulator";
+import type { CreateClusterOptions } from "../../../simulator/cluster/create-cluster";
+import type { SimulatedCluster } from "../../../simulator/cluster/types";
 import { makeScratch } from "./wire-cluster";
 
 const tickMs = 5;
@@ -42,7 +42,7 @@ export type RollEnd =
 
 /** A sandbox on loopback, upgraded by our real lifecycle with the real talosctl. */
 export interface WireRoll {
-  readonly sandbox: Sandbox;
+  readonly simulator: Simulator;
   /** Runs `pulumi up` with additional arguments. */
   up(request?: Readonly<Record<string, unknown>>): Promise<RollEnd>;
   /** Removes the wrapper around talosctl. */
@@ -53,7 +53,7 @@ export interface WireRoll {
 }
 
 export interface WireRollOptions {
-  readonly world: CreateWorldOptions;
+  readonly sim: CreateClusterOptions;
   /** Path of the real talosctl. */
   readonly talosctl: string;
   /**
@@ -71,17 +71,17 @@ const factor = 0.02;
 /** Starts the cluster. The engine's clock is as fast as the world's, so that its deadlines fit. */
 export async function openWireRoll(options: WireRollOptions): Promise<WireRoll> {
   const scratch = await makeScratch();
-  const sandbox = await startSandbox({
+  const simulator = await startSimulator({
     directory: join(scratch, "sandbox"),
     factor,
-    world: options.world,
+    sim: options.sim,
   });
   const path = writeWrapper(scratch, options);
-  if (options.wrapper !== undefined) leaveFilePerAction(sandbox.world, `${path}-did`);
+  if (options.wrapper !== undefined) leaveFilePerAction(simulator.sim, `${path}-did`);
   const lines: string[] = [];
   const lifecycle = createLifecycle({
-    ...joints,
-    clock: worldClock,
+    ...dependencies,
+    clock: simulatedClock,
     inputContext: () => ({
       environment: { CI: undefined },
       programDirectory: join(scratch, "program"),
@@ -94,25 +94,25 @@ export async function openWireRoll(options: WireRollOptions): Promise<WireRoll> 
     }),
     withTalosctl: (request, work) =>
       withTalosctl(request, work, {
-        clock: worldClock,
-        files: joints.files,
+        clock: simulatedClock,
+        files: dependencies.files,
         environment: () => ({ ...readEnvironment(), talosctl: path }),
       }),
   });
   const inputs = {
-    talosconfig: sandbox.talosconfig,
+    talosconfig: simulator.talosconfig,
     backup: { directory: join(scratch, "backups") },
     ...options.request,
   };
   return {
-    sandbox,
+    simulator,
     up: (request = {}) => endOf(lifecycle.create({ ...inputs, ...request })),
     straighten: () => {
       writeFileSync(join(scratch, "talosctl-straight"), "");
     },
     told: () => lines,
     close: async () => {
-      sandbox.stop();
+      simulator.stop();
       await rm(scratch, { recursive: true, force: true });
     },
   };
@@ -122,7 +122,7 @@ const startedAt = Date.now();
 const awake = awakeTime();
 
 /** Starts today, because certificates are checked against it. */
-const worldClock: Clock = {
+const simulatedClock: Clock = {
   now: () => startedAt + awake() / factor,
   sleep: (ms) => setTimeout(ms * factor),
 };
@@ -142,7 +142,7 @@ function writeWrapper(scratch: string, { talosctl, wrapper }: WireRollOptions): 
   return path;
 }
 
-function leaveFilePerAction({ listeners }: World, prefix: string): void {
+function leaveFilePerAction({ listeners }: SimulatedCluster, prefix: string): void {
   listeners.add((change) => {
     if (change.kind === "log") writeFileSync(`${prefix}-${change.entry.action}`, "");
   });

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { installKarpenter } from "../../../simulator/cluster/add-ons/autoscalers";
 import { armFault } from "../../../simulator/cluster/faults";
 import { internalsOf } from "../../../simulator/cluster/internals";
-import type { World } from "../../../simulator/cluster/types";
+import type { SimulatedCluster } from "../../../simulator/cluster/types";
 import { simulate } from "../simulate";
 import { caseCluster } from "./case-cluster";
 
@@ -12,25 +12,25 @@ const optOuts = [
 ];
 const request = { upgradeType: "os" } as const;
 
-function annotationsOf({ kubernetes }: World) {
+function annotationsOf({ kubernetes }: SimulatedCluster) {
   return kubernetes.list("Node").map(({ metadata }) => ({ ...metadata.annotations }));
 }
 
 /** Calls `act` with the worker two seconds after each such log entry. */
-function after(world: World, action: string, act: (node: string) => void): void {
-  world.listeners.add((change) => {
+function after(sim: SimulatedCluster, action: string, act: (node: string) => void): void {
+  sim.listeners.add((change) => {
     if (change.kind !== "log" || change.entry.action !== action) return;
     const { node = "" } = change.entry;
-    if (node.includes("worker")) world.clock.after(2_000, () => void act(node));
+    if (node.includes("worker")) sim.clock.after(2_000, () => void act(node));
   });
 }
 
 describe("an autoscaler", () => {
   it("removes no worker before the next drain has filled it, so the plan does not keep growing", async () => {
-    const { world, up } = caseCluster({ workers: 4 });
-    installKarpenter(world, { maxWorkers: 8 });
+    const { sim, up } = caseCluster({ workers: 4 });
+    installKarpenter(sim, { maxWorkers: 8 });
     assert.equal((await up(request)).kind, "done");
-    const removed = world.log.filter(({ action }) => action === "left");
+    const removed = sim.log.filter(({ action }) => action === "left");
     assert.ok(removed.length <= 1, removed.map(({ node }) => node).join());
   });
 
@@ -40,11 +40,11 @@ describe("an autoscaler", () => {
     ["cordon", "demo-worker-2"],
   ] as const)
     it(`finds its annotations as they were, after a run that was killed at ${action} of ${node}`, async () => {
-      const { world, clock, start } = simulate({
-        world: { workers: 3 },
+      const { sim, clock, start } = simulate({
+        sim: { workers: 3 },
         request: { upgradeType: "os", kubernetesVersion: undefined },
       });
-      const { store } = internalsOf(world);
+      const { store } = internalsOf(sim);
       for (const [name, value] of [
         ["demo-worker-1", "false"],
         ["demo-worker-2", "true"],
@@ -53,47 +53,47 @@ describe("an autoscaler", () => {
         const annotations = { ...found.metadata.annotations, [optOuts[0] ?? ""]: value };
         store.write({ ...found, metadata: { ...found.metadata, annotations } });
       }
-      const before = annotationsOf(world);
+      const before = annotationsOf(sim);
       const killed = start();
       void killed.start();
-      while (!world.log.some((entry) => entry.action === action && entry.node === node)) {
+      while (!sim.log.some((entry) => entry.action === action && entry.node === node)) {
         await new Promise(setImmediate);
         clock.advanceToNext();
       }
       killed.ports.kill();
       clock.advance(600_000);
-      const held = world.kubernetes.get("Node", undefined, node)?.metadata.annotations;
+      const held = sim.kubernetes.get("Node", undefined, node)?.metadata.annotations;
       assert.deepEqual(
         optOuts.map((key) => held?.[key]),
         ["true", "true"],
       );
       assert.equal((await start().run()).kind, "done");
-      assert.deepEqual(annotationsOf(world), before);
+      assert.deepEqual(annotationsOf(sim), before);
     });
 
   for (const action of ["cordon", "evict", "down", "up", "ready", "uncordon"])
     it(`that deletes a worker anyway, after its ${action}, delays the next one by seconds`, async () => {
-      const { world, up, clock } = caseCluster({ workers: 3 });
+      const { sim, up, clock } = caseCluster({ workers: 3 });
       let removedAt = NaN;
-      after(world, action, (node) => {
+      after(sim, action, (node) => {
         if (!Number.isNaN(removedAt)) return;
         removedAt = clock.now();
-        armFault(world, { kind: "operator-removes-worker", node });
+        armFault(sim, { kind: "operator-removes-worker", node });
       });
       assert.equal((await up(request)).kind, "done");
-      const next = world.log.find((entry) => entry.action === "cordon" && entry.at > removedAt);
+      const next = sim.log.find((entry) => entry.action === "cordon" && entry.at > removedAt);
       assert.ok((next?.at ?? NaN) - removedAt < 45_000, `${(next?.at ?? NaN) - removedAt} ms`);
     });
 
   it("that deletes every worker that reboots costs two of them at most", async () => {
-    const { world, up } = caseCluster({ workers: 5 });
-    after(world, "down", (node) => armFault(world, { kind: "operator-removes-worker", node }));
+    const { sim, up } = caseCluster({ workers: 5 });
+    after(sim, "down", (node) => armFault(sim, { kind: "operator-removes-worker", node }));
     const outcome = await up(request);
     assert.ok(outcome.kind === "failed");
     assert.deepEqual(
       outcome.reasons.map(({ code }) => code),
       ["NODE_LEFT_KUBERNETES"],
     );
-    assert.equal(world.log.filter(({ action }) => action === "left").length, 2);
+    assert.equal(sim.log.filter(({ action }) => action === "left").length, 2);
   });
 });

@@ -1,8 +1,11 @@
 import type { Properties } from "../../../provider/lifecycle/engine/outputs";
-import { runInVirtualTime, type ToldLine } from "../../../simulator/in-process";
+import { runInVirtualTime, type ReportedLine } from "../../../simulator/in-process";
 import { type MemoryFiles, memoryFiles } from "../../../simulator/in-process/memory-files";
-import { createWorld, type CreateWorldOptions } from "../../../simulator/cluster/create-cluster";
-import type { World } from "../../../simulator/cluster/types";
+import {
+  createCluster,
+  type CreateClusterOptions,
+} from "../../../simulator/cluster/create-cluster";
+import type { SimulatedCluster } from "../../../simulator/cluster/types";
 import { virtualClock, type VirtualClock } from "../../../simulator/cluster/clocks";
 import type { Failure } from "../../../provider/lifecycle/engine/failures";
 import { startProcess } from "../runner/engine-process";
@@ -11,7 +14,7 @@ import { talosconfig } from "../runner/stage";
 
 /** A simulated cluster that a user wants to upgrade. */
 export interface CaseCluster {
-  readonly world: World;
+  readonly sim: SimulatedCluster;
   readonly clock: VirtualClock;
   /** The disk of the machine that runs Pulumi. */
   readonly files: MemoryFiles;
@@ -28,15 +31,15 @@ export interface CaseCluster {
 const usual = { talosVersion: "1.13.0", kubernetesVersion: "1.35.1" };
 
 /** In memory and in virtual time. */
-export function caseCluster(options: CreateWorldOptions = {}): CaseCluster {
+export function caseCluster(options: CreateClusterOptions = {}): CaseCluster {
   const clock = virtualClock();
-  const world = createWorld(options, clock);
+  const sim = createCluster(options, clock);
   const files = memoryFiles();
   const lines: string[] = [];
   const start = () => {
     lines.length = 0;
-    const onLine = ({ text }: ToldLine): void => void lines.push(text);
-    return startProcess({ world, files, name: "case", onLine }).lifecycle;
+    const onLine = ({ text }: ReportedLine): void => void lines.push(text);
+    return startProcess({ sim, files, name: "case", onLine }).lifecycle;
   };
   const complete = async (request: Properties): Promise<Properties> => ({
     talosconfig: await talosconfig(),
@@ -46,7 +49,7 @@ export function caseCluster(options: CreateWorldOptions = {}): CaseCluster {
   });
   const play = <T>(promise: Promise<T>): Promise<T> => runInVirtualTime({ clock }, promise);
   return {
-    world,
+    sim,
     clock,
     files,
     lines,
@@ -67,11 +70,11 @@ export function caseCluster(options: CreateWorldOptions = {}): CaseCluster {
 
 /** Checks the arguments after something has happened to the cluster. Returns the failures and the output. */
 export async function previewOn(
-  options: CreateWorldOptions,
+  options: CreateClusterOptions,
   request: Properties,
-  happened: (world: World) => void = () => undefined,
+  happened: (sim: SimulatedCluster) => void = () => undefined,
 ): Promise<{ readonly failures: readonly Failure[]; readonly told: readonly string[] }> {
-  const { world, check, lines } = caseCluster(options);
-  happened(world);
+  const { sim, check, lines } = caseCluster(options);
+  happened(sim);
   return { failures: await check(request), told: lines };
 }

@@ -9,61 +9,61 @@ import { controlPlanesOf } from "../../../simulator/cluster/nodes";
 import type { KubernetesObject } from "../../../simulator/cluster/object-store";
 import { applyConfiguration } from "../../../simulator/cluster/operations/apply-configuration";
 import { changeAtOnce } from "../../../simulator/cluster/reconcile";
-import type { World } from "../../../simulator/cluster/types";
+import type { SimulatedCluster } from "../../../simulator/cluster/types";
 import { caseCluster, type CaseCluster } from "./case-cluster";
 
 /** Writes a variant of an object in kube-system. */
 function edit(
-  world: World,
+  sim: SimulatedCluster,
   kind: string,
   name: string,
   write: (live: KubernetesObject) => unknown,
 ): void {
-  const live = world.kubernetes.get(kind, "kube-system", name);
+  const live = sim.kubernetes.get(kind, "kube-system", name);
   assert.ok(live);
-  changeAtOnce(world, () => void write(live));
+  changeAtOnce(sim, () => void write(live));
 }
 
-function addOwnKubeProxy(world: World): void {
-  edit(world, "DaemonSet", "kube-proxy", ({ apiVersion, kind, spec }) => {
+function addOwnKubeProxy(sim: SimulatedCluster): void {
+  edit(sim, "DaemonSet", "kube-proxy", ({ apiVersion, kind, spec }) => {
     const own = JSON.stringify(spec).replace("v1.34.1", "v1.31.4").replaceAll('"node"', '"own"');
     const metadata = { name: "kube-proxy-arm", namespace: "kube-system" };
-    world.kubernetes.create({ apiVersion, kind, metadata, spec: JSON.parse(own) as object });
+    sim.kubernetes.create({ apiVersion, kind, metadata, spec: JSON.parse(own) as object });
   });
 }
 
-async function assertCompletes({ world, up, preview }: CaseCluster): Promise<void> {
-  const invariants = watchInvariants(world);
+async function assertCompletes({ sim, up, preview }: CaseCluster): Promise<void> {
+  const invariants = watchInvariants(sim);
   assert.deepEqual(await up(), { kind: "done", touched: true });
   assert.deepEqual(invariants.finish(), []);
   assert.equal(await preview(), "");
 }
 
-const clusters: Readonly<Record<string, (world: World) => void>> = {
-  "kube-proxy disabled": (world) => {
-    disableKubeProxy(world);
+const clusters: Readonly<Record<string, (sim: SimulatedCluster) => void>> = {
+  "kube-proxy disabled": (sim) => {
+    disableKubeProxy(sim);
   },
-  "a leftover kube-proxy": (world) => {
-    disableKubeProxy(world, { leftover: true });
+  "a leftover kube-proxy": (sim) => {
+    disableKubeProxy(sim, { leftover: true });
   },
-  "a leftover kube-proxy three minors behind": (world) => {
-    disableKubeProxy(world, { leftover: "1.31.4" });
+  "a leftover kube-proxy three minors behind": (sim) => {
+    disableKubeProxy(sim, { leftover: "1.31.4" });
   },
   "a second kube-proxy that the user deployed": addOwnKubeProxy,
-  "CoreDNS disabled": (world) => {
-    disableComponent(world, "coredns");
+  "CoreDNS disabled": (sim) => {
+    disableComponent(sim, "coredns");
   },
-  "CoreDNS managed by the user": (world) => {
-    disableComponent(world, "coredns", { leftover: true });
+  "CoreDNS managed by the user": (sim) => {
+    disableComponent(sim, "coredns", { leftover: true });
   },
-  "a leftover CoreDNS scaled to zero": (world) => {
-    disableComponent(world, "coredns", { leftover: true });
-    edit(world, "Deployment", "coredns", (live) =>
-      world.kubernetes.update({ ...live, spec: { ...(live.spec as object), replicas: 0 } }),
+  "a leftover CoreDNS scaled to zero": (sim) => {
+    disableComponent(sim, "coredns", { leftover: true });
+    edit(sim, "Deployment", "coredns", (live) =>
+      sim.kubernetes.update({ ...live, spec: { ...(live.spec as object), replicas: 0 } }),
     );
   },
-  "CNI none": (world) => {
-    disableComponent(world, "flannel");
+  "CNI none": (sim) => {
+    disableComponent(sim, "flannel");
   },
 };
 
@@ -71,15 +71,15 @@ describe("a cluster with components that Talos does not manage", () => {
   for (const [title, prepare] of Object.entries(clusters)) {
     it(`is upgraded with ${title}`, async () => {
       const cluster = caseCluster();
-      prepare(cluster.world);
+      prepare(cluster.sim);
       cluster.clock.advance(60_000);
       await assertCompletes(cluster);
     });
   }
 
   it("gets a warning that names the leftover kube-proxy and how to delete it", async () => {
-    const { world, preview, lines } = caseCluster();
-    disableKubeProxy(world, { leftover: "1.31.4" });
+    const { sim, preview, lines } = caseCluster();
+    disableKubeProxy(sim, { leftover: "1.31.4" });
     assert.match(await preview(), /1\.34\.1 → 1\.35\.1/);
     assert.match(lines.join("\n"), /1\.31\.4.*kubectl delete daemonset kube-proxy -n kube-system/);
   });
@@ -87,8 +87,8 @@ describe("a cluster with components that Talos does not manage", () => {
   for (const component of ["kube-scheduler", "kube-controller-manager"] as const) {
     const withoutStaticPod = (): CaseCluster => {
       const cluster = caseCluster();
-      disableComponent(cluster.world, component, {
-        nodes: controlPlanesOf(cluster.world).slice(1, 2),
+      disableComponent(cluster.sim, component, {
+        nodes: controlPlanesOf(cluster.sim).slice(1, 2),
       });
       return cluster;
     };
@@ -106,12 +106,12 @@ describe("a cluster with components that Talos does not manage", () => {
       assert.match(refusal, /\(static-pod-disabled\)$/);
       const [, address, patch = ""] =
         /patch machineconfig -n (\S+) -p '([^']+)'/.exec(refusal) ?? [];
-      const node = controlPlanesOf(cluster.world).find((each) => each.address === address);
+      const node = controlPlanesOf(cluster.sim).find((each) => each.address === address);
       assert.ok(node);
       const { machine } = JSON.parse(patch) as { machine: { controlPlane: object } };
       const patched = { ...node };
       setConfigurationValue(patched, ["machine", "controlPlane"], machine.controlPlane);
-      applyConfiguration(cluster.world, node, {
+      applyConfiguration(cluster.sim, node, {
         yaml: patched.machineConfig,
         mode: "no-reboot",
         dryRun: false,

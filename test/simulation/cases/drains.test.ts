@@ -8,10 +8,14 @@ import { installLocalPath } from "../../../simulator/cluster/add-ons/local-path"
 import { installLonghorn } from "../../../simulator/cluster/add-ons/longhorn";
 import { installRollout } from "../../../simulator/cluster/add-ons/rollout";
 import { installRook } from "../../../simulator/cluster/add-ons/rook";
-import { harmOf, pdbObject, workloadObject } from "../../../simulator/cluster/add-ons/stateful-operators";
-import type { CreateWorldOptions } from "../../../simulator/cluster/create-cluster";
+import {
+  harmOf,
+  pdbObject,
+  workloadObject,
+} from "../../../simulator/cluster/add-ons/stateful-operators";
+import type { CreateClusterOptions } from "../../../simulator/cluster/create-cluster";
 import { internalsOf } from "../../../simulator/cluster/internals";
-import type { World } from "../../../simulator/cluster/types";
+import type { SimulatedCluster } from "../../../simulator/cluster/types";
 import { hasChanged, upgradeUnattended } from "../reference-clusters/upgrade-cluster";
 import { cordonedNodes } from "../node-objects";
 import { caseCluster } from "./case-cluster";
@@ -19,15 +23,15 @@ import { caseCluster } from "./case-cluster";
 const minute = 60_000;
 const request = { upgradeType: "os", talosVersion: "1.13.9", allow: ["control-plane-downtime"] };
 
-function clusterWith(options: CreateWorldOptions, install: (world: World) => unknown) {
+function clusterWith(options: CreateClusterOptions, install: (sim: SimulatedCluster) => unknown) {
   const versions = { talosVersion: "1.13.0", kubernetesVersion: "1.35.1" };
   const cluster = caseCluster({ controlPlanes: 1, workloads: [], ...versions, ...options });
-  install(cluster.world);
+  install(cluster.sim);
   return cluster;
 }
 
 /** The longest time from a cordon to the uncordon. */
-function longestCordonMs({ log }: World): number {
+function longestCordonMs({ log }: SimulatedCluster): number {
   const cordons = log.filter(({ action }) => action === "cordon");
   const durations = cordons.map(({ node, at }) => {
     const end = log.find(
@@ -38,27 +42,27 @@ function longestCordonMs({ log }: World): number {
   return Math.max(0, ...durations);
 }
 
-function installWeb(world: World, spec: object, pod: object = {}): void {
+function installWeb(sim: SimulatedCluster, spec: object, pod: object = {}): void {
   const web = { namespace: "default", name: "web" };
-  installObjects(world, [
+  installObjects(sim, [
     workloadObject("Deployment", { ...web, image: pauseImage, replicas: 2, pod }),
     pdbObject(web, { ...spec, selector: { matchLabels: { app: "web" } } }),
   ]);
 }
 
 /** Closes the PDB of `installWeb` for a while after the first worker is back, as a backup operator might. */
-function closePdbAfterFirstWorker(world: World, forMs: number): void {
-  const { store } = internalsOf(world);
+function closePdbAfterFirstWorker(sim: SimulatedCluster, forMs: number): void {
+  const { store } = internalsOf(sim);
   const allow = (maxUnavailable: number): void => {
     const pdb = store.get("PodDisruptionBudget", "default", "web") ?? assert.fail();
     store.write({ ...pdb, spec: { ...(pdb.spec as object), maxUnavailable } });
   };
-  installWeb(world, { maxUnavailable: 1 });
-  world.listeners.add((change) => {
+  installWeb(sim, { maxUnavailable: 1 });
+  sim.listeners.add((change) => {
     if (change.kind !== "log" || change.entry.action !== "uncordon") return;
     if (change.entry.node !== "demo-worker-1") return;
-    world.clock.after(0, () => void allow(0));
-    if (forMs < Infinity) world.clock.after(forMs, () => void allow(1));
+    sim.clock.after(0, () => void allow(0));
+    if (forMs < Infinity) sim.clock.after(forMs, () => void allow(1));
   });
 }
 
@@ -67,43 +71,43 @@ describe("what resolves itself", () => {
     [
       "a Longhorn rebuild",
       { workers: 2 },
-      (world: World) => void installLonghorn(world, { rebuildMs: 20 * minute }),
+      (sim: SimulatedCluster) => void installLonghorn(sim, { rebuildMs: 20 * minute }),
     ],
     [
       "Ceph's recovery",
       { workers: 3 },
-      (world: World) => void installRook(world, { recoveryMs: 20 * minute }),
+      (sim: SimulatedCluster) => void installRook(sim, { recoveryMs: 20 * minute }),
     ],
     [
       "a PDB that is closed for a while",
       { workers: 2 },
-      (world: World) => void closePdbAfterFirstWorker(world, 20 * minute),
+      (sim: SimulatedCluster) => void closePdbAfterFirstWorker(sim, 20 * minute),
     ],
     [
       "a CI job",
       { workers: 2 },
-      (world: World) => installCiRunners(world, { jobSeconds: 1_200, jobs: 2 }),
+      (sim: SimulatedCluster) => installCiRunners(sim, { jobSeconds: 1_200, jobs: 2 }),
     ],
     [
       "a CI job with a PDB",
       { workers: 2 },
-      (world: World) =>
-        installCiRunners(world, { kind: "arc", hasPdb: true, jobSeconds: 1_200, jobs: 2 }),
+      (sim: SimulatedCluster) =>
+        installCiRunners(sim, { kind: "arc", hasPdb: true, jobSeconds: 1_200, jobs: 2 }),
     ],
   ] as const)
     for (const allow of [request.allow, [...request.allow, "force-drain"]])
       it(`is waited for before the cordon: ${title}, with ${allow.join(" and ")}`, async () => {
         const cluster = clusterWith(options, install);
         assert.equal((await cluster.up({ ...request, allow })).kind, "done");
-        assert.deepEqual(harmOf(cluster.world), []);
+        assert.deepEqual(harmOf(cluster.sim), []);
         assert.ok(cluster.clock.now() > 20 * minute);
-        assert.ok(longestCordonMs(cluster.world) < 5 * minute);
+        assert.ok(longestCordonMs(cluster.sim) < 5 * minute);
         assert.ok(cluster.lines.some((line) => /waiting up to 1 h/.test(line)));
       });
 
   it("includes CI jobs that start during the wait, so that none is interrupted", async () => {
     const cluster = clusterWith({ workers: 2 }, () => undefined);
-    const { interrupted } = installCiRunners(cluster.world, { concurrent: 4, jobs: 1_000 });
+    const { interrupted } = installCiRunners(cluster.sim, { concurrent: 4, jobs: 1_000 });
     await upgradeUnattended({ cluster, request });
     assert.deepEqual(interrupted, []);
   });
@@ -111,40 +115,40 @@ describe("what resolves itself", () => {
   for (const [title, install, code, isChanged] of [
     [
       "a rebuild",
-      (world: World) => void installLonghorn(world, { rebuildMs: 600 * minute }),
+      (sim: SimulatedCluster) => void installLonghorn(sim, { rebuildMs: 600 * minute }),
       "STORAGE_NOT_READY",
       true,
     ],
     [
       "a PDB",
-      (world: World) => void closePdbAfterFirstWorker(world, Infinity),
+      (sim: SimulatedCluster) => void closePdbAfterFirstWorker(sim, Infinity),
       "DRAIN_BLOCKED",
       true,
     ],
     [
       "a CI job",
-      (world: World) => installCiRunners(world, { jobSeconds: 36_000 }),
+      (sim: SimulatedCluster) => installCiRunners(sim, { jobSeconds: 36_000 }),
       "DRAIN_REFUSED",
       false,
     ],
     [
       "a rollout",
-      (world: World) => void installRollout(world, { isStuck: true, replicas: 4 }),
+      (sim: SimulatedCluster) => void installRollout(sim, { isStuck: true, replicas: 4 }),
       "DRAIN_BLOCKED",
       false,
     ],
   ] as const)
     it(`has a deadline, at which the node is not cordoned: ${title}`, async () => {
-      const { up, world, clock } = clusterWith({ workers: 2 }, install);
+      const { up, sim, clock } = clusterWith({ workers: 2 }, install);
       const outcome = await up({ ...request, drain: { waitSeconds: 900 } });
       assert.ok(outcome.kind !== "done");
       assert.deepEqual(
         outcome.reasons.map((reason) => reason.code),
         [code],
       );
-      assert.equal(hasChanged(world), isChanged);
+      assert.equal(hasChanged(sim), isChanged);
       assert.ok(
-        !world.log.some(({ action, node }) => action === "cordon" && node === "demo-worker-2"),
+        !sim.log.some(({ action, node }) => action === "cordon" && node === "demo-worker-2"),
       );
       assert.ok(clock.now() < 30 * minute);
       if (title !== "a PDB") assert.doesNotMatch(outcome.reasons[0]?.text ?? "", /force-drain/);
@@ -159,49 +163,49 @@ describe("what cannot change", () => {
     [
       "a PDB whose pods only one worker can run",
       1,
-      (world: World) => void installWeb(world, { minAvailable: 1 }),
+      (sim: SimulatedCluster) => void installWeb(sim, { minAvailable: 1 }),
       ["drain-has-no-place"],
     ],
     [
       "a PDB that requires every replica",
       2,
-      (world: World) => void installWeb(world, { minAvailable: 2 }),
+      (sim: SimulatedCluster) => void installWeb(sim, { minAvailable: 2 }),
       ["drain-blocked-by-budget"],
     ],
     [
       "a PDB over local volumes",
       1,
-      (world: World) => void installLocalPath(world, { replicas: 2, minAvailable: 1 }),
+      (sim: SimulatedCluster) => void installLocalPath(sim, { replicas: 2, minAvailable: 1 }),
       ["drain-has-no-place"],
     ],
     [
       "a PDB whose other replica fits nowhere",
       1,
-      (world: World) => void installWeb(world, { minAvailable: 1 }, large),
+      (sim: SimulatedCluster) => void installWeb(sim, { minAvailable: 1 }, large),
       ["drain-blocked-by-budget"],
     ],
     [
       "a database without a replica",
       2,
-      (world: World) => void installCloudNativePg(world, { instances: 1 }),
+      (sim: SimulatedCluster) => void installCloudNativePg(sim, { instances: 1 }),
       ["drain-blocked-by-budget"],
     ],
     [
       "a Longhorn volume with one replica",
       2,
-      (world: World) => void installLonghorn(world, { replicas: 1 }),
+      (sim: SimulatedCluster) => void installLonghorn(sim, { replicas: 1 }),
       ["volume-with-one-copy"],
     ],
     [
       "Longhorn on the only worker",
       1,
-      (world: World) => void installLonghorn(world, { replicas: 3 }),
+      (sim: SimulatedCluster) => void installLonghorn(sim, { replicas: 3 }),
       ["volume-with-one-copy"],
     ],
     [
       "Longhorn's block-for-eviction without a free node",
       2,
-      (world: World) => void installLonghorn(world, { drainPolicy: "block-for-eviction" }),
+      (sim: SimulatedCluster) => void installLonghorn(sim, { drainPolicy: "block-for-eviction" }),
       ["volume-with-one-copy"],
     ],
   ] as const)
@@ -211,10 +215,10 @@ describe("what cannot change", () => {
     });
 
   it("is no blocker if a hook may remove it", async () => {
-    const { check } = clusterWith({ workers: 2 }, (world) => {
-      installCloudNativePg(world, { instances: 1 });
-      installLonghorn(world, { replicas: 1 });
-      installAdmissionWebhook(world, { kind: "capsule", node: "demo-worker-1" });
+    const { check } = clusterWith({ workers: 2 }, (sim) => {
+      installCloudNativePg(sim, { instances: 1 });
+      installLonghorn(sim, { replicas: 1 });
+      installAdmissionWebhook(sim, { kind: "capsule", node: "demo-worker-1" });
     });
     assert.ok((await check(request)).length >= 3);
     assert.deepEqual(
@@ -227,7 +231,7 @@ describe("what cannot change", () => {
     const big = { namespace: "default", name: "big", image: pauseImage, replicas: 2, pod: large };
     const cluster = clusterWith(
       { workers: 1 },
-      (world) => void installObjects(world, [workloadObject("Deployment", big)]),
+      (sim) => void installObjects(sim, [workloadObject("Deployment", big)]),
     );
     assert.deepEqual(await upgradeUnattended({ cluster, request }), []);
   });
@@ -236,17 +240,17 @@ describe("what cannot change", () => {
 describe("a single node", () => {
   for (const more of [{}, { storage: "wait" }] as readonly Properties[])
     it(`is neither cordoned nor drained, whatever its PDBs say, with ${JSON.stringify(more)}`, async () => {
-      const cluster = clusterWith({ workers: 0 }, (world) => {
-        installWeb(world, { minAvailable: 2 });
-        installLonghorn(world, { replicas: 3 });
-        installCloudNativePg(world, { instances: 1 });
+      const cluster = clusterWith({ workers: 0 }, (sim) => {
+        installWeb(sim, { minAvailable: 2 });
+        installLonghorn(sim, { replicas: 3 });
+        installCloudNativePg(sim, { instances: 1 });
       });
       assert.deepEqual(await upgradeUnattended({ cluster, request: { ...request, ...more } }), []);
       assert.deepEqual(
-        cluster.world.log.filter(({ action }) => /^(?:cordon|evict)$/.test(action)),
+        cluster.sim.log.filter(({ action }) => /^(?:cordon|evict)$/.test(action)),
         [],
       );
-      assert.deepEqual(cordonedNodes(cluster.world), []);
+      assert.deepEqual(cordonedNodes(cluster.sim), []);
       assert.ok(cluster.clock.now() < 5 * minute);
     });
 });

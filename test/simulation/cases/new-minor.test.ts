@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { readCopy } from "../../../cli/rehearse/cluster-copy";
 import { parseSavedCluster } from "../../../cli/rehearse/copy/schema";
-import { differenceInPlan, tellStory } from "../../../cli/rehearse/run-scenario";
+import { differenceInPlan, runScenario } from "../../../cli/rehearse/run-scenario";
 import { parseRequest } from "../../../provider/inputs/parse-request";
 import { previewUpgrade } from "../../../provider/lifecycle/engine/preview";
 import { builtInMatrix, minorNumber } from "../../../provider/releases/matrix";
@@ -100,19 +100,24 @@ describe("Talos minors that only a supportMatrix file knows", () => {
   });
 
   it("are upgraded through", async () => {
-    const { up, world } = await futureCluster();
+    const { up, sim } = await futureCluster();
     assert.deepEqual(await up(request), { kind: "done", touched: true });
-    assertRuns(world, request);
-    assert.ok(world.log.some(({ detail }) => detail.includes(`:v1.${passed}.3`)));
+    assertRuns(sim, request);
+    assert.ok(sim.log.some(({ detail }) => detail.includes(`:v1.${passed}.3`)));
   });
 
   it("are simulated by rehearse from a saved cluster, without the file", async () => {
-    const { world, files, clock } = await futureCluster();
-    const { joints } = startProcess({ world, files, name: "rehearse", onLine: () => undefined });
-    const parsed = parseRequest({ ...request, talosconfig: "none" }, joints.inputContext());
+    const { sim, files, clock } = await futureCluster();
+    const { dependencies } = startProcess({
+      sim,
+      files,
+      name: "rehearse",
+      onLine: () => undefined,
+    });
+    const parsed = parseRequest({ ...request, talosconfig: "none" }, dependencies.inputContext());
     assert.ok(parsed.kind === "request");
     const save = async () => {
-      const { snapshot, planned, matrix } = await previewUpgrade(parsed.request, joints);
+      const { snapshot, planned, matrix } = await previewUpgrade(parsed.request, dependencies);
       const upgrade = {
         snapshot,
         plan: planned.plan,
@@ -120,12 +125,14 @@ describe("Talos minors that only a supportMatrix file knows", () => {
         request: parsed.request,
         given: request,
       };
-      return JSON.stringify(await readCopy(await joints.openCluster(parsed.request), upgrade));
+      return JSON.stringify(
+        await readCopy(await dependencies.openCluster(parsed.request), upgrade),
+      );
     };
     const saved = parseSavedCluster(await runInVirtualTime({ clock }, save()));
     assert.ok(saved.kind === "copy");
     const { copy } = saved;
     assert.equal(await differenceInPlan(copy), undefined);
-    assert.equal((await tellStory(copy, { seed: 0, faults: [] })).problem, undefined);
+    assert.equal((await runScenario(copy, { seed: 0, faults: [] })).problem, undefined);
   });
 });

@@ -6,7 +6,7 @@ import { armFault } from "../../../simulator/cluster/faults";
 import { plantDefect } from "../../../simulator/cluster/defects/plant-defect";
 import { openCluster } from "../../../provider/lifecycle/connect/open-cluster";
 import { systemFiles } from "../../../provider/adapters/system/files";
-import { type Sandbox, startSandbox } from "../../../simulator/start-simulator";
+import { type Simulator, startSimulator } from "../../../simulator/start-simulator";
 import { buildRequest } from "../../support/request-builder";
 import { patientClock } from "../../unit/provider/lifecycle/support/patient-clock";
 import { assertRuns } from "../assertions";
@@ -16,29 +16,29 @@ import { caseCluster, type CaseCluster } from "./case-cluster";
 /** A reboot by somebody else, after which the node comes back like this. */
 function rebootedInto(kind: "maintenance-mode" | "node-stays-down", node: string, workers = 2) {
   const cluster: CaseCluster = caseCluster({ workers });
-  const lift = armFault(cluster.world, { kind, node });
-  armFault(cluster.world, { kind: "second-upgrader", node, act: "reboot" })();
+  const clear = armFault(cluster.sim, { kind, node });
+  armFault(cluster.sim, { kind: "second-upgrader", node, act: "reboot" })();
   cluster.clock.advance(300_000);
-  return { ...cluster, lift };
+  return { ...cluster, clear };
 }
 
 describe("a node that cannot be read", () => {
   it("since its machine is gone for good is forgotten once its Node is deleted", async () => {
     const node = "demo-worker-2";
-    const { preview, world } = rebootedInto("node-stays-down", node, 3);
+    const { preview, sim } = rebootedInto("node-stays-down", node, 3);
     const told = await preview();
     assert.match(told, new RegExp(`gone for good, type: kubectl delete node ${node}`));
-    world.kubernetes.delete("Node", undefined, node);
+    sim.kubernetes.delete("Node", undefined, node);
     assert.match(await preview(), /demo-worker-1.*Talos 1\.12\.0 → 1\.13\.0/);
   });
 
   it("and that the upgrade leaves out keeps only Kubernetes waiting", async () => {
-    const { preview, up, world, lines } = rebootedInto("node-stays-down", "demo-worker-2", 3);
-    const others = [...world.nodes.keys()].filter((name) => name !== "demo-worker-2");
-    const node = world.kubernetes.get("Node", undefined, "demo-worker-2");
+    const { preview, up, sim, lines } = rebootedInto("node-stays-down", "demo-worker-2", 3);
+    const others = [...sim.nodes.keys()].filter((name) => name !== "demo-worker-2");
+    const node = sim.kubernetes.get("Node", undefined, "demo-worker-2");
     const annotations = { "talos-upgrade.pulumi.com/locked": "off until spring" };
     const lock = () =>
-      node && world.kubernetes.update({ ...node, metadata: { ...node.metadata, annotations } });
+      node && sim.kubernetes.update({ ...node, metadata: { ...node.metadata, annotations } });
     const os = { upgradeType: "os", kubernetesVersion: undefined };
     assert.match(
       await preview(os),
@@ -51,7 +51,7 @@ describe("a node that cannot be read", () => {
     assert.equal(done.kind, "done", JSON.stringify(done));
     assert.ok(lines.some((line) => /demo-worker-2.*stays at Talos 1\.12\.0/.test(line)));
     assert.deepEqual(
-      others.map((name) => world.nodes.get(name)?.running.talosVersion),
+      others.map((name) => sim.nodes.get(name)?.running.talosVersion),
       others.map(() => "1.13.0"),
     );
     assert.equal(await preview(os), "");
@@ -65,9 +65,9 @@ describe("a node that cannot be read", () => {
   });
 
   it("since it lost its configuration is to be given it back", async () => {
-    const { preview, lift, clock } = rebootedInto("maintenance-mode", "demo-worker-2");
+    const { preview, clear, clock } = rebootedInto("maintenance-mode", "demo-worker-2");
     assert.match(await preview(), /talosctl apply-config --insecure -n 10\.5\.0\.6/);
-    lift();
+    clear();
     clock.advance(300_000);
     assert.match(await preview(), /demo-worker-2.*Talos 1\.12\.0 → 1\.13\.0/);
   });
@@ -76,16 +76,16 @@ describe("a node that cannot be read", () => {
 describe("control-plane nodes that never register with Kubernetes", () => {
   it("are refused with the setting that says so, and upgraded once it is gone", async () => {
     const cluster = caseCluster();
-    const names = [...cluster.world.nodes.keys()].filter((name) => name.includes("control-plane"));
-    const lifts = names.map((node) =>
-      plantDefect(cluster.world, { kind: "never-registered", node }),
+    const names = [...cluster.sim.nodes.keys()].filter((name) => name.includes("control-plane"));
+    const clears = names.map((node) =>
+      plantDefect(cluster.sim, { kind: "never-registered", node }),
     );
     const told = await cluster.preview();
     for (const name of names) assert.ok(told.includes(name), told);
     assert.match(told, /skipNodeRegistration/);
     assert.match(told, /talosctl edit machineconfig -n 10\.5\.0\.2/);
     assert.doesNotMatch(told, /remove it|kubectl delete|in a few minutes/);
-    for (const lift of lifts) lift();
+    for (const clear of clears) clear();
     assert.match(await cluster.preview(), /demo-control-plane-1.*Talos 1\.12\.0 → 1\.13\.0/);
   });
 });
@@ -95,14 +95,14 @@ function withNas(): CaseCluster {
   const cluster = caseCluster();
   const system = "Ubuntu 22.04.5 LTS";
   const nas = { kind: "another-system", name: "nas-01", address: "10.5.0.50", system } as const;
-  plantDefect(cluster.world, nas);
+  plantDefect(cluster.sim, nas);
   return cluster;
 }
 
 describe("a worker with another operating system", () => {
   it("stands against an upgrade of Kubernetes, which talosctl cannot do there, and is not to be removed", async () => {
-    const { preview, world } = withNas();
-    for (const request of [{}, { nodes: [...world.nodes.keys(), "nas-01"] }]) {
+    const { preview, sim } = withNas();
+    for (const request of [{}, { nodes: [...sim.nodes.keys(), "nas-01"] }]) {
       const told = await preview(request);
       assert.match(told, /nas-01 runs Ubuntu 22\.04\.5 LTS/);
       assert.match(told, /upgradeType: os/);
@@ -123,7 +123,7 @@ describe("a Node that a machine left behind under its former name", () => {
   it("is told by the preview, with the machine that has its address, and is to be deleted", async () => {
     const cluster = caseCluster();
     const node = "demo-worker-1";
-    const lift = plantDefect(cluster.world, {
+    const clear = plantDefect(cluster.sim, {
       kind: "left-behind-node",
       node,
       name: "worker-old-1",
@@ -133,13 +133,13 @@ describe("a Node that a machine left behind under its former name", () => {
     assert.match(told, /kubectl delete node worker-old-1/);
     const refused = await cluster.up();
     assert.equal(refused.kind, "refused");
-    lift();
+    clear();
     assert.equal((await cluster.up()).kind, "done");
   });
 
   it("is in nobody's way where nothing is pending", async () => {
-    const { preview, world } = caseCluster();
-    plantDefect(world, { kind: "left-behind-node", node: "demo-worker-1", name: "worker-old-1" });
+    const { preview, sim } = caseCluster();
+    plantDefect(sim, { kind: "left-behind-node", node: "demo-worker-1", name: "worker-old-1" });
     const runs = { talosVersion: "1.12.0", kubernetesVersion: "1.34.1" };
     assert.equal(await preview(runs), "");
   });
@@ -148,9 +148,9 @@ describe("a Node that a machine left behind under its former name", () => {
 /** Public addresses as at Hetzner: 5.75.0.x sorts before 10.5.0.x, and a firewall closes Talos there. */
 function withPublicAddresses(): CaseCluster {
   const cluster = caseCluster();
-  for (const { name, address } of cluster.world.nodes.values()) {
+  for (const { name, address } of cluster.sim.nodes.values()) {
     const open = address.replace("10.5.", "5.75.");
-    plantDefect(cluster.world, { kind: "public-address", node: name, address: open });
+    plantDefect(cluster.sim, { kind: "public-address", node: name, address: open });
   }
   return cluster;
 }
@@ -164,15 +164,15 @@ describe("machines whose public address sorts before their private one", () => {
   });
 
   it("are so by their names, too", async () => {
-    const { preview, world } = withPublicAddresses();
-    assert.match(await preview({ nodes: [...world.nodes.keys()] }), /demo-worker-2/);
+    const { preview, sim } = withPublicAddresses();
+    assert.match(await preview({ nodes: [...sim.nodes.keys()] }), /demo-worker-2/);
   });
 });
 
 describe("a cluster whose Talos discovery is away", () => {
   it("is upgraded as any other", async () => {
     const cluster = caseCluster();
-    plantDefect(cluster.world, { kind: "discovery-away" });
+    plantDefect(cluster.sim, { kind: "discovery-away" });
     assert.match(await cluster.preview(), /demo-worker-1.*Talos 1\.12\.0 → 1\.13\.0/);
     assert.equal((await cluster.up()).kind, "done");
     assert.equal(await cluster.preview(), "");
@@ -180,10 +180,10 @@ describe("a cluster whose Talos discovery is away", () => {
 
   it("is upgraded where discovery goes in the middle of the run, and comes back", async () => {
     const cluster = caseCluster();
-    const { clock, world } = cluster;
+    const { clock, sim } = cluster;
     clock.after(300_000, () => {
-      const lift = plantDefect(world, { kind: "discovery-away" });
-      clock.after(600_000, lift);
+      const clear = plantDefect(sim, { kind: "discovery-away" });
+      clock.after(600_000, clear);
     });
     assert.equal((await cluster.up()).kind, "done");
   });
@@ -191,23 +191,23 @@ describe("a cluster whose Talos discovery is away", () => {
 
 describe("an endpoint of the cluster that only its nodes resolve", () => {
   let folder: string;
-  let sandbox: Sandbox;
+  let simulator: Simulator;
 
   before(async () => {
     folder = mkdtempSync(join(tmpdir(), "api-name-test-"));
     // The empty label makes the name invalid, so no DNS server is asked.
-    const world = { controlPlanes: 1, workers: 0, namedEndpoint: "https://kube..local:6443" };
-    sandbox = await startSandbox({ world, directory: folder });
+    const sim = { controlPlanes: 1, workers: 0, namedEndpoint: "https://kube..local:6443" };
+    simulator = await startSimulator({ sim, directory: folder });
   });
 
   after(() => {
-    sandbox.stop();
+    simulator.stop();
     rmSync(folder, { recursive: true });
   });
 
   const open = (settings: object = {}) =>
     openCluster(
-      buildRequest({ talosconfig: { kind: "path", path: sandbox.talosconfigPath }, ...settings }),
+      buildRequest({ talosconfig: { kind: "path", path: simulator.talosconfigPath }, ...settings }),
       { clock: patientClock, files: systemFiles },
     );
 
@@ -221,10 +221,10 @@ describe("an endpoint of the cluster that only its nodes resolve", () => {
   });
 
   it("is not the way of talosctl where a given kubeconfig leads there by address", async () => {
-    const cluster = await open({ kubeconfig: { kind: "path", path: sandbox.kubeconfigPath } });
+    const cluster = await open({ kubeconfig: { kind: "path", path: simulator.kubeconfigPath } });
     try {
       assert.equal((await cluster.observe()).nodes.length, 1);
-      const { host } = new URL(sandbox.kubernetes);
+      const { host } = new URL(simulator.kubernetes);
       assert.equal(await cluster.endpointForTalosctl?.(), host);
     } finally {
       cluster.close();
@@ -235,13 +235,13 @@ describe("an endpoint of the cluster that only its nodes resolve", () => {
   const named = { namedEndpoint: "https://kube.cluster.local:6443" };
 
   it("lets the run go on by the given kubeconfig's address", async () => {
-    const { up, world } = caseCluster(named);
+    const { up, sim } = caseCluster(named);
     assert.equal((await up({ ...request, kubeconfig: "apiVersion: v1" })).kind, "done");
-    assertRuns(world, request);
+    assertRuns(sim, request);
   });
 
   it("is named, in talosctl's own words, where its upgrade fails for it", async () => {
-    const result = await simulate({ world: named, request }).start().run();
+    const result = await simulate({ sim: named, request }).start().run();
     assert.ok(result.kind === "failed");
     assert.match(result.error.message, /lookup kube\.cluster\.local: no such host/);
   });

@@ -5,7 +5,7 @@ import { builtInMatrix } from "../../../provider/releases/matrix";
 import { inProcessPorts, runInVirtualTime } from "../../../simulator/in-process";
 import { memoryFiles } from "../../../simulator/in-process/memory-files";
 import { virtualClock } from "../../../simulator/cluster/clocks";
-import { createWorld, defaultWorldOptions } from "../../../simulator/cluster/create-cluster";
+import { createCluster, defaultSimulatedOptions } from "../../../simulator/cluster/create-cluster";
 import { publishCustomBuild } from "../../../simulator/cluster/factory/registry";
 import { changeFactory } from "../../../simulator/cluster/factory/releases";
 import { armFault } from "../../../simulator/cluster/faults";
@@ -24,8 +24,8 @@ const dayMs = 24 * 3_600_000;
 async function upgradeThroughMinor(changes: Properties = {}) {
   const clock = virtualClock();
   const start = { talosVersion: "1.11.6", kubernetesVersion: "1.33.4" };
-  const world = createWorld({ ...start, controlPlanes: 1, workers: 1, workloads: [] }, clock);
-  changeFactory(world, { published: [patch(1)] });
+  const sim = createCluster({ ...start, controlPlanes: 1, workers: 1, workloads: [] }, clock);
+  changeFactory(sim, { published: [patch(1)] });
   const request = {
     ...{ talosconfig: await talosconfig(), talosVersion: "1.13.9", kubernetesVersion: "1.34.1" },
     allow: ["unproven-backup", "control-plane-downtime"],
@@ -36,18 +36,18 @@ async function upgradeThroughMinor(changes: Properties = {}) {
     machine.lines = [];
     machine.processes += 1;
     return startProcess({
-      ...{ world, files: machine.files, name: `process-${machine.processes}` },
+      ...{ sim, files: machine.files, name: `process-${machine.processes}` },
       onLine: ({ text }) => void machine.lines.push(text),
       ...place,
     }).lifecycle;
   };
   const play = <T>(promise: Promise<T>): Promise<T> => runInVirtualTime({ clock }, promise);
   const installed = new Set<string>();
-  world.listeners.add(() => {
-    for (const node of world.nodes.values()) installed.add(node.running.talosVersion);
+  sim.listeners.add(() => {
+    for (const node of sim.nodes.values()) installed.add(node.running.talosVersion);
   });
   return {
-    ...{ world, machine, launch, play, request },
+    ...{ sim, machine, launch, play, request },
     preview: async (place?: Partial<Place>) =>
       (await play(preview(launch(place), newStack(), request))).join("\n"),
     up: async (place?: Partial<Place>) => (await play(up(launch(place), newStack(), request))).kind,
@@ -60,8 +60,8 @@ async function upgradeThroughMinor(changes: Properties = {}) {
         const listener = (): void => {
           if (condition()) stop({ cause: "cancelled", reason: "Pulumi was interrupted" });
         };
-        world.listeners.add(listener);
-        return () => void world.listeners.delete(listener);
+        sim.listeners.add(listener);
+        return () => void sim.listeners.delete(listener);
       },
     }),
   };
@@ -90,7 +90,7 @@ describe("the Talos patch of an intermediate hop", () => {
   ] as const) {
     it(title, async () => {
       const cluster = await upgradeThroughMinor();
-      changeFactory(cluster.world, factory);
+      changeFactory(cluster.sim, factory);
       assert.deepEqual(patchesIn(await cluster.preview()), [expected]);
       assert.deepEqual(cluster.findings("talos-patches-bundled"), []);
       assert.equal(cluster.findings("talos-patch-older").length, expected === patch(-1) ? 1 : 0);
@@ -98,12 +98,12 @@ describe("the Talos patch of an intermediate hop", () => {
   }
 
   it("is one that a mirror has, whatever the factory behind it lists", async () => {
-    const path = `mirror.test/talos/metal-installer/${defaultWorldOptions.schematic?.id ?? ""}`;
+    const path = `mirror.test/talos/metal-installer/${defaultSimulatedOptions.schematic?.id ?? ""}`;
     const cluster = await upgradeThroughMinor({ installerImage: path });
     const contents = { extensions: [], versionSuffix: "", tagSuffix: "" };
-    publishCustomBuild(cluster.world, path, contents);
+    publishCustomBuild(cluster.sim, path, contents);
     for (const offset of [1, 0, -1])
-      armFault(cluster.world, { kind: "image-missing", reference: `${path}:v${patch(offset)}` });
+      armFault(cluster.sim, { kind: "image-missing", reference: `${path}:v${patch(offset)}` });
     assert.deepEqual(patchesIn(await cluster.preview()), [patch(-2)]);
   });
 
@@ -124,7 +124,7 @@ describe("the Talos patch of an intermediate hop", () => {
 
   it("comes from the bundled data offline, which one note says with the date", async () => {
     const cluster = await upgradeThroughMinor();
-    armFault(cluster.world, { kind: "factory-unreachable" });
+    armFault(cluster.sim, { kind: "factory-unreachable" });
     assert.deepEqual(patchesIn(await cluster.preview()), [patch(0)]);
     const notes = cluster.findings("talos-patches-bundled");
     assert.deepEqual(
@@ -135,7 +135,7 @@ describe("the Talos patch of an intermediate hop", () => {
 
   it("needs no note offline if there is no such hop", async () => {
     const cluster = await upgradeThroughMinor({ talosVersion: "1.12.5" });
-    armFault(cluster.world, { kind: "factory-unreachable" });
+    armFault(cluster.sim, { kind: "factory-unreachable" });
     assert.deepEqual(patchesIn(await cluster.preview()), ["1.12.5"]);
     assert.deepEqual(cluster.findings("talos-patches-bundled"), []);
     assert.equal(cluster.machine.files.contents.size, 0);
@@ -159,7 +159,7 @@ describe("the requests to the factory", () => {
 
   it("end when it does not respond", async () => {
     const cluster = await upgradeThroughMinor();
-    armFault(cluster.world, { kind: "factory-unreachable" });
+    armFault(cluster.sim, { kind: "factory-unreachable" });
     const calls: string[] = [];
     await cluster.preview(counting(calls));
     assert.deepEqual(calls, ["factory.versions", "factory.brokenVersions"]);
@@ -170,7 +170,7 @@ describe("a plan, when a patch is published", () => {
   it("after the preview stays the same for pulumi up", async () => {
     const cluster = await upgradeThroughMinor();
     const plan = await cluster.preview();
-    changeFactory(cluster.world, { published: [patch(2)] });
+    changeFactory(cluster.sim, { published: [patch(2)] });
     assert.equal(await cluster.preview(), plan);
     assert.equal(await cluster.up(), "done");
     assert.equal(cluster.findings("talos-patch-kept").length, 1);
@@ -180,17 +180,17 @@ describe("a plan, when a patch is published", () => {
   it("takes it a week after the last preview, or once the cache file is removed", async () => {
     const cluster = await upgradeThroughMinor();
     const after = async (days: number) => {
-      const { world } = cluster;
+      const { sim } = cluster;
       await cluster.play(
-        inProcessPorts(world, { talosctlVersion: "1.13.0" }).clock.sleep(days * dayMs),
+        inProcessPorts(sim, { talosctlVersion: "1.13.0" }).clock.sleep(days * dayMs),
       );
       return patchesIn(await cluster.preview());
     };
     await cluster.preview();
-    changeFactory(cluster.world, { published: [patch(2)] });
+    changeFactory(cluster.sim, { published: [patch(2)] });
     assert.deepEqual([await after(6), await after(6)], [[patch(1)], [patch(1)]]);
     assert.deepEqual(await after(8), [patch(2)]);
-    changeFactory(cluster.world, { published: [patch(3)] });
+    changeFactory(cluster.sim, { published: [patch(3)] });
     await cluster.preview();
     const [, path = ""] = / rm (\S+)/.exec(cluster.findings("talos-patch-kept").join()) ?? [];
     await cluster.machine.files.remove(path);
@@ -206,17 +206,17 @@ describe("a plan, when a patch is published", () => {
         : files.writeText(path, ...rest);
     const lifecycle = cluster.launch({ files: { ...files, writeText } });
     const { inputs } = await cluster.play(lifecycle.check({}, cluster.request));
-    changeFactory(cluster.world, { published: [patch(2)] });
+    changeFactory(cluster.sim, { published: [patch(2)] });
     await cluster.play(lifecycle.create(inputs));
     assert.deepEqual(cluster.installed(), [patch(1)]);
   });
 
   it("after a stop before the hop is resumed unchanged on another machine", async () => {
     const cluster = await upgradeThroughMinor();
-    const hasBegun = () => cluster.world.log.some(({ action }) => action === "apply-configuration");
+    const hasBegun = () => cluster.sim.log.some(({ action }) => action === "apply-configuration");
     assert.equal(await cluster.up(cluster.stoppingWhen(hasBegun)), "failed");
     assert.deepEqual(cluster.installed(), []);
-    changeFactory(cluster.world, { published: [patch(2)] });
+    changeFactory(cluster.sim, { published: [patch(2)] });
     cluster.machine.files = memoryFiles();
     assert.equal(await cluster.up(), "done");
     assert.deepEqual(cluster.installed(), [patch(1)]);
@@ -224,10 +224,10 @@ describe("a plan, when a patch is published", () => {
 
   it("finishes a hop on the patch that a node runs, without any record", async () => {
     const cluster = await upgradeThroughMinor();
-    const [first] = cluster.world.nodes.keys();
+    const [first] = cluster.sim.nodes.keys();
     const alone = { ...cluster.request, talosVersion: patch(1), upgradeType: "os", nodes: [first] };
     assert.equal((await cluster.play(up(cluster.launch(), newStack(), alone))).kind, "done");
-    changeFactory(cluster.world, { published: [patch(2)] });
+    changeFactory(cluster.sim, { published: [patch(2)] });
     assert.deepEqual(patchesIn(await cluster.preview()), [patch(1)]);
   });
 });
@@ -237,7 +237,7 @@ describe("a plan, when the factory", () => {
     it(`becomes ${isOfflineFirst ? "reachable" : "unreachable"} stays the same`, async () => {
       const cluster = await upgradeThroughMinor();
       const previewWhile = async (isOffline: boolean) => {
-        const restore = isOffline && armFault(cluster.world, { kind: "factory-unreachable" });
+        const restore = isOffline && armFault(cluster.sim, { kind: "factory-unreachable" });
         const plan = await cluster.preview();
         if (restore) restore();
         return plan;
@@ -251,9 +251,9 @@ describe("a plan, when the factory", () => {
   it("marks its patch as broken takes another one, and warns in every preview", async () => {
     const cluster = await upgradeThroughMinor();
     await cluster.preview();
-    changeFactory(cluster.world, { broken: [patch(1)] });
+    changeFactory(cluster.sim, { broken: [patch(1)] });
     for (const isOffline of [false, false, true]) {
-      if (isOffline) armFault(cluster.world, { kind: "factory-unreachable" });
+      if (isOffline) armFault(cluster.sim, { kind: "factory-unreachable" });
       assert.deepEqual(patchesIn(await cluster.preview()), [patch(0)]);
       assert.match(cluster.findings("talos-patch-dropped").join(), /broken/);
     }
@@ -265,7 +265,7 @@ describe("a plan, when the factory", () => {
       await cluster.up(cluster.stoppingWhen(() => cluster.installed().length > 0)),
       "failed",
     );
-    changeFactory(cluster.world, { broken: [patch(1)] });
+    changeFactory(cluster.sim, { broken: [patch(1)] });
     assert.equal(await cluster.up(), "done");
     assert.equal(cluster.findings("talos-patch-dropped").length, 1);
     assert.deepEqual(cluster.installed(), [patch(1), patch(0)]);
@@ -273,7 +273,7 @@ describe("a plan, when the factory", () => {
 
   it("marks the requested version as broken is refused with a good patch", async () => {
     const cluster = await upgradeThroughMinor({ talosVersion: patch(1) });
-    changeFactory(cluster.world, { broken: [patch(1)] });
+    changeFactory(cluster.sim, { broken: [patch(1)] });
     const refusal = await cluster.preview();
     assert.match(refusal, /\(talos-version-broken\)$/);
     assert.ok(refusal.includes(`pulumi config set talosVersion ${patch(0)}`), refusal);

@@ -7,7 +7,7 @@ import { armFault } from "../../../simulator/cluster/faults";
 import { UpgradeError } from "../../../provider/errors/upgrade-error";
 import { openCluster } from "../../../provider/lifecycle/connect/open-cluster";
 import { systemFiles } from "../../../provider/adapters/system/files";
-import { type Sandbox, startSandbox } from "../../../simulator/start-simulator";
+import { type Simulator, startSimulator } from "../../../simulator/start-simulator";
 import { assertDone, assertRuns } from "../assertions";
 import { simulate } from "../simulate";
 import { buildRequest } from "../../support/request-builder";
@@ -94,22 +94,22 @@ describe("an installer image that is written wrong", () => {
 });
 
 describe("Kubernetes images that are pinned by digest", () => {
-  const world = {
+  const sim = {
     ...{ talosVersion: "1.12.0", kubernetesVersion: "1.34.1" },
     kubernetesDigest: `sha256:${"0c1e".repeat(16)}`,
   };
   const request = { talosVersion: "1.12.0", kubernetesVersion: "1.35.1" };
 
   it("are noted in the preview: their pins go", async () => {
-    const { failures, told } = await previewOn(world, request);
+    const { failures, told } = await previewOn(sim, request);
     assert.deepEqual(failures, []);
     assert.equal(told.filter((line) => line.includes("(kubernetes-digest-dropped)")).length, 1);
   });
 
   it("are upgraded also by a talosctl that takes the digest for their version", async () => {
-    const simulation = simulate({ world, request, talosctlVersion: "1.12.0" });
+    const simulation = simulate({ sim, request, talosctlVersion: "1.12.0" });
     assertDone(await simulation.start().run());
-    assertRuns(simulation.world, request);
+    assertRuns(simulation.sim, request);
   });
 });
 
@@ -123,8 +123,8 @@ describe("a preview while etcd cannot spare a node", () => {
       const { failures } = await previewOn(
         { talosVersion: "1.12.0", kubernetesVersion: "1.34.1" },
         { talosVersion: "1.12.4", kubernetesVersion: "1.34.1" },
-        (world) => {
-          armFault(world, { kind, node: "demo-control-plane-3" });
+        (sim) => {
+          armFault(sim, { kind, node: "demo-control-plane-3" });
         },
       );
       assert.equal(failures.length, 1, failures.map(({ reason }) => reason).join("\n"));
@@ -142,24 +142,24 @@ const output = "<pulumi.output.Output object at 0x7f00deadbeef>";
 
 describe("a kubeconfig that cannot be used", () => {
   const directory = mkdtempSync(join(tmpdir(), "kubeconfig-"));
-  let sandbox: Sandbox;
+  let simulator: Simulator;
 
   before(async () => {
-    const world = { controlPlanes: 1, workers: 0, workloads: [] };
-    sandbox = await startSandbox({ world, directory });
+    const sim = { controlPlanes: 1, workers: 0, workloads: [] };
+    simulator = await startSimulator({ sim, directory });
   });
 
   after(() => {
-    sandbox.stop();
+    simulator.stop();
     rmSync(directory, { recursive: true });
   });
 
   /** The error of opening the cluster with a changed kubeconfig. */
   const errorWith = async (change: (kubeconfig: Kubeconfig) => void): Promise<UpgradeError> => {
-    const kubeconfig = parse(sandbox.kubeconfig) as Kubeconfig;
+    const kubeconfig = parse(simulator.kubeconfig) as Kubeconfig;
     change(kubeconfig);
     const request = buildRequest({
-      talosconfig: { kind: "path", path: sandbox.talosconfigPath },
+      talosconfig: { kind: "path", path: simulator.talosconfigPath },
       kubeconfig: { kind: "content", content: stringify(kubeconfig) },
     });
     const ports = { clock: patientClock, files: systemFiles };

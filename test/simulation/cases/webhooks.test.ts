@@ -60,15 +60,15 @@ describe("an admission webhook", () => {
     it(`${isRefused ? "is a blocker with a remedy that works" : "does not stop the run"}: ${title}`, async () => {
       // Its pods are evicted after those of the webhook, unless the drain reorders them.
       const workloads = [{ namespace: "shop", name: "shop", replicas: 2, minAvailable: 0 }];
-      const world = {
+      const sim = {
         controlPlanes: 1,
         workers,
         workloads,
         talosVersion,
         kubernetesVersion: "1.35.1",
       };
-      const cluster = caseCluster(world);
-      installAdmissionWebhook(cluster.world, webhook);
+      const cluster = caseCluster(sim);
+      installAdmissionWebhook(cluster.sim, webhook);
       const request = {
         upgradeType: "os",
         talosVersion: "1.13.9",

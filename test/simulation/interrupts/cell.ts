@@ -4,10 +4,10 @@ import { type Network, openNetwork } from "../runner/failing-ports";
 import { newStack } from "../runner/pulumi";
 import { openStage, type Stage } from "../runner/stage";
 import type { Told } from "../runner/timeline";
-import { StoryFailed } from "../oracle/check-success";
-import { judgeRun, leaseHolders, watchStory, type StoryWatch } from "./check-cell";
+import { ScenarioFailed } from "../oracle/check-success";
+import { judgeRun, leaseHolders, watchScenario, type ScenarioWatch } from "./check-cell";
 import { recordEvents, type RecordedEvent } from "./record-events";
-import { storyOfRow, type Row } from "./rows";
+import { scenarioOfRow, type Row } from "./rows";
 
 /** A run that is being interrupted, and the means to do it. */
 export interface Interrupted {
@@ -15,7 +15,7 @@ export interface Interrupted {
   readonly network: Network;
   readonly run: Running;
   /** Starts another `pulumi up` beside it. */
-  readonly start: StoryWatch["start"];
+  readonly start: ScenarioWatch["start"];
   /** Stops the run for good; the test no longer waits for it. */
   readonly kill: () => void;
   /** Calls `act` after this many more events, if the run gets that far. */
@@ -64,11 +64,11 @@ export async function playCell(
   moment: number,
   onTold: (told: Told) => void = () => undefined,
 ): Promise<CellEnd> {
-  const stage = await openStage(storyOfRow(row), onTold);
-  const watch = watchStory(stage);
+  const stage = await openStage(scenarioOfRow(row), onTold);
+  const watch = watchScenario(stage);
   try {
     const { event, isKept } = await playInterrupted(stage, watch, { interruption, moment });
-    const isDead = leaseHolders(stage.world).length > 0 && !isKept;
+    const isDead = leaseHolders(stage.sim).length > 0 && !isKept;
     const { runs, lines } = await playAgain(stage, watch, moment);
     watch.judgeEnd({ isKept });
     const tookOver = lines.some((line) =>
@@ -77,17 +77,19 @@ export async function playCell(
     assert.equal(tookOver, isDead, "a lease is taken over exactly when its holder died with it");
     return { event, runs, tookOver };
   } catch (error) {
-    if (error instanceof StoryFailed) throw error;
-    throw new StoryFailed(error instanceof Error ? error.message : String(error), { cause: error });
+    if (error instanceof ScenarioFailed) throw error;
+    throw new ScenarioFailed(error instanceof Error ? error.message : String(error), {
+      cause: error,
+    });
   }
 }
 
 /** The events of the row's run without any interruption. */
 export async function recordRun(row: Row): Promise<readonly RecordedEvent[]> {
-  const stage = await openStage(storyOfRow(row));
+  const stage = await openStage(scenarioOfRow(row));
   const events: RecordedEvent[] = [];
-  const files = recordEvents(stage.world, stage.files, { onEvent: (event) => events.push(event) });
-  const watch = watchStory(stage);
+  const files = recordEvents(stage.sim, stage.files, { onEvent: (event) => events.push(event) });
+  const watch = watchScenario(stage);
   const run = watch.start({ name: "first", files, network: openNetwork(), stack: stage.stack });
   await drive(stage.clock, () => run.isOver());
   return events;
@@ -100,10 +102,10 @@ interface Moment {
 
 async function playInterrupted(
   stage: Stage,
-  watch: StoryWatch,
+  watch: ScenarioWatch,
   { interruption, moment }: Moment,
 ): Promise<{ readonly event: RecordedEvent | undefined; readonly isKept: boolean }> {
-  const { world, clock, tell } = stage;
+  const { sim, clock, tell } = stage;
   const network = openNetwork();
   const fate: Fate = { isKilled: false, later: [] };
   const count = (event: RecordedEvent): void => {
@@ -125,7 +127,7 @@ async function playInterrupted(
     const words = `before ${path} is written`;
     if (interruption.at === "write") count({ number: writes, kind: "file", words });
   };
-  const files = recordEvents(world, stage.files, { onEvent, beforeWrite });
+  const files = recordEvents(sim, stage.files, { onEvent, beforeWrite });
   const stack = interruption.losesState === true ? newStack() : stage.stack;
   const run = watch.start({ name: "first", files, network, stack });
   const interrupted: Interrupted = {
@@ -149,10 +151,10 @@ async function playInterrupted(
  * If the interrupted run succeeded all the same, no further run cleans up. Then a lease that it could not
  * release, and said so, stays until it expires. A lease of somebody else stays too.
  */
-function keepsLease({ world }: Stage, { lines }: Running): boolean {
+function keepsLease({ sim }: Stage, { lines }: Running): boolean {
   return (
     lines.some((line) => /^The lease .* could not be released/.test(line)) ||
-    leaseHolders(world).some((holder) => !holder.endsWith("run first"))
+    leaseHolders(sim).some((holder) => !holder.endsWith("run first"))
   );
 }
 
@@ -167,7 +169,7 @@ interface Fate {
 /** Runs again, with pauses, until it succeeds. */
 async function playAgain(
   stage: Stage,
-  watch: StoryWatch,
+  watch: ScenarioWatch,
   moment: number,
 ): Promise<{ readonly runs: number; readonly lines: readonly string[] }> {
   const lines: string[] = [];
@@ -175,10 +177,10 @@ async function playAgain(
     await pass(stage, pausesMs[runs === 1 ? moment % pausesMs.length : 1] ?? 0);
     const run = watch.start({ name: `next-${runs}`, stack: stage.stack });
     await drive(stage.clock, run.isOver);
-    judgeRun(run, stage.world);
+    judgeRun(run, stage.sim);
     lines.push(...run.lines);
     if (run.outcome?.kind === "done") return { runs, lines };
     stage.tell("end", codesOf(run).join(", "));
   }
-  throw new StoryFailed(`not done after ${mostRuns} more runs`);
+  throw new ScenarioFailed(`not done after ${mostRuns} more runs`);
 }

@@ -1,16 +1,21 @@
 import assert from "node:assert/strict";
 import { entryOf } from "../../../simulator/invariants/invariant";
-import { appointReferee, invariants } from "../../../simulator/invariants";
+import { attachChecker, invariants } from "../../../simulator/invariants";
 import { internalsOf } from "../../../simulator/cluster/internals";
 import type { MemoryFiles } from "../../../simulator/in-process/memory-files";
-import type { World, WorldChange } from "../../../simulator/cluster/types";
+import type { SimulatedCluster, SimulatedChange } from "../../../simulator/cluster/types";
 import { codesOf, startUp, type Running, type StartUp } from "../runner/runs";
 import { cordonedNodes } from "../node-objects";
 import type { Stage } from "../runner/stage";
-import { assertReached, assertWhole, refereeOptions, StoryFailed } from "../oracle/check-success";
+import {
+  assertReached,
+  assertWhole,
+  invariantOptions,
+  ScenarioFailed,
+} from "../oracle/check-success";
 
 /** Watches all runs on one cluster, including parallel ones, and judges what they leave behind. */
-export interface StoryWatch {
+export interface ScenarioWatch {
   /** Starts a `pulumi up` that is watched. */
   readonly start: (start: StartUp) => Running;
   /** Throws StoryFailed if anything is wrong after the request was reached. */
@@ -18,24 +23,24 @@ export interface StoryWatch {
 }
 
 /** Begins to watch. */
-export function watchStory(stage: Stage): StoryWatch {
-  const { world } = stage;
-  const referee = appointReferee(world, invariants, refereeOptions(stage.request));
-  const unwatch = watchDowns(world);
+export function watchScenario(stage: Stage): ScenarioWatch {
+  const { sim } = stage;
+  const checker = attachChecker(sim, invariants, invariantOptions(stage.request));
+  const unwatch = watchDowns(sim);
   return {
     start: (start) => {
-      watchBackup(world, start.files ?? stage.files, start.name);
+      watchBackup(sim, start.files ?? stage.files, start.name);
       return startUp(stage, start);
     },
     judgeEnd: ({ isKept }) => {
-      referee.finish();
+      checker.finish();
       unwatch();
-      for (const { invariant, detail, at } of world.violations)
-        throw new StoryFailed(`${invariant} at ${at} ms: ${detail}`);
-      assertReached(world, stage.request, [...world.nodes.keys()]);
-      assertWhole(world);
-      assertSchedulable(world);
-      assertNothingLeft(world, isKept ? ["holder", "record"] : []);
+      for (const { invariant, detail, at } of sim.violations)
+        throw new ScenarioFailed(`${invariant} at ${at} ms: ${detail}`);
+      assertReached(sim, stage.request, [...sim.nodes.keys()]);
+      assertWhole(sim);
+      assertSchedulable(sim);
+      assertNothingLeft(sim, isKept ? ["holder", "record"] : []);
       assertUpgradedOnce(stage);
     },
   };
@@ -46,25 +51,25 @@ export function watchStory(stage: Stage): StoryWatch {
  * a Node.
  */
 export function assertNothingLeft(
-  world: World,
+  sim: SimulatedCluster,
   mayStay: readonly ("holder" | "record")[] = [],
 ): void {
-  if (!mayStay.includes("holder")) assert.deepEqual(leaseHolders(world), [], "a holder is left");
-  const records = world.kubernetes
+  if (!mayStay.includes("holder")) assert.deepEqual(leaseHolders(sim), [], "a holder is left");
+  const records = sim.kubernetes
     .list("Lease")
     .flatMap(({ metadata }) => Object.keys(metadata.annotations ?? {}).filter(isOurs));
   if (!mayStay.includes("record")) assert.deepEqual(records, [], "a record is left");
-  assert.deepEqual(marksIn(world), [], "a mark is left");
+  assert.deepEqual(marksIn(sim), [], "a mark is left");
 }
 
 /** Only we cordon nodes in these stories, so any cordon is ours. */
-export function assertSchedulable(world: World): void {
-  assert.deepEqual(cordonedNodes(world), [], "a cordon is left");
+export function assertSchedulable(sim: SimulatedCluster): void {
+  assert.deepEqual(cordonedNodes(sim), [], "a cordon is left");
 }
 
 /** Holders of all leases. Works without an API server. */
-export function leaseHolders(world: World): readonly string[] {
-  return internalsOf(world)
+export function leaseHolders(sim: SimulatedCluster): readonly string[] {
+  return internalsOf(sim)
     .store.peekAll("Lease")
     .flatMap(({ spec }) => (spec as { readonly holderIdentity?: string }).holderIdentity ?? []);
 }
@@ -73,8 +78,8 @@ function isOurs(name: string): boolean {
   return name.includes("talos-upgrade");
 }
 
-function marksIn(world: World): readonly string[] {
-  return world.kubernetes.list("Node").flatMap(({ metadata }) =>
+function marksIn(sim: SimulatedCluster): readonly string[] {
+  return sim.kubernetes.list("Node").flatMap(({ metadata }) =>
     Object.keys(metadata.annotations ?? {})
       .filter(isOurs)
       .map((key) => `${metadata.name} ${key}`),
@@ -82,16 +87,16 @@ function marksIn(world: World): readonly string[] {
 }
 
 /** Nodes go down only because of us in these stories, so two must never be down at once. */
-function watchDowns(world: World): () => void {
-  const onChange = (change: WorldChange): void => {
+function watchDowns(sim: SimulatedCluster): () => void {
+  const onChange = (change: SimulatedChange): void => {
     if (entryOf(change)?.action !== "down") return;
-    const down = [...world.nodes.values()].filter(({ isUp }) => !isUp);
+    const down = [...sim.nodes.values()].filter(({ isUp }) => !isUp);
     if (down.length > 1)
-      throw new StoryFailed(`${down.map(({ name }) => name).join(" and ")} are down`);
+      throw new ScenarioFailed(`${down.map(({ name }) => name).join(" and ")} are down`);
   };
-  world.listeners.add(onChange);
+  sim.listeners.add(onChange);
   return () => {
-    world.listeners.delete(onChange);
+    sim.listeners.delete(onChange);
   };
 }
 
@@ -99,13 +104,13 @@ function watchDowns(world: World): () => void {
  * The referee only sees that a snapshot was taken. Here a proven backup, under its final name, must be on disk
  * before the run changes anything.
  */
-function watchBackup(world: World, files: MemoryFiles, run: string): void {
+function watchBackup(sim: SimulatedCluster, files: MemoryFiles, run: string): void {
   const earlier = backupsIn(files.contents);
-  world.listeners.add((change) => {
+  sim.listeners.add((change) => {
     const entry = entryOf(change);
     if (entry?.action !== "acts" || entry.process !== run) return;
     if (backupsIn(files.contents) > earlier) return;
-    throw new StoryFailed(`${run} ${entry.detail} without a proven backup of its own`);
+    throw new ScenarioFailed(`${run} ${entry.detail} without a proven backup of its own`);
   });
 }
 
@@ -114,26 +119,26 @@ function backupsIn(contents: ReadonlyMap<string, Uint8Array>): number {
 }
 
 /** A node boots each version on its way only once. */
-function assertUpgradedOnce({ world }: Stage): void {
+function assertUpgradedOnce({ sim }: Stage): void {
   const seen = new Set<string>();
-  for (const { node = "", action, detail } of world.log) {
+  for (const { node = "", action, detail } of sim.log) {
     if (action !== "up") continue;
     const boot = `${node} ${detail}`;
-    if (seen.has(boot)) throw new StoryFailed(`${boot} a second time`);
+    if (seen.has(boot)) throw new ScenarioFailed(`${boot} a second time`);
     seen.add(boot);
   }
 }
 
 /** A second run is told that another one is working, or finds that a lone control plane does not answer. */
-function isRefusedForWork(code: string, { nodes }: World): boolean {
+function isRefusedForWork(code: string, { nodes }: SimulatedCluster): boolean {
   if (code === "LEASE_HELD") return true;
   const controlPlane = [...nodes.values()].filter(({ role }) => role === "controlplane");
   return controlPlane.length === 1 && ["CLUSTER_UNREACHABLE", "CLUSTER_EMPTY"].includes(code);
 }
 
 /** A run that was not interrupted must succeed, or say that another run is or was working. */
-export function judgeRun(run: Running, world: World): void {
-  const codes = codesOf(run).filter((code) => !isRefusedForWork(code, world));
+export function judgeRun(run: Running, sim: SimulatedCluster): void {
+  const codes = codesOf(run).filter((code) => !isRefusedForWork(code, sim));
   if (codes.length === 0) return;
-  throw new StoryFailed(`${run.name} gives as its reason ${codes.join(", ")}`);
+  throw new ScenarioFailed(`${run.name} gives as its reason ${codes.join(", ")}`);
 }

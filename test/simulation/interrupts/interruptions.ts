@@ -59,8 +59,8 @@ const orphanedRun: Interruption = {
 
 /** A run that is asked to stop begins no new change, leaves the cluster healthy and clean, and says so. */
 function askedTo({ run, stage }: Interrupted, request: StopReason): Consequence {
-  const { world } = stage;
-  const downs = (): number => world.log.filter(({ action }) => action === "down").length;
+  const { sim } = stage;
+  const downs = (): number => sim.log.filter(({ action }) => action === "down").length;
   const before = downs();
   run.ask(request);
   return {
@@ -68,9 +68,9 @@ function askedTo({ run, stage }: Interrupted, request: StopReason): Consequence 
       const codes = codesOf(run).filter((code) => code !== "RUN_STOPPED");
       assert.deepEqual(codes, [], "it gives no other reason");
       assert.ok(downs() - before <= 1, "only the node in flight goes down");
-      for (const { name, isUp } of world.nodes.values()) assert.ok(isUp, `${name} is down`);
-      assertSchedulable(world);
-      assertNothingLeft(world, ["record"]);
+      for (const { name, isUp } of sim.nodes.values()) assert.ok(isUp, `${name} is down`);
+      assertSchedulable(sim);
+      assertNothingLeft(sim, ["record"]);
     },
   };
 }
@@ -103,7 +103,7 @@ const proofMs = 10_000;
 const leaseStolen: Interruption = {
   name: "lease stolen",
   strike: ({ run, stage }) => {
-    const { world, clock } = stage;
+    const { sim, clock } = stage;
     let stolenAt: number | undefined;
     clock.after(0, () => {
       if (steal(stage)) stolenAt = clock.now();
@@ -113,9 +113,7 @@ const leaseStolen: Interruption = {
         const codes = codesOf(run).filter((code) => code !== "LEASE_LOST");
         assert.deepEqual(codes, [], "it gives no other reason");
         const since = stolenAt ?? Infinity;
-        const late = world.log.filter(
-          ({ action, at }) => action === "acts" && at > since + proofMs,
-        );
+        const late = sim.log.filter(({ action, at }) => action === "acts" && at > since + proofMs);
         assert.deepEqual(late, [], "it acts no more");
       },
     };
@@ -123,15 +121,15 @@ const leaseStolen: Interruption = {
 };
 
 /** False if there is no held lease or no API server. */
-function steal({ world }: Stage): boolean {
-  const serves = [...world.nodes.values()].some(
+function steal({ sim }: Stage): boolean {
+  const serves = [...sim.nodes.values()].some(
     ({ isUp, staticPods }) => isUp && staticPods.get("kube-apiserver")?.isReady === true,
   );
-  if (!serves || world.etcd.leader === undefined) return false;
-  const [lease] = world.kubernetes.list("Lease");
-  if (lease === undefined || leaseHolders(world).length === 0) return false;
+  if (!serves || sim.etcd.leader === undefined) return false;
+  const [lease] = sim.kubernetes.list("Lease");
+  if (lease === undefined || leaseHolders(sim).length === 0) return false;
   const holderIdentity = "eve@desk, stack x, process 2, run thief";
-  world.kubernetes.update({ ...lease, spec: { ...(lease.spec as object), holderIdentity } });
+  sim.kubernetes.update({ ...lease, spec: { ...(lease.spec as object), holderIdentity } });
   return true;
 }
 
@@ -145,7 +143,7 @@ const secondUp: Interruption = {
       afterwards: () => drive(stage.clock, second.isOver),
       judge: () => {
         assert.equal(run.outcome?.kind, "done", "the first is not disturbed");
-        judgeRun(second, stage.world);
+        judgeRun(second, stage.sim);
       },
     };
   },
@@ -166,9 +164,9 @@ const diskFull: Interruption = {
   name: "disk full",
   at: "write",
   strike: ({ run, stage }) => {
-    const lift = armFault(stage.world, { kind: "disk-full" });
+    const clear = armFault(stage.sim, { kind: "disk-full" });
     return {
-      afterwards: lift,
+      afterwards: clear,
       judge: () => {
         const codes = codesOf(run).filter((code) => !ofTheDisk.includes(code));
         assert.deepEqual(codes, [], "it gives no other reason");

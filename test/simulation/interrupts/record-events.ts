@@ -1,5 +1,5 @@
 import { filesOnDisk, type MemoryFiles } from "../../../simulator/in-process/memory-files";
-import type { LogEntry, World } from "../../../simulator/cluster/types";
+import type { LogEntry, SimulatedCluster } from "../../../simulator/cluster/types";
 
 /** A change of the cluster or of the disk. */
 export interface RecordedEvent {
@@ -39,7 +39,7 @@ export interface EventListeners {
  * two events a process only reads, so a kill there equals a kill after the first. Returns the files to use.
  */
 export function recordEvents(
-  world: World,
+  sim: SimulatedCluster,
   files: MemoryFiles,
   { onEvent, beforeWrite = () => undefined }: EventListeners,
 ): MemoryFiles {
@@ -48,12 +48,12 @@ export function recordEvents(
     number += 1;
     onEvent({ number, kind, words });
   };
-  world.listeners.add((change) => {
+  sim.listeners.add((change) => {
     if (change.kind !== "log") return;
     const { entry } = change;
     tell(kindOf(entry), [entry.action, entry.node, entry.detail].filter(Boolean).join(" "));
   });
-  return tellingFiles(filesOnDisk(world, files), beforeWrite, (words) => {
+  return tellingFiles(filesOnDisk(sim, files), beforeWrite, (words) => {
     tell("file", words);
   });
 }
@@ -63,7 +63,7 @@ function tellingFiles(
   beforeWrite: (path: string) => void,
   tell: (words: string) => void,
 ): MemoryFiles {
-  const telling = async <T>(words: string, path: string, write: () => Promise<T>): Promise<T> => {
+  const progress = async <T>(words: string, path: string, write: () => Promise<T>): Promise<T> => {
     const result = await write();
     tell(`${words} ${path}`);
     return result;
@@ -71,17 +71,17 @@ function tellingFiles(
   return {
     ...files,
     writeText: (path, text, mode) =>
-      telling("written", path, () => {
+      progress("written", path, () => {
         beforeWrite(path);
         return files.writeText(path, text, mode);
       }),
     makeDirectory: (path, mode) =>
-      telling("made", path, () => {
+      progress("made", path, () => {
         beforeWrite(path);
         return files.makeDirectory(path, mode);
       }),
-    rename: (from, to) => telling("renamed to", to, () => files.rename(from, to)),
-    remove: (path) => telling("removed", path, () => files.remove(path)),
+    rename: (from, to) => progress("renamed to", to, () => files.rename(from, to)),
+    remove: (path) => progress("removed", path, () => files.remove(path)),
     writeBytes: (path, bytes) => {
       beforeWrite(path);
       files.writeBytes(path, bytes);

@@ -1,6 +1,6 @@
 import type { Properties } from "../../../provider/lifecycle/engine/outputs";
-import type { CreateWorldOptions } from "../../../simulator/cluster/create-cluster";
-import { storyOf, type Story } from "../scenario/scenario";
+import type { CreateClusterOptions } from "../../../simulator/cluster/create-cluster";
+import { scenarioOf, type Scenario } from "../scenario/scenario";
 
 /** A cluster and its request: one row of the tables. */
 export interface Row {
@@ -68,7 +68,7 @@ const ways: Readonly<Record<Row["api"], Readonly<Record<Row["hops"], Way>>>> = {
 };
 
 /** Short durations, in milliseconds, so that events are mostly changes and not waiting. */
-const brisk: CreateWorldOptions["durations"] = {
+const brisk: CreateClusterOptions["durations"] = {
   pullImage: 2_000,
   install: 3_000,
   stopServices: 3_000,
@@ -82,7 +82,7 @@ const brisk: CreateWorldOptions["durations"] = {
 };
 
 /** The row as a story in which nothing else happens. */
-export function storyOfRow({ nodes, api, upgradeType, hops }: Row): Story {
+export function scenarioOfRow({ nodes, api, upgradeType, hops }: Row): Scenario {
   const [controlPlanes = 0, workers = 0] = nodes.split("+").map(Number);
   const { talos, kubernetes } = ways[api][hops];
   const workload = { namespace: "default", name: "web", replicas: 2, minAvailable: 1 };
@@ -94,9 +94,9 @@ export function storyOfRow({ nodes, api, upgradeType, hops }: Row): Story {
     // Talos 1.11 brought etcd 3.6 (constants.go, DefaultEtcdVersion).
     allow: ["control-plane-downtime", "etcd-minor-crossing"],
   };
-  return storyOf({
+  return scenarioOf({
     seed: 7,
-    world: {
+    sim: {
       controlPlanes,
       workers,
       talosVersion: talos[0],

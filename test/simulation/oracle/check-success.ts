@@ -2,14 +2,14 @@ import assert from "node:assert/strict";
 import { cordonedNodes } from "../node-objects";
 import type { Properties } from "../../../provider/lifecycle/engine/outputs";
 import { cordonMark } from "../../../provider/model/node";
-import { attemptMark, belongingsMark, fallbackMark } from "../../../provider/model/fallback";
-import type { Ills } from "../../../simulator/invariants/degradations";
+import { attemptMark, baselineAnnotation, fallbackMark } from "../../../provider/model/fallback";
+import type { Degradations } from "../../../simulator/invariants/degradations";
 import { presentName } from "../../../simulator/cluster/factory/schematics";
 import { internalsOf } from "../../../simulator/cluster/internals";
 import { platformOf } from "../../../simulator/cluster/node/hardware";
-import type { InstalledSystem, World } from "../../../simulator/cluster/types";
+import type { InstalledSystem, SimulatedCluster } from "../../../simulator/cluster/types";
 import { invariants } from "../../../simulator/invariants";
-import type { Invariant, RefereeOptions } from "../../../simulator/invariants/invariant";
+import type { Invariant, InvariantOptions } from "../../../simulator/invariants/invariant";
 
 /** The versions that the request asks for. Undefined: that side is not upgraded. */
 interface Goal {
@@ -18,13 +18,17 @@ interface Goal {
 }
 
 /** A run that reports success must have reached the requested versions in the world itself. */
-export function assertReached(world: World, request: Properties, nodes: readonly string[]): void {
+export function assertReached(
+  sim: SimulatedCluster,
+  request: Properties,
+  nodes: readonly string[],
+): void {
   const { talos, kubernetes } = goalOf(request);
-  for (const { name, running, kubelet, staticPods } of world.nodes.values()) {
+  for (const { name, running, kubelet, staticPods } of sim.nodes.values()) {
     if (!nodes.includes(name)) continue;
     if (talos !== undefined) {
       assert.equal(`${name} ${running.talosVersion}`, `${name} ${talos}`);
-      assertKeepsSystem(world, request, { name, running });
+      assertKeepsSystem(sim, request, { name, running });
     }
     const images = [kubelet.image, ...[...staticPods.values()].map(({ image }) => image)];
     if (kubernetes === undefined) continue;
@@ -39,7 +43,7 @@ export function assertReached(world: World, request: Properties, nodes: readonly
  * schematic. A system that somebody else installed is not checked.
  */
 function assertKeepsSystem(
-  { options, schematics, log }: World,
+  { options, schematics, log }: SimulatedCluster,
   request: Properties,
   { name, running }: { readonly name: string; readonly running: InstalledSystem },
 ): void {
@@ -67,27 +71,31 @@ function assertKeepsSystem(
 const seenMs = 60_000;
 
 /** After a run that reports success the cluster must be healthy, and our marks must be gone. */
-export function assertSound(world: World, ills: Ills, nodes: readonly string[]): void {
-  assert.deepEqual(ills.lasting(seenMs), [], "a run is done while something is ill");
-  for (const { metadata } of internalsOf(world).store.peekAll("Node")) {
+export function assertSound(
+  sim: SimulatedCluster,
+  degradations: Degradations,
+  nodes: readonly string[],
+): void {
+  assert.deepEqual(degradations.lasting(seenMs), [], "a run is done while something is ill");
+  for (const { metadata } of internalsOf(sim).store.peekAll("Node")) {
     const left = ourMarks.filter((mark) => metadata.annotations?.[mark] !== undefined);
     if (nodes.includes(metadata.name))
       assert.deepEqual(left, [], `${metadata.name} still carries our marks`);
   }
 }
 
-const ourMarks = [attemptMark, belongingsMark, cordonMark, fallbackMark];
+const ourMarks = [attemptMark, baselineAnnotation, cordonMark, fallbackMark];
 
 /** Once the faults are over, etcd, nodes and workloads must all be healthy. */
-export function assertWhole(world: World): void {
-  for (const { node, isStarted, isLearner, alarms } of world.etcd.members) {
+export function assertWhole(sim: SimulatedCluster): void {
+  for (const { node, isStarted, isLearner, alarms } of sim.etcd.members) {
     assert.ok(isStarted && !isLearner && alarms.length === 0, `etcd member of ${node} is not well`);
   }
-  for (const { name, isUp, stage, ready } of world.nodes.values()) {
+  for (const { name, isUp, stage, ready } of sim.nodes.values()) {
     assert.ok(isUp && stage === "running" && ready, `${name} is not running and ready`);
   }
-  if (!hasPlace(world)) return;
-  for (const { metadata, spec, status } of world.kubernetes.list("Deployment")) {
+  if (!hasPlace(sim)) return;
+  for (const { metadata, spec, status } of sim.kubernetes.list("Deployment")) {
     const { replicas = 1 } = (spec ?? {}) as { replicas?: number };
     const { readyReplicas = 0 } = (status ?? {}) as { readyReplicas?: number };
     assert.ok(readyReplicas >= replicas, `${metadata.name}: ${readyReplicas} of ${replicas} ready`);
@@ -95,11 +103,11 @@ export function assertWhole(world: World): void {
 }
 
 /** Whether workloads have a node to run on: people may have removed or cordoned all workers. */
-function hasPlace(world: World): boolean {
-  const cordoned = cordonedNodes(world);
-  return [...world.nodes.values()].some(
+function hasPlace(sim: SimulatedCluster): boolean {
+  const cordoned = cordonedNodes(sim);
+  return [...sim.nodes.values()].some(
     ({ name, role }) =>
-      (role === "worker" || world.options.workers === 0) && !cordoned.includes(name),
+      (role === "worker" || sim.options.workers === 0) && !cordoned.includes(name),
   );
 }
 
@@ -129,7 +137,7 @@ function mayLoseExtensions(request: Properties): boolean {
 }
 
 /** What the operator allows. It is read here anew, without the engine's own code. */
-export function refereeOptions(request: Properties): RefereeOptions {
+export function invariantOptions(request: Properties): InvariantOptions {
   const allow = (request["allow"] ?? []) as readonly string[];
   return {
     workersDown: workersDown(request),
@@ -159,13 +167,13 @@ export function isWithin(request: Properties, at: number): boolean {
   return windows.length === 0 || windows.some(({ start, end }) => start <= time && time < end);
 }
 
-function workersDown(request: Properties): Required<RefereeOptions>["workersDown"] {
+function workersDown(request: Properties): Required<InvariantOptions>["workersDown"] {
   const { parallel = 1 } = (request["workers"] ?? {}) as { parallel?: number | string };
   return typeof parallel === "number" ? parallel : { percent: Number(parallel.replace("%", "")) };
 }
 
 /** The story broke a rule. Its timeline shows how. */
-export class StoryFailed extends Error {
+export class ScenarioFailed extends Error {
   constructor(message: string, options?: ErrorOptions) {
     super(message, options);
     this.name = "StoryFailed";

@@ -1,13 +1,13 @@
 import type { Properties } from "../../../provider/lifecycle/engine/outputs";
-import type { World, WorldChange } from "../../../simulator/cluster/types";
+import type { SimulatedCluster, SimulatedChange } from "../../../simulator/cluster/types";
 import { lockMark } from "../../../provider/model/node";
 import { internalsOf } from "../../../simulator/cluster/internals";
-import type { Story } from "../scenario/scenario";
+import type { Scenario } from "../scenario/scenario";
 
 /** What is known at the end of a run, apart from what the run itself says. */
 export interface Seen {
-  readonly world: World;
-  readonly story: Story;
+  readonly sim: SimulatedCluster;
+  readonly scenario: Scenario;
   readonly request: Properties;
   readonly chronicle: Chronicle;
   /** When the run began, in milliseconds of virtual time. */
@@ -38,44 +38,44 @@ export interface Chronicle {
 }
 
 /** Starts recording. It reads the world only, never what our engine says. */
-export function keepChronicle(world: World): Chronicle {
+export function keepChronicle(sim: SimulatedCluster): Chronicle {
   const unwell = new Set<string>();
   let lastUnwellAt: number | undefined;
   const unwellAt = new Map<string, number>();
   const judge = (subject: string, isWell: boolean): void => {
-    if (!isWell || unwell.has(subject)) unwellAt.set(subject, world.clock.now());
+    if (!isWell || unwell.has(subject)) unwellAt.set(subject, sim.clock.now());
     if (isWell) unwell.delete(subject);
-    if (!isWell || unwell.size > 0) lastUnwellAt = world.clock.now();
+    if (!isWell || unwell.size > 0) lastUnwellAt = sim.clock.now();
     if (!isWell) unwell.add(subject);
   };
   const lockedAt = new Map<string, number>();
   const noteLocks = (): void => {
-    for (const node of world.nodes.keys())
-      if (isLocked(world, node)) lockedAt.set(node, world.clock.now());
+    for (const node of sim.nodes.keys())
+      if (isLocked(sim, node)) lockedAt.set(node, sim.clock.now());
   };
-  const onChange = (change: WorldChange): void => {
+  const onChange = (change: SimulatedChange): void => {
     noteLocks();
-    if (change.kind === "etcd") judge("etcd", isEtcdWhole(world));
-    if (change.kind === "node") judge(change.node, isNodeWell(world, change.node));
+    if (change.kind === "etcd") judge("etcd", isEtcdWhole(sim));
+    if (change.kind === "node") judge(change.node, isNodeWell(sim, change.node));
   };
-  judge("etcd", isEtcdWhole(world));
-  world.listeners.add(onChange);
-  const logOf = (node: string, actions: readonly string[]): World["log"] =>
-    world.log.filter((entry) => entry.node === node && actions.includes(entry.action));
+  judge("etcd", isEtcdWhole(sim));
+  sim.listeners.add(onChange);
+  const logOf = (node: string, actions: readonly string[]): SimulatedCluster["log"] =>
+    sim.log.filter((entry) => entry.node === node && actions.includes(entry.action));
   let interruptedAt: number | undefined;
   return {
     interruptedAt: () => interruptedAt,
-    noteInterrupt: () => (interruptedAt = world.clock.now()),
-    lastUnwellAt: () => (unwell.size > 0 ? world.clock.now() : lastUnwellAt),
+    noteInterrupt: () => (interruptedAt = sim.clock.now()),
+    lastUnwellAt: () => (unwell.size > 0 ? sim.clock.now() : lastUnwellAt),
     wasUnwell: (subject, since) => unwell.has(subject) || (unwellAt.get(subject) ?? -1) >= since,
     upgradesOf: (node) =>
       logOf(node, ["upgrade", "lifecycle-upgrade"]).map(({ at, detail }) => ({
         at,
         image: detail,
       })),
-    wasLocked: (node, since) => isLocked(world, node) || (lockedAt.get(node) ?? -1) >= since,
+    wasLocked: (node, since) => isLocked(sim, node) || (lockedAt.get(node) ?? -1) >= since,
     wasTouchedByOthers: (node, since) =>
-      world.log.some(
+      sim.log.some(
         (entry) =>
           entry.node === node &&
           entry.at >= since &&
@@ -84,19 +84,19 @@ export function keepChronicle(world: World): Chronicle {
   };
 }
 
-function isLocked(world: World, node: string): boolean {
-  const found = internalsOf(world).store.peek("Node", undefined, node);
+function isLocked(sim: SimulatedCluster, node: string): boolean {
+  const found = internalsOf(sim).store.peek("Node", undefined, node);
   return found?.metadata.annotations?.[lockMark] !== undefined;
 }
 
-function isEtcdWhole({ etcd }: World): boolean {
+function isEtcdWhole({ etcd }: SimulatedCluster): boolean {
   return etcd.members.every(
     ({ isStarted, isLearner, alarms }) => isStarted && !isLearner && alarms.length === 0,
   );
 }
 
-function isNodeWell(world: World, name: string): boolean {
-  const node = world.nodes.get(name);
+function isNodeWell(sim: SimulatedCluster, name: string): boolean {
+  const node = sim.nodes.get(name);
   if (node === undefined) return true;
   return node.isUp && node.stage === "running" && node.ready && node.kubelet.isReporting;
 }

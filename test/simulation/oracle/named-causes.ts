@@ -2,7 +2,7 @@ import { hasCondition } from "../../../simulator/cluster/kubernetes/read-objects
 import { imageVersion } from "../../../simulator/cluster/compatibility";
 import type { KubernetesObject } from "../../../simulator/cluster/object-store";
 import { beginning } from "../../../simulator/cluster/clocks";
-import type { World, WorldNode } from "../../../simulator/cluster/types";
+import type { SimulatedCluster, SimulatedNode } from "../../../simulator/cluster/types";
 import { cordonedNodes } from "../node-objects";
 import type { Reason } from "../runner/pulumi";
 import type { Seen } from "./history";
@@ -12,11 +12,11 @@ const latelyMs = 120_000;
 
 /** Whether the components named in `missing` really run those versions. Undefined if it names none. */
 export function isMissingTrue(
-  { world, chronicle, deeds }: Seen,
+  { sim, chronicle, deeds }: Seen,
   { values }: Reason,
 ): boolean | undefined {
   const missing = String(values["missing"]);
-  const since = world.clock.now() - latelyMs;
+  const since = sim.clock.now() - latelyMs;
   const behind = [
     ...missing.matchAll(/(kube-[\w-]+) on ([\w.-]+) runs ([\d.]+), not/g),
     ...missing.matchAll(/()([\w.-]+) runs kubelet ([\d.]+), not/g),
@@ -26,9 +26,9 @@ export function isMissingTrue(
   return (
     behind.every(
       ([, component = "", node = "", version = ""]) =>
-        hasLeft(world, node) ||
-        versionsOf(world, component, node).includes(version) ||
-        hasMovedSince(world, node, since),
+        hasLeft(sim, node) ||
+        versionsOf(sim, component, node).includes(version) ||
+        hasMovedSince(sim, node, since),
     ) &&
     // Pods may be kept unready on a healthy node.
     (deeds.has("unready-pods") ||
@@ -37,18 +37,16 @@ export function isMissingTrue(
 }
 
 /** A node that has left can no longer be compared. */
-function hasLeft(world: World, name: string): boolean {
-  return world.log.some(({ action, node }) => action === "left" && node === name);
+function hasLeft(sim: SimulatedCluster, name: string): boolean {
+  return sim.log.some(({ action, node }) => action === "left" && node === name);
 }
 
 /** Whether the node was updated since then: it may have been behind at the last look and not be now. */
-function hasMovedSince(world: World, name: string, since: number): boolean {
-  const isConfigured = world.log.some(
+function hasMovedSince(sim: SimulatedCluster, name: string, since: number): boolean {
+  const isConfigured = sim.log.some(
     ({ at, action, node }) => at >= since && action === "apply-configuration" && node === name,
   );
-  return (
-    isConfigured || proxiesOn(world, name).some(({ metadata }) => createdAt(metadata) >= since)
-  );
+  return isConfigured || proxiesOn(sim, name).some(({ metadata }) => createdAt(metadata) >= since);
 }
 
 /** In virtual time, to the second. */
@@ -56,23 +54,27 @@ function createdAt({ creationTimestamp = "" }: KubernetesObject["metadata"]): nu
   return Date.parse(creationTimestamp) - beginning;
 }
 
-function versionsOf(world: World, component: string, name: string): readonly string[] {
-  const node = world.nodes.get(name);
+function versionsOf(sim: SimulatedCluster, component: string, name: string): readonly string[] {
+  const node = sim.nodes.get(name);
   if (node === undefined) return [];
-  return imagesOf(world, component, node).map((image) => imageVersion(image) ?? "");
+  return imagesOf(sim, component, node).map((image) => imageVersion(image) ?? "");
 }
 
-function imagesOf(world: World, component: string, node: WorldNode): readonly string[] {
+function imagesOf(
+  sim: SimulatedCluster,
+  component: string,
+  node: SimulatedNode,
+): readonly string[] {
   if (component === "") return [node.kubelet.image];
   if (component !== "kube-proxy")
     return [...node.staticPods].flatMap(([name, { image }]) => (name === component ? [image] : []));
-  return proxiesOn(world, node.name).flatMap(({ spec }) =>
+  return proxiesOn(sim, node.name).flatMap(({ spec }) =>
     ((spec as PodSpec).containers ?? []).map(({ image }) => image),
   );
 }
 
-function proxiesOn(world: World, node: string): readonly KubernetesObject[] {
-  return world.kubernetes
+function proxiesOn(sim: SimulatedCluster, node: string): readonly KubernetesObject[] {
+  return sim.kubernetes
     .list("Pod", "kube-system")
     .filter(
       ({ metadata, spec }) =>
@@ -87,46 +89,46 @@ interface PodSpec {
 
 /** Whether the answer of a `talosctl health` check is true in the world. Undefined if there was no answer. */
 export function isHealthAnswerTrue(
-  { story, world, chronicle }: Seen,
+  { scenario, sim, chronicle }: Seen,
   { values }: Reason,
 ): boolean | undefined {
-  const since = world.clock.now() - latelyMs;
+  const since = sim.clock.now() - latelyMs;
   const [, check = "", answer = ""] = /^([^:]+): (.*)$/.exec(String(values["reason"])) ?? [];
   const list = /^(?:not so on |some nodes are not (?:ready|schedulable): \[)(.*?)\]?$/.exec(
     answer,
   )?.[1];
   const nodes = list?.split(/[, ]+/) ?? [];
   // talosctl reads the addresses once, so a node that moves meanwhile looks like a stranger.
-  const hasMoved = story.faults.some(({ fault }) => fault.kind === "endpoint-moves");
+  const hasMoved = scenario.faults.some(({ fault }) => fault.kind === "endpoint-moves");
   if (/\bips\b/i.test(answer) && hasMoved) return true;
   if (check === "no diagnostics")
-    return nodes.every((name) => (world.nodes.get(name)?.diagnostics.length ?? 0) > 0);
+    return nodes.every((name) => (sim.nodes.get(name)?.diagnostics.length ?? 0) > 0);
   if (answer.includes("not schedulable"))
-    return nodes.every((name) => cordonedNodes(world).includes(name));
+    return nodes.every((name) => cordonedNodes(sim).includes(name));
   if (nodes.length > 0)
     return nodes.every(
-      (name) => chronicle.wasUnwell(name, since) || isEtcdOff(world, name) || !isReady(world, name),
+      (name) => chronicle.wasUnwell(name, since) || isEtcdOff(sim, name) || !isReady(sim, name),
     );
   const system = /^(coredns|kube-proxy) to report ready$/.exec(check)?.[1];
-  if (system !== undefined && answer.includes("not ready")) return hasUnreadyPods(world, system);
+  if (system !== undefined && answer.includes("not ready")) return hasUnreadyPods(sim, system);
   if (answer.endsWith("etcd members are not started")) return chronicle.wasUnwell("etcd", since);
   return undefined;
 }
 
 /** Whether a workload of kube-system has an unready pod, or no pod at all. */
-function hasUnreadyPods(world: World, workload: string): boolean {
-  const pods = world.kubernetes
+function hasUnreadyPods(sim: SimulatedCluster, workload: string): boolean {
+  const pods = sim.kubernetes
     .list("Pod", "kube-system")
     .filter(({ metadata }) => metadata.name.startsWith(`${workload}-`));
   return pods.length === 0 || pods.some((pod) => !hasCondition(pod, "Ready"));
 }
 
-function isReady(world: World, name: string): boolean {
-  const node = world.kubernetes.get("Node", undefined, name);
+function isReady(sim: SimulatedCluster, name: string): boolean {
+  const node = sim.kubernetes.get("Node", undefined, name);
   return node !== undefined && hasCondition(node, "Ready");
 }
 
-function isEtcdOff({ etcd, nodes }: World, name: string): boolean {
+function isEtcdOff({ etcd, nodes }: SimulatedCluster, name: string): boolean {
   const member = etcd.members.find(({ node }) => node === name);
   const service = nodes.get(name)?.services.get("etcd");
   return member?.isStarted === false || service?.healthy === false;

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { catalogue } from "../../../provider/errors/catalogue";
-import { createWorld } from "../../../simulator/cluster/create-cluster";
+import { createCluster } from "../../../simulator/cluster/create-cluster";
 import { armFault } from "../../../simulator/cluster/faults";
-import type { World } from "../../../simulator/cluster/types";
+import type { SimulatedCluster } from "../../../simulator/cluster/types";
 import { virtualClock } from "../../../simulator/cluster/clocks";
 import type { Reason } from "../runner/pulumi";
-import { drawStory } from "../scenario/generate-scenario";
+import { generateScenario } from "../scenario/generate-scenario";
 import { neverInSimulation } from "./causes";
 import { truths } from "./true-reasons";
 import { keepChronicle, type Seen } from "./history";
@@ -18,19 +18,19 @@ describe("reasons for which a simulated run may end", () => {
   });
 });
 
-function look(change: (world: World) => void = () => undefined): Seen {
+function look(change: (sim: SimulatedCluster) => void = () => undefined): Seen {
   const clock = virtualClock();
-  const world = createWorld({ kubernetesVersion: "1.34.1" }, clock);
-  const chronicle = keepChronicle(world);
+  const sim = createCluster({ kubernetesVersion: "1.34.1" }, clock);
+  const chronicle = keepChronicle(sim);
   clock.advance(600_000);
-  change(world);
+  change(sim);
   clock.advance(60_000);
-  const story = drawStory(1);
+  const scenario = generateScenario(1);
   const deeds = new Set<string>();
-  const fired = new Set(world.fired.keys());
+  const fired = new Set(sim.fired.keys());
   return {
-    world,
-    story,
+    sim,
+    scenario,
     request: {},
     chronicle,
     startedAt: 0,
@@ -73,8 +73,8 @@ describe("what a check of the health answers", () => {
 
   it("is true of the very node that it names", () => {
     assert.equal(isHealthAnswerTrue(look(), unready), false);
-    const sick = (node: string) => (world: World) =>
-      void armFault(world, { kind: "kubelet-not-ready", node });
+    const sick = (node: string) => (sim: SimulatedCluster) =>
+      void armFault(sim, { kind: "kubelet-not-ready", node });
     assert.equal(isHealthAnswerTrue(look(sick("demo-worker-2")), unready), false);
     assert.equal(isHealthAnswerTrue(look(sick("demo-worker-1")), unready), true);
   });
@@ -89,12 +89,12 @@ describe("what a check of the health answers", () => {
       nodes.get("demo-worker-1")?.diagnostics.push({ message: "a problem", details: [] }),
     );
     assert.equal(isHealthAnswerTrue(reported, diagnostics), true);
-    const byHuman = look((world) => {
-      armFault(world, { kind: "operator-cordons", node: "demo-worker-1" });
+    const byHuman = look((sim) => {
+      armFault(sim, { kind: "operator-cordons", node: "demo-worker-1" });
     });
     assert.equal(isHealthAnswerTrue(byHuman, cordoned), true);
-    const learner = look((world) => {
-      armFault(world, { kind: "etcd-learner", node: "demo-control-plane-2" });
+    const learner = look((sim) => {
+      armFault(sim, { kind: "etcd-learner", node: "demo-control-plane-2" });
     });
     assert.equal(isHealthAnswerTrue(learner, members), true);
     assert.equal(isHealthAnswerTrue(look(), answer("coredns: exit code 1")), undefined);

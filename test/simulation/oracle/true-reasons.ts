@@ -5,11 +5,11 @@ import type { Defect } from "../../../simulator/cluster/defects/defect";
 import { isSupportedPair } from "../../../simulator/invariants/versions";
 import { imageVersion } from "../../../simulator/cluster/compatibility";
 import { volumeCopies } from "../../../simulator/cluster/kubernetes/longhorn";
-import type { World } from "../../../simulator/cluster/types";
+import type { SimulatedCluster } from "../../../simulator/cluster/types";
 import type { Reason } from "../runner/pulumi";
 import { causesOf, type Causes } from "./causes";
 import { isHealthAnswerTrue, isMissingTrue } from "./named-causes";
-import { isWithin, StoryFailed } from "./check-success";
+import { isWithin, ScenarioFailed } from "./check-success";
 import type { Seen } from "./history";
 
 /** Whether the message is true in the world. */
@@ -22,7 +22,7 @@ type Truth = (seen: Seen, reason: Reason) => boolean;
 export const truths: Readonly<Partial<Record<ErrorCode, Truth>>> = {
   // The request.
   CONTROL_PLANE_DOWNTIME: (seen) =>
-    (votersOf(seen.world) < 3 || isMemberUnlisted(seen)) &&
+    (votersOf(seen.sim) < 3 || isMemberUnlisted(seen)) &&
     !allows(seen.request, "control-plane-downtime"),
   HAZARD_NOT_ALLOWED: ({ request }, { text }) =>
     namedHazards(text).some((name) => !allows(request, name)),
@@ -30,19 +30,17 @@ export const truths: Readonly<Partial<Record<ErrorCode, Truth>>> = {
   KUBERNETES_DOWNGRADE: goesBack,
   NO_SUPPORTED_PATH: ({ request }) => !allows(request, "skip-talos-minor"),
   KUBERNETES_UNSUPPORTED: (seen) => seen.request["upgradeType"] === "k8s" || isAnyLocked(seen),
-  TALOS_REFUSES_KUBERNETES: ({ world, request }) =>
+  TALOS_REFUSES_KUBERNETES: ({ sim, request }) =>
     request["upgradeType"] === "os" ||
-    !isSupportedPair(String(request["talosVersion"]), kubernetesIn(world, request)),
-  EXTENSIONS_WOULD_BE_LOST: ({ world, request }, reason) =>
+    !isSupportedPair(String(request["talosVersion"]), kubernetesIn(sim, request)),
+  EXTENSIONS_WOULD_BE_LOST: ({ sim, request }, reason) =>
     request["installerImage"] !== undefined &&
-    namedNodes(reason).some((name) => world.nodes.get(name)?.running.extensions.length !== 0),
+    namedNodes(reason).some((name) => sim.nodes.get(name)?.running.extensions.length !== 0),
   NODES_LEFT_OUT: isAnyLocked,
   NODE_LOCKED: (seen, reason) => isAnyLocked(seen) && namedNodes(reason).length > 0,
   // A learner may still have been a voter when we looked.
   ETCD_TWO_MEMBERS: (seen) =>
-    (votersOf(seen.world) === 2 ||
-      seen.world.etcd.members.length === 2 ||
-      isMemberUnlisted(seen)) &&
+    (votersOf(seen.sim) === 2 || seen.sim.etcd.members.length === 2 || isMemberUnlisted(seen)) &&
     takesLegacyCall(seen),
   // Etcd.
   ETCD_NOT_WHOLE: (seen, reason) => isUnwell(seen) || isCaused(seen, reason),
@@ -76,11 +74,11 @@ export const truths: Readonly<Partial<Record<ErrorCode, Truth>>> = {
   LEASE_LOST: ({ deeds }) => deeds.has("broken-lease") || deeds.has("second-engine"),
   RUN_STOPPED: isStopReasoned,
   // The user's own checks and storage.
-  HEALTH_CHECK_CLOSED: ({ story, startedAt, world }) =>
-    story.care !== undefined &&
-    story.care.closed.from <= world.clock.now() &&
-    story.care.closed.to >= startedAt,
-  STORAGE_NOT_READY: ({ world }) => volumeCopies(world).some(({ failedAt }) => failedAt !== ""),
+  HEALTH_CHECK_CLOSED: ({ scenario, startedAt, sim }) =>
+    scenario.care !== undefined &&
+    scenario.care.closed.from <= sim.clock.now() &&
+    scenario.care.closed.to >= startedAt,
+  STORAGE_NOT_READY: ({ sim }) => volumeCopies(sim).some(({ failedAt }) => failedAt !== ""),
   LEASE_TAKEOVER_UNSAFE: (seen, reason) =>
     (seen.wasKilledBefore || seen.deeds.has("broken-lease")) && wasUnwellOrCaused(seen, reason),
   LEASE_UNPROVEN: wasUnwellOrCaused,
@@ -104,7 +102,7 @@ export const truths: Readonly<Partial<Record<ErrorCode, Truth>>> = {
   DRAIN_REFUSED: isRefusedBySetting,
   DRAIN_BLOCKED: hasNamedBudget,
   DRAIN_HAS_NO_PLACE: (seen, reason) =>
-    hasNamedBudget(seen, reason) && placesBeside(seen.world, namedNodes(reason)) === 0,
+    hasNamedBudget(seen, reason) && placesBeside(seen.sim, namedNodes(reason)) === 0,
   DRAIN_HAS_MANY_BUDGETS: (seen) => seen.deeds.has("budget"),
   DRAIN_TIMED_OUT: isCaused,
   DRAIN_OVERRULED: isCaused,
@@ -123,8 +121,8 @@ export const truths: Readonly<Partial<Record<ErrorCode, Truth>>> = {
 /** The same for findings of the rehearsal. */
 export const truthsOfFindings: Readonly<Record<string, Truth>> = {
   // The alarm may have been cleared a moment ago.
-  "etcd-alarm": ({ world, fired, chronicle, startedAt }) =>
-    world.etcd.members.some(({ alarms }) => alarms.length > 0) ||
+  "etcd-alarm": ({ sim, fired, chronicle, startedAt }) =>
+    sim.etcd.members.some(({ alarms }) => alarms.length > 0) ||
     (fired.has("etcd-alarm") && chronicle.wasUnwell("etcd", startedAt)),
   "bare-pod": isRefusedBySetting,
   "local-data": isRefusedBySetting,
@@ -132,11 +130,11 @@ export const truthsOfFindings: Readonly<Record<string, Truth>> = {
   "etcd-member-lists-differ": isEtcdAtFault,
   "etcd-member-not-started": isEtcdAtFault,
   "etcd-member-without-node": isEtcdAtFault,
-  "etcd-learner": ({ world }) => world.etcd.members.some(({ isLearner }) => isLearner),
+  "etcd-learner": ({ sim }) => sim.etcd.members.some(({ isLearner }) => isLearner),
   "drain-blocked-by-budget": hasNamedBudget,
   "drain-has-no-place": (seen, reason) =>
     hasBudget(seen) &&
-    (placesFor(seen.world) < 2 || placesBeside(seen.world, namedNodes(reason)) === 0),
+    (placesFor(seen.sim) < 2 || placesBeside(seen.sim, namedNodes(reason)) === 0),
   "drain-has-many-budgets": (seen) => seen.deeds.has("budget"),
   "manifest-unverified": wasUnwellOrCaused,
   "image-missing": ({ fired }) => fired.has("image-missing"),
@@ -145,25 +143,25 @@ export const truthsOfFindings: Readonly<Record<string, Truth>> = {
 /** Throws StoryFailed if a run fails although nothing went wrong. Pods that cannot be evicted need no cause. */
 export function requireCause(
   reasons: readonly Reason[],
-  { story, fired, deeds, wasKilledBefore }: Seen,
+  { scenario, fired, deeds, wasKilledBefore }: Seen,
 ): void {
-  const isQuiet = story.defects.length === 0 && fired.size === 0 && deeds.size === 0;
+  const isQuiet = scenario.defects.length === 0 && fired.size === 0 && deeds.size === 0;
   if (!isQuiet || wasKilledBefore) return;
   const found = reasons.find(
     ({ code }) =>
       !/^(?:DRAIN_|LAST_REPLICA_|NODE_HAS_LESS|RUN_STOPPED|HEALTH_CHECK_CLOSED)/.test(code),
   );
   if (found !== undefined)
-    throw new StoryFailed(`${found.code} although nothing has happened: ${found.text}`);
+    throw new ScenarioFailed(`${found.code} although nothing has happened: ${found.text}`);
 }
 
 /** Throws StoryFailed if the reason is not true in the world. */
 export function requireTrue(reason: Reason, seen: Seen): void {
   const truth = truths[reason.code as ErrorCode] ?? truthsOfFindings[reason.code];
   if (truth === undefined) {
-    throw new StoryFailed(`no run may end with ${reason.code}: ${reason.text}`);
+    throw new ScenarioFailed(`no run may end with ${reason.code}: ${reason.text}`);
   }
-  if (!truth(seen, reason)) throw new StoryFailed(`${reason.code} is not true: ${reason.text}`);
+  if (!truth(seen, reason)) throw new ScenarioFailed(`${reason.code} is not true: ${reason.text}`);
 }
 
 const homeless = ["HEALTH_CHECK_FAILED", "CHECKS_FAILED", "LAST_REPLICA_NOT_BACK", "NODE_HAS_LESS"];
@@ -179,17 +177,17 @@ const lasting = [
 ];
 
 /** Reasons that no operator can remedy in this cluster. */
-export function isLasting(reason: Pick<Reason, "code">, world: World): boolean {
+export function isLasting(reason: Pick<Reason, "code">, sim: SimulatedCluster): boolean {
   // If every node is cordoned, evicted pods have nowhere to start again.
-  const isHopeless = placesFor(world) === 0 && homeless.includes(reason.code);
+  const isHopeless = placesFor(sim) === 0 && homeless.includes(reason.code);
   return isHopeless || lasting.includes(reason.code);
 }
 
 /** The operator pressed Ctrl-C, the deadline has passed, or the maintenance window has closed. */
-function isStopReasoned({ request, world, chronicle, startedAt }: Seen, { text }: Reason): boolean {
+function isStopReasoned({ request, sim, chronicle, startedAt }: Seen, { text }: Reason): boolean {
   const { runSeconds } = (request["timeouts"] ?? {}) as { readonly runSeconds?: number };
-  const isOver = runSeconds !== undefined && world.clock.now() - startedAt >= runSeconds * 1_000;
-  if (text.includes("maintenance window")) return !isWithin(request, world.clock.now());
+  const isOver = runSeconds !== undefined && sim.clock.now() - startedAt >= runSeconds * 1_000;
+  if (text.includes("maintenance window")) return !isWithin(request, sim.clock.now());
   return text.includes("timeouts.runSeconds")
     ? isOver
     : (chronicle.interruptedAt() ?? -1) >= startedAt;
@@ -199,7 +197,7 @@ function isStopReasoned({ request, world, chronicle, startedAt }: Seen, { text }
  * Whether a control-plane node needs the legacy upgrade call: Talos before 1.13, now or on the way (v1.13.0
  * hack/release.toml), or own kernel arguments.
  */
-function takesLegacyCall({ request, world: { options, nodes } }: Seen): boolean {
+function takesLegacyCall({ request, sim: { options, nodes } }: Seen): boolean {
   return (
     semver.lt(options.talosVersion, "1.13.0") ||
     semver.satisfies(String(request["talosVersion"]), "<1.12.0") ||
@@ -213,7 +211,7 @@ function isMemberUnlisted({ fired }: Seen): boolean {
   return fired.has("etcd-lists-differ");
 }
 
-function votersOf({ etcd }: World): number {
+function votersOf({ etcd }: SimulatedCluster): number {
   return etcd.members.filter(({ isLearner }) => !isLearner).length;
 }
 
@@ -226,9 +224,9 @@ function namedHazards(text: string): readonly string[] {
   return [...list.matchAll(/"([^"]+)"/g)].map(([, name = ""]) => name);
 }
 
-function goesBack({ request, world }: Seen): boolean {
+function goesBack({ request, sim }: Seen): boolean {
   const { talosVersion, kubernetesVersion } = request;
-  const runs = [...world.nodes.values()];
+  const runs = [...sim.nodes.values()];
   return (
     runs.some(({ running }) => semver.gt(running.talosVersion, String(talosVersion))) ||
     runs.some(({ kubelet }) =>
@@ -238,14 +236,14 @@ function goesBack({ request, world }: Seen): boolean {
 }
 
 /** The Kubernetes version that would run beside the requested Talos. */
-function kubernetesIn({ options }: World, request: Properties): string {
+function kubernetesIn({ options }: SimulatedCluster, request: Properties): string {
   return String(
     request["upgradeType"] === "os" ? options.kubernetesVersion : request["kubernetesVersion"],
   );
 }
 
-function isAnyLocked({ deeds, story }: Seen): boolean {
-  const locks = (story.deeds ?? []).some(
+function isAnyLocked({ deeds, scenario }: Seen): boolean {
+  const locks = (scenario.deeds ?? []).some(
     ({ deed }) => deed.kind === "lock" || (deed.kind === "keep-node" && deed.by === "lock"),
   );
   return locks && (deeds.has("lock") || deeds.has("keep-node"));
@@ -259,9 +257,9 @@ function wasUnwellOrCaused(seen: Seen, reason: Reason): boolean {
 function isCaused(seen: Seen, reason: Reason): boolean {
   const causes = (causesOf as Partial<Record<string, Causes>>)[reason.code];
   if (causes === undefined) return false;
-  const { story, fired, deeds } = seen;
+  const { scenario, fired, deeds } = seen;
   const nodes = namedNodes(reason);
-  const isOnNode = story.faults.some(({ fault }) => {
+  const isOnNode = scenario.faults.some(({ fault }) => {
     if (!fired.has(fault.kind) || !causes.onNode.includes(fault.kind)) return false;
     return nodes.length === 0 || !("node" in fault) || nodes.includes(fault.node);
   });
@@ -281,9 +279,9 @@ function namedNodes({ values, text }: Reason): readonly string[] {
   return [...new Set([...text.matchAll(/\bdemo-[a-z-]+-\d+/g)].map(([name]) => name))];
 }
 
-function isUnwell({ chronicle, world }: Seen): boolean {
+function isUnwell({ chronicle, sim }: Seen): boolean {
   const at = chronicle.lastUnwellAt();
-  return at !== undefined && world.clock.now() - at < 300_000;
+  return at !== undefined && sim.clock.now() - at < 300_000;
 }
 
 function wasUnwell({ chronicle, startedAt }: Seen): boolean {
@@ -291,8 +289,8 @@ function wasUnwell({ chronicle, startedAt }: Seen): boolean {
   return at !== undefined && at >= startedAt;
 }
 
-function hasDefect({ story }: Seen, kinds: readonly Defect["kind"][]): boolean {
-  return story.defects.some(({ kind }) => kinds.includes(kind));
+function hasDefect({ scenario }: Seen, kinds: readonly Defect["kind"][]): boolean {
+  return scenario.defects.some(({ kind }) => kinds.includes(kind));
 }
 
 function hasEtcdDefect(seen: Seen): boolean {
@@ -317,7 +315,7 @@ function isRefusedBySetting({ request }: Seen, { text }: Reason): boolean {
 }
 
 /** Number of schedulable nodes for workloads. */
-function placesFor({ kubernetes, options }: World): number {
+function placesFor({ kubernetes, options }: SimulatedCluster): number {
   return kubernetes.list("Node").filter(({ metadata, spec }) => {
     const isWorker = !("node-role.kubernetes.io/control-plane" in (metadata.labels ?? {}));
     const { unschedulable } = (spec ?? {}) as { unschedulable?: boolean };
@@ -326,7 +324,7 @@ function placesFor({ kubernetes, options }: World): number {
 }
 
 /** Number of other nodes that are Ready and schedulable. */
-function placesBeside({ kubernetes, nodes }: World, names: readonly string[]): number {
+function placesBeside({ kubernetes, nodes }: SimulatedCluster, names: readonly string[]): number {
   return kubernetes.list("Node").filter(({ metadata, spec }) => {
     const { unschedulable } = (spec ?? {}) as { unschedulable?: boolean };
     const isReady = nodes.get(metadata.name)?.ready === true;
@@ -335,21 +333,21 @@ function placesBeside({ kubernetes, nodes }: World, names: readonly string[]): n
 }
 
 /** Whether one of the named budgets exists, or existed until its deed ended. */
-function hasNamedBudget({ world, deeds }: Seen, { text }: Reason): boolean {
-  const budgets = world.kubernetes.list("PodDisruptionBudget");
+function hasNamedBudget({ sim, deeds }: Seen, { text }: Reason): boolean {
+  const budgets = sim.kubernetes.list("PodDisruptionBudget");
   const isThere = budgets.some(({ metadata }) =>
     text.includes(`${metadata.namespace ?? "default"}/${metadata.name}`),
   );
   return isThere || (deeds.has("budget") && text.includes("/also-"));
 }
 
-function hasBudget({ world }: Seen): boolean {
-  return world.kubernetes.list("PodDisruptionBudget").length > 0;
+function hasBudget({ sim }: Seen): boolean {
+  return sim.kubernetes.list("PodDisruptionBudget").length > 0;
 }
 
 /** Whether the node does not run the image that was requested last. */
-function runsNotWhatWasAsked({ world, chronicle }: Seen, { values }: Reason): boolean {
-  const node = world.nodes.get(String(values["node"]));
+function runsNotWhatWasAsked({ sim, chronicle }: Seen, { values }: Reason): boolean {
+  const node = sim.nodes.get(String(values["node"]));
   if (node === undefined) return false;
   if (typeof values["image"] === "string") return values["image"] !== node.running.image;
   const asked = chronicle.upgradesOf(node.name).at(-1);

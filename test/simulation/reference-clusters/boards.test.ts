@@ -9,36 +9,36 @@ import {
   communityInstaller,
   useCommunityBuild,
 } from "../../../simulator/cluster/add-ons/boards";
-import type { CreateWorldOptions } from "../../../simulator/cluster/create-cluster";
+import type { CreateClusterOptions } from "../../../simulator/cluster/create-cluster";
 import { armFault } from "../../../simulator/cluster/faults";
 import { isCordoned } from "../../../simulator/cluster/kubernetes/read-objects";
 import { setConfigurationValue } from "../../../simulator/cluster/machine-configuration/set-value";
-import type { World, WorldNode } from "../../../simulator/cluster/types";
+import type { SimulatedCluster, SimulatedNode } from "../../../simulator/cluster/types";
 import { caseCluster, type CaseCluster } from "../cases/case-cluster";
 import type { Outcome } from "../runner/pulumi";
 
 const talosOnly = { upgradeType: "os", kubernetesVersion: undefined };
 
-function nodeOf({ nodes }: World, name: string): WorldNode {
+function nodeOf({ nodes }: SimulatedCluster, name: string): SimulatedNode {
   const node = nodes.get(`demo-${name}`);
   assert.ok(node);
   return node;
 }
 
-function boards(options: CreateWorldOptions = {}, isConfigured = true): CaseCluster {
+function boards(options: CreateClusterOptions = {}, isConfigured = true): CaseCluster {
   const cluster = caseCluster({ ...boardsOptions, ...options });
-  addBoards(cluster.world, { isConfigured });
+  addBoards(cluster.sim, { isConfigured });
   return cluster;
 }
 
 async function assertCompletes(
-  { world, up, preview }: CaseCluster,
+  { sim, up, preview }: CaseCluster,
   request: Properties = {},
 ): Promise<void> {
-  const invariants = watchInvariants(world);
+  const invariants = watchInvariants(sim);
   assert.deepEqual(await up(request), { kind: "done", touched: true });
   assert.deepEqual(invariants.finish(), []);
-  assert.deepEqual(world.kubernetes.list("Node").filter(isCordoned), []);
+  assert.deepEqual(sim.kubernetes.list("Node").filter(isCordoned), []);
   assert.equal(await preview(request), "");
 }
 
@@ -52,7 +52,7 @@ function reasonOf(outcome: Outcome, kind: "refused" | "failed", code: string): s
   return outcome.reasons[0]?.text ?? "";
 }
 
-function assertUnchanged({ log }: World): void {
+function assertUnchanged({ log }: SimulatedCluster): void {
   assert.deepEqual(
     log.filter(({ isMutation }) => isMutation),
     [],
@@ -73,7 +73,7 @@ describe("the reference cluster of boards", () => {
   ] as const) {
     it(`is upgraded from Talos ${talosVersion} and verified with default settings`, async () => {
       const cluster = boards({ talosVersion });
-      const nodes = [...cluster.world.nodes.values()];
+      const nodes = [...cluster.sim.nodes.values()];
       const uuids = nodes.map(({ uuid }) => uuid);
       assert.deepEqual(
         await cluster.check({ talosVersion: "1.13.0", kubernetesVersion: "1.35.1" }),
@@ -93,8 +93,8 @@ describe("the reference cluster of boards", () => {
 describe("a community build", () => {
   const withBuild = (options: Parameters<typeof useCommunityBuild>[2]) => {
     const cluster = caseCluster({ workers: 2 });
-    const node = nodeOf(cluster.world, "worker-1");
-    useCommunityBuild(cluster.world, node, options);
+    const node = nodeOf(cluster.sim, "worker-1");
+    useCommunityBuild(cluster.sim, node, options);
     return { ...cluster, node };
   };
 
@@ -112,9 +112,9 @@ describe("a community build", () => {
   it("is refused while its installer is unknown, and upgraded after the printed patch", async () => {
     const cluster = boards({}, false);
     const text = reasonOf(await cluster.up(), "refused", "INSTALLER_CUSTOM_BUILD");
-    assertUnchanged(cluster.world);
+    assertUnchanged(cluster.sim);
     const [, address, patch = ""] = /patch machineconfig -n (\S+) -p '([^']+)'/.exec(text) ?? [];
-    const node = nodeOf(cluster.world, "worker-2");
+    const node = nodeOf(cluster.sim, "worker-2");
     assert.equal(address, node.address);
     const filledIn = patch.replace("<registry>/<repository>", communityInstaller);
     const { machine } = JSON.parse(filledIn) as { machine: { install: { image: string } } };
@@ -124,8 +124,8 @@ describe("a community build", () => {
 
   it("is upgraded after the printed pulumi config set command", async () => {
     const cluster = caseCluster();
-    for (const node of cluster.world.nodes.values())
-      useCommunityBuild(cluster.world, node, { isConfigured: false });
+    for (const node of cluster.sim.nodes.values())
+      useCommunityBuild(cluster.sim, node, { isConfigured: false });
     const [, name = "", value = ""] =
       /pulumi config set (\S+) '([^']+)'/.exec(await cluster.preview()) ?? [];
     await assertCompletes(cluster, {
@@ -137,9 +137,9 @@ describe("a community build", () => {
     const cluster = withBuild({ isConfigured: false });
     const [, name = "", key = "", value = ""] =
       /kubectl annotate node (\S+) (\S+)=([\w-]+)/.exec(await cluster.preview()) ?? [];
-    const object = cluster.world.kubernetes.get("Node", undefined, name);
+    const object = cluster.sim.kubernetes.get("Node", undefined, name);
     assert.ok(object);
-    cluster.world.kubernetes.update({
+    cluster.sim.kubernetes.update({
       ...object,
       metadata: { ...object.metadata, annotations: { [key]: value } },
     });
@@ -155,8 +155,8 @@ describe("an extension service that does not start", () => {
   for (const name of ["control-plane-1", "worker-1"]) {
     it(`on ${name} is a blocker in the preview until it has what it waits for`, async () => {
       const cluster = caseCluster();
-      const node = nodeOf(cluster.world, name);
-      const provide = addExtensionService(cluster.world, node, {
+      const node = nodeOf(cluster.sim, name);
+      const provide = addExtensionService(cluster.sim, node, {
         startsAfterMs: Infinity,
         isWaiting: true,
       });
@@ -164,15 +164,15 @@ describe("an extension service that does not start", () => {
         reasonOf(await cluster.up(), "refused", "node-booting"),
         diagnosis(node.address),
       );
-      assertUnchanged(cluster.world);
+      assertUnchanged(cluster.sim);
       provide();
       await assertCompletes(cluster);
     });
 
     it(`on ${name} after its reboot is named by the run and by the next preview`, async () => {
       const cluster = caseCluster();
-      const node = nodeOf(cluster.world, name);
-      const provide = addExtensionService(cluster.world, node, { startsAfterMs: Infinity });
+      const node = nodeOf(cluster.sim, name);
+      const provide = addExtensionService(cluster.sim, node, { startsAfterMs: Infinity });
       assert.match(
         reasonOf(await cluster.up(talosOnly), "failed", "CHECKS_FAILED"),
         diagnosis(node.address),
@@ -189,9 +189,9 @@ describe("an extension service that does not start", () => {
 });
 
 describe("a board whose UUID changes with its bootloader", () => {
-  const withNewUuids = (options: CreateWorldOptions = {}): CaseCluster => {
+  const withNewUuids = (options: CreateClusterOptions = {}): CaseCluster => {
     const cluster = caseCluster(options);
-    for (const node of cluster.world.nodes.values()) changeUuidOnUpgrade(cluster.world, node);
+    for (const node of cluster.sim.nodes.values()) changeUuidOnUpgrade(cluster.sim, node);
     return cluster;
   };
 
@@ -203,13 +203,13 @@ describe("a board whose UUID changes with its bootloader", () => {
 
   it("is not reported as replaced when its kubelet fails, and is verified after a resume", async () => {
     const cluster = withNewUuids();
-    const { world } = cluster;
-    const node = nodeOf(world, "worker-1");
+    const { sim } = cluster;
+    const node = nodeOf(sim, "worker-1");
     let repair: (() => void) | undefined;
-    world.listeners.add(() => {
+    sim.listeners.add(() => {
       if (node.isUp || repair !== undefined) return;
       repair = () => undefined;
-      repair = armFault(world, { kind: "kubelet-not-ready", node: node.name });
+      repair = armFault(sim, { kind: "kubelet-not-ready", node: node.name });
     });
     const text = reasonOf(await cluster.up(talosOnly), "failed", "CHECKS_FAILED");
     assert.doesNotMatch(text, /another machine/);
@@ -221,18 +221,18 @@ describe("a board whose UUID changes with its bootloader", () => {
 
   it("differs from a machine that replaces an upgraded worker and needs its own upgrade", async () => {
     const cluster = withNewUuids();
-    const { world } = cluster;
-    const [first, second] = [nodeOf(world, "worker-1"), nodeOf(world, "worker-2")];
+    const { sim } = cluster;
+    const [first, second] = [nodeOf(sim, "worker-1"), nodeOf(sim, "worker-2")];
     const original = first.running;
     let isReplaced = false;
-    world.listeners.add(() => {
+    sim.listeners.add(() => {
       if (second.isUp || isReplaced) return;
       isReplaced = true;
       first.running = original;
-      armFault(world, { kind: "operator-replaces-worker", node: first.name });
+      armFault(sim, { kind: "operator-replaces-worker", node: first.name });
     });
     assert.deepEqual(await cluster.up(talosOnly), { kind: "done", touched: true });
-    const replacement = nodeOf(world, "worker-1");
+    const replacement = nodeOf(sim, "worker-1");
     assert.notEqual(replacement, first);
     assert.deepEqual([replacement.running.talosVersion, replacement.bootCount], ["1.13.0", 2]);
   });

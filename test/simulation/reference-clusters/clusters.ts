@@ -16,8 +16,8 @@ import { installLonghorn } from "../../../simulator/cluster/add-ons/longhorn";
 import { installPostgresOperator } from "../../../simulator/cluster/add-ons/postgres-operator";
 import { installRollout } from "../../../simulator/cluster/add-ons/rollout";
 import { installRook } from "../../../simulator/cluster/add-ons/rook";
-import type { CreateWorldOptions } from "../../../simulator/cluster/create-cluster";
-import type { World } from "../../../simulator/cluster/types";
+import type { CreateClusterOptions } from "../../../simulator/cluster/create-cluster";
+import type { SimulatedCluster } from "../../../simulator/cluster/types";
 import type { Weighted } from "../scenario/choose";
 
 /** Picks a value by weight. Without a seed it picks the first, which is the cluster in its usual form. */
@@ -25,8 +25,8 @@ export type Pick = <T>(...choices: readonly Weighted<T>[]) => T;
 
 export interface ReferenceCluster {
   readonly name: string;
-  readonly options: CreateWorldOptions;
-  readonly install: (world: World, pick: Pick) => void;
+  readonly options: CreateClusterOptions;
+  readonly install: (sim: SimulatedCluster, pick: Pick) => void;
 }
 
 const minute = 60_000;
@@ -43,13 +43,13 @@ export const referenceClusters: readonly ReferenceCluster[] = [
   {
     name: "single node",
     options: { controlPlanes: 1, workers: 0 },
-    install: (world, pick) => {
+    install: (sim, pick) => {
       // Three replicas are Longhorn's default, and many leave it so on one node.
-      installLonghorn(world, { replicas: pick([3, 1], [1, 3]) });
-      installCloudNativePg(world, { instances: 1, storage: pick([1, "local"], [1, "longhorn"]) });
-      installLocalPath(world, pick([2, {}], [1, { minAvailable: 1 }]));
+      installLonghorn(sim, { replicas: pick([3, 1], [1, 3]) });
+      installCloudNativePg(sim, { instances: 1, storage: pick([1, "local"], [1, "longhorn"]) });
+      installLocalPath(sim, pick([2, {}], [1, { minAvailable: 1 }]));
       // Blocker: Capsule, where Talos itself drains the node.
-      installAdmissionWebhook(world, {
+      installAdmissionWebhook(sim, {
         kind: pick([5, "kyverno"], [4, "cert-manager"], [1, "capsule"]),
       });
     },
@@ -57,14 +57,14 @@ export const referenceClusters: readonly ReferenceCluster[] = [
   {
     name: "three control planes",
     options: { controlPlanes: 3, workers: 0 },
-    install: (world, pick) => {
+    install: (sim, pick) => {
       // Blocker: an outdated bootstrap manifest.
       installCilium(
-        world,
+        sim,
         pick([12, {}], [6, { bootstrapVersion: "1.19.4" }], [1, { bootstrapVersion: "1.16.5" }]),
       );
-      installFlux(world);
-      installLonghorn(world, {
+      installFlux(sim);
+      installLonghorn(sim, {
         replicas: pick([1, 2], [1, 3]),
         rebuildMs: rebuildTime(pick),
         drainPolicy: pick(
@@ -74,19 +74,19 @@ export const referenceClusters: readonly ReferenceCluster[] = [
         ),
       });
       // Blocker: a database without a replica.
-      installCloudNativePg(world, {
+      installCloudNativePg(sim, {
         instances: pick([12, 3], [7, 2], [1, 1]),
         storage: pick([2, "local"], [1, "longhorn"]),
       });
-      installKubePrometheusStack(world);
+      installKubePrometheusStack(sim);
     },
   },
   {
     name: "3+3 with Rook",
     options: { controlPlanes: 3, workers: 3 },
-    install: (world, pick) => {
-      installRook(world, { recoveryMs: rebuildTime(pick), osdsPerNode: pick([2, 1], [1, 2]) });
-      installRollout(world, {
+    install: (sim, pick) => {
+      installRook(sim, { recoveryMs: rebuildTime(pick), osdsPerNode: pick([2, 1], [1, 2]) });
+      installRollout(sim, {
         replicas: pick([2, 3], [1, 6]),
         readySeconds: pick([3, 90], [2, 10], [1, 330]),
         terminationSeconds: pick([3, 10], [1, 25]),
@@ -96,34 +96,34 @@ export const referenceClusters: readonly ReferenceCluster[] = [
           [1, { minAvailable: "50%" }],
         ),
       });
-      installCronJobs(world, { runSeconds: pick([2, 60], [1, 240]) });
+      installCronJobs(sim, { runSeconds: pick([2, 60], [1, 240]) });
     },
   },
   {
     name: "cloud 3+6",
     options: { controlPlanes: 3, workers: 6, platform: "aws" },
-    install: (world, pick) => {
-      pick([1, installKarpenter], [1, installClusterAutoscaler])(world);
-      installCsiDriver(world, { detachSeconds: pick([3, 20], [1, 90]) });
+    install: (sim, pick) => {
+      pick([1, installKarpenter], [1, installClusterAutoscaler])(sim);
+      installCsiDriver(sim, { detachSeconds: pick([3, 20], [1, 90]) });
       pick(
         [1, installPostgresOperator],
-        [1, (each: World) => void installCloudNativePg(each, { storage: "network" })],
-      )(world);
-      installCiRunners(world, {
+        [1, (each: SimulatedCluster) => void installCloudNativePg(each, { storage: "network" })],
+      )(sim);
+      installCiRunners(sim, {
         kind: pick([2, "gitlab"], [1, "arc"]),
         jobSeconds: pick([3, 240], [1, 900]),
         hasPdb: pick([3, false], [1, true]),
       });
       if (pick([2, false], [1, true]))
-        installAdmissionWebhook(world, { kind: pick([3, "kyverno"], [1, "capsule"]) });
+        installAdmissionWebhook(sim, { kind: pick([3, "kyverno"], [1, "capsule"]) });
     },
   },
   {
     name: "boards",
     options: boardsOptions,
-    install: (world, pick) => {
+    install: (sim, pick) => {
       // Blocker: a machine configuration that still names the official installer.
-      addBoards(world, {
+      addBoards(sim, {
         isConfigured: pick([14, true], [1, false]),
         versionSuffix: pick([2, "-1-g0123abcde-dirty"], [1, "-dirty"], [1, "-rpi5"]),
       });

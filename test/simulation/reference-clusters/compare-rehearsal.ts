@@ -3,7 +3,7 @@ import { type ClusterCopy, readCopy } from "../../../cli/rehearse/cluster-copy";
 import { anonymized } from "../../../cli/rehearse/copy/anonymize";
 import { parseSavedCluster } from "../../../cli/rehearse/copy/schema";
 import { summarize } from "../../../cli/rehearse/summary";
-import { differenceInPlan, tellStory } from "../../../cli/rehearse/run-scenario";
+import { differenceInPlan, runScenario } from "../../../cli/rehearse/run-scenario";
 import { parseRequest } from "../../../provider/inputs/parse-request";
 import type { Properties } from "../../../provider/lifecycle/engine/outputs";
 import type { UpgradeReport } from "../../../provider/model/state";
@@ -12,12 +12,15 @@ import { makePlan } from "../../../provider/plan/make-plan";
 import { inProcessPorts, runInVirtualTime } from "../../../simulator/in-process";
 import { memoryFiles } from "../../../simulator/in-process/memory-files";
 import { pauseImage } from "../../../simulator/cluster/add-ons/install-objects";
-import { workloadNodes, workloadObject } from "../../../simulator/cluster/add-ons/stateful-operators";
+import {
+  workloadNodes,
+  workloadObject,
+} from "../../../simulator/cluster/add-ons/stateful-operators";
 import { internalsOf } from "../../../simulator/cluster/internals";
 import { placeReplicas } from "../../../simulator/cluster/kubernetes/deployments";
 import { changeAtOnce } from "../../../simulator/cluster/reconcile";
 import { seededRandom } from "../../../simulator/cluster/seeded-random";
-import type { World } from "../../../simulator/cluster/types";
+import type { SimulatedCluster } from "../../../simulator/cluster/types";
 import type { CaseCluster } from "../cases/case-cluster";
 import { startProcess } from "../runner/engine-process";
 import { newStack, type Reason, up } from "../runner/pulumi";
@@ -44,20 +47,17 @@ function resultOf(outcome: string, report: UpgradeReport | undefined): Result {
 }
 
 /** Copies the cluster as `rehearse --save` does, and reads that file again. */
-export async function copyOf(
-  { world, clock }: CaseCluster,
-  given: Properties,
-): Promise<ClusterCopy> {
+export async function copyOf({ sim, clock }: CaseCluster, given: Properties): Promise<ClusterCopy> {
   const parsed = parseRequest(
     { ...given, talosconfig: "none", backup: { directory: "/backups" } },
     { environment: {}, programDirectory: "/", temporaryDirectories: [] },
   );
   assert.ok(parsed.kind === "request", JSON.stringify(parsed));
   const { request } = parsed;
-  const ports = inProcessPorts(world, { talosctlVersion: "1.13.0" });
+  const ports = inProcessPorts(sim, { talosctlVersion: "1.13.0" });
   const snapshot = await runInVirtualTime({ clock }, observe(ports, request));
   const inspection = { talos: ports.talosInspection, kubernetes: ports.kubernetesInspection };
-  const cluster = { name: world.options.clusterName, kubernetes: ports.kubernetes, inspection };
+  const cluster = { name: sim.options.clusterName, kubernetes: ports.kubernetes, inspection };
   const { plan } = makePlan(snapshot, request);
   const copy = await runInVirtualTime(
     { clock },
@@ -70,7 +70,7 @@ export async function copyOf(
 
 export async function rehearse(copy: ClusterCopy): Promise<Result> {
   assert.equal(await differenceInPlan(copy), undefined);
-  const { problem, upgrade } = summarize(copy, [await tellStory(copy, { seed: 0, faults: [] })]);
+  const { problem, upgrade } = summarize(copy, [await runScenario(copy, { seed: 0, faults: [] })]);
   const paused = upgrade?.pauses.map(({ workload }) => workload) ?? [];
   return { outcome: problem?.code ?? "done", order: upgrade?.order ?? [], paused: paused.sort() };
 }
@@ -91,11 +91,11 @@ export async function rehearseAnonymously(copy: ClusterCopy): Promise<Result> {
 
 /** Runs `pulumi up` on the cluster itself. */
 export async function upgrade(
-  { world, clock }: CaseCluster,
+  { sim, clock }: CaseCluster,
   request: Properties,
 ): Promise<{ readonly result: Result; readonly blockers: readonly Reason[] }> {
   const { lifecycle } = startProcess({
-    world,
+    sim,
     files: memoryFiles(),
     name: "upgrade",
     onLine: () => undefined,
@@ -112,25 +112,25 @@ export async function upgrade(
 }
 
 /** Adds a Deployment in `default` with a pod on each of the nodes. */
-export function placeWorkload(world: World, name: string, nodes: readonly string[]): void {
+export function placeWorkload(sim: SimulatedCluster, name: string, nodes: readonly string[]): void {
   const options = { namespace: "default", name, image: pauseImage, replicas: nodes.length };
-  changeAtOnce(world, () => {
-    const deployment = internalsOf(world).store.create(workloadObject("Deployment", options));
+  changeAtOnce(sim, () => {
+    const deployment = internalsOf(sim).store.create(workloadObject("Deployment", options));
     placeReplicas(
-      world,
+      sim,
       deployment,
-      nodes.map((node) => world.nodes.get(node)),
+      nodes.map((node) => sim.nodes.get(node)),
     );
   });
 }
 
 /** After months in service, replicas are not spread as a fresh scheduler would spread them. */
-function scatterWorkloads(world: World, seed: number): void {
+function scatterWorkloads(sim: SimulatedCluster, seed: number): void {
   const random = seededRandom(seed);
-  const nodes = workloadNodes(world).map(({ name }) => name);
+  const nodes = workloadNodes(sim).map(({ name }) => name);
   for (const [index, replicas] of [1, 2, 2, 2, 3].entries()) {
     const drawn = Array.from({ length: replicas }, () => nodes[random.integer(nodes.length)] ?? "");
-    placeWorkload(world, `scattered-${index}`, drawn);
+    placeWorkload(sim, `scattered-${index}`, drawn);
   }
 }
 
@@ -144,7 +144,7 @@ export interface Comparison {
 /** Rehearses the reference cluster of a seed, then upgrades it. The remedies of blockers are applied first. */
 export async function compareRehearsal(seed: number): Promise<Comparison> {
   const { title, cluster, ...scenario } = drawScenario(seed);
-  scatterWorkloads(cluster.world, seed);
+  scatterWorkloads(cluster.sim, seed);
   let { request } = scenario;
   for (let attempt = 0; attempt < 10; attempt += 1) {
     const copy = await copyOf(cluster, request);
@@ -153,18 +153,18 @@ export async function compareRehearsal(seed: number): Promise<Comparison> {
       const rehearsed = await rehearse(copy);
       // For a single node, a rehearsal also lists the pods of operators, which a run does not watch.
       const paused = rehearsed.paused.filter(
-        (name) => copy.nodes.length > 1 || isWatched(cluster.world, name),
+        (name) => copy.nodes.length > 1 || isWatched(cluster.sim, name),
       );
       return { title, copy, upgraded, rehearsed: { ...rehearsed, paused } };
     }
-    for (const blocker of blockers) request = applyRemedy(cluster.world, request, blocker);
+    for (const blocker of blockers) request = applyRemedy(cluster.sim, request, blocker);
   }
   assert.fail(`${title}: the remedies do not help`);
 }
 
-function isWatched(world: World, workload: string): boolean {
+function isWatched(sim: SimulatedCluster, workload: string): boolean {
   const [namespace = "", name = ""] = workload.split("/");
-  const { store } = internalsOf(world);
+  const { store } = internalsOf(sim);
   return (["Deployment", "StatefulSet"] as const).some((kind) => store.peek(kind, namespace, name));
 }
 

@@ -4,7 +4,7 @@ import { communityInstaller } from "../../../simulator/cluster/add-ons/boards";
 import { setConfigurationValue } from "../../../simulator/cluster/machine-configuration/set-value";
 import { setCiliumManifest } from "../../../simulator/cluster/add-ons/cilium";
 import { actAs } from "../../../simulator/cluster/record";
-import type { World } from "../../../simulator/cluster/types";
+import type { SimulatedCluster } from "../../../simulator/cluster/types";
 import { withConfigCommands } from "../runner/config-commands";
 import type { Reason } from "../runner/pulumi";
 
@@ -18,20 +18,24 @@ const kubectlPatch =
   /kubectl patch (\S+) (\S+)(?: (?:-n|--namespace) (\S+))?(?: --type merge)? -p '([^']+)'/;
 
 /** Does what a blocker prints, as a user who pastes its command. Returns the request after that. */
-export function applyRemedy(world: World, request: Properties, { code, text }: Reason): Properties {
+export function applyRemedy(
+  sim: SimulatedCluster,
+  request: Properties,
+  { code, text }: Reason,
+): Properties {
   const [, resource = "", name = "", namespace, patch] = kubectlPatch.exec(text) ?? [];
   if (patch !== undefined) {
-    const live = world.kubernetes.get(kinds[resource] ?? resource, namespace, name);
+    const live = sim.kubernetes.get(kinds[resource] ?? resource, namespace, name);
     assert.ok(live, `the remedy names ${resource} ${name}, which does not exist`);
-    actAs(world, "operator", () =>
-      world.kubernetes.update(merged(live, JSON.parse(patch)) as typeof live),
+    actAs(sim, "operator", () =>
+      sim.kubernetes.update(merged(live, JSON.parse(patch)) as typeof live),
     );
     return request;
   }
   // This remedy is an edit of the machine configuration, to the version that the blocker names.
   const live = code === "manifest-downgrade" ? /cilium v?(\S+) →/.exec(text)?.[1] : undefined;
   if (live !== undefined) {
-    setCiliumManifest(world, live);
+    setCiliumManifest(sim, live);
     return request;
   }
   // The cluster does not reveal where a custom build is published, so the user fills that in.
@@ -39,7 +43,7 @@ export function applyRemedy(world: World, request: Properties, { code, text }: R
     /talosctl patch machineconfig -n (\S+) .*?"image":"([^"]+)"/.exec(text) ?? [];
   if (image !== undefined) {
     const node =
-      [...world.nodes.values()].find((each) => each.address === address) ?? assert.fail(text);
+      [...sim.nodes.values()].find((each) => each.address === address) ?? assert.fail(text);
     const installer = image.replace("<registry>/<repository>", communityInstaller);
     setConfigurationValue(node, ["machine", "install", "image"], installer);
     return request;

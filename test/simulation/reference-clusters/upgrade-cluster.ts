@@ -4,12 +4,12 @@ import { watchInvariants } from "../../../simulator/invariants";
 import { harmOf } from "../../../simulator/cluster/add-ons/stateful-operators";
 import { internalsOf } from "../../../simulator/cluster/internals";
 import { seededRandom } from "../../../simulator/cluster/seeded-random";
-import type { World } from "../../../simulator/cluster/types";
+import type { SimulatedCluster } from "../../../simulator/cluster/types";
 import { caseCluster, type CaseCluster } from "../cases/case-cluster";
 import { cordonedNodes } from "../node-objects";
 import type { Reason } from "../runner/pulumi";
 import { choose } from "../scenario/choose";
-import { refereeOptions } from "../oracle/check-success";
+import { invariantOptions } from "../oracle/check-success";
 import { type Pick, type ReferenceCluster, referenceClusters } from "./clusters";
 import { applyRemedy } from "./remedies";
 
@@ -39,7 +39,7 @@ export function scenarioOf(
   pick = usual,
 ): Scenario {
   const cluster = caseCluster({ ...options, talosVersion: talos, kubernetesVersion: kubernetes });
-  install(cluster.world, pick);
+  install(cluster.sim, pick);
   const allow = options.controlPlanes === 1 ? ["control-plane-downtime"] : [];
   const title = `${name}, Talos ${talos} to ${talosVersion}`;
   return { title, cluster, request: { talosVersion, kubernetesVersion, allow } };
@@ -67,11 +67,11 @@ export async function upgradeUnattended({
   cluster,
   request,
 }: Omit<Scenario, "title">): Promise<readonly string[]> {
-  const { world, up, preview } = cluster;
+  const { sim, up, preview } = cluster;
   const blockers: Reason[] = [];
   for (;;) {
-    const invariants = watchInvariants(world, refereeOptions(request));
-    const longestIdleMs = watchIdleTime(world);
+    const invariants = watchInvariants(sim, invariantOptions(request));
+    const longestIdleMs = watchIdleTime(sim);
     const outcome = await up(request);
     const violations = invariants.finish();
     if (outcome.kind === "done") {
@@ -80,14 +80,14 @@ export async function upgradeUnattended({
       break;
     }
     const texts = outcome.reasons.map(({ text }) => text).join("\n");
-    if (hasChanged(world)) throw new StoppedHalfWay(texts);
+    if (hasChanged(sim)) throw new StoppedHalfWay(texts);
     assert.ok(blockers.length < 10, `the remedies do not help: ${texts}`);
     blockers.push(...outcome.reasons);
-    for (const reason of outcome.reasons) request = applyRemedy(world, request, reason);
+    for (const reason of outcome.reasons) request = applyRemedy(sim, request, reason);
   }
   assert.equal(await preview(request), "", "nothing is pending");
-  assert.deepEqual(cordonedNodes(world), []);
-  const annotations = world.kubernetes
+  assert.deepEqual(cordonedNodes(sim), []);
+  const annotations = sim.kubernetes
     .list("Node")
     .flatMap(({ metadata }) => Object.keys(metadata.annotations ?? {}));
   assert.deepEqual(
@@ -95,20 +95,20 @@ export async function upgradeUnattended({
     [],
   );
   // A single node takes everything down. A remedy or Longhorn's drain policy may accept downtime, too.
-  const mayStopVolumes = world.kubernetes
+  const mayStopVolumes = sim.kubernetes
     .list("Setting")
     .some((setting) => JSON.stringify(setting).includes("allow-if-replica-is-stopped"));
-  if (world.nodes.size > 1 && blockers.length === 0 && !mayStopVolumes)
-    assert.deepEqual(harmOf(world), []);
+  if (sim.nodes.size > 1 && blockers.length === 0 && !mayStopVolumes)
+    assert.deepEqual(harmOf(sim), []);
   return [...new Set(blockers.map(({ code }) => code))];
 }
 
-function isOurChange({ isMutation, by, detail }: World["log"][number]): boolean {
+function isOurChange({ isMutation, by, detail }: SimulatedCluster["log"][number]): boolean {
   return isMutation && by === undefined && !detail.startsWith("Lease ");
 }
 
 /** Whether a run has changed anything besides its Lease. */
-export function hasChanged({ log }: World): boolean {
+export function hasChanged({ log }: SimulatedCluster): boolean {
   return log.some(isOurChange);
 }
 
@@ -116,15 +116,15 @@ export function hasChanged({ log }: World): boolean {
 const idleLimitMs = 100_000;
 
 /** The longest time in which nothing happened in the cluster before the run went on, so that it waited for nothing. */
-function watchIdleTime(world: World): () => number {
-  let [previous, latest, longest] = [world.clock.now(), world.clock.now(), 0];
+function watchIdleTime(sim: SimulatedCluster): () => number {
+  let [previous, latest, longest] = [sim.clock.now(), sim.clock.now(), 0];
   const note = (): void => {
-    if (world.clock.now() > latest) [previous, latest] = [latest, world.clock.now()];
+    if (sim.clock.now() > latest) [previous, latest] = [latest, sim.clock.now()];
   };
-  internalsOf(world).store.onChange((kind) => {
+  internalsOf(sim).store.onChange((kind) => {
     if (kind !== "Lease") note();
   });
-  world.listeners.add((change) => {
+  sim.listeners.add((change) => {
     if (
       change.kind === "etcd" ||
       (change.kind === "log" && change.entry.detail.startsWith("Lease "))
@@ -135,5 +135,5 @@ function watchIdleTime(world: World): () => number {
       change.kind === "log" && /^(?:cordon|evict|uncordon)$|upgrade$/.test(change.entry.action);
     if (isStep && isOurChange(change.entry)) longest = Math.max(longest, latest - previous);
   });
-  return () => Math.max(longest, world.clock.now() - latest);
+  return () => Math.max(longest, sim.clock.now() - latest);
 }

@@ -1,13 +1,13 @@
 import { lockMark } from "../../../provider/model/node";
 import { memberOf, moveLeaderTo } from "../../../simulator/cluster/etcd/membership";
 import type { KubernetesObject } from "../../../simulator/cluster/object-store";
-import type { World, WorldChange } from "../../../simulator/cluster/types";
+import type { SimulatedCluster, SimulatedChange } from "../../../simulator/cluster/types";
 import { joinWorker } from "../../../simulator/cluster/node/join-and-leave";
 import { actAs } from "../../../simulator/cluster/record";
 import { barePod, plantObjects } from "../../../simulator/cluster/defects/workload-defects";
 import { internalsOf, requestReconcile } from "../../../simulator/cluster/internals";
 import { setService } from "../../../simulator/cluster/node/services";
-import { WorldError } from "../../../simulator/cluster/cluster-error";
+import { ClusterError } from "../../../simulator/cluster/cluster-error";
 import type { Deed } from "../scenario/scenario";
 
 /** What people do to our processes. */
@@ -26,32 +26,32 @@ const nothing: Undo = () => undefined;
 type DeedOf<Kind extends Deed["kind"]> = Extract<Deed, { readonly kind: Kind }>;
 
 /** Does the deed now, or as soon as Kubernetes accepts it: people get the same refusals as we do. */
-export function doDeed(world: World, deed: Deed, hands: Hands): Undo {
+export function doDeed(sim: SimulatedCluster, deed: Deed, hands: Hands): Undo {
   switch (deed.kind) {
     case "lock":
-      return lock(world, deed.node, deed.reason);
+      return lock(sim, deed.node, deed.reason);
     case "keep-node":
-      return keepNode(world, deed);
+      return keepNode(sim, deed);
     case "label":
-      return label(world, deed.node, deed.pool);
+      return label(sim, deed.node, deed.pool);
     case "budget":
-      return addBudget(world, deed);
+      return addBudget(sim, deed);
     case "bare-pod":
-      return addBarePod(world, deed.node);
+      return addBarePod(sim, deed.node);
     case "sticky-pod":
-      return keepPod(world, deed);
+      return keepPod(sim, deed);
     case "diagnostic":
-      return reportProblem(world, deed.node);
+      return reportProblem(sim, deed.node);
     case "sick-service":
-      return sickenService(world, deed);
+      return sickenService(sim, deed);
     case "unready-pods":
-      return keepUnready(world, deed.prefix);
+      return keepUnready(sim, deed.prefix);
     case "leader-again":
-      return leadAgain(world, deed);
+      return leadAgain(sim, deed);
     case "growing-pool":
-      return growPool(world, deed);
+      return growPool(sim, deed);
     case "broken-lease":
-      breakLease(world, deed.by);
+      breakLease(sim, deed.by);
       return nothing;
     case "second-engine":
       hands.startAnother(deed.waitSeconds);
@@ -65,16 +65,16 @@ export function doDeed(world: World, deed: Deed, hands: Hands): Undo {
   }
 }
 
-function lock(world: World, node: string, reason: string): Undo {
-  const giveUp = annotate(world, node, { [lockMark]: reason });
+function lock(sim: SimulatedCluster, node: string, reason: string): Undo {
+  const giveUp = annotate(sim, node, { [lockMark]: reason });
   return () => {
     giveUp();
-    annotate(world, node, { [lockMark]: undefined });
+    annotate(sim, node, { [lockMark]: undefined });
   };
 }
 
-function label(world: World, node: string, pool: string): Undo {
-  changeNode(world, node, (found) => ({
+function label(sim: SimulatedCluster, node: string, pool: string): Undo {
+  changeNode(sim, node, (found) => ({
     ...found,
     metadata: { ...found.metadata, labels: { ...found.metadata.labels, pool } },
   }));
@@ -82,11 +82,11 @@ function label(world: World, node: string, pool: string): Undo {
 }
 
 function annotate(
-  world: World,
+  sim: SimulatedCluster,
   node: string,
   change: Readonly<Record<string, string | undefined>>,
 ): Undo {
-  return changeNode(world, node, (found) => {
+  return changeNode(sim, node, (found) => {
     const all = Object.entries({ ...found.metadata.annotations, ...change });
     const annotations = Object.fromEntries(
       all.flatMap(([key, value]) => (value === undefined ? [] : [[key, value]])),
@@ -96,44 +96,44 @@ function annotate(
 }
 
 function changeNode(
-  world: World,
+  sim: SimulatedCluster,
   node: string,
   change: (found: KubernetesObject) => KubernetesObject,
 ): Undo {
-  return doAs(world, "operator", () => {
-    const found = world.kubernetes.get("Node", undefined, node);
-    if (found !== undefined) world.kubernetes.update(change(found));
+  return doAs(sim, "operator", () => {
+    const found = sim.kubernetes.get("Node", undefined, node);
+    if (found !== undefined) sim.kubernetes.update(change(found));
   });
 }
 
 /** Objects each time we cordon the node: locks it or uncordons it. */
-function keepNode(world: World, { node, by, afterMs }: DeedOf<"keep-node">): Undo {
+function keepNode(sim: SimulatedCluster, { node, by, afterMs }: DeedOf<"keep-node">): Undo {
   const timers: { cancel(): void }[] = [];
   const speak = (): void => {
     const giveUp =
       by === "lock"
-        ? annotate(world, node, { [lockMark]: "it is needed now" })
-        : changeNode(world, node, (found) => ({
+        ? annotate(sim, node, { [lockMark]: "it is needed now" })
+        : changeNode(sim, node, (found) => ({
             ...found,
             spec: { ...(found.spec as object), unschedulable: false },
           }));
     timers.push({ cancel: giveUp });
   };
-  const onChange = (change: WorldChange): void => {
+  const onChange = (change: SimulatedChange): void => {
     if (change.kind !== "log" || change.entry.by !== undefined) return;
     if (change.entry.node !== node || change.entry.action !== "cordon") return;
-    timers.push(world.clock.after(afterMs, speak));
+    timers.push(sim.clock.after(afterMs, speak));
   };
-  world.listeners.add(onChange);
+  sim.listeners.add(onChange);
   return () => {
-    world.listeners.delete(onChange);
+    sim.listeners.delete(onChange);
     for (const timer of timers) timer.cancel();
-    if (by === "lock") annotate(world, node, { [lockMark]: undefined });
+    if (by === "lock") annotate(sim, node, { [lockMark]: undefined });
   };
 }
 
-function reportProblem(world: World, name: string): Undo {
-  const node = world.nodes.get(name);
+function reportProblem(sim: SimulatedCluster, name: string): Undo {
+  const node = sim.nodes.get(name);
   const problem = { message: "kubelet CSR not approved", details: [] };
   node?.diagnostics.push(problem);
   return () => {
@@ -141,19 +141,19 @@ function reportProblem(world: World, name: string): Undo {
   };
 }
 
-function leadAgain(world: World, { node, afterMs }: DeedOf<"leader-again">): Undo {
+function leadAgain(sim: SimulatedCluster, { node, afterMs }: DeedOf<"leader-again">): Undo {
   let timer: { cancel(): void } | undefined;
-  const onChange = (change: WorldChange): void => {
+  const onChange = (change: SimulatedChange): void => {
     const { entry } = change.kind === "log" ? change : { entry: undefined };
     if (entry?.action !== "forfeit-leadership" || entry.node !== node) return;
-    timer = world.clock.after(afterMs, () => {
-      const member = memberOf(world, node);
-      if (member !== undefined) moveLeaderTo(world, member);
+    timer = sim.clock.after(afterMs, () => {
+      const member = memberOf(sim, node);
+      if (member !== undefined) moveLeaderTo(sim, member);
     });
   };
-  world.listeners.add(onChange);
+  sim.listeners.add(onChange);
   return () => {
-    world.listeners.delete(onChange);
+    sim.listeners.delete(onChange);
     timer?.cancel();
   };
 }
@@ -162,13 +162,13 @@ function leadAgain(world: World, { node, afterMs }: DeedOf<"leader-again">): Und
 const thief = "eve@desk, stack x, process 2, run thief";
 
 /** Removes the holder of a running upgrade from the lease, or replaces it. */
-function breakLease(world: World, by: "unlock" | "theft"): void {
-  tryAs(world, "operator", () => {
-    for (const lease of world.kubernetes.list("Lease")) {
+function breakLease(sim: SimulatedCluster, by: "unlock" | "theft"): void {
+  tryAs(sim, "operator", () => {
+    for (const lease of sim.kubernetes.list("Lease")) {
       const { holderIdentity, ...others } = lease.spec as { readonly holderIdentity?: string };
       if (holderIdentity === undefined) continue;
       const spec = by === "unlock" ? others : { ...others, holderIdentity: thief };
-      world.kubernetes.update({ ...lease, spec });
+      sim.kubernetes.update({ ...lease, spec });
     }
   });
 }
@@ -177,74 +177,74 @@ function breakLease(world: World, by: "unlock" | "theft"): void {
 const largest = 24;
 
 /** New machines get the system that the worker has now. They stay after the deed. */
-function growPool(world: World, { worker, everyMs }: DeedOf<"growing-pool">): Undo {
-  const now = world.nodes.get(worker);
+function growPool(sim: SimulatedCluster, { worker, everyMs }: DeedOf<"growing-pool">): Undo {
+  const now = sim.nodes.get(worker);
   const model = now === undefined ? undefined : { ...now, kubelet: { ...now.kubelet } };
   let timer: { cancel(): void } | undefined;
   let number = 0;
   const grow = (): void => {
     number += 1;
-    actAs(world, "operator", () => joinWorker(world, `demo-pool-${String(number)}`, model));
-    if (number < largest) timer = world.clock.after(everyMs, grow);
+    actAs(sim, "operator", () => joinWorker(sim, `demo-pool-${String(number)}`, model));
+    if (number < largest) timer = sim.clock.after(everyMs, grow);
   };
-  timer = world.clock.after(everyMs, grow);
+  timer = sim.clock.after(everyMs, grow);
   return () => timer?.cancel();
 }
 
 const program = "another program";
 
 /** A second budget for the pods of a workload. */
-function addBudget(world: World, { workload, minAvailable }: DeedOf<"budget">): Undo {
-  return plantObjects(world, [budget({ name: `also-${workload}`, app: workload, minAvailable })]);
+function addBudget(sim: SimulatedCluster, { workload, minAvailable }: DeedOf<"budget">): Undo {
+  return plantObjects(sim, [budget({ name: `also-${workload}`, app: workload, minAvailable })]);
 }
 
 /** A running pod without a controller. */
-function addBarePod(world: World, node: string): Undo {
-  const place = world.nodes.get(node);
+function addBarePod(sim: SimulatedCluster, node: string): Undo {
+  const place = sim.nodes.get(node);
   if (place === undefined) return () => undefined;
-  return plantObjects(world, [barePod(`by-hand-${node}`, place)]);
+  return plantObjects(sim, [barePod(`by-hand-${node}`, place)]);
 }
 
 /** A program keeps a pod on the node without the scheduler. The pod's budget allows every eviction. */
-function keepPod(world: World, { node, everyMs }: DeedOf<"sticky-pod">): Undo {
+function keepPod(sim: SimulatedCluster, { node, everyMs }: DeedOf<"sticky-pod">): Undo {
   const name = `sticky-${node}`;
-  const lift = plantObjects(world, [budget({ name, app: name, minAvailable: 0 })]);
+  const clear = plantObjects(sim, [budget({ name, app: name, minAvailable: 0 })]);
   let timer: { cancel(): void } | undefined;
   let number = 0;
   const look = (): void => {
     number += 1;
-    put(world, node, `${name}-${String(number)}`);
-    timer = world.clock.after(everyMs, look);
+    put(sim, node, `${name}-${String(number)}`);
+    timer = sim.clock.after(everyMs, look);
   };
   look();
   return () => {
     timer?.cancel();
-    lift();
-    remove(world, name);
+    clear();
+    remove(sim, name);
   };
 }
 
 /** Only if none of its pods is left. */
-function put(world: World, node: string, name: string): void {
-  const place = world.nodes.get(node);
+function put(sim: SimulatedCluster, node: string, name: string): void {
+  const place = sim.nodes.get(node);
   if (place?.isUp !== true) return;
   const app = `sticky-${node}`;
-  tryAs(world, program, () => {
-    if (podsOf(world, app).length > 0) return;
+  tryAs(sim, program, () => {
+    if (podsOf(sim, app).length > 0) return;
     const pod = barePod(name, place);
-    world.kubernetes.create({ ...pod, metadata: { ...pod.metadata, labels: { app } } });
+    sim.kubernetes.create({ ...pod, metadata: { ...pod.metadata, labels: { app } } });
   });
 }
 
-function remove(world: World, app: string): void {
-  doAs(world, program, () => {
-    for (const { metadata } of podsOf(world, app))
-      world.kubernetes.delete("Pod", metadata.namespace, metadata.name);
+function remove(sim: SimulatedCluster, app: string): void {
+  doAs(sim, program, () => {
+    for (const { metadata } of podsOf(sim, app))
+      sim.kubernetes.delete("Pod", metadata.namespace, metadata.name);
   });
 }
 
-function podsOf(world: World, app: string): readonly KubernetesObject[] {
-  return world.kubernetes
+function podsOf(sim: SimulatedCluster, app: string): readonly KubernetesObject[] {
+  return sim.kubernetes
     .list("Pod", "default")
     .filter(({ metadata }) => metadata.labels?.["app"] === app);
 }
@@ -260,12 +260,15 @@ function budget(wanted: { name: string; app: string; minAvailable: number }): Ku
 }
 
 /** A reboot heals the service too. */
-function sickenService(world: World, { node: name, service: id }: DeedOf<"sick-service">): Undo {
-  const node = world.nodes.get(name);
+function sickenService(
+  sim: SimulatedCluster,
+  { node: name, service: id }: DeedOf<"sick-service">,
+): Undo {
+  const node = sim.nodes.get(name);
   const { bootId } = node ?? {};
   const set = (healthy: boolean): void => {
     if (node?.bootId !== bootId || node?.services.get(id)?.state !== "Running") return;
-    setService(world, node, { id, state: "Running", healthy });
+    setService(sim, node, { id, state: "Running", healthy });
   };
   set(false);
   return () => {
@@ -274,15 +277,15 @@ function sickenService(world: World, { node: name, service: id }: DeedOf<"sick-s
 }
 
 /** Only the existing pods. Their replacements become ready. */
-export function keepUnready(world: World, prefix: string): Undo {
-  const { store, podReadyAt } = internalsOf(world);
+export function keepUnready(sim: SimulatedCluster, prefix: string): Undo {
+  const { store, podReadyAt } = internalsOf(sim);
   const uids = store
     .peekAll("Pod", "kube-system")
     .filter(({ metadata }) => metadata.name.startsWith(prefix))
     .map(({ metadata }) => metadata.uid ?? "");
   const readyFrom = (at: number): void => {
     for (const uid of uids) podReadyAt.set(uid, at);
-    requestReconcile(world);
+    requestReconcile(sim);
   };
   readyFrom(Number.POSITIVE_INFINITY);
   return () => {
@@ -291,12 +294,12 @@ export function keepUnready(world: World, prefix: string): Undo {
 }
 
 /** Acts under this name. False if Kubernetes refuses. */
-function tryAs(world: World, actor: string, act: () => void): boolean {
+function tryAs(sim: SimulatedCluster, actor: string, act: () => void): boolean {
   try {
-    actAs(world, actor, act);
+    actAs(sim, actor, act);
     return true;
   } catch (error) {
-    if (error instanceof WorldError) return false;
+    if (error instanceof ClusterError) return false;
     throw error;
   }
 }
@@ -304,10 +307,10 @@ function tryAs(world: World, actor: string, act: () => void): boolean {
 const patienceMs = 30_000;
 
 /** Repeats the act until Kubernetes accepts it or the deed is undone. */
-function doAs(world: World, actor: string, act: () => void): Undo {
+function doAs(sim: SimulatedCluster, actor: string, act: () => void): Undo {
   let timer: { cancel(): void } | undefined;
   const attempt = (): void => {
-    if (!tryAs(world, actor, act)) timer = world.clock.after(patienceMs, attempt);
+    if (!tryAs(sim, actor, act)) timer = sim.clock.after(patienceMs, attempt);
   };
   attempt();
   return () => timer?.cancel();

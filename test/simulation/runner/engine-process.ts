@@ -4,10 +4,10 @@ import {
   createLifecycle,
   type Lifecycle,
 } from "../../../provider/lifecycle/engine/create-lifecycle";
-import type { Joints, OpenCluster } from "../../../provider/lifecycle/dependencies";
+import type { Dependencies, OpenCluster } from "../../../provider/lifecycle/dependencies";
 import {
-  type RehearsalMeans,
-  rehearseUpgrade,
+  type PreflightDependencies,
+  preflightUpgrade,
 } from "../../../provider/lifecycle/engine/preflight-upgrade";
 import {
   openStopping,
@@ -24,12 +24,12 @@ import {
   inProcessPorts,
   type InProcess,
   type InProcessOptions,
-  type ToldLine,
+  type ReportedLine,
 } from "../../../simulator/in-process";
 import { createLifeline } from "../../../simulator/in-process/lifeline";
 import { imageFactoryPort, imageRegistryPort } from "../../../simulator/in-process/external-port";
 import type { MemoryFiles } from "../../../simulator/in-process/memory-files";
-import type { World } from "../../../simulator/cluster/types";
+import type { SimulatedCluster } from "../../../simulator/cluster/types";
 import {
   type IsSilent,
   type Life,
@@ -41,22 +41,22 @@ import {
 
 /** What a process of ours runs on: the world, and a disk that outlives the process. */
 export interface Place {
-  readonly world: World;
+  readonly sim: SimulatedCluster;
   readonly files: MemoryFiles;
   readonly talosctlVersion?: string;
   /** Unique among all processes of the story. */
   readonly name: string;
   /** Called at each call of a port. */
   readonly onCall?: () => void;
-  readonly onLine: (line: ToldLine) => void;
+  readonly onLine: (line: ReportedLine) => void;
   /** Whether a call, such as `talos.members`, is never answered. Default: all are. */
   readonly isSilent?: IsSilent;
   /** Source of requests to stop. Default: none. */
   readonly stopSource?: StopSource;
   /** Registers what is done before a signal ends the process. Default: no signal comes. */
-  readonly beforeEnd?: NonNullable<Joints["beforeEnd"]>;
+  readonly beforeEnd?: NonNullable<Dependencies["beforeEnd"]>;
   /** What the process reads about its own pod. Left out: it does not run in the cluster. */
-  readonly readOwnPod?: RehearsalMeans["readOwnPod"];
+  readonly readOwnPod?: PreflightDependencies["readOwnPod"];
   /** The user's own programs and servers. Default: all succeed. */
   readonly outside?: InProcessOptions["outside"];
   /** The network between the process and the cluster. Default: always up. */
@@ -67,7 +67,7 @@ export interface Place {
 export interface EngineProcess {
   readonly lifecycle: Lifecycle;
   /** For the commands of the CLI. */
-  readonly joints: Joints;
+  readonly dependencies: Dependencies;
   /** Stops the process for good: it gets no more answers and has no more effect. The world goes on. */
   kill(): void;
 }
@@ -77,8 +77,8 @@ export const programDirectory = realpathSync(process.cwd());
 
 /** Starts the real lifecycle on ports in memory. */
 export function startProcess(place: Place): EngineProcess {
-  const { world, files, onLine } = place;
-  const lifeline = createLifeline(world);
+  const { sim, files, onLine } = place;
+  const lifeline = createLifeline(sim);
   let isDead = false;
   const life: Life = {
     step: () => {
@@ -88,7 +88,7 @@ export function startProcess(place: Place): EngineProcess {
     isOver: () => isDead,
   };
   const inner = severable(
-    inProcessPorts(world, {
+    inProcessPorts(sim, {
       ...{ talosctlVersion: "1.13.0", files, onLine, process: place.name },
       ...(place.outside && { outside: place.outside }),
     }),
@@ -97,13 +97,13 @@ export function startProcess(place: Place): EngineProcess {
   const living = <Port extends object>(name: string, port: Port): Port =>
     mortal(withSilentCalls(name, port, { clock: inner.clock, isSilent: place.isSilent }), life);
   const images = {
-    registry: living("registry", imageRegistryPort(world, lifeline)),
-    factory: living("factory", imageFactoryPort(world, lifeline)),
+    registry: living("registry", imageRegistryPort(sim, lifeline)),
+    factory: living("factory", imageFactoryPort(sim, lifeline)),
   };
-  const joints = joinInMemory(portsOf(inner, living), images, place);
+  const dependencies = joinInMemory(portsOf(inner, living), images, place);
   return {
-    lifecycle: createLifecycle(joints),
-    joints,
+    lifecycle: createLifecycle(dependencies),
+    dependencies,
     kill: () => {
       isDead = true;
       inner.kill();
@@ -124,10 +124,10 @@ function portsOf(
 
 function joinInMemory(
   ports: EnginePorts,
-  images: Parameters<typeof rehearseUpgrade>[1]["images"],
+  images: Parameters<typeof preflightUpgrade>[1]["images"],
   { name: runId, stopSource: source, beforeEnd, readOwnPod }: Place,
-): Joints {
-  const withTalosctl: Joints["withTalosctl"] = (_wish, work) => work(ports.talosctl);
+): Dependencies {
+  const withTalosctl: Dependencies["withTalosctl"] = (_wish, work) => work(ports.talosctl);
   const { clock, files, reporter } = ports;
   return {
     clock,
@@ -152,7 +152,7 @@ function joinInMemory(
     withTalosctl,
     outside: ports.outside,
     rehearse: (rehearsal) =>
-      rehearseUpgrade(rehearsal, {
+      preflightUpgrade(rehearsal, {
         ...{ clock, images, withTalosctl, outside: ports.outside },
         ...(readOwnPod === undefined ? {} : { readOwnPod }),
       }),

@@ -1,18 +1,18 @@
 import assert from "node:assert/strict";
 import { setImmediate } from "node:timers/promises";
-import { createWorld } from "../../../simulator/cluster/create-cluster";
+import { createCluster } from "../../../simulator/cluster/create-cluster";
 import { createLifeline } from "../../../simulator/in-process/lifeline";
 import { virtualClock } from "../../../simulator/cluster/clocks";
 import { inProcessPorts, runInVirtualTime } from "../../../simulator/in-process";
-import { storyOf } from "../scenario/scenario";
+import { scenarioOf } from "../scenario/scenario";
 import { mortal, openNetwork, severable } from "./failing-ports";
 import { playProcess } from "./runs";
 import { openStage } from "./stage";
 import { up } from "./pulumi";
 
-const story = storyOf({
+const scenario = scenarioOf({
   seed: 1,
-  world: { workers: 0, controlPlanes: 3 },
+  sim: { workers: 0, controlPlanes: 3 },
   request: { talosVersion: "1.13.0", kubernetesVersion: "1.34.1" },
 });
 
@@ -60,36 +60,36 @@ describe("a process that is killed", () => {
 
   it("leaves no timer behind", () => {
     const clock = virtualClock();
-    const world = createWorld({ controlPlanes: 1, workers: 0 }, clock);
+    const sim = createCluster({ controlPlanes: 1, workers: 0 }, clock);
     while (clock.advanceToNext());
-    const lifeline = createLifeline(world);
+    const lifeline = createLifeline(sim);
     void lifeline.wait(60_000);
     lifeline.cut();
     assert.equal(clock.advanceToNext(), false);
   });
 
   it("does nothing to the cluster after the event at which it dies", async () => {
-    const stage = await openStage(story);
+    const stage = await openStage(scenario);
     // Around this event the first node is asked to upgrade. It may still accept a request that it has received.
     const killed = await playProcess(stage, {
       killAt: 1_300,
       work: (lifecycle) => up(lifecycle, stage.stack, stage.request),
     });
     assert.deepEqual(killed, { kind: "killed" });
-    const told = stage.world.log.length;
+    const told = stage.sim.log.length;
     stage.clock.advance(3_600_000);
-    const asked = stage.world.log.slice(told).filter(({ isMutation }) => isMutation);
+    const asked = stage.sim.log.slice(told).filter(({ isMutation }) => isMutation);
     assert.match(asked.map(({ action }) => action).join(), /^(?:upgrade)?$/);
   });
 });
 
 function place() {
   const clock = virtualClock();
-  const world = createWorld({ controlPlanes: 1, workers: 0 }, clock);
+  const sim = createCluster({ controlPlanes: 1, workers: 0 }, clock);
   const network = openNetwork();
-  const ports = severable(inProcessPorts(world, { talosctlVersion: "1.13.0" }), network);
+  const ports = severable(inProcessPorts(sim, { talosctlVersion: "1.13.0" }), network);
   return {
-    world,
+    sim,
     clock,
     network,
     ports,
@@ -110,7 +110,7 @@ describe("a network that is cut", () => {
   });
 
   it("loses the answer to what was asked before, and not what was done", async () => {
-    const { world, network, ports, settle } = place();
+    const { sim, network, ports, settle } = place();
     const asked = ports.kubernetes.patchNode("demo-control-plane-1", {
       unschedulable: true,
       annotations: {},
@@ -118,11 +118,11 @@ describe("a network that is cut", () => {
     asked.catch(() => undefined);
     network.cut();
     await assert.rejects(settle(asked), { kind: "unreachable" });
-    assert.ok(world.log.some(({ action }) => action === "cordon"));
+    assert.ok(sim.log.some(({ action }) => action === "cordon"));
   });
 
   it("breaks a talosctl that is under way, whose node goes on", async () => {
-    const { world, clock, network, ports, settle } = place();
+    const { sim, clock, network, ports, settle } = place();
     const upgrading = ports.talosctl.upgrade(
       {
         node: "10.5.0.2",
@@ -141,6 +141,6 @@ describe("a network that is cut", () => {
     assert.equal(exitCode, 1);
     assert.match(stderr, /unreachable/);
     clock.advance(600_000);
-    assert.equal(world.nodes.get("demo-control-plane-1")?.running.talosVersion, "1.13.0");
+    assert.equal(sim.nodes.get("demo-control-plane-1")?.running.talosVersion, "1.13.0");
   });
 });

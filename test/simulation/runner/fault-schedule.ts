@@ -1,14 +1,14 @@
-import type { ToldLine } from "../../../simulator/in-process";
+import type { ReportedLine } from "../../../simulator/in-process";
 import { armFault } from "../../../simulator/cluster/faults";
-import type { World, WorldChange } from "../../../simulator/cluster/types";
-import type { DeedKind, Occasion, Story } from "../scenario/scenario";
+import type { SimulatedCluster, SimulatedChange } from "../../../simulator/cluster/types";
+import type { DeedKind, Occasion, Scenario } from "../scenario/scenario";
 import { doDeed, type Hands } from "./actions";
 import type { Tell } from "./timeline";
 
 /** Starts the faults and deeds of a story on their occasions. */
 export interface FaultSchedule {
   /** Takes a line that one of our processes printed. */
-  readonly hear: (text: string, kind: ToldLine["kind"]) => void;
+  readonly hear: (text: string, kind: ReportedLine["kind"]) => void;
   /** Counts an event of our processes. */
   readonly count: () => void;
   /** Whether a deed of this kind is under way. */
@@ -31,23 +31,23 @@ interface Planned {
 
 /** Starts the schedule. */
 export function scheduleFaults(
-  world: World,
-  story: Story,
+  sim: SimulatedCluster,
+  scenario: Scenario,
   { tell, hands }: { readonly tell: Tell; readonly hands: Hands },
 ): FaultSchedule {
-  const planned = plannedIn(world, story, hands);
+  const planned = plannedIn(sim, scenario, hands);
   const done = new Set<DeedKind>();
   let lines = 0;
   let events = 0;
   const counts = new Map<string, number>();
   const heard = new Map<Planned, number>();
   const waiting = new Set(planned);
-  const lifts = new Map<Planned, () => void>();
+  const clears = new Map<Planned, () => void>();
   const timers: { cancel(): void }[] = [];
-  const lift = (each: Planned): void => {
-    const end = lifts.get(each);
+  const clear = (each: Planned): void => {
+    const end = clears.get(each);
     if (end === undefined) return;
-    lifts.delete(each);
+    clears.delete(each);
     tell("fault lifted", each.words);
     end();
   };
@@ -55,11 +55,11 @@ export function scheduleFaults(
     if (!waiting.delete(each)) return;
     tell("fault armed", each.words);
     if (each.deed !== undefined) done.add(each.deed);
-    lifts.set(each, each.begin());
+    clears.set(each, each.begin());
     if (each.lastsMs !== undefined) {
       timers.push(
-        world.clock.after(each.lastsMs, () => {
-          lift(each);
+        sim.clock.after(each.lastsMs, () => {
+          clear(each);
         }),
       );
     }
@@ -67,12 +67,12 @@ export function scheduleFaults(
   for (const each of planned) {
     if (each.begins.kind !== "time") continue;
     timers.push(
-      world.clock.after(each.begins.ms, () => {
+      sim.clock.after(each.begins.ms, () => {
         arm(each);
       }),
     );
   }
-  const onChange = (change: WorldChange): void => {
+  const onChange = (change: SimulatedChange): void => {
     if (change.kind !== "log") return;
     const { action } = change.entry;
     const times = (counts.get(action) ?? 0) + 1;
@@ -82,7 +82,7 @@ export function scheduleFaults(
       if (begins.kind === "log" && begins.action === action && begins.times === times) arm(each);
     }
   };
-  world.listeners.add(onChange);
+  sim.listeners.add(onChange);
   const hearWords = (text: string): void => {
     for (const each of [...waiting]) {
       const { begins } = each;
@@ -94,7 +94,7 @@ export function scheduleFaults(
   };
   return {
     done,
-    stands: (kind) => [...lifts.keys()].some(({ deed }) => deed === kind),
+    stands: (kind) => [...clears.keys()].some(({ deed }) => deed === kind),
     count: () => {
       events += 1;
       for (const each of [...waiting])
@@ -109,29 +109,33 @@ export function scheduleFaults(
       }
     },
     calm: () => {
-      world.listeners.delete(onChange);
+      sim.listeners.delete(onChange);
       for (const timer of timers) timer.cancel();
       waiting.clear();
-      for (const each of [...lifts.keys()]) lift(each);
+      for (const each of [...clears.keys()]) clear(each);
     },
   };
 }
 
-function plannedIn(world: World, { faults, deeds = [] }: Story, hands: Hands): readonly Planned[] {
+function plannedIn(
+  sim: SimulatedCluster,
+  { faults, deeds = [] }: Scenario,
+  hands: Hands,
+): readonly Planned[] {
   return [
     ...faults.map(({ fault, begins, lastsMs }) => ({
       begins,
       lastsMs,
       deed: undefined,
       words: JSON.stringify(fault),
-      begin: () => armFault(world, fault),
+      begin: () => armFault(sim, fault),
     })),
     ...deeds.map(({ deed, begins, lastsMs }) => ({
       begins,
       lastsMs,
       deed: deed.kind,
       words: JSON.stringify(deed),
-      begin: () => doDeed(world, deed, hands),
+      begin: () => doDeed(sim, deed, hands),
     })),
   ];
 }

@@ -1,21 +1,25 @@
 import assert from "node:assert/strict";
 import type { Lifecycle } from "../../../provider/lifecycle/engine/create-lifecycle";
-import { appointReferee, invariants } from "../../../simulator/invariants";
+import { attachChecker, invariants } from "../../../simulator/invariants";
 import { cordonStateRestored } from "../../../simulator/invariants/conduct";
-import { allIlls, followIlls, type Ills } from "../../../simulator/invariants/degradations";
-import type { World } from "../../../simulator/cluster/types";
+import {
+  allDegradations,
+  followDegradations,
+  type Degradations,
+} from "../../../simulator/invariants/degradations";
+import type { SimulatedCluster } from "../../../simulator/cluster/types";
 import {
   assertReached,
   assertSound,
   assertWhole,
   invariantsOfOneRun,
-  refereeOptions,
-  StoryFailed,
+  invariantOptions,
+  ScenarioFailed,
 } from "../oracle/check-success";
 import { type Covered, coveredBy } from "./coverage";
 import type { Seen } from "../oracle/history";
 import { isLasting, requireCause, requireTrue } from "../oracle/true-reasons";
-import type { Story } from "../scenario/scenario";
+import type { Scenario } from "../scenario/scenario";
 import { followAdvice, withoutDeadline, withoutRetries } from "./operator";
 import { drive, type Ended, playProcess, reasonsOf } from "./runs";
 import { destroy, type Outcome, preview, refresh, up } from "./pulumi";
@@ -49,29 +53,25 @@ export type Tried =
   | { readonly played: Played; readonly failure?: undefined }
   | { readonly played?: undefined; readonly failure: string };
 
-export async function tryStory(story: Story): Promise<Tried> {
+export async function tryScenario(scenario: Scenario): Promise<Tried> {
   try {
-    return { played: await playStory(story) };
+    return { played: await runScenario(scenario) };
   } catch (error) {
     return { failure: error instanceof Error ? error.message : String(error) };
   }
 }
 
 /** Plays a story to its end. Throws StoryFailed if a rule is broken. */
-export async function playStory(
-  story: Story,
+export async function runScenario(
+  scenario: Scenario,
   onTold: (told: Told) => void = () => undefined,
 ): Promise<Played> {
   const lines = new Set<string>();
-  const stage = await openStage(story, (told) => {
+  const stage = await openStage(scenario, (told) => {
     if (told.subject === "us" || told.subject === "end") lines.add(told.text);
     onTold(told);
   });
-  const cordons = appointReferee(
-    stage.world,
-    [cordonStateRestored, stage.programs.checksHeeded],
-    {},
-  );
+  const cordons = attachChecker(stage.sim, [cordonStateRestored, stage.programs.checksHeeded], {});
   try {
     const isLost = await playRuns(stage);
     if (!isLost) await playAfterwards(stage);
@@ -80,31 +80,33 @@ export async function playStory(
     assertCleared(stage, isLost);
     return played(stage, lines);
   } catch (error) {
-    throw error instanceof StoryFailed ? error : new StoryFailed(wordsOf(error), { cause: error });
+    throw error instanceof ScenarioFailed
+      ? error
+      : new ScenarioFailed(wordsOf(error), { cause: error });
   }
 }
 
 /** Unless the cluster is lost, what the user's hooks have set must be cleared in the end. */
 function assertCleared({ programs }: Stage, isLost: boolean): void {
   if (!isLost && programs.isSet())
-    throw new StoryFailed("the hooks after the run have not been run");
+    throw new ScenarioFailed("the hooks after the run have not been run");
 }
 
 function played(stage: Stage, lines: Set<string>): Played {
-  const { world, clock, ends } = stage;
+  const { sim, clock, ends } = stage;
   return {
     ends,
-    fired: Object.fromEntries(world.fired),
+    fired: Object.fromEntries(sim.fired),
     kills: ends.filter(({ kind }) => kind === "killed").length,
-    disruptions: world.log.filter(({ action }) => action === "down").length,
+    disruptions: sim.log.filter(({ action }) => action === "down").length,
     covered: coveredBy(lines, allowedBy(stage)),
     hours: clock.now() / 3_600_000,
   };
 }
 
 /** Hazards that the operator allowed, if any run changed the cluster. */
-function allowedBy({ world, request }: Stage): readonly string[] {
-  const hasChanged = world.log.some(({ isMutation, by }) => isMutation && by === undefined);
+function allowedBy({ sim, request }: Stage): readonly string[] {
+  const hasChanged = sim.log.some(({ isMutation, by }) => isMutation && by === undefined);
   return hasChanged ? ((request["allow"] ?? []) as readonly string[]) : [];
 }
 
@@ -128,12 +130,12 @@ async function playRuns(stage: Stage): Promise<boolean> {
     }
     if (
       run > noisyRuns + 1 &&
-      outcome.codes.every((code) => isLasting({ code }, stage.world)) &&
+      outcome.codes.every((code) => isLasting({ code }, stage.sim)) &&
       outcome.codes.length > 0
     )
       return true;
   }
-  throw new StoryFailed(`does not converge: ${stage.ends.map(describeEnd).join(" → ")}`);
+  throw new ScenarioFailed(`does not converge: ${stage.ends.map(describeEnd).join(" → ")}`);
 }
 
 function describeEnd({ kind, codes }: RunEnd): string {
@@ -151,29 +153,29 @@ function calm(stage: Stage): void {
 }
 
 async function playRun(stage: Stage, run: number): Promise<RunEnd> {
-  const { story, world, clock, tell } = stage;
-  if (story.refreshes.includes(run)) await playRefresh(stage);
-  const kill = story.kills.find((each) => each.run === run);
-  const referee = appointReferee(
-    world,
+  const { scenario, sim, clock, tell } = stage;
+  if (scenario.refreshes.includes(run)) await playRefresh(stage);
+  const kill = scenario.kills.find((each) => each.run === run);
+  const checker = attachChecker(
+    sim,
     invariantsOfOneRun(stage.request),
-    refereeOptions(stage.request),
+    invariantOptions(stage.request),
   );
   tell("operator", `pulumi up, run ${run}`);
   const startedAt = clock.now();
-  const ills = followIlls(world, allIlls);
-  world.listeners.add(ills.hear);
+  const degradations = followDegradations(sim, allDegradations);
+  sim.listeners.add(degradations.hear);
   const ended = await playProcess(stage, {
     killAt: kill?.event,
     work: (lifecycle) => up(lifecycle, stage.stack, stage.request),
   });
   assertNoViolation(stage);
-  const end = judgeEnd(stage, ended, { startedAt, ills });
+  const end = judgeEnd(stage, ended, { startedAt, degradations });
   await judgeRivals(stage);
   // A node carries out a call that it has received even after the kill. That still counts as part of this run.
   if (ended.kind === "killed") clock.advance(Math.max(inFlightMs, kill?.pauseMs ?? 0));
-  world.listeners.delete(ills.hear);
-  referee.finish();
+  sim.listeners.delete(degradations.hear);
+  checker.finish();
   assertNoViolation(stage);
   if (end.codes.length > 0) clock.advance(lookIntoItMs);
   return end;
@@ -181,13 +183,13 @@ async function playRun(stage: Stage, run: number): Promise<RunEnd> {
 
 /** A rival is judged together with the run that it competed with, once both have ended. */
 async function judgeRivals(stage: Stage): Promise<void> {
-  const { rivals, clock, world } = stage;
+  const { rivals, clock, sim } = stage;
   await drive(clock, () => rivals.every(({ run }) => run.isOver()));
   for (const rival of rivals.filter(({ isJudged }) => !isJudged)) {
     const { run, request, startedAt } = rival;
     rival.isJudged = true;
     stage.tell("rival", `${run.name} has ended: ${run.outcome?.kind ?? ""}`);
-    if (run.outcome?.kind === "done") assertReached(world, request, reachable(stage));
+    if (run.outcome?.kind === "done") assertReached(sim, request, reachable(stage));
     const seen = { ...seenBy(stage, startedAt), request };
     for (const reason of reasonsOf(run)) requireTrue(reason, seen);
   }
@@ -196,14 +198,15 @@ async function judgeRivals(stage: Stage): Promise<void> {
 function judgeEnd(
   stage: Stage,
   ended: Ended<Outcome>,
-  { startedAt, ills }: { readonly startedAt: number; readonly ills: Ills },
+  { startedAt, degradations }: { readonly startedAt: number; readonly degradations: Degradations },
 ): RunEnd {
   if (ended.kind === "killed") return { kind: "killed", codes: [] };
   const outcome = ended.value;
   if (outcome.kind === "done") {
     stage.tell("end", outcome.touched ? "done" : "nothing to do");
-    assertReached(stage.world, stage.request, reachable(stage));
-    if (hasChangedSince(stage.world, startedAt)) assertSound(stage.world, ills, reachable(stage));
+    assertReached(stage.sim, stage.request, reachable(stage));
+    if (hasChangedSince(stage.sim, startedAt))
+      assertSound(stage.sim, degradations, reachable(stage));
     stage.request = withoutRetries(stage.request);
     return { kind: "done", codes: [] };
   }
@@ -217,7 +220,7 @@ function judgeEnd(
 }
 
 /** Whether we changed more than the lease and the journal. Without pending changes a run checks nothing. */
-function hasChangedSince({ log }: World, since: number): boolean {
+function hasChangedSince({ log }: SimulatedCluster, since: number): boolean {
   return log.some(
     ({ at, by, isMutation, detail }) =>
       isMutation && by === undefined && at >= since && !/^(?:Lease|ConfigMap) /.test(detail),
@@ -225,25 +228,25 @@ function hasChangedSince({ log }: World, since: number): boolean {
 }
 
 function seenBy(
-  { world, story, request, chronicle, ends, faults }: Stage,
+  { sim, scenario, request, chronicle, ends, faults }: Stage,
   startedAt: number,
 ): Seen {
   return {
-    world,
-    story,
+    sim,
+    scenario,
     request,
     chronicle,
     startedAt,
     wasKilledBefore: ends.some(({ kind }) => kind === "killed"),
-    fired: new Set(world.fired.keys()),
+    fired: new Set(sim.fired.keys()),
     deeds: faults.done,
   };
 }
 
 /** Leaves out nodes that somebody else has just changed or locked: the next run deals with them. */
-function reachable({ world, chronicle, clock }: Stage): readonly string[] {
+function reachable({ sim, chronicle, clock }: Stage): readonly string[] {
   const since = clock.now() - lastLooksMs;
-  return [...world.nodes.keys()].filter(
+  return [...sim.nodes.keys()].filter(
     (node) => !chronicle.wasTouchedByOthers(node, since) && !chronicle.wasLocked(node, since),
   );
 }
@@ -255,24 +258,24 @@ async function playRefresh(stage: Stage): Promise<void> {
 
 /** The finished cluster must be healthy, with nothing pending, and another run must write nothing. */
 async function playAfterwards(stage: Stage): Promise<void> {
-  const { world, story, stack } = stage;
+  const { sim, scenario, stack } = stage;
   stage.repair();
   stage.clock.advance(settleMs);
-  assertReached(world, stage.request, [...world.nodes.keys()]);
-  assertWhole(world);
+  assertReached(sim, stage.request, [...sim.nodes.keys()]);
+  assertWhole(sim);
   const left = await withoutWriting(stage, (lifecycle) => preview(lifecycle, stack, stage.request));
   assert.deepEqual(left, [], "a finished cluster has nothing pending");
   const again = await withoutWriting(stage, (lifecycle) => up(lifecycle, stack, stage.request));
   assert.equal(again.kind, "done");
-  if (story.destroys) await withoutWriting(stage, (lifecycle) => destroy(lifecycle, stack));
+  if (scenario.destroys) await withoutWriting(stage, (lifecycle) => destroy(lifecycle, stack));
 }
 
 /** Plays a command that must not write: preview, refresh, destroy, or `up` on a finished cluster. */
 async function withoutWriting<T>(stage: Stage, work: Work<T>): Promise<T> {
-  const options = { ...refereeOptions(stage.request), readOnly: true };
-  const referee = appointReferee(stage.world, invariants, options);
+  const options = { ...invariantOptions(stage.request), readOnly: true };
+  const checker = attachChecker(stage.sim, invariants, options);
   const ended = await playProcess(stage, { killAt: undefined, work });
-  referee.finish();
+  checker.finish();
   assertNoViolation(stage);
   if (ended.kind === "ended") return ended.value;
   throw new Error("Nobody killed it.");
@@ -280,8 +283,8 @@ async function withoutWriting<T>(stage: Stage, work: Work<T>): Promise<T> {
 
 type Work<T> = (lifecycle: Lifecycle) => Promise<T>;
 
-function assertNoViolation({ world }: Stage): void {
-  const [first] = world.violations;
+function assertNoViolation({ sim }: Stage): void {
+  const [first] = sim.violations;
   if (first === undefined) return;
-  throw new StoryFailed(`${first.invariant} at ${first.at} ms: ${first.detail}`);
+  throw new ScenarioFailed(`${first.invariant} at ${first.at} ms: ${first.detail}`);
 }

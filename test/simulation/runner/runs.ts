@@ -1,9 +1,9 @@
 import type { Lifecycle } from "../../../provider/lifecycle/engine/create-lifecycle";
 import type { Properties } from "../../../provider/lifecycle/engine/outputs";
-import type { LastWords } from "../../../provider/lifecycle/dependencies";
+import type { ShutdownHandler } from "../../../provider/lifecycle/dependencies";
 import type { StopReason } from "../../../provider/ports/external";
 import { lastWordsMs } from "../../../provider/adapters/system/shutdown-handler";
-import type { ToldLine } from "../../../simulator/in-process";
+import type { ReportedLine } from "../../../simulator/in-process";
 import type { VirtualClock } from "../../../simulator/cluster/clocks";
 import { chainsEnd } from "../../../simulator/cluster/clocks";
 import { startProcess, type Place } from "./engine-process";
@@ -28,10 +28,10 @@ export interface Running<Result = Outcome> {
 }
 
 /** How to start a process. Default: on the disk of the stage. */
-export interface Start extends Partial<Omit<Place, "name" | "world" | "onLine">> {
+export interface Start extends Partial<Omit<Place, "name" | "sim" | "onLine">> {
   /** Unique among all processes of the story. */
   readonly name: string;
-  readonly onLine?: (text: string, kind: ToldLine["kind"]) => void;
+  readonly onLine?: (text: string, kind: ReportedLine["kind"]) => void;
   /** Its name in the timeline. Default: `us`. */
   readonly subject?: Subject;
 }
@@ -55,9 +55,9 @@ function startWork<Result>(stage: Stage, start: Start, work: Work<Result>): Runn
   const { onLine, subject = "us", ...place } = start;
   const lines: string[] = [];
   const askers = new Set<(request: StopReason) => void>();
-  const lastWords = new Set<LastWords>();
+  const lastWords = new Set<ShutdownHandler>();
   const engine = startProcess({
-    world: stage.world,
+    sim: stage.sim,
     files: stage.files,
     stopSource: (ask) => heard(askers, ask),
     beforeEnd: (words) => heard(lastWords, words),
@@ -125,7 +125,7 @@ export async function playProcess<Result>(
   stage: Stage,
   { killAt, work }: { readonly killAt: number | undefined; readonly work: Work<Result> },
 ): Promise<Ended<Result>> {
-  const { world, clock, faults, programs } = stage;
+  const { sim, clock, faults, programs } = stage;
   let events = 0;
   let isKilled = false;
   const onEvent = (): void => {
@@ -138,14 +138,14 @@ export async function playProcess<Result>(
     run.kill();
     stage.tell("killed", `our process, at its event ${events}`);
   };
-  world.listeners.add(onEvent);
+  sim.listeners.add(onEvent);
   const start = { name: String(stage.ends.length + 1), outside: programs.outside };
   const run = startWork(stage, { ...start, onCall: onEvent, onLine: faults.hear }, work);
   stage.running = run;
   try {
     await drive(clock, () => isKilled || run.isOver());
   } finally {
-    world.listeners.delete(onEvent);
+    sim.listeners.delete(onEvent);
   }
   return isKilled ? { kind: "killed" } : { kind: "ended", value: run.outcome as Result };
 }

@@ -2,18 +2,18 @@ import { join } from "node:path";
 import type { Properties } from "../../../provider/lifecycle/engine/outputs";
 import type { StopReason } from "../../../provider/ports/external";
 import { memoryFiles, type MemoryFiles } from "../../../simulator/in-process/memory-files";
-import { createWorld } from "../../../simulator/cluster/create-cluster";
+import { createCluster } from "../../../simulator/cluster/create-cluster";
 import { plantDefect } from "../../../simulator/cluster/defects/plant-defect";
 import { installLonghorn } from "../../../simulator/cluster/kubernetes/longhorn";
-import type { World } from "../../../simulator/cluster/types";
+import type { SimulatedCluster } from "../../../simulator/cluster/types";
 import { virtualClock, type VirtualClock } from "../../../simulator/cluster/clocks";
-import type { OutsideWorld } from "../../../simulator/in-process/external-port";
+import type { OutsideSimulated } from "../../../simulator/in-process/external-port";
 import { ourActOf, type Invariant } from "../../../simulator/invariants/invariant";
 import { createCertificateAuthority } from "../../../simulator/pki/certificate-authority";
 import { renderTalosconfig } from "../../../simulator/pki/access";
 import { type Chronicle, keepChronicle } from "../oracle/history";
 import { addOns } from "../scenario/add-ons";
-import type { Story } from "../scenario/scenario";
+import type { Scenario } from "../scenario/scenario";
 import { programDirectory } from "./engine-process";
 import { type FaultSchedule, scheduleFaults } from "./fault-schedule";
 import { newStack, type Outcome, type StackState } from "./pulumi";
@@ -37,9 +37,9 @@ export interface Rival {
 
 /** A story while it is played. */
 export interface Stage {
-  readonly story: Story;
+  readonly scenario: Scenario;
   readonly clock: VirtualClock;
-  readonly world: World;
+  readonly sim: SimulatedCluster;
   readonly files: MemoryFiles;
   readonly stack: StackState;
   readonly faults: FaultSchedule;
@@ -64,27 +64,27 @@ const profilePath = join(programDirectory, "Pulumi.yaml");
 
 /** Creates the world of a story, before its first run. */
 export async function openStage(
-  story: Story,
+  scenario: Scenario,
   onTold: (told: Told) => void = () => undefined,
 ): Promise<Stage> {
   const clock = virtualClock();
-  const world = createWorld(story.world, clock);
+  const sim = createCluster(scenario.sim, clock);
   // A cordon is not repaired: somebody wants it.
-  const lifts = story.defects.flatMap((defect) => {
-    const lift = plantDefect(world, defect);
-    return defect.kind === "human-cordon" ? [] : [lift];
+  const clears = scenario.defects.flatMap((defect) => {
+    const clear = plantDefect(sim, defect);
+    return defect.kind === "human-cordon" ? [] : [clear];
   });
-  for (const name of story.addOns ?? []) addOns[name](world);
-  if (story.care !== undefined) installLonghorn(world, story.care);
+  for (const name of scenario.addOns ?? []) addOns[name](sim);
+  if (scenario.care !== undefined) installLonghorn(sim, scenario.care);
   const tell: Tell = (subject, text, node) => {
     onTold({ at: clock.now(), subject, text, node });
   };
-  tellTheWorld(world, tell);
+  tellTheSimulated(sim, tell);
   const programs = ownPrograms(() => {
-    const { from, to } = story.care?.closed ?? { from: 0, to: 0 };
+    const { from, to } = scenario.care?.closed ?? { from: 0, to: 0 };
     return !stage.isCalm && clock.now() >= from && clock.now() < to;
   });
-  const faults = scheduleFaults(world, story, {
+  const faults = scheduleFaults(sim, scenario, {
     tell,
     hands: {
       startAnother: (waitSeconds) => {
@@ -97,19 +97,19 @@ export async function openStage(
   });
   const access = { talosconfig: await talosconfig(), __provider: "simulated", __urn: "urn:demo" };
   const stage: Stage = {
-    story,
+    scenario,
     clock,
-    world,
-    files: withClosedFolder(diskWith(story), () => faults.stands("closed-folder")),
+    sim,
+    files: withClosedFolder(diskWith(scenario), () => faults.stands("closed-folder")),
     stack: newStack(),
-    chronicle: keepChronicle(world),
+    chronicle: keepChronicle(sim),
     ends: [],
     programs,
     faults,
-    request: { ...access, ...withProfile(story.request) },
+    request: { ...access, ...withProfile(scenario.request) },
     isCalm: false,
     repair: () => {
-      for (const lift of lifts.splice(0).toReversed()) lift();
+      for (const clear of clears.splice(0).toReversed()) clear();
     },
     tell,
     rivals: [],
@@ -121,40 +121,40 @@ const ctrlC: StopReason = { cause: "cancelled", reason: "the operator pressed Ct
 
 /** It has its own disk and its own state. Only the cluster is shared. */
 function startRival(stage: Stage, waitSeconds: number): Rival {
-  const { story, programs, clock, rivals } = stage;
+  const { scenario, programs, clock, rivals } = stage;
   const request = { ...stage.request, lease: { waitSeconds } };
   const run = startUp(stage, {
     name: `rival-${rivals.length + 1}`,
     subject: "rival",
     request,
-    files: diskWith(story),
+    files: diskWith(scenario),
     outside: programs.outside,
   });
   return { run, request, startedAt: clock.now(), isJudged: false };
 }
 
 /** A disk with the profile as it is before the first run. */
-function diskWith(story: Story): MemoryFiles {
+function diskWith(scenario: Scenario): MemoryFiles {
   const files = memoryFiles();
-  files.writeBytes(profilePath, Buffer.from(firstProfile(story), "utf8"));
+  files.writeBytes(profilePath, Buffer.from(firstProfile(scenario), "utf8"));
   return files;
 }
 
 /** Adds the world's log, the faults that fired and the broken invariants to the timeline. */
-function tellTheWorld(world: World, tell: Tell): void {
+function tellTheSimulated(sim: SimulatedCluster, tell: Tell): void {
   const struck = new Map<string, number>();
   let violations = 0;
-  world.listeners.add((change) => {
+  sim.listeners.add((change) => {
     if (change.kind === "log" && change.entry.action !== "acts") {
       const { node, action, detail, by } = change.entry;
       tell("world", `${action} ${detail}${by === undefined ? "" : ` (${by})`}`, node);
     }
-    for (const [kind, times] of world.fired) {
+    for (const [kind, times] of sim.fired) {
       if ((struck.get(kind) ?? 0) === times) continue;
       if (!struck.has(kind)) tell("fault fired", kind);
       struck.set(kind, times);
     }
-    for (const { invariant, detail } of world.violations.slice(violations)) {
+    for (const { invariant, detail } of sim.violations.slice(violations)) {
       tell("violation", `${invariant}: ${detail}`);
       violations += 1;
     }
@@ -166,13 +166,13 @@ function withProfile(request: Properties): Properties {
   return request["profile"] === undefined ? request : { ...request, profile: profilePath };
 }
 
-function firstProfile({ world }: Story): string {
-  return `talos:\n  version: v${world.talosVersion ?? ""}\n  kubernetes_version: v${world.kubernetesVersion ?? ""}\n`;
+function firstProfile({ sim }: Scenario): string {
+  return `talos:\n  version: v${sim.talosVersion ?? ""}\n  kubernetes_version: v${sim.kubernetesVersion ?? ""}\n`;
 }
 
 /** The user's own programs in a story: the health check `is-well`, and the hooks `set` and `clear`. */
 interface OwnPrograms {
-  readonly outside: OutsideWorld;
+  readonly outside: OutsideSimulated;
   /** Whether `set` has run and `clear` has not run since. */
   readonly isSet: () => boolean;
   /** A node may be started only if the last answer of `is-well` was yes. */

@@ -1,6 +1,6 @@
 /** Who or what causes an event of a story. */
 export type Subject =
-  | "story"
+  | "scenario"
   | "world"
   | "us"
   | "rival"
@@ -24,8 +24,8 @@ export interface Told {
 export type Tell = (subject: Subject, text: string, node?: string) => void;
 
 const marks: Readonly<Record<Subject, string>> = {
-  story: "story",
-  world: "",
+  scenario: "scenario",
+  sim: "",
   rival: "rival",
   us: "us",
   "fault armed": "FAULT",

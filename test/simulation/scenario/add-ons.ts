@@ -8,21 +8,22 @@ import { installKubePrometheusStack } from "../../../simulator/cluster/add-ons/k
 import { installLonghorn } from "../../../simulator/cluster/add-ons/longhorn";
 import { installRollout } from "../../../simulator/cluster/add-ons/rollout";
 import type { Random } from "../../../simulator/cluster/seeded-random";
-import type { World } from "../../../simulator/cluster/types";
+import type { SimulatedCluster } from "../../../simulator/cluster/types";
 import { oneOf } from "./choose";
 
 /** The add-ons of the reference clusters that keep the set of nodes as it is and survive the loss of a worker. */
 export const addOns = {
   webhook: installAdmissionWebhook,
   "ci-runners": installCiRunners,
-  "cloudnative-pg": (world: World) => void installCloudNativePg(world, { storage: "network" }),
+  "cloudnative-pg": (sim: SimulatedCluster) =>
+    void installCloudNativePg(sim, { storage: "network" }),
   "cron-jobs": installCronJobs,
   csi: installCsiDriver,
   flux: installFlux,
   longhorn: installLonghorn,
   monitoring: installKubePrometheusStack,
   rollout: installRollout,
-} satisfies Record<string, (world: World) => unknown>;
+} satisfies Record<string, (sim: SimulatedCluster) => unknown>;
 
 export type AddOn = keyof typeof addOns;
 

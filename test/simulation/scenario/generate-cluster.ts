@@ -1,8 +1,11 @@
 import type { Hazard } from "../../../provider/model/request";
 import type { Random } from "../../../simulator/cluster/seeded-random";
 import type { Defect } from "../../../simulator/cluster/defects/defect";
-import { type CreateWorldOptions, defaultWorldOptions } from "../../../simulator/cluster/create-cluster";
-import type { WorkloadOptions, World } from "../../../simulator/cluster/types";
+import {
+  type CreateClusterOptions,
+  defaultSimulatedOptions,
+} from "../../../simulator/cluster/create-cluster";
+import type { WorkloadOptions, SimulatedCluster } from "../../../simulator/cluster/types";
 import type { Properties } from "../../../provider/lifecycle/engine/outputs";
 import { choose, happens, oneOf } from "./choose";
 
@@ -76,7 +79,7 @@ function drawShape(random: Random): Shape {
 }
 
 /** A cluster of this shape, on the versions that the move starts from. */
-export function drawCluster(random: Random, seed: number, move: Move): CreateWorldOptions {
+export function drawCluster(random: Random, seed: number, move: Move): CreateClusterOptions {
   const shape = drawShape(random);
   const isPlain = move.mayBePlain && happens(random, 10);
   return {
@@ -85,7 +88,7 @@ export function drawCluster(random: Random, seed: number, move: Move): CreateWor
     talosVersion: move.from.talos,
     kubernetesVersion: move.from.kubernetes,
     bootloader: happens(random, 20) ? "grub" : "systemd-boot",
-    schematic: isPlain ? undefined : defaultWorldOptions.schematic,
+    schematic: isPlain ? undefined : defaultSimulatedOptions.schematic,
     workloads: drawWorkloads(random, shape),
     durations: {
       boot: 5_000 + random.integer(120_000),
@@ -121,8 +124,8 @@ const grave: readonly Defect["kind"][] = [
 ];
 
 /** Defects that the cluster has from the start. */
-export function drawDefects(random: Random, world: World): readonly Defect[] {
-  const nodes = [...world.nodes.values()];
+export function drawDefects(random: Random, sim: SimulatedCluster): readonly Defect[] {
+  const nodes = [...sim.nodes.values()];
   const controlPlanes = nodes.filter(({ role }) => role === "controlplane");
   const node = oneOf(random, nodes).name;
   const member = oneOf(random, controlPlanes).name;
@@ -162,7 +165,7 @@ export function drawDefects(random: Random, world: World): readonly Defect[] {
 }
 
 /** The operator's arguments. Sometimes a needed hazard is not allowed, so that we must refuse. */
-export function drawRequest(random: Random, cluster: CreateWorldOptions, move: Move): Properties {
+export function drawRequest(random: Random, cluster: CreateClusterOptions, move: Move): Properties {
   const upgradeType = choose(random, [
     [70, "both"],
     [20, "os"],

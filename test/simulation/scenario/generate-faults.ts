@@ -1,16 +1,16 @@
 import type { Fault } from "../../../simulator/cluster/fault";
 import { faultCatalogue } from "../../../simulator/cluster/faults";
 import type { Random } from "../../../simulator/cluster/seeded-random";
-import type { World } from "../../../simulator/cluster/types";
+import type { SimulatedCluster } from "../../../simulator/cluster/types";
 import type { Defect } from "../../../simulator/cluster/defects/defect";
-import type { CreateWorldOptions } from "../../../simulator/cluster/create-cluster";
+import type { CreateClusterOptions } from "../../../simulator/cluster/create-cluster";
 import { choose, happens, logarithmic, oneOf } from "./choose";
-import type { Deed, Occasion, PlannedDeed, PlannedFault, Story } from "./scenario";
+import type { Deed, Occasion, PlannedDeed, PlannedFault, Scenario } from "./scenario";
 
 /** Enough faults for two or three to fire: each waits for its occasion and for its node. */
 export function drawFaults(
   random: Random,
-  world: World,
+  sim: SimulatedCluster,
   requested: string,
 ): readonly PlannedFault[] {
   const count = choose(random, [
@@ -21,22 +21,26 @@ export function drawFaults(
     [30, 9],
     [25, 12],
   ]);
-  return Array.from({ length: count }, () => drawFault(random, world, requested)).flat();
+  return Array.from({ length: count }, () => drawFault(random, sim, requested)).flat();
 }
 
-function drawFault(random: Random, world: World, requested: string): readonly PlannedFault[] {
+function drawFault(
+  random: Random,
+  sim: SimulatedCluster,
+  requested: string,
+): readonly PlannedFault[] {
   const entry = oneOf(random, faultCatalogue);
   const fault: Fault | undefined =
     entry.kind === "image-missing"
-      ? { kind: "image-missing", reference: installerOf(world, requested) }
-      : entry.draw(random, world);
+      ? { kind: "image-missing", reference: installerOf(sim, requested) }
+      : entry.draw(random, sim);
   if (fault === undefined) return [];
   const lastsMs = happens(random, 50) ? 60_000 * logarithmic(random, 120) : undefined;
   return [{ fault, begins: drawOccasion(random), ...(lastsMs === undefined ? {} : { lastsMs }) }];
 }
 
 /** The installer image that the nodes get unless the request names another. */
-function installerOf({ options }: World, talosVersion: string): string {
+function installerOf({ options }: SimulatedCluster, talosVersion: string): string {
   const { schematic } = options;
   return schematic === undefined
     ? `ghcr.io/siderolabs/installer:v${talosVersion}`
@@ -72,17 +76,20 @@ function drawOccasion(random: Random): Occasion {
  * Drains that take minutes, and a fault that begins during one of them. Only the checks right before the reboot
  * can see it.
  */
-export function drawSlowDrains(random: Random, world: World): Pick<Story, "defects" | "faults"> {
-  const members = world.etcd.members.map(({ node }) => node);
+export function drawSlowDrains(
+  random: Random,
+  sim: SimulatedCluster,
+): Pick<Scenario, "defects" | "faults"> {
+  const members = sim.etcd.members.map(({ node }) => node);
   if (members.length < 3 || !happens(random, 24)) return { defects: [], faults: [] };
   const seconds = 75 + random.integer(100);
-  const workers = [...world.nodes.keys()].filter((name) => !members.includes(name));
+  const workers = [...sim.nodes.keys()].filter((name) => !members.includes(name));
   const slow = happens(random, 65) ? members : [...members, ...workers];
   return {
     defects: slow.map((node): Defect => ({ kind: "long-grace-period", node, seconds })),
     faults: [
       {
-        fault: drawIll(random, members),
+        fault: drawDegradation(random, members),
         begins: { kind: "log", action: "cordon", times: 1 + random.integer(slow.length) },
         lastsMs: 60_000 * (10 + random.integer(60)),
       },
@@ -90,7 +97,7 @@ export function drawSlowDrains(random: Random, world: World): Pick<Story, "defec
   };
 }
 
-function drawIll(random: Random, members: readonly string[]): PlannedFault["fault"] {
+function drawDegradation(random: Random, members: readonly string[]): PlannedFault["fault"] {
   const node = oneOf(random, members);
   return choose<PlannedFault["fault"]>(random, [
     [2, { kind: "etcd-alarm", node }],
@@ -105,12 +112,12 @@ function drawIll(random: Random, members: readonly string[]): PlannedFault["faul
 /** What people do in this story. Mostly nothing. */
 export function drawDeeds(
   random: Random,
-  world: World,
-  options: CreateWorldOptions,
+  sim: SimulatedCluster,
+  options: CreateClusterOptions,
 ): readonly PlannedDeed[] {
-  const labels = happens(random, 15) ? drawLabels(random, world) : [];
+  const labels = happens(random, 15) ? drawLabels(random, sim) : [];
   if (!happens(random, 34)) return labels;
-  const deeds = drawKind(random, world, options);
+  const deeds = drawKind(random, sim, options);
   const begins = drawOccasionOfDeed(random);
   const lastsMs = happens(random, 40) ? 60_000 * logarithmic(random, 60) : undefined;
   return [
@@ -120,8 +127,8 @@ export function drawDeeds(
 }
 
 /** Labels that divide the workers into groups. One group stays without a label. */
-function drawLabels(random: Random, world: World): readonly PlannedDeed[] {
-  const workers = [...world.nodes.values()].filter(({ role }) => role === "worker");
+function drawLabels(random: Random, sim: SimulatedCluster): readonly PlannedDeed[] {
+  const workers = [...sim.nodes.values()].filter(({ role }) => role === "worker");
   return workers.flatMap(({ name }) => {
     const pool = oneOf(random, ["a", "b", ""]);
     if (pool === "") return [];
@@ -129,8 +136,12 @@ function drawLabels(random: Random, world: World): readonly PlannedDeed[] {
   });
 }
 
-function drawKind(random: Random, world: World, options: CreateWorldOptions): readonly Deed[] {
-  const nodes = [...world.nodes.values()];
+function drawKind(
+  random: Random,
+  sim: SimulatedCluster,
+  options: CreateClusterOptions,
+): readonly Deed[] {
+  const nodes = [...sim.nodes.values()];
   const workers = nodes.filter(({ role }) => role === "worker");
   const node = oneOf(random, nodes).name;
   const member = oneOf(

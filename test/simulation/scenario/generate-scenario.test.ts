@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
-import { createWorld } from "../../../simulator/cluster/create-cluster";
+import { createCluster } from "../../../simulator/cluster/create-cluster";
 import { seededRandom } from "../../../simulator/cluster/seeded-random";
 import { virtualClock } from "../../../simulator/cluster/clocks";
-import { drawStory } from "./generate-scenario";
+import { generateScenario } from "./generate-scenario";
 import type { Move } from "./generate-cluster";
 import { rarities, type Rarity } from "./rare-cases";
 
@@ -10,11 +10,12 @@ const seeds = Array.from({ length: 100 }, (_, index) => index + 1);
 
 describe("drawing a story", () => {
   it("the same seed gives the same story", () => {
-    for (const seed of seeds.slice(0, 40)) assert.deepEqual(drawStory(seed), drawStory(seed));
+    for (const seed of seeds.slice(0, 40))
+      assert.deepEqual(generateScenario(seed), generateScenario(seed));
   });
 
   it("three and two nodes are the commonest, and most clusters have a quorum to lose", () => {
-    const shapes = seeds.map((seed) => drawStory(seed).world);
+    const shapes = seeds.map((seed) => generateScenario(seed).sim);
     const counts = new Map<string, number>();
     for (const { controlPlanes, workers } of shapes) {
       const name = `${controlPlanes}+${workers}`;
@@ -37,17 +38,17 @@ const move: Move = {
 describe("rarities of stories", () => {
   for (const [name, draw] of Object.entries<Rarity>(rarities)) {
     it(`${name} has its place in a cluster of three and two, and is data`, () => {
-      const plain = drawStory(1);
-      const story = {
+      const plain = generateScenario(1);
+      const scenario = {
         ...plain,
-        world: { controlPlanes: 3, workers: 2, seed: 1 },
+        sim: { controlPlanes: 3, workers: 2, seed: 1 },
         request: { upgradeType: "both" },
       };
-      const world = createWorld(story.world, virtualClock());
-      const drawn = draw({ random: seededRandom(1), world, move, story });
+      const sim = createCluster(scenario.sim, virtualClock());
+      const drawn = draw({ random: seededRandom(1), sim, move, scenario });
       assert.ok(drawn !== undefined);
       assert.deepEqual(JSON.parse(JSON.stringify(drawn)), drawn);
-      assert.notDeepEqual({ ...story, ...drawn }, story);
+      assert.notDeepEqual({ ...scenario, ...drawn }, scenario);
     });
   }
 });

@@ -1,4 +1,4 @@
-import { createWorld } from "../../../simulator/cluster/create-cluster";
+import { createCluster } from "../../../simulator/cluster/create-cluster";
 import { plantDefect } from "../../../simulator/cluster/defects/plant-defect";
 import { type Random, seededRandom } from "../../../simulator/cluster/seeded-random";
 import { virtualClock } from "../../../simulator/cluster/clocks";
@@ -6,10 +6,10 @@ import { happens, logarithmic } from "./choose";
 import { drawCluster, drawDefects, drawMove, drawRequest } from "./generate-cluster";
 import { drawDeeds, drawFaults, drawSlowDrains } from "./generate-faults";
 import { withRarity } from "./rare-cases";
-import type { Kill, Story } from "./scenario";
+import type { Kill, Scenario } from "./scenario";
 
 /** The same seed always gives the same story. */
-export function drawStory(seed: number): Story {
+export function generateScenario(seed: number): Scenario {
   const random = seededRandom(seed);
   // Neighbouring seeds give similar first numbers, so these are thrown away.
   for (let turn = 0; turn < 4; turn += 1) random.integer(2);
@@ -17,27 +17,27 @@ export function drawStory(seed: number): Story {
   const options = drawCluster(random, seed, move);
   const request = drawRequest(random, options, move);
   // Used only for the names of nodes and objects. Playing the story creates a world of its own.
-  const world = createWorld(options, virtualClock());
-  const slowDrains = drawSlowDrains(random, world);
-  const brought = drawDefects(random, world).filter(
+  const sim = createCluster(options, virtualClock());
+  const slowDrains = drawSlowDrains(random, sim);
+  const brought = drawDefects(random, sim).filter(
     ({ kind }) => kind !== "long-grace-period" || slowDrains.defects.length === 0,
   );
   const defects = [...brought, ...slowDrains.defects];
-  for (const defect of defects) plantDefect(world, defect);
-  const story: Story = {
+  for (const defect of defects) plantDefect(sim, defect);
+  const scenario: Scenario = {
     seed,
-    world: options,
+    sim: options,
     defects,
     request,
-    faults: [...drawFaults(random, world, move.to.talos), ...slowDrains.faults],
-    deeds: drawDeeds(random, world, options),
+    faults: [...drawFaults(random, sim, move.to.talos), ...slowDrains.faults],
+    deeds: drawDeeds(random, sim, options),
     kills: [1, 2, 3].flatMap((run) =>
       happens(random, run === 1 ? 38 : 8) ? [drawKill(random, run)] : [],
     ),
     refreshes: happens(random, 15) ? [1 + random.integer(3)] : [],
     destroys: happens(random, 5),
   };
-  return withRarity(story, move);
+  return withRarity(scenario, move);
 }
 
 function drawKill(random: Random, run: number): Kill {

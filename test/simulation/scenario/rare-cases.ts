@@ -1,10 +1,10 @@
-import { createWorld } from "../../../simulator/cluster/create-cluster";
+import { createCluster } from "../../../simulator/cluster/create-cluster";
 import { type Random, seededRandom } from "../../../simulator/cluster/seeded-random";
 import { virtualClock } from "../../../simulator/cluster/clocks";
-import type { World } from "../../../simulator/cluster/types";
+import type { SimulatedCluster } from "../../../simulator/cluster/types";
 import { drawAddOns } from "./add-ons";
 import { choose, happens, logarithmic, oneOf } from "./choose";
-import type { Deed, Occasion, PlannedFault, Story } from "./scenario";
+import type { Deed, Occasion, PlannedFault, Scenario } from "./scenario";
 import { drawFaults } from "./generate-faults";
 import type { Move } from "./generate-cluster";
 
@@ -22,12 +22,12 @@ const streamOffset = 7_000_003;
  * Adds rare events to some stories: a rarity, interference with our process, a deadline, more faults, a
  * maintenance window, hooks or add-ons. They have their own random numbers, so that all other stories stay as they are.
  */
-export function withRarity(story: Story, move: Move): Story {
-  const random = seededRandom(story.seed + streamOffset);
+export function withRarity(scenario: Scenario, move: Move): Scenario {
+  const random = seededRandom(scenario.seed + streamOffset);
   for (let turn = 0; turn < 4; turn += 1) random.integer(2);
   const rare = happens(random, rarePercent)
-    ? { ...story, ...drawRarity(random, story, move) }
-    : story;
+    ? { ...scenario, ...drawRarity(random, scenario, move) }
+    : scenario;
   const interfered = happens(random, interferencePercent) ? withInterference(random, rare) : rare;
   const limited = happens(random, deadlinePercent) ? withDeadline(random, interfered) : interfered;
   const tried = happens(random, moreFaultsPercent)
@@ -36,7 +36,7 @@ export function withRarity(story: Story, move: Move): Story {
   const opened = happens(random, windowPercent) ? withWindow(random, tried) : tried;
   if (happens(random, carePercent)) return withCare(random, opened);
   return happens(random, addOnPercent)
-    ? { ...opened, addOns: drawAddOns(random, story.world.workers) }
+    ? { ...opened, addOns: drawAddOns(random, scenario.sim.workers) }
     : opened;
 }
 
@@ -44,26 +44,26 @@ export function withRarity(story: Story, move: Move): Story {
  * The user's own checks and hooks, and replicated volumes. Whatever happens to our process, `clear` must undo
  * what `set` did.
  */
-function withCare(random: Random, story: Story): Story {
+function withCare(random: Random, scenario: Scenario): Scenario {
   const hooks = { beforeRun: [{ command: ["set"] }], afterRun: [{ command: ["clear"] }] };
   const healthChecks = [{ command: ["is-well"] }];
   const from = 60_000 * random.integer(60);
   const closed = { from, to: from + 60_000 * (1 + random.integer(20)) };
   return {
-    ...story,
-    request: { ...story.request, hooks, healthChecks, storage: "wait" },
+    ...scenario,
+    request: { ...scenario.request, hooks, healthChecks, storage: "wait" },
     care: { closed, rebuildMs: 60_000 * random.integer(15) },
   };
 }
 
-function drawRarity(random: Random, story: Story, move: Move): Partial<Story> {
+function drawRarity(random: Random, scenario: Scenario, move: Move): Partial<Scenario> {
   const draw: Rarity = rarities[oneOf(random, Object.keys(rarities) as (keyof typeof rarities)[])];
-  const world = createWorld(story.world, virtualClock());
-  return draw({ random, world, move, story }) ?? {};
+  const sim = createCluster(scenario.sim, virtualClock());
+  return draw({ random, sim, move, scenario }) ?? {};
 }
 
 /** Ctrl-C, a second engine or a broken lease, at any event. */
-function withInterference(random: Random, story: Story): Story {
+function withInterference(random: Random, scenario: Scenario): Scenario {
   const waitSeconds = happens(random, 50) ? 0 : 600 * logarithmic(random, 20);
   const deed = choose<Deed>(random, [
     [4, { kind: "second-engine", waitSeconds }],
@@ -72,43 +72,46 @@ function withInterference(random: Random, story: Story): Story {
   ]);
   const number = happens(random, 30) ? logarithmic(random, 400) : 150 + random.integer(2_000);
   const planned = { deed, begins: { kind: "event", number } as const };
-  return { ...story, deeds: [...(story.deeds ?? []), planned] };
+  return { ...scenario, deeds: [...(scenario.deeds ?? []), planned] };
 }
 
 /** A deadline that most upgrades exceed. */
-function withDeadline(random: Random, story: Story): Story {
+function withDeadline(random: Random, scenario: Scenario): Scenario {
   const runSeconds = 300 + random.integer(1_500);
-  const timeouts = { ...(story.request["timeouts"] as object | undefined), runSeconds };
-  return { ...story, request: { ...story.request, timeouts } };
+  const timeouts = { ...(scenario.request["timeouts"] as object | undefined), runSeconds };
+  return { ...scenario, request: { ...scenario.request, timeouts } };
 }
 
 /** Few faults endanger quorum, so clusters with three or more members get more of them. */
-function withMoreFaults(random: Random, story: Story, move: Move): Story {
-  const { controlPlanes = 3 } = story.world;
-  if (controlPlanes < 3) return story;
-  const world = createWorld(story.world, virtualClock());
-  return { ...story, faults: [...story.faults, ...drawFaults(random, world, move.to.talos)] };
+function withMoreFaults(random: Random, scenario: Scenario, move: Move): Scenario {
+  const { controlPlanes = 3 } = scenario.sim;
+  if (controlPlanes < 3) return scenario;
+  const sim = createCluster(scenario.sim, virtualClock());
+  return { ...scenario, faults: [...scenario.faults, ...drawFaults(random, sim, move.to.talos)] };
 }
 
 /** A window that is open when the story begins, at midnight, and closes before most upgrades end. */
-function withWindow(random: Random, story: Story): Story {
+function withWindow(random: Random, scenario: Scenario): Scenario {
   // After a jump our clock and the referee's would disagree about when the window closes.
-  if (story.faults.some(({ fault }) => fault.kind === "clock-jumps")) return story;
+  if (scenario.faults.some(({ fault }) => fault.kind === "clock-jumps")) return scenario;
   const end = `00:${String(2 + random.integer(20)).padStart(2, "0")}`;
-  return { ...story, request: { ...story.request, maintenanceWindows: [{ start: "00:00", end }] } };
+  return {
+    ...scenario,
+    request: { ...scenario.request, maintenanceWindows: [{ start: "00:00", end }] },
+  };
 }
 
 /** What a rarity has to build on. */
-interface Ground {
+interface SearchSpace {
   readonly random: Random;
   /** The world at the beginning of the story. */
-  readonly world: World;
+  readonly sim: SimulatedCluster;
   readonly move: Move;
-  readonly story: Story;
+  readonly scenario: Scenario;
 }
 
 /** The changes to the story. Undefined if its cluster does not suit them. */
-export type Rarity = (ground: Ground) => Partial<Story> | undefined;
+export type Rarity = (space: SearchSpace) => Partial<Scenario> | undefined;
 
 const atOnce: Occasion = { kind: "time", ms: 0 };
 const minute = 60_000;
@@ -135,28 +138,33 @@ function afterWords(words: string): Occasion {
 }
 
 /** Whether the upgrade reboots nodes, if nothing prevents it. */
-function movesTalos({ from, to }: Move, { request }: Story): boolean {
+function movesTalos({ from, to }: Move, { request }: Scenario): boolean {
   return request["upgradeType"] !== "k8s" && from.talos !== to.talos;
 }
 
 /** The node of the first etcd leader. Undefined if no other member could take over. */
-function leaderOf({ etcd }: World): string | undefined {
+function leaderOf({ etcd }: SimulatedCluster): string | undefined {
   const { members, leader } = etcd;
   return members.length < 3 ? undefined : members.find(({ id }) => id === leader)?.node;
 }
 
-function namesOf(world: World, role: "controlplane" | "worker"): readonly string[] {
-  return [...world.nodes.values()].filter((node) => node.role === role).map(({ name }) => name);
+function namesOf(sim: SimulatedCluster, role: "controlplane" | "worker"): readonly string[] {
+  return [...sim.nodes.values()].filter((node) => node.role === role).map(({ name }) => name);
 }
 
 /** New machines keep joining while the workers are upgraded. */
-function poolThatNeverEnds({ random, world, move, story }: Ground): Partial<Story> | undefined {
-  const workers = namesOf(world, "worker");
-  if (workers.length === 0 || !movesTalos(move, story)) return undefined;
+function poolThatNeverEnds({
+  random,
+  sim,
+  move,
+  scenario,
+}: SearchSpace): Partial<Scenario> | undefined {
+  const workers = namesOf(sim, "worker");
+  if (workers.length === 0 || !movesTalos(move, scenario)) return undefined;
   const everyMs = 1.5 * minute + random.integer(2 * minute);
   const deed: Deed = { kind: "growing-pool", worker: oneOf(random, workers), everyMs };
   return {
-    request: { ...story.request, workers: { parallel: 1 } },
+    request: { ...scenario.request, workers: { parallel: 1 } },
     faults: [],
     deeds: [{ deed, begins: afterWords("Work out the installer image") }],
     kills: [],
@@ -164,16 +172,16 @@ function poolThatNeverEnds({ random, world, move, story }: Ground): Partial<Stor
 }
 
 /** After the rehearsal all nodes but one are cordoned, and a budget protects the pods on that one. */
-function lastPlacesCordoned(ground: Ground): Partial<Story> | undefined {
-  const { random, world, move, story } = ground;
-  const workers = namesOf(world, "worker");
-  if (workers.length === 0 || world.nodes.size > 8 || !movesTalos(move, story)) return undefined;
+function lastPlacesCordoned(space: SearchSpace): Partial<Scenario> | undefined {
+  const { random, sim, move, scenario } = space;
+  const workers = namesOf(sim, "worker");
+  if (workers.length === 0 || sim.nodes.size > 8 || !movesTalos(move, scenario)) return undefined;
   const last = oneOf(random, workers);
   const begins = afterWords("Upgrade the workers");
-  const others = [...world.nodes.keys()].filter((node) => node !== last);
+  const others = [...sim.nodes.keys()].filter((node) => node !== last);
   const web = { namespace: "default", name: "web", replicas: 2, minAvailable: 1 };
   return {
-    world: { ...story.world, workloads: [web] },
+    sim: { ...scenario.sim, workloads: [web] },
     defects: [],
     deeds: [],
     faults: others.map((node): PlannedFault => ({
@@ -184,13 +192,18 @@ function lastPlacesCordoned(ground: Ground): Partial<Story> | undefined {
 }
 
 /** A program keeps starting a pod on the drained node, without the scheduler. */
-function podThatComesBack({ random, world, move, story }: Ground): Partial<Story> | undefined {
-  if (!movesTalos(move, story)) return undefined;
-  const node = oneOf(random, [...world.nodes.keys()]);
+function podThatComesBack({
+  random,
+  sim,
+  move,
+  scenario,
+}: SearchSpace): Partial<Scenario> | undefined {
+  if (!movesTalos(move, scenario)) return undefined;
+  const node = oneOf(random, [...sim.nodes.keys()]);
   const everyMs = 4_000 + random.integer(12_000);
   return {
     request: {
-      ...story.request,
+      ...scenario.request,
       drain: { timeoutSeconds: 600, barePods: "evict", localData: "evict" },
     },
     faults: [],
@@ -199,9 +212,14 @@ function podThatComesBack({ random, world, move, story }: Ground): Partial<Story
 }
 
 /** The same member is elected again right after every hand-off. */
-function leaderThatStays({ random, world, move, story }: Ground): Partial<Story> | undefined {
-  const leader = leaderOf(world);
-  if (leader === undefined || !movesTalos(move, story)) return undefined;
+function leaderThatStays({
+  random,
+  sim,
+  move,
+  scenario,
+}: SearchSpace): Partial<Scenario> | undefined {
+  const leader = leaderOf(sim);
+  if (leader === undefined || !movesTalos(move, scenario)) return undefined;
   const afterMs = choose(random, [
     [1, random.integer(1_000)],
     [1, 2_000 + random.integer(4_000)],
@@ -211,8 +229,8 @@ function leaderThatStays({ random, world, move, story }: Ground): Partial<Story>
 }
 
 /** A node goes down and stays down while we check whether the lease of a killed run is abandoned. */
-function unrestAfterKill({ random, world }: Ground): Partial<Story> {
-  const node = oneOf(random, [...world.nodes.keys()]);
+function unrestAfterKill({ random, sim }: SearchSpace): Partial<Scenario> {
+  const node = oneOf(random, [...sim.nodes.keys()]);
   const begins = afterWords("which seems abandoned");
   const lastsMs = 30 * minute;
   return {
@@ -228,34 +246,39 @@ function unrestAfterKill({ random, world }: Ground): Partial<Story> {
  * Kubernetes goes away while the leader is re-elected after every hand-off. Each hand-off needs a proven lease,
  * and by the second one the lease has expired.
  */
-function noProofOfLease({ random, world, move, story }: Ground): Partial<Story> | undefined {
-  const node = leaderOf(world);
-  if (node === undefined || !movesTalos(move, story)) return undefined;
+function noProofOfLease({
+  random,
+  sim,
+  move,
+  scenario,
+}: SearchSpace): Partial<Scenario> | undefined {
+  const node = leaderOf(sim);
+  if (node === undefined || !movesTalos(move, scenario)) return undefined;
   const begins = afterWords("hands its leadership to another member");
   const lastsMs = minute * (12 + random.integer(30));
   return {
-    request: { ...story.request, lease: { durationSeconds: 15 } },
+    request: { ...scenario.request, lease: { durationSeconds: 15 } },
     faults: [{ fault: { kind: "kubernetes-api-away" }, begins, lastsMs }],
     deeds: [{ deed: { kind: "leader-again", node, afterMs: 0 }, begins: atOnce }],
   };
 }
 
 /** The cluster is outside the support matrix, and a locked node would keep it there. */
-function lockedBehind({ random, world, move, story }: Ground): Partial<Story> | undefined {
+function lockedBehind({ random, sim, move, scenario }: SearchSpace): Partial<Scenario> | undefined {
   if (!move.from.talos.startsWith("1.12") || !move.to.talos.startsWith("1.13")) return undefined;
-  const node = oneOf(random, [...world.nodes.keys()]);
+  const node = oneOf(random, [...sim.nodes.keys()]);
   const kubernetesVersion = "1.36.1";
   return {
-    world: { ...story.world, kubernetesVersion },
-    request: { ...story.request, kubernetesVersion, upgradeType: "os" },
+    sim: { ...scenario.sim, kubernetesVersion },
+    request: { ...scenario.request, kubernetesVersion, upgradeType: "os" },
     faults: [],
     deeds: [{ deed: { kind: "lock", node, reason: "a long job" }, begins: atOnce }],
   };
 }
 
 /** An autoscaler removes the worker that is about to be upgraded. */
-function workerGoesFirst({ random, world }: Ground): Partial<Story> | undefined {
-  const workers = namesOf(world, "worker");
+function workerGoesFirst({ random, sim }: SearchSpace): Partial<Scenario> | undefined {
+  const workers = namesOf(sim, "worker");
   if (workers.length === 0) return undefined;
   const node = oneOf(random, workers);
   const begins = choose<Occasion>(random, [
@@ -266,17 +289,22 @@ function workerGoesFirst({ random, world }: Ground): Partial<Story> | undefined 
 }
 
 /** Another program keeps writing a Node after its upgrade, so that our mark cannot be removed. */
-function markThatStays({ random, world, move, story }: Ground): Partial<Story> | undefined {
-  if (!movesTalos(move, story)) return undefined;
-  const node = oneOf(random, [...world.nodes.keys()]);
+function markThatStays({
+  random,
+  sim,
+  move,
+  scenario,
+}: SearchSpace): Partial<Scenario> | undefined {
+  if (!movesTalos(move, scenario)) return undefined;
+  const node = oneOf(random, [...sim.nodes.keys()]);
   const begins = afterWords(`${node}: runs Talos`);
   const lastsMs = minute * (3 + random.integer(5));
   return { faults: [{ fault: { kind: "patch-conflicts", node }, begins, lastsMs }] };
 }
 
 /** The operator requests the public installer although the nodes have extensions. */
-function imageWithoutExtensions({ move, story }: Ground): Partial<Story> | undefined {
-  if (!movesTalos(move, story) || move.to.talos.startsWith("1.14")) return undefined;
-  const { schematic: _schematic, ...request } = story.request;
+function imageWithoutExtensions({ move, scenario }: SearchSpace): Partial<Scenario> | undefined {
+  if (!movesTalos(move, scenario) || move.to.talos.startsWith("1.14")) return undefined;
+  const { schematic: _schematic, ...request } = scenario.request;
   return { request: { ...request, installerImage: "ghcr.io/siderolabs/installer" } };
 }

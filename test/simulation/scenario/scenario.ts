@@ -1,7 +1,7 @@
 import type { Properties } from "../../../provider/lifecycle/engine/outputs";
 import type { Defect } from "../../../simulator/cluster/defects/defect";
 import type { Fault } from "../../../simulator/cluster/fault";
-import type { CreateWorldOptions } from "../../../simulator/cluster/create-cluster";
+import type { CreateClusterOptions } from "../../../simulator/cluster/create-cluster";
 import type { AddOn } from "./add-ons";
 
 export interface PlannedFault {
@@ -28,9 +28,9 @@ interface Care {
 }
 
 /** One simulated life of a cluster, as data. Playing it again gives the same result. */
-export interface Story {
+export interface Scenario {
   readonly seed: number;
-  readonly world: CreateWorldOptions;
+  readonly sim: CreateClusterOptions;
   readonly defects: readonly Defect[];
   /** Arguments of the resource. Access and backup folder are added when it is played. */
   readonly request: Properties;
@@ -109,7 +109,9 @@ export type Occasion =
   | { readonly kind: "line"; readonly number: number };
 
 /** A story in which only what is given happens. */
-export function storyOf(told: Pick<Story, "seed" | "world" | "request"> & Partial<Story>): Story {
+export function scenarioOf(
+  told: Pick<Scenario, "seed" | "sim" | "request"> & Partial<Scenario>,
+): Scenario {
   const nothing = { defects: [], faults: [], kills: [], refreshes: [], destroys: false };
-  return { ...nothing, ...told, world: { ...told.world, seed: told.seed } };
+  return { ...nothing, ...told, sim: { ...told.sim, seed: told.seed } };
 }

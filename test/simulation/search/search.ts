@@ -1,7 +1,7 @@
 import { type ChildProcess, fork } from "node:child_process";
 import { availableParallelism } from "node:os";
 import { join } from "node:path";
-import type { Story } from "../scenario/scenario";
+import type { Scenario } from "../scenario/scenario";
 import type { Tried } from "../runner/run-scenario";
 
 interface Hunt {
@@ -78,7 +78,7 @@ interface Shape {
   readonly faults: number;
 }
 
-export function shapeOf({ world, faults }: Story): Shape {
-  const { controlPlanes = 3, workers = 2 } = world;
+export function shapeOf({ sim, faults }: Scenario): Shape {
+  const { controlPlanes = 3, workers = 2 } = sim;
   return { controlPlanes, workers, faults: faults.length };
 }

@@ -1,22 +1,22 @@
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
-import { storyOf, type Story } from "../scenario/scenario";
-import { drawStory } from "../scenario/generate-scenario";
+import { scenarioOf, type Scenario } from "../scenario/scenario";
+import { generateScenario } from "../scenario/generate-scenario";
 import { commandFor, shrink, signatureOf } from "./shrink";
 
 /** Fails if a node stays down in a cluster of three with a worker. Nothing else matters. */
-function fails(story: Story): Promise<string | undefined> {
-  const { controlPlanes = 3, workers = 2 } = story.world;
-  const isHit = story.faults.some(({ fault }) => fault.kind === "node-stays-down");
-  const message = `demo-worker-${workers} is lost at ${story.seed} ms`;
+function fails(scenario: Scenario): Promise<string | undefined> {
+  const { controlPlanes = 3, workers = 2 } = scenario.sim;
+  const isHit = scenario.faults.some(({ fault }) => fault.kind === "node-stays-down");
+  const message = `demo-worker-${workers} is lost at ${scenario.seed} ms`;
   return Promise.resolve(isHit && controlPlanes >= 3 && workers >= 1 ? message : undefined);
 }
 
 describe("shrinking a story that fails", () => {
   it("leaves what the failure needs, and nothing else", async () => {
-    const drawn: Story = {
-      ...drawStory(7),
-      world: { ...drawStory(7).world, controlPlanes: 5, workers: 9 },
+    const drawn: Scenario = {
+      ...generateScenario(7),
+      sim: { ...generateScenario(7).sim, controlPlanes: 5, workers: 9 },
       faults: [
         { fault: { kind: "factory-unreachable" }, begins: { kind: "time", ms: 5 } },
         {
@@ -35,13 +35,13 @@ describe("shrinking a story that fails", () => {
       },
     ]);
     assert.deepEqual(smallest.kills, []);
-    assert.equal(smallest.world.controlPlanes, 3);
-    assert.equal(smallest.world.workers, 1);
+    assert.equal(smallest.sim.controlPlanes, 3);
+    assert.equal(smallest.sim.workers, 1);
   });
 
   it("a story that does not fail stays as it is", async () => {
-    const story = { ...drawStory(3), faults: [] };
-    assert.equal(await shrink(story, fails), story);
+    const scenario = { ...generateScenario(3), faults: [] };
+    assert.equal(await shrink(scenario, fails), scenario);
   });
 
   it("two tellings of one mistake have one signature", () => {
@@ -52,9 +52,9 @@ describe("shrinking a story that fails", () => {
   });
 
   it("a story is told again by one command of a shell", () => {
-    const story = storyOf({
+    const scenario = scenarioOf({
       seed: 1,
-      world: { workers: 1 },
+      sim: { workers: 1 },
       request: { talosVersion: "1.13.9" },
       deeds: [
         {
@@ -63,7 +63,7 @@ describe("shrinking a story that fails", () => {
         },
       ],
     });
-    const words = commandFor(story).replace("npm run simulate -- --story", "printf %s");
-    assert.deepEqual(JSON.parse(execFileSync("sh", ["-c", words], { encoding: "utf8" })), story);
+    const words = commandFor(scenario).replace("npm run simulate -- --story", "printf %s");
+    assert.deepEqual(JSON.parse(execFileSync("sh", ["-c", words], { encoding: "utf8" })), scenario);
   });
 });

@@ -1,4 +1,4 @@
-import type { Story } from "../scenario/scenario";
+import type { Scenario } from "../scenario/scenario";
 
 /** The failure without its details, so that two failures with the same cause compare equal. */
 export function signatureOf(message: string): string {
@@ -11,14 +11,14 @@ export function signatureOf(message: string): string {
 
 /** Simplifies a story as long as it fails in the same way. `fails` returns how a story fails, or undefined. */
 export async function shrink(
-  story: Story,
-  fails: (story: Story) => Promise<string | undefined>,
-): Promise<Story> {
-  const first = await fails(story);
-  if (first === undefined) return story;
+  scenario: Scenario,
+  fails: (scenario: Scenario) => Promise<string | undefined>,
+): Promise<Scenario> {
+  const first = await fails(scenario);
+  if (first === undefined) return scenario;
   const signature = signatureOf(first);
-  let smallest = story;
-  for (let next: Story | undefined = story; next !== undefined;) {
+  let smallest = scenario;
+  for (let next: Scenario | undefined = scenario; next !== undefined;) {
     smallest = next;
     next = await firstThatFails(smallest, fails, signature);
   }
@@ -26,11 +26,11 @@ export async function shrink(
 }
 
 async function firstThatFails(
-  story: Story,
-  fails: (story: Story) => Promise<string | undefined>,
+  scenario: Scenario,
+  fails: (scenario: Scenario) => Promise<string | undefined>,
   signature: string,
-): Promise<Story | undefined> {
-  for (const simpler of simplerStories(story)) {
+): Promise<Scenario | undefined> {
+  for (const simpler of simplerScenarios(scenario)) {
     const message = await fails(simpler);
     if (message !== undefined && signatureOf(message) === signature) return simpler;
   }
@@ -38,66 +38,66 @@ async function firstThatFails(
 }
 
 /** Slightly simpler stories, the biggest simplification first. */
-function* simplerStories(story: Story): Generator<Story> {
-  yield* withoutOne(story, "faults");
-  yield* withoutOne(story, "deeds");
-  yield* withoutOne(story, "kills");
-  yield* withoutOne(story, "defects");
-  yield* withoutOne(story, "refreshes");
-  if (story.destroys) yield { ...story, destroys: false };
-  yield* withFewerNodes(story);
-  yield* withSimplerWorld(story);
-  yield* withSimplerWish(story);
-  yield* withSimplerTimes(story, "faults");
-  yield* withSimplerTimes(story, "deeds");
-  yield* withEarlierKills(story);
+function* simplerScenarios(scenario: Scenario): Generator<Scenario> {
+  yield* withoutOne(scenario, "faults");
+  yield* withoutOne(scenario, "deeds");
+  yield* withoutOne(scenario, "kills");
+  yield* withoutOne(scenario, "defects");
+  yield* withoutOne(scenario, "refreshes");
+  if (scenario.destroys) yield { ...scenario, destroys: false };
+  yield* withFewerNodes(scenario);
+  yield* withSimplerSimulated(scenario);
+  yield* withSimplerWish(scenario);
+  yield* withSimplerTimes(scenario, "faults");
+  yield* withSimplerTimes(scenario, "deeds");
+  yield* withEarlierKills(scenario);
 }
 
 function* withoutOne(
-  story: Story,
+  scenario: Scenario,
   part: "faults" | "deeds" | "kills" | "defects" | "refreshes",
-): Generator<Story> {
-  const items: readonly unknown[] = story[part] ?? [];
-  if (items.length > 1) yield { ...story, [part]: [] };
+): Generator<Scenario> {
+  const items: readonly unknown[] = scenario[part] ?? [];
+  if (items.length > 1) yield { ...scenario, [part]: [] };
   for (const index of items.keys()) {
-    yield { ...story, [part]: items.filter((_item, place) => place !== index) };
+    yield { ...scenario, [part]: items.filter((_item, place) => place !== index) };
   }
 }
 
-function* withFewerNodes(story: Story): Generator<Story> {
-  const { controlPlanes = 3, workers = 2 } = story.world;
+function* withFewerNodes(scenario: Scenario): Generator<Scenario> {
+  const { controlPlanes = 3, workers = 2 } = scenario.sim;
   for (const fewer of [0, 1, 2, 3, 5].filter((count) => count < workers))
-    yield { ...story, world: { ...story.world, workers: fewer } };
+    yield { ...scenario, sim: { ...scenario.sim, workers: fewer } };
   for (const fewer of [1, 3, 5].filter((count) => count < controlPlanes))
-    yield { ...story, world: { ...story.world, controlPlanes: fewer } };
+    yield { ...scenario, sim: { ...scenario.sim, controlPlanes: fewer } };
 }
 
 const plainParts = ["durations", "workloads", "bootloader", "schematic"] as const;
 
-function* withSimplerWorld(story: Story): Generator<Story> {
+function* withSimplerSimulated(scenario: Scenario): Generator<Scenario> {
   for (const name of plainParts) {
-    if (!(name in story.world)) continue;
-    yield { ...story, world: without(story.world, name) };
+    if (!(name in scenario.sim)) continue;
+    yield { ...scenario, sim: without(scenario.sim, name) };
   }
 }
 
 const keptArguments = ["talosVersion", "kubernetesVersion"];
 
-function* withSimplerWish(story: Story): Generator<Story> {
-  for (const name of Object.keys(story.request)) {
+function* withSimplerWish(scenario: Scenario): Generator<Scenario> {
+  for (const name of Object.keys(scenario.request)) {
     if (keptArguments.includes(name)) continue;
-    yield { ...story, request: without(story.request, name) };
+    yield { ...scenario, request: without(scenario.request, name) };
   }
-  if (story.request["upgradeType"] === "both")
-    yield { ...story, request: { ...story.request, upgradeType: "os" } };
+  if (scenario.request["upgradeType"] === "both")
+    yield { ...scenario, request: { ...scenario.request, upgradeType: "os" } };
 }
 
 /** Faults and deeds that begin at once and last are simpler to read. */
-function* withSimplerTimes(story: Story, part: "faults" | "deeds"): Generator<Story> {
-  const items = story[part] ?? [];
+function* withSimplerTimes(scenario: Scenario, part: "faults" | "deeds"): Generator<Scenario> {
+  const items = scenario[part] ?? [];
   for (const [index, each] of items.entries()) {
-    const replaced = (item: typeof each): Story => ({
-      ...story,
+    const replaced = (item: typeof each): Scenario => ({
+      ...scenario,
       [part]: items.map((other, place) => (place === index ? item : other)),
     });
     const { lastsMs: _lastsMs, ...lasting } = each;
@@ -108,12 +108,12 @@ function* withSimplerTimes(story: Story, part: "faults" | "deeds"): Generator<St
 }
 
 /** An earlier kill is simpler to read: tries half and a tenth of its event number. */
-function* withEarlierKills(story: Story): Generator<Story> {
-  for (const [index, kill] of story.kills.entries()) {
+function* withEarlierKills(scenario: Scenario): Generator<Scenario> {
+  for (const [index, kill] of scenario.kills.entries()) {
     if (kill.pauseMs > 1_000)
       yield {
-        ...story,
-        kills: story.kills.map((other, place) =>
+        ...scenario,
+        kills: scenario.kills.map((other, place) =>
           place === index ? { ...kill, pauseMs: 1_000 } : other,
         ),
       };
@@ -127,7 +127,7 @@ function without<T extends object>(object: T, name: string): T {
 }
 
 /** A POSIX shell command that plays the story again. */
-export function commandFor(story: Story): string {
-  const text = JSON.stringify(story).replaceAll("'", String.raw`'\''`);
+export function commandFor(scenario: Scenario): string {
+  const text = JSON.stringify(scenario).replaceAll("'", String.raw`'\''`);
   return `npm run simulate -- --story '${text}'`;
 }

@@ -13,7 +13,7 @@ export function tallyOf(found: readonly Found[]) {
   const counts = (names: (one: Told) => readonly string[]): ReadonlyMap<string, number> =>
     countsOf(told.flatMap(names));
   return {
-    stories: told.length,
+    scenarios: told.length,
     /** All runs, including killed ones. */
     runs: total(({ ends }) => ends.length),
     kills: total(({ kills }) => kills),
@@ -40,21 +40,21 @@ const width = 30;
 
 /** The totals as lines of text. */
 export function histogram(tally: Tally, seconds: number): readonly string[] {
-  const { stories, runs } = tally;
+  const { scenarios, runs } = tally;
   const perSecond = (runs / Math.max(seconds, 0.001)).toFixed(1);
   const msOfRun = tally.cpuMs / Math.max(1, runs);
   const perCore = (1_000 / Math.max(msOfRun, 0.001)).toFixed(1);
   return [
-    `${stories} stories, ${runs} runs, ${tally.virtualHours.toFixed(0)} virtual hours, ${tally.kills} kills`,
+    `${scenarios} stories, ${runs} runs, ${tally.virtualHours.toFixed(0)} virtual hours, ${tally.kills} kills`,
     `${perSecond} runs a second; ${msOfRun.toFixed(1)} ms of processor time a run: ${perCore} runs a second and core`,
-    `a node went down in ${percent(tally.disrupted, stories)}; 3 or more control-plane nodes and 2 or more fired faults in ${percent(tally.fullyTried, stories)}`,
-    ...section("control-plane nodes + workers", tally.shapes, stories),
-    ...section("kinds of faults that fired in one story", tally.firedAtOnce, stories),
-    ...section("fired faults, by stories", tally.fired, stories),
+    `a node went down in ${percent(tally.disrupted, scenarios)}; 3 or more control-plane nodes and 2 or more fired faults in ${percent(tally.fullyTried, scenarios)}`,
+    ...section("control-plane nodes + workers", tally.shapes, scenarios),
+    ...section("kinds of faults that fired in one story", tally.firedAtOnce, scenarios),
+    ...section("fired faults, by stories", tally.fired, scenarios),
     ...section("how runs ended", tally.ends, sum(tally.ends)),
-    ...section("steps, by stories", tally.steps, stories),
-    ...section("checks that were seen failing, by stories", tally.checks, stories),
-    ...section("hazards named, by stories", tally.hazards, stories),
+    ...section("steps, by stories", tally.steps, scenarios),
+    ...section("checks that were seen failing, by stories", tally.checks, scenarios),
+    ...section("hazards named, by stories", tally.hazards, scenarios),
   ];
 }
 

@@ -1,14 +1,14 @@
-import { tryStory } from "../runner/run-scenario";
-import { drawStory } from "../scenario/generate-scenario";
+import { tryScenario } from "../runner/run-scenario";
+import { generateScenario } from "../scenario/generate-scenario";
 import { type Found, shapeOf } from "./search";
 
 /** A process of the hunt: plays the story of each seed that it receives, and sends the result back. */
 async function tell(seed: number): Promise<Found> {
   const before = process.cpuUsage();
-  const story = drawStory(seed);
-  const tried = await tryStory(story);
+  const scenario = generateScenario(seed);
+  const tried = await tryScenario(scenario);
   const { user, system } = process.cpuUsage(before);
-  return { seed, shape: shapeOf(story), tried, cpuMs: (user + system) / 1_000 };
+  return { seed, shape: shapeOf(scenario), tried, cpuMs: (user + system) / 1_000 };
 }
 
 process.on("message", (seed: number) => {

@@ -7,7 +7,7 @@ import { allCommands } from "../../../cli/all-commands";
 import { kubernetesLeases } from "../../../provider/adapters/kubernetes/kubernetes-leases";
 import { endedMark } from "../../../provider/lease/lease";
 import { systemClock } from "../../../provider/adapters/system/clock";
-import { type Sandbox, startSandbox } from "../../../simulator/start-simulator";
+import { type Simulator, startSimulator } from "../../../simulator/start-simulator";
 import { findTalosctl } from "../../../scripts/find-tools";
 import { type StoredSnapshot, storeSnapshot } from "./backup/restore/stored-snapshot";
 import { buildCopy } from "./rehearse/build-copy";
@@ -87,13 +87,13 @@ describe("every command", () => {
   const write = (name: string, content: string | Uint8Array): void => {
     writeFileSync(join(folder, name), content, { mode: 0o700 });
   };
-  let sandbox: Sandbox;
+  let simulator: Simulator;
   let stored: StoredSnapshot;
   let talosctl: string;
 
   before(async () => {
-    const world = { controlPlanes: 3, workers: 0, workloads: [] };
-    sandbox = await startSandbox({ directory: join(folder, "sandbox"), world });
+    const sim = { controlPlanes: 3, workers: 0, workloads: [] };
+    simulator = await startSimulator({ directory: join(folder, "sandbox"), sim });
     stored = await storeSnapshot();
     talosctl = await findTalosctl("1.13.0");
     writeProject();
@@ -101,7 +101,7 @@ describe("every command", () => {
   });
 
   after(() => {
-    sandbox.stop();
+    simulator.stop();
     stored.remove();
     rmSync(folder, { recursive: true });
   });
@@ -110,7 +110,7 @@ describe("every command", () => {
     const settings = {
       "infra:talosVersion": { value: "1.12.0" },
       "infra:kubernetesVersion": { value: "1.34.1" },
-      "infra:talosconfigPath": { value: sandbox.talosconfigPath },
+      "infra:talosconfigPath": { value: simulator.talosconfigPath },
     };
     write("Pulumi.yaml", "name: infra\n");
     write(
@@ -147,7 +147,7 @@ describe("every command", () => {
       HOME: folder,
       XDG_CACHE_HOME: folder,
       TALOSCONFIG: "",
-      PULUMI_TALOS_UPGRADE_MIRRORS: sandbox.mirrors,
+      PULUMI_TALOS_UPGRADE_MIRRORS: simulator.mirrors,
       PULUMI_TALOS_UPGRADE_TALOSCTL: talosctl,
     };
     const words = line.split(" ").map((word) => word.replace("%", hostile));
@@ -204,7 +204,7 @@ describe("every command", () => {
   describe("prints text from the cluster as text:", () => {
     before(async () => {
       const now = systemClock.now();
-      await kubernetesLeases(sandbox.kubeconfig, { clock: systemClock }).create({
+      await kubernetesLeases(simulator.kubeconfig, { clock: systemClock }).create({
         ...{ namespace: "kube-system", name: "pulumi-talos-upgrade", holder: hostile },
         ...{ durationMs: 120_000, acquiredAt: now, renewedAt: now, transitions: 0 },
         annotations: { [endedMark]: hostile },

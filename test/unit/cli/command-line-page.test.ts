@@ -16,16 +16,16 @@ function wordsOf(line: string): readonly string[] {
   return line.replace(/ >.*$/, "").split(" ").slice(2);
 }
 
-const mistakesOf = (words: readonly string[]) => {
+const validationErrorsOf = (words: readonly string[]) => {
   const parsed = parseCommandLine(words, program);
-  return parsed.kind === "text" ? [] : parsed.mistakes;
+  return parsed.kind === "text" ? [] : parsed.validationErrors;
 };
 
 describe("the page of the command line", () => {
   it("holds only lines that can be typed", () => {
     const lines = page.split("\n").filter((line) => line.startsWith("npx pulumi-talos-upgrade"));
     assert.ok(lines.length >= 5);
-    for (const line of lines) assert.deepEqual(mistakesOf(wordsOf(line)), [], line);
+    for (const line of lines) assert.deepEqual(validationErrorsOf(wordsOf(line)), [], line);
   });
 
   it("states every file size limit", () => {
@@ -64,7 +64,7 @@ describe("the help of each command", () => {
     for (const { name, examples } of commands) {
       assert.ok(examples.length > 0, name);
       for (const [line] of examples) {
-        assert.deepEqual(mistakesOf(line.replace(/ >.*$/, "").split(" ")), [], line);
+        assert.deepEqual(validationErrorsOf(line.replace(/ >.*$/, "").split(" ")), [], line);
       }
     }
   });

@@ -7,29 +7,29 @@ import { kubernetesLeases } from "../../../provider/adapters/kubernetes/kubernet
 import type { Leases } from "../../../provider/ports/leases";
 import { stopRequestedOn } from "../../../provider/lease/lease";
 import { systemClock } from "../../../provider/adapters/system/clock";
-import { startSandbox, type Sandbox } from "../../../simulator/start-simulator";
+import { startSimulator, type Simulator } from "../../../simulator/start-simulator";
 
 const program = resolve(__dirname, "../../../cli/pulumi-talos-upgrade.js");
 const key = { namespace: "kube-system", name: "pulumi-talos-upgrade" };
 
 describe("the commands of the lease, on a cluster", function () {
   const folder = mkdtempSync(join(tmpdir(), "lease-commands-"));
-  let sandbox: Sandbox;
+  let simulator: Simulator;
   let leases: Leases;
 
   before(async () => {
-    const world = { controlPlanes: 1, workers: 0, workloads: [] };
-    sandbox = await startSandbox({ directory: join(folder, "sandbox"), world });
-    leases = kubernetesLeases(sandbox.kubeconfig, { clock: systemClock });
+    const sim = { controlPlanes: 1, workers: 0, workloads: [] };
+    simulator = await startSimulator({ directory: join(folder, "sandbox"), sim });
+    leases = kubernetesLeases(simulator.kubeconfig, { clock: systemClock });
   });
 
   after(() => {
-    sandbox.stop();
+    simulator.stop();
     rmSync(folder, { recursive: true });
   });
 
   const run = (...words: readonly string[]) =>
-    execa("node", [program, ...words, "--talosconfig", sandbox.talosconfigPath], {
+    execa("node", [program, ...words, "--talosconfig", simulator.talosconfigPath], {
       cwd: folder,
       reject: false,
       stdin: "ignore",

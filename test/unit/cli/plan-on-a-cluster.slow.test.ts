@@ -6,7 +6,7 @@ import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { z } from "zod";
-import { startSandbox, type Sandbox } from "../../../simulator/start-simulator";
+import { startSimulator, type Simulator } from "../../../simulator/start-simulator";
 import { refusal, runProgram, version } from "./run-program";
 
 const folder = mkdtempSync(join(tmpdir(), "plan-on-a-cluster-"));
@@ -54,7 +54,7 @@ const planSchema = z.strictObject({
 });
 
 describe("the command plan, on a cluster", () => {
-  let sandbox: Sandbox;
+  let simulator: Simulator;
   const request = (talos: string, kubernetes: string) => [
     "--talos",
     talos,
@@ -65,27 +65,27 @@ describe("the command plan, on a cluster", () => {
   before(async () => {
     await once(registries.listen(0, "127.0.0.1"), "listening");
     const directory = join(folder, "sandbox");
-    sandbox = await startSandbox({
+    simulator = await startSimulator({
       directory,
-      world: { talosVersion: "1.12.0", kubernetesVersion: "1.34.1" },
+      sim: { talosVersion: "1.12.0", kubernetesVersion: "1.34.1" },
     });
   });
 
   after(() => {
-    sandbox.stop();
+    simulator.stop();
     registries.close();
     rmSync(folder, { recursive: true });
   });
 
   afterEach("has changed nothing", () => {
     assert.deepEqual(
-      sandbox.world.log.filter(({ isMutation }) => isMutation),
+      simulator.sim.log.filter(({ isMutation }) => isMutation),
       [],
     );
   });
 
   const plan = (...words: readonly string[]) =>
-    run("plan", "--talosconfig", sandbox.talosconfigPath, ...words);
+    run("plan", "--talosconfig", simulator.talosconfigPath, ...words);
 
   it("shows what is pending, as a preview does", async () => {
     const { exitCode, stdout, stderr } = await plan(...request("1.13.0", "1.35.1"));
@@ -166,9 +166,9 @@ hop 2 of 2: Talos 1.12.0 → 1.13.0 (the requested version), ~10 min
     const shown = [
       await plan(...request("1.13.0", "1.35.1"), "--json"),
       await plan(...request("1.13.0", "1.35.1"), "--context", "elsewhere"),
-      await plan(...request("1.13.0", "1.35.1"), "--kubeconfig", sandbox.talosconfigPath),
+      await plan(...request("1.13.0", "1.35.1"), "--kubeconfig", simulator.talosconfigPath),
     ].map(({ stdout, stderr }) => `${stdout}${stderr}`);
-    const secrets = [sandbox.talosconfig, sandbox.kubeconfig].flatMap((text) =>
+    const secrets = [simulator.talosconfig, simulator.kubeconfig].flatMap((text) =>
       [...text.matchAll(/(?:ca|crt|key|data):\s*(\S{40,})/g)].map(([, secret]) => secret ?? ""),
     );
     assert.ok(secrets.length >= 4);
@@ -178,7 +178,7 @@ hop 2 of 2: Talos 1.12.0 → 1.13.0 (the requested version), ~10 min
   });
 
   it("ends with 1 where the cluster does not answer", async () => {
-    const gone = await startSandbox({ directory: join(folder, "gone") });
+    const gone = await startSimulator({ directory: join(folder, "gone") });
     gone.stop();
     const line = ["--talosconfig", gone.talosconfigPath, ...request("1.13.0", "1.35.1"), "--json"];
     const { exitCode, stdout, stderr } = await run("plan", ...line);

@@ -16,8 +16,8 @@ import { recordText } from "../../../provider/lease/lease-record";
 import { buildRequest } from "../../support/request-builder";
 import { buildSnapshot } from "../../support/snapshot-builder";
 import {
-  type FakeWorld,
-  fakeWorld,
+  type FakeSimulated,
+  fakeSimulated,
   passingClock,
   seizeLease,
   unreachable,
@@ -36,14 +36,14 @@ const annotations = {
 const hour = 3_600_000;
 
 describe("status --watch", () => {
-  let world: FakeWorld;
+  let sim: FakeSimulated;
 
   beforeEach(async () => {
-    world = await fakeWorld();
+    sim = await fakeSimulated();
   });
 
   afterEach(() => {
-    world.remove();
+    sim.remove();
   });
 
   /** Watches while `change` rewrites the Lease between polls, and the API server is down when `isDown` says so. */
@@ -52,21 +52,21 @@ describe("status --watch", () => {
     isDown: (passedMs: number) => boolean = () => false,
   ) {
     const request = buildRequest();
-    const began = world.now;
-    const clock = passingClock(world, async (passedMs) => {
+    const began = sim.now;
+    const clock = passingClock(sim, async (passedMs) => {
       assert.ok(passedMs < hour, "the watch does not end");
-      const lease = await world.leases.read(request.lease);
-      if (lease !== undefined) await world.leases.replace(change(lease, passedMs));
+      const lease = await sim.leases.read(request.lease);
+      if (lease !== undefined) await sim.leases.replace(change(lease, passedMs));
     });
-    const openCluster: typeof world.joints.openCluster = async (asked) => {
+    const openCluster: typeof sim.dependencies.openCluster = async (asked) => {
       if (isDown(0)) throw new UpgradeError("CLUSTER_UNREACHABLE", { values: {} });
-      const read: typeof world.leases.read = (key) =>
-        isDown(world.now - began) ? Promise.reject(unreachable()) : world.leases.read(key);
-      return { ...(await world.joints.openCluster(asked)), leases: { ...world.leases, read } };
+      const read: typeof sim.leases.read = (key) =>
+        isDown(sim.now - began) ? Promise.reject(unreachable()) : sim.leases.read(key);
+      return { ...(await sim.dependencies.openCluster(asked)), leases: { ...sim.leases, read } };
     };
     const frames: Frame[] = [];
     const last = await watchUpgrade(request, { openCluster, clock }, (frame) => frames.push(frame));
-    return { frames, last, passedMs: world.now - began };
+    return { frames, last, passedMs: sim.now - began };
   }
 
   const released = (lease: LeaseFacts, text: string) =>
@@ -81,15 +81,15 @@ describe("status --watch", () => {
   ] as const;
   for (const [title, before, after, state, exitCode] of endings) {
     it(`reports a run that ${title} as ${state}`, async () => {
-      await seizeLease(world, { annotations: before === "" ? {} : { [recordMark]: before } });
+      await seizeLease(sim, { annotations: before === "" ? {} : { [recordMark]: before } });
       const { last } = await watch((lease) => released(lease, after));
       assert.deepEqual([last.state, describeOutcome(last).exitCode], [state, exitCode]);
-      assert.equal(world.calls.closed, 1);
+      assert.equal(sim.calls.closed, 1);
     });
   }
 
   it("fails once the lease has not been renewed for its duration", async () => {
-    await seizeLease(world, { annotations });
+    await seizeLease(sim, { annotations });
     const { last, passedMs, frames } = await watch((lease) => lease);
     assert.deepEqual([last.state, describeOutcome(last).exitCode, passedMs], ["dead", 1, 120_000]);
     assert.deepEqual([...new Set(frames.map(({ state }) => state))], ["running", "stale", "dead"]);
@@ -97,23 +97,23 @@ describe("status --watch", () => {
   });
 
   it("never shows a lease that expired long ago as running", async () => {
-    await seizeLease(world, { annotations, renewedAt: world.now - 6 * hour });
+    await seizeLease(sim, { annotations, renewedAt: sim.now - 6 * hour });
     const { frames } = await watch((lease) => lease);
     assert.deepEqual([...new Set(frames.map(({ state }) => state))], ["stale", "dead"]);
   });
 
   it("fails at once if the holder recorded that it was terminated", async () => {
-    await seizeLease(world, { annotations });
+    await seizeLease(sim, { annotations });
     const { last, passedMs } = await watch(withHolderEnded);
     assert.deepEqual([last.state, passedMs], ["dead", 5_000]);
   });
 
   for (const skewMs of [-hour, hour]) {
     it(`follows a live holder whose clock is off by ${skewMs} ms`, async () => {
-      await seizeLease(world, { annotations, renewedAt: world.now + skewMs });
+      await seizeLease(sim, { annotations, renewedAt: sim.now + skewMs });
       const { last, frames } = await watch((lease, ms) => {
         if (ms >= 600_000) return released(lease, "");
-        return ms % 40_000 === 0 ? { ...lease, renewedAt: world.now + skewMs } : lease;
+        return ms % 40_000 === 0 ? { ...lease, renewedAt: sim.now + skewMs } : lease;
       });
       assert.equal(last.state, "succeeded");
       assert.ok(frames.slice(8, -1).every(({ state }) => state === "running"));
@@ -121,7 +121,7 @@ describe("status --watch", () => {
   }
 
   it("does not count the downtime of the only API server against the holder", async () => {
-    await seizeLease(world, { annotations });
+    await seizeLease(sim, { annotations });
     const { last, frames } = await watch(
       (lease, ms) => (ms >= 310_000 ? released(lease, "") : lease),
       (ms) => ms > 0 && ms < 300_000,
@@ -132,11 +132,11 @@ describe("status --watch", () => {
   });
 
   it("retries a cluster that is unreachable at the start", async () => {
-    await seizeLease(world, { annotations });
-    const began = world.now;
+    await seizeLease(sim, { annotations });
+    const began = sim.now;
     const { frames } = await watch(
       (lease, ms) => (ms >= 10_000 ? released(lease, "") : lease),
-      () => world.now === began,
+      () => sim.now === began,
     );
     assert.deepEqual(
       frames.map(({ state }) => state),
@@ -146,9 +146,9 @@ describe("status --watch", () => {
 
   async function frameOf(parts: Partial<Frame>, rows?: Record<string, string>): Promise<Frame> {
     const marks = { ...annotations, ...(rows && { [progressMark]: progressOf(rows) }) };
-    const lease = await seizeLease(world, { annotations: marks });
+    const lease = await seizeLease(sim, { annotations: marks });
     const nodes = nodeStatuses(buildSnapshot());
-    return { state: "running", at: world.now, lease, nodes, remainingMs: 0, problem: "", ...parts };
+    return { state: "running", at: sim.now, lease, nodes, remainingMs: 0, problem: "", ...parts };
   }
 
   it("keeps the position and version of a rebooting node, and names the step", async () => {

@@ -7,7 +7,10 @@ import { runtime } from "@pulumi/pulumi";
 import { TalosClusterVersion } from "../../../provider/resource";
 import { shell } from "../../../provider/shell";
 import { recordResources, valueOf } from "../components/support/record-resources";
-import { startDynamicProvider, type DynamicProvider } from "../../integration/engine/support/dynamic-provider";
+import {
+  startDynamicProvider,
+  type DynamicProvider,
+} from "../../integration/engine/support/dynamic-provider";
 
 /** Changes only together with the format of stored state: older state keeps the older text. */
 const goldenSha256 = "632f2dd497e611ac0d170c973f5aa8b404bdc565ac2cee8571ba2a6ad02d678a";

@@ -17,7 +17,7 @@ import {
   purposeVariable,
 } from "../../../scripts/find-tools";
 import { found, isToolMissing, missing, type Way } from "../../../scripts/tool";
-import { bareSurroundings, fakeTool, programText } from "./fixtures/fake-tool";
+import { bareHost, fakeTool, programText } from "./fixtures/fake-tool";
 import {
   type Answer,
   answerFile,
@@ -39,13 +39,13 @@ describe("getTool", () => {
       { name: "two", look: () => Promise.resolve(found(installation)) },
       never,
     ];
-    const tool = await getTool(fakeTool(), ways, bareSurroundings(scratchFolder()));
+    const tool = await getTool(fakeTool(), ways, bareHost(scratchFolder()));
     assert.deepEqual(tool, installation);
   });
 
   it("tells every way that was tried and the one thing to do", async () => {
     await assert.rejects(
-      getTool(fakeTool(), allWays, bareSurroundings(scratchFolder())),
+      getTool(fakeTool(), allWays, bareHost(scratchFolder())),
       (error: Error) => {
         assert.ok(isToolMissing(error));
         const lines = error.message.split("\n");
@@ -65,15 +65,12 @@ describe("getTool", () => {
 
   describe("in a run of all tests of a purpose", () => {
     const find = (folder: string, version: string) =>
-      getTool(talosctl(version), lookUps, bareSurroundings(folder, { [purposeVariable]: "test" }));
+      getTool(talosctl(version), lookUps, bareHost(folder, { [purposeVariable]: "test" }));
 
     it("leaves out what the purpose does not bring, wherever it lies", async () => {
       const folder = scratchFolder();
       const binary = writeScript(join(folder, "path", "talosctl"), 'echo "Talos v1.12.0"');
-      assert.equal(
-        (await getTool(talosctl("1.12.0"), lookUps, bareSurroundings(folder))).binary,
-        binary,
-      );
+      assert.equal((await getTool(talosctl("1.12.0"), lookUps, bareHost(folder))).binary, binary);
       await assert.rejects(find(folder, "1.12.0"), (error: Error) => {
         assert.ok(isToolMissing(error));
         assert.match(
@@ -153,7 +150,7 @@ describe("getNeeds", () => {
 
   it("fails without a tool that is needed, and goes on without one that is only welcome", async () => {
     const notes: string[] = [];
-    const bare = bareSurroundings(scratchFolder());
+    const bare = bareHost(scratchFolder());
     const progress = { ...bare.progress, note: (line: string) => notes.push(line) };
     await getNeeds([welcome], { ...bare, progress });
     assert.match(notes.join("\n"), /could not be had\. Tried:[^]*The work goes on by hand\./);
@@ -163,8 +160,8 @@ describe("getNeeds", () => {
   it("does not go on when a variable is wrong", async () => {
     const folder = scratchFolder();
     const environment = { HAMMER: join(folder, "nowhere") };
-    const surroundings = bareSurroundings(folder, environment);
-    await assert.rejects(getNeeds([welcome], surroundings), /HAMMER is wrong/);
+    const host = bareHost(folder, environment);
+    await assert.rejects(getNeeds([welcome], host), /HAMMER is wrong/);
   });
 });
 
@@ -176,7 +173,7 @@ describe("findTalosctl", () => {
 
   it("tells where it looked, and neither downloads nor builds", async () => {
     const folder = scratchFolder();
-    await assert.rejects(findTalosctl("1.13.0", bareSurroundings(folder)), (error: Error) => {
+    await assert.rejects(findTalosctl("1.13.0", bareHost(folder)), (error: Error) => {
       assert.match(error.message, /environment .*\n {2}PATH .*\n {2}cache .*\nDo this: /);
       return true;
     });

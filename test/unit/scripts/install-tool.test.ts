@@ -11,7 +11,7 @@ import type { GoBuild, Outcome, Tool } from "../../../scripts/tool";
 import { findProgram } from "../../../scripts/look-up";
 import { currentPlatform } from "../../../scripts/environment";
 import { skipBecause } from "../../support/skip-because";
-import { bareSurroundings, fakeTool, hammerRelease, programText } from "./fixtures/fake-tool";
+import { bareHost, fakeTool, hammerRelease, programText } from "./fixtures/fake-tool";
 import {
   type Answer,
   answerCutOff,
@@ -55,8 +55,8 @@ describe("downloadWay", () => {
   ): Promise<Outcome> {
     await server?.close();
     server = await startReleaseServer(answers);
-    const surroundings = bareSurroundings(folder, { HAMMER_RELEASES: server.address });
-    return downloadWay.look(tool, { ...surroundings, ...patience });
+    const host = bareHost(folder, { HAMMER_RELEASES: server.address });
+    return downloadWay.look(tool, { ...host, ...patience });
   }
 
   async function reasonOf(answers: Readonly<Record<string, Answer>>): Promise<string> {
@@ -152,11 +152,11 @@ describe("downloadWay", () => {
 
   it("asks a server that never answers only once", async () => {
     server = await startReleaseServer({ [sumsPath]: answerNever });
-    const bare = bareSurroundings(folder, { HAMMER_RELEASES: server.address });
-    const surroundings = { ...bare, answerMs: 300 };
-    const first = await downloadWay.look(hammer, surroundings);
+    const bare = bareHost(folder, { HAMMER_RELEASES: server.address });
+    const host = { ...bare, answerMs: 300 };
+    const first = await downloadWay.look(hammer, host);
     assert.match(JSON.stringify(first), /cannot be reached: nothing came for 0\.3 s/);
-    const second = await downloadWay.look(hammer, surroundings);
+    const second = await downloadWay.look(hammer, host);
     assert.match(JSON.stringify(second), /could not be reached before/);
     assert.equal(server.requests.length, 1);
   });
@@ -232,7 +232,7 @@ describe("goBuildWay", () => {
 
   const tool = fakeTool({ builds: [hammerBuild] });
   const look = (environment: NodeJS.ProcessEnv = {}) =>
-    goBuildWay.look(tool, bareSurroundings(folder, environment));
+    goBuildWay.look(tool, bareHost(folder, environment));
 
   function writeGo(...lines: readonly string[]): NodeJS.ProcessEnv {
     writeScript(join(folder, "path", "go"), ...lines);
@@ -240,7 +240,7 @@ describe("goBuildWay", () => {
   }
 
   it("says so when there is no module of the tool", async () => {
-    const outcome = await goBuildWay.look(fakeTool(), bareSurroundings(folder));
+    const outcome = await goBuildWay.look(fakeTool(), bareHost(folder));
     const reason = "there is no Go module of hammer 2.0.0 in tools/";
     assert.deepEqual(outcome, { kind: "missing", reason });
   });
@@ -250,7 +250,11 @@ describe("goBuildWay", () => {
   const refusal = "go: go.mod requires go >= 1.20 (running go 1.19)";
   for (const [name, script, reason] of [
     ["there is no Go", undefined, "go is not on PATH (Go 1.20 or newer would do)"],
-    ["Go is too old", [go("1.19.2")], "scripts/tools/hammer wants Go 1.20 or newer; here is: Go 1.19.2"],
+    [
+      "Go is too old",
+      [go("1.19.2")],
+      "scripts/tools/hammer wants Go 1.20 or newer; here is: Go 1.19.2",
+    ],
     [
       "Go refuses the module",
       [`echo "${refusal}" >&2; exit 1`],
@@ -285,7 +289,7 @@ describe("goBuildWay", () => {
     writeText(join(folder, "scripts/tools/hammer/loud.go"), loudSource);
     const environment = { ...process.env, GOFLAGS: "-mod=mod -tags=quiet -trimpath=false" };
     const outcome = await goBuildWay.look(tool, {
-      ...bareSurroundings(folder, environment),
+      ...bareHost(folder, environment),
       platform: currentPlatform(),
     });
     if (outcome.kind === "missing") assert.fail(outcome.reason);
@@ -325,7 +329,7 @@ describe("install", () => {
   };
 
   it("puts a whole, checked tool in its place and leaves nothing else", async () => {
-    const installation = await install(fakeTool(), bareSurroundings(folder), fillWith("2.0.0"));
+    const installation = await install(fakeTool(), bareHost(folder), fillWith("2.0.0"));
     assert.deepEqual(installation, {
       binary: join(place, "hammer"),
       directory: place,
@@ -336,28 +340,25 @@ describe("install", () => {
   });
 
   it("takes what another process put there meanwhile", async () => {
-    await install(fakeTool(), bareSurroundings(folder), fillWith("2.0.0"));
+    await install(fakeTool(), bareHost(folder), fillWith("2.0.0"));
     const never = () => Promise.reject(new Error("was filled again"));
-    await install(fakeTool(), bareSurroundings(folder), never);
+    await install(fakeTool(), bareHost(folder), never);
   });
 
   it("replaces a tool that has gone bad, and clears what a killed process left", async () => {
     writeScript(join(place, "hammer"), "exit 1");
     writeText(join(`${place}.new`, "half"), "");
-    await install(fakeTool(), bareSurroundings(folder), fillWith("2.0.0"));
+    await install(fakeTool(), bareHost(folder), fillWith("2.0.0"));
     assert.deepEqual(readdirSync(place).sort(), ["hammer", "installed.json"]);
   });
 
   it("refuses what does not work or is another version", async () => {
-    const surroundings = bareSurroundings(folder);
-    await assert.rejects(install(fakeTool(), surroundings, fillWith("1.0.0")), /is of no use/);
+    const host = bareHost(folder);
+    await assert.rejects(install(fakeTool(), host, fillWith("1.0.0")), /is of no use/);
     const lenient = fakeTool({ fits: () => true });
-    await assert.rejects(
-      install(lenient, surroundings, fillWith("1.0.0")),
-      /is 1\.0\.0, not 2\.0\.0/,
-    );
+    await assert.rejects(install(lenient, host, fillWith("1.0.0")), /is 1\.0\.0, not 2\.0\.0/);
     const nothing = () => Promise.resolve();
-    await assert.rejects(install(fakeTool(), surroundings, nothing), /is not a program/);
+    await assert.rejects(install(fakeTool(), host, nothing), /is not a program/);
     assert.equal(existsSync(place), false);
   });
 
@@ -367,7 +368,7 @@ describe("install", () => {
       companions: ["nail"],
       packageFiles: [{ file: "nail", from: "node_modules/nails/nail" }],
     });
-    await install(tool, bareSurroundings(folder), fillWith("2.0.0"));
+    await install(tool, bareHost(folder), fillWith("2.0.0"));
     assert.equal(statSync(join(place, "nail")).mode & 0o777, 0o755);
   });
 });

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { cacheWay, environmentWay, markInstalled, pathWay } from "../../../scripts/look-up";
-import { bareSurroundings, fakeTool } from "./fixtures/fake-tool";
+import { bareHost, fakeTool } from "./fixtures/fake-tool";
 import { scratchFolder, writeScript, writeText } from "./fixtures/scratch-folder";
 
 describe("look-up", () => {
@@ -17,7 +17,7 @@ describe("look-up", () => {
 
   describe("in the environment", () => {
     const look = (environment: NodeJS.ProcessEnv) =>
-      environmentWay.look(fakeTool(), bareSurroundings(folder, environment));
+      environmentWay.look(fakeTool(), bareHost(folder, environment));
 
     it("takes what a variable names, first that of the very version", async () => {
       const binary = hammer("right", 'echo "version v2.0.0"');
@@ -60,7 +60,7 @@ describe("look-up", () => {
   describe("on PATH", () => {
     const look = (tool = fakeTool()) => {
       const PATH = `${join(folder, "first")}:${join(folder, "second")}:/bin:/usr/bin`;
-      return pathWay.look(tool, bareSurroundings(folder, { PATH }));
+      return pathWay.look(tool, bareHost(folder, { PATH }));
     };
 
     it("takes the first that fits, not the first", async () => {
@@ -86,7 +86,7 @@ describe("look-up", () => {
 
   describe("in the cache", () => {
     const place = "cache/hammer/2.0.0/linux-x64";
-    const look = () => cacheWay.look(fakeTool(), bareSurroundings(folder));
+    const look = () => cacheWay.look(fakeTool(), bareHost(folder));
 
     it("runs a tool that bears no mark", async () => {
       const reason = `nothing in ${join(folder, place)}`;

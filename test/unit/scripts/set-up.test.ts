@@ -16,7 +16,9 @@ describe("set-up", () => {
   // A tiny project with a fake compiler. The set-up itself is the real one.
   beforeEach(() => {
     root = scratchFolder();
-    cpSync(join(projectRoot(), "scripts/set-up"), join(root, "scripts/set-up"), { recursive: true });
+    cpSync(join(projectRoot(), "scripts/set-up"), join(root, "scripts/set-up"), {
+      recursive: true,
+    });
     cpSync(join(projectRoot(), "scripts/set-up.mjs"), join(root, "scripts/set-up.mjs"));
     writeText(join(root, "package.json"), "{}");
     writeText(join(root, "package-lock.json"), "{}");

@@ -3,12 +3,12 @@ import { createHash } from "node:crypto";
 import { startImageFactory } from "../../../simulator/image-factory";
 import { emptySchematic, findImage } from "../../../simulator/cluster/factory/registry";
 import { armFault } from "../../../simulator/cluster/faults";
-import { serveWorld } from "./image-factory/serve-world";
-import { smallWorld } from "./cluster/fixtures/small-world";
+import { serveSimulated } from "./image-factory/serve-world";
+import { smallSimulated } from "./cluster/fixtures/small-world";
 
 describe("the served factory", () => {
   it("answers what is always there, and HEAD without a body", () =>
-    serveWorld(async ({ get }) => {
+    serveSimulated(async ({ get }) => {
       for (const path of ["/healthz", "/readyz", "/v2/", "/v2"])
         assert.equal((await get(path)).status, 200, path);
       const head = await get("/versions", { method: "HEAD" });
@@ -18,14 +18,14 @@ describe("the served factory", () => {
     }));
 
   it("knows no other path and no other method", () =>
-    serveWorld(async ({ get }) => {
+    serveSimulated(async ({ get }) => {
       assert.equal((await get("/nothing")).status, 404);
       assert.equal((await get("/versions", { method: "POST" })).status, 405);
       assert.equal((await get("/schematics")).status, 405);
     }));
 
   it("takes no endless body", () =>
-    serveWorld(async ({ get }) => {
+    serveSimulated(async ({ get }) => {
       const answer = await get("/schematics", { method: "POST", body: "#".repeat(2_000_000) });
       assert.equal(answer.status, 400);
     }));
@@ -33,14 +33,14 @@ describe("the served factory", () => {
 
 describe("releases over HTTP", () => {
   it("list Talos versions with v, and none that are broken", () =>
-    serveWorld(async ({ get }) => {
+    serveSimulated(async ({ get }) => {
       const versions = (await (await get("/versions")).json()) as string[];
       assert.ok(versions.includes("v1.13.0") && !versions.includes("v1.13.99"));
       assert.deepEqual(await (await get("/versions?broken=true")).json(), []);
     }));
 
   it("list extensions and overlays of a version, with and without v", () =>
-    serveWorld(async ({ get }) => {
+    serveSimulated(async ({ get }) => {
       for (const version of ["v1.12.0", "1.12.0"]) {
         const answer = await get(`/version/${version}/extensions/official`);
         const extensions = (await answer.json()) as Record<string, string>[];
@@ -58,7 +58,7 @@ describe("releases over HTTP", () => {
     }));
 
   it("know no version that is not released", () =>
-    serveWorld(async ({ get }) => {
+    serveSimulated(async ({ get }) => {
       for (const kind of ["extensions", "overlays"])
         assert.equal((await get(`/version/v1.99.0/${kind}/official`)).status, 404);
     }));
@@ -66,13 +66,13 @@ describe("releases over HTTP", () => {
 
 describe("schematics over HTTP", () => {
   it("are posted as YAML or JSON and read again", () =>
-    serveWorld(async ({ get, world }) => {
+    serveSimulated(async ({ get, sim }) => {
       const extensions = { officialExtensions: ["siderolabs/zfs"] };
       const body = JSON.stringify({ customization: { systemExtensions: extensions } });
       const posted = await get("/schematics", { method: "POST", body });
       assert.equal(posted.status, 201);
       const { id, schematic } = (await posted.json()) as { id: string; schematic: string };
-      assert.ok(world.schematics.has(id));
+      assert.ok(sim.schematics.has(id));
       const read = await get(`/schematics/${id}`);
       assert.equal(read.headers.get("content-type"), "application/yaml");
       assert.equal(await read.text(), schematic);
@@ -81,7 +81,7 @@ describe("schematics over HTTP", () => {
     }));
 
   it("are refused with 400 and not found with 404", () =>
-    serveWorld(async ({ get }) => {
+    serveSimulated(async ({ get }) => {
       const refused = await get("/schematics", { method: "POST", body: "customisation: {}" });
       assert.equal(refused.status, 400);
       assert.match(await refused.text(), /customisation/);
@@ -96,7 +96,7 @@ const path = `/v2/metal-installer/${emptySchematic}/manifests`;
 
 describe("manifests over HTTP", () => {
   it("of a factory need no token, and HEAD tells the digest of what GET gives", () =>
-    serveWorld(async ({ get }) => {
+    serveSimulated(async ({ get }) => {
       const answer = await get(`${path}/v1.13.0`);
       const digest = createHash("sha256")
         .update(await answer.text())
@@ -107,7 +107,7 @@ describe("manifests over HTTP", () => {
     }));
 
   it("of a factory are refused: unknown schematic, unknown version, missing extension, fault", () =>
-    serveWorld(async ({ get, world }) => {
+    serveSimulated(async ({ get, sim }) => {
       const unknown = `/v2/metal-installer/${"0".repeat(64)}/manifests/v1.13.0`;
       assert.equal((await get(unknown)).status, 404);
       assert.equal((await get(`${path}/v1.99.0`)).status, 404);
@@ -118,12 +118,12 @@ describe("manifests over HTTP", () => {
       assert.equal((await get(`/v2/installer/${id}/manifests/v1.12.0`)).status, 200);
       assert.equal((await get(`/v2/installer/${id}/manifests/v1.13.0`)).status, 400);
       const reference = `factory.talos.dev/metal-installer/${emptySchematic}:v1.13.0`;
-      armFault(world, { kind: "image-missing", reference });
+      armFault(sim, { kind: "image-missing", reference });
       assert.equal((await get(`${path}/v1.13.0`)).status, 404);
     }));
 
   it("of a plain registry want an anonymous token", () =>
-    serveWorld(async ({ get }) => {
+    serveSimulated(async ({ get }) => {
       const manifest = "/v2/siderolabs/installer/manifests/v1.13.0?ns=ghcr.io";
       const refused = await get(manifest);
       assert.equal(refused.status, 401);
@@ -140,27 +140,27 @@ describe("manifests over HTTP", () => {
 
 describe("startImageFactory", () => {
   it("serves on loopback, and nodes pull images that are named after its host", async () => {
-    const { world } = smallWorld();
-    const { host, close } = await startImageFactory(world);
+    const { sim } = smallSimulated();
+    const { host, close } = await startImageFactory(sim);
     const image = `${host}/metal-installer/${emptySchematic}:v1.13.0`;
     assert.match(host, /^127\.0\.0\.1:\d+$/);
     assert.equal((await fetch(`http://${host}/healthz`)).status, 200);
-    assert.equal(findImage(world, image)?.kind, "installer");
+    assert.equal(findImage(sim, image)?.kind, "installer");
     await close();
-    assert.equal(findImage(world, image), undefined);
+    assert.equal(findImage(sim, image), undefined);
     await assert.rejects(fetch(`http://${host}/healthz`));
   });
 
   it("breaks connections while it is unreachable, though nodes still pull", async () => {
-    const { world } = smallWorld();
-    const { host, close } = await startImageFactory(world);
-    const lift = armFault(world, { kind: "factory-unreachable" });
+    const { sim } = smallSimulated();
+    const { host, close } = await startImageFactory(sim);
+    const clear = armFault(sim, { kind: "factory-unreachable" });
     await assert.rejects(fetch(`http://${host}/versions`));
     assert.equal(
-      findImage(world, `${host}/metal-installer/${emptySchematic}:v1.13.0`)?.kind,
+      findImage(sim, `${host}/metal-installer/${emptySchematic}:v1.13.0`)?.kind,
       "installer",
     );
-    lift();
+    clear();
     assert.equal((await fetch(`http://${host}/versions`)).status, 200);
     await close();
   });

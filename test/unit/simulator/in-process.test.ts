@@ -3,30 +3,30 @@ import {
   inProcessPorts,
   recordingReporter,
   runInVirtualTime,
-  worldClockPort,
+  simulatedClockPort,
 } from "../../../simulator/in-process";
 import { createLifeline } from "../../../simulator/in-process/lifeline";
 import { settle, timestampOf, virtualClock } from "../../../simulator/cluster/clocks";
-import { createWorld } from "../../../simulator/cluster/create-cluster";
+import { createCluster } from "../../../simulator/cluster/create-cluster";
 
 describe("inProcessPorts", () => {
   it("shows the world without taking real time", async () => {
     const clock = virtualClock();
-    const world = createWorld({}, clock);
-    const { talos, clock: time } = inProcessPorts(world, { talosctlVersion: "1.13.0" });
+    const sim = createCluster({}, clock);
+    const { talos, clock: time } = inProcessPorts(sim, { talosctlVersion: "1.13.0" });
     const started = time.now();
-    const story = async (): Promise<number> => {
+    const procedure = async (): Promise<number> => {
       await time.sleep(86_400_000);
       return (await talos.members()).length;
     };
-    assert.equal(await runInVirtualTime({ clock }, story()), 5);
+    assert.equal(await runInVirtualTime({ clock }, procedure()), 5);
     assert.ok(time.now() - started >= 86_400_000);
   });
 
   it("stops for ever where it stands when it is killed", async () => {
     const clock = virtualClock();
-    const world = createWorld({}, clock);
-    const engine = inProcessPorts(world, { talosctlVersion: "1.13.0" });
+    const sim = createCluster({}, clock);
+    const engine = inProcessPorts(sim, { talosctlVersion: "1.13.0" });
     let answers = 0;
     const count = async (): Promise<void> => {
       for (;;) {
@@ -53,7 +53,7 @@ describe("recordingReporter", () => {
   it("keeps each line with its kind and the world's time, and passes it on", () => {
     const clock = virtualClock();
     const passedOn: string[] = [];
-    const reporter = recordingReporter(createWorld({}, clock), ({ text }) => passedOn.push(text));
+    const reporter = recordingReporter(createCluster({}, clock), ({ text }) => passedOn.push(text));
     reporter.status("a");
     clock.advance(500);
     reporter.info("b");
@@ -69,9 +69,9 @@ describe("recordingReporter", () => {
 describe("worldClockPort", () => {
   it("tells the date that the world's objects tell", async () => {
     const clock = virtualClock();
-    const world = createWorld({}, clock);
-    const port = worldClockPort(world, createLifeline(world));
+    const sim = createCluster({}, clock);
+    const port = simulatedClockPort(sim, createLifeline(sim));
     await settle(clock, port.sleep(90_000));
-    assert.equal(new Date(port.now()).toISOString(), timestampOf(world).replace("Z", ".000Z"));
+    assert.equal(new Date(port.now()).toISOString(), timestampOf(sim).replace("Z", ".000Z"));
   });
 });

@@ -25,11 +25,11 @@ export async function judge(
   wentOnAt: number,
 ): Promise<Judgement> {
   const { stage } = scene;
-  const { world, referee } = stage.sandbox;
-  const boots = [...world.nodes.keys()].map((name) => bootsOf(world.log, name));
-  const mostDown = mostDownIn(world.log);
-  const backups = world.log.filter(({ action }) => action === "etcd-snapshot").length;
-  const violations = (referee?.finish() ?? []).map(
+  const { sim, checker } = stage.simulator;
+  const boots = [...sim.nodes.keys()].map((name) => bootsOf(sim.log, name));
+  const mostDown = mostDownIn(sim.log);
+  const backups = sim.log.filter(({ action }) => action === "etcd-snapshot").length;
+  const violations = (checker?.finish() ?? []).map(
     ({ invariant, detail }) => `${invariant}: ${detail}`,
   );
   const complaints = [
@@ -37,7 +37,7 @@ export async function judge(
     ...runningOn(stage).filter((line) => !isAsWished(line, scene.request)),
     ...wrongBoots(scene, boots),
     ...(mostDown > 1 ? [`${mostDown} nodes were down at once`] : []),
-    ...unguardedChange(world.log.slice(wentOnAt)),
+    ...unguardedChange(sim.log.slice(wentOnAt)),
     ...violations,
     ...(await tracesLeft(stage)).map((what) => `left: ${what}`),
   ];

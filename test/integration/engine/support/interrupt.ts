@@ -1,4 +1,4 @@
-import type { WorldChange } from "../../../../simulator/cluster/types";
+import type { SimulatedChange } from "../../../../simulator/cluster/types";
 import { type CommandOutcome, type StartedCommand, succeed } from "./engine";
 import { assertNothingLeft, endLanguageHostsOf, signalProvider, whenNobodyWorks } from "./traces";
 import { judge, stepsIn, type Judgement } from "./evaluate";
@@ -29,7 +29,7 @@ export async function interruptAtStep(
     await whenNobodyWorks(scene.stage);
     await interruption.after?.(scene, outcome);
     await assertNothingLeft(scene.stage, { but: ["lease", "record", "cordon", "mark"] });
-    const wentOnAt = scene.stage.sandbox.world.log.length;
+    const wentOnAt = scene.stage.simulator.sim.log.length;
     return await judge(scene, await scene.upToTheEnd(), wentOnAt);
   } finally {
     endLanguageHostsOf(scene.stage);
@@ -43,22 +43,22 @@ async function runInterrupted(
   step: string | undefined,
   { act }: Interruption,
 ): Promise<CommandOutcome> {
-  const { world } = scene.stage.sandbox;
+  const { sim } = scene.stage.simulator;
   const run = scene.up();
   let acted = step === undefined ? Promise.resolve(act(scene, run)) : undefined;
-  const listener = (change: WorldChange): void => {
+  const listener = (change: SimulatedChange): void => {
     if (acted !== undefined || step === undefined) return;
-    if (change.kind !== "log" || !stepsIn(world.log).includes(step)) return;
+    if (change.kind !== "log" || !stepsIn(sim.log).includes(step)) return;
     acted = Promise.resolve(act(scene, run));
   };
-  world.listeners.add(listener);
+  sim.listeners.add(listener);
   try {
     const outcome = await run.ended;
     if (acted === undefined) throw new Error(`${String(step)} did not come:\n${outcome.output}`);
     await acted;
     return outcome;
   } finally {
-    world.listeners.delete(listener);
+    sim.listeners.delete(listener);
   }
 }
 
@@ -69,7 +69,7 @@ export async function stepsOf(scenario: Scenario): Promise<readonly string[]> {
     const outcome = succeed(await scene.upToTheEnd());
     const { complaints } = await judge(scene, outcome, 0);
     if (complaints.length > 0) throw new Error(complaints.join("; "));
-    return stepsIn(scene.stage.sandbox.world.log);
+    return stepsIn(scene.stage.simulator.sim.log);
   } finally {
     scene.close();
   }

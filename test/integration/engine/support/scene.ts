@@ -51,9 +51,9 @@ export async function openScene(scenario: Scenario): Promise<Scene> {
   const { api, controlPlanes, workers, upgradeType } = scenario;
   const { talosctl, from } = pairs[api];
   const stage = await openStage({
-    world: { controlPlanes, workers, ...from },
+    sim: { controlPlanes, workers, ...from },
     talosctl,
-    referee: { controlPlaneMayStop: controlPlanes < 3 },
+    checker: { controlPlaneMayStop: controlPlanes < 3 },
   });
   const request = requestOf(scenario);
   await stage.openStack("dev");

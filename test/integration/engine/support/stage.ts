@@ -1,7 +1,11 @@
 import { join } from "node:path";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { type Sandbox, type SandboxOptions, startSandbox } from "../../../../simulator/start-simulator";
+import {
+  type Simulator,
+  type SimulatorOptions,
+  startSimulator,
+} from "../../../../simulator/start-simulator";
 import type { LogEntry } from "../../../../simulator/cluster/types";
 import { findTalosctl } from "../../../../scripts/find-tools";
 import {
@@ -17,7 +21,7 @@ import {
 
 /** A simulated cluster with the real engine and the real talosctl. */
 export interface Stage {
-  readonly sandbox: Sandbox;
+  readonly simulator: Simulator;
   readonly engine: Engine;
   /** Settings of every stack for this cluster. The versions are those that it runs at the start. */
   readonly settings: Readonly<Record<string, unknown>>;
@@ -39,12 +43,12 @@ export interface Stage {
 }
 
 interface StageOptions {
-  readonly world?: SandboxOptions["world"];
+  readonly sim?: SimulatorOptions["sim"];
   readonly engine?: EngineOptions;
   /** Default 1.13.0. */
   readonly talosctl?: string;
   /** What the referee allows. Default: no referee. */
-  readonly referee?: SandboxOptions["referee"];
+  readonly checker?: SimulatorOptions["checker"];
 }
 
 /** Real time per world time: a boot of a minute takes 1.8 s. Below 0.02 talosctl can miss that a node was down. */
@@ -55,20 +59,20 @@ export async function openStage(options: StageOptions = {}): Promise<Stage> {
   const talosctl = await findTalosctl(options.talosctl ?? "1.13.0");
   const directory = mkdtempSync(join(tmpdir(), "stage-sandbox-"));
   // A workload with a budget would need a second worker.
-  const world = { controlPlanes: 1, workers: 1, workloads: [], ...options.world };
-  const { referee } = options;
-  const watch = referee === undefined ? {} : { referee };
-  const sandbox = await startSandbox({ world, factor, directory, ...watch });
+  const sim = { controlPlanes: 1, workers: 1, workloads: [], ...options.sim };
+  const { checker } = options;
+  const watch = checker === undefined ? {} : { checker };
+  const simulator = await startSimulator({ sim, factor, directory, ...watch });
   const environment = {
     PULUMI_TALOS_UPGRADE_TALOSCTL: talosctl,
     PULUMI_TALOS_UPGRADE_PACE: "0.2",
-    PULUMI_TALOS_UPGRADE_MIRRORS: sandbox.mirrors,
+    PULUMI_TALOS_UPGRADE_MIRRORS: simulator.mirrors,
     ...options.engine?.environment,
   };
   const engine = await openEngine({ ...options.engine, environment });
   const settings = {
-    talosVersion: sandbox.world.options.talosVersion,
-    kubernetesVersion: sandbox.world.options.kubernetesVersion,
+    talosVersion: simulator.sim.options.talosVersion,
+    kubernetesVersion: simulator.sim.options.kubernetesVersion,
     backup: { directory: join(engine.folder, "backups") },
     allow: ["control-plane-downtime"],
   };
@@ -77,13 +81,13 @@ export async function openStage(options: StageOptions = {}): Promise<Stage> {
     return engine.start("dev", ...command.split(" "), ...unasked);
   };
   return {
-    sandbox,
+    simulator,
     engine,
     settings,
     environment,
     openStack: async (name) => {
       await engine.init(name);
-      await engine.setSecret(name, "talosconfig", sandbox.talosconfig);
+      await engine.setSecret(name, "talosconfig", simulator.talosconfig);
       engine.configure(name, settings);
     },
     configure: (change) => {
@@ -97,7 +101,7 @@ export async function openStage(options: StageOptions = {}): Promise<Stage> {
       return newState?.inputs?.["plan"] as readonly string[];
     },
     close: () => {
-      sandbox.stop();
+      simulator.stop();
       engine.remove();
       rmSync(directory, { recursive: true, force: true });
     },
@@ -105,22 +109,22 @@ export async function openStage(options: StageOptions = {}): Promise<Stage> {
 }
 
 /** Changes that callers have made to the cluster so far, in order. */
-export function mutationsOf({ sandbox }: Stage): readonly LogEntry[] {
-  return sandbox.world.log.filter(({ isMutation }) => isMutation);
+export function mutationsOf({ simulator }: Stage): readonly LogEntry[] {
+  return simulator.sim.log.filter(({ isMutation }) => isMutation);
 }
 
 /** What each node really runs, as `name Talos Kubernetes`. */
-export function runningOn({ sandbox }: Stage): readonly string[] {
-  return [...sandbox.world.nodes.values()].map((node) => {
+export function runningOn({ simulator }: Stage): readonly string[] {
+  return [...simulator.sim.nodes.values()].map((node) => {
     const kubernetes = node.kubelet.image.replace(/^.*:v/, "");
     return `${node.name} ${node.running.talosVersion} ${kubernetes}`;
   });
 }
 
 /** Secrets of client and cluster: private keys and tokens. */
-export function secretsOf({ sandbox }: Pick<Stage, "sandbox">): readonly string[] {
-  const machineConfigurations = [...sandbox.world.nodes.values()].map((node) => node.machineConfig);
-  const texts = [sandbox.talosconfig, sandbox.kubeconfig, ...machineConfigurations];
+export function secretsOf({ simulator }: Pick<Stage, "simulator">): readonly string[] {
+  const machineConfigurations = [...simulator.sim.nodes.values()].map((node) => node.machineConfig);
+  const texts = [simulator.talosconfig, simulator.kubeconfig, ...machineConfigurations];
   const secrets = texts.flatMap((text) =>
     [
       ...text.matchAll(
@@ -133,16 +137,16 @@ export function secretsOf({ sandbox }: Pick<Stage, "sandbox">): readonly string[
 
 /** Resolves when the cluster's log has such an entry. */
 export function whenLogged(
-  { sandbox: { world } }: Stage,
+  { simulator: { sim } }: Stage,
   isMeant: (entry: LogEntry) => boolean,
 ): Promise<void> {
-  if (world.log.some(isMeant)) return Promise.resolve();
+  if (sim.log.some(isMeant)) return Promise.resolve();
   return new Promise((resolve) => {
     const listener = (): void => {
-      if (!world.log.some(isMeant)) return;
-      world.listeners.delete(listener);
+      if (!sim.log.some(isMeant)) return;
+      sim.listeners.delete(listener);
       resolve();
     };
-    world.listeners.add(listener);
+    sim.listeners.add(listener);
   });
 }

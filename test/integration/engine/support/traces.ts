@@ -162,7 +162,7 @@ function holdsOneOf(path: string, keys: readonly string[]): boolean {
 
 function clusterTraces(stage: Stage): readonly Trace[] {
   // Reads the store itself: the API server is away while a single control plane reboots.
-  const { store } = internalsOf(stage.sandbox.world);
+  const { store } = internalsOf(stage.simulator.sim);
   const nodes = store.peekAll("Node");
   const leases = store
     .peekAll("Lease")
@@ -179,7 +179,7 @@ function clusterTraces(stage: Stage): readonly Trace[] {
   return [
     ...held.map(({ metadata }) => ({ kind: "lease" as const, what: metadata.name })),
     ...marksOn(leases).map((what) => ({ kind: "record" as const, what })),
-    ...cordonedNodes(stage.sandbox.world).map((what) => ({ kind: "cordon" as const, what })),
+    ...cordonedNodes(stage.simulator.sim).map((what) => ({ kind: "cordon" as const, what })),
     ...marksOn(nodes).map((what) => ({ kind: "mark" as const, what })),
   ];
 }

@@ -26,7 +26,7 @@ export function adaptersSuite(pair: WirePair): void {
   describe(`The adapters beside ${titleOf(pair)}`, () => {
     const cluster = useWireCluster(pair);
     let opened: TalosApi | undefined;
-    const api = (): TalosApi => (opened ??= openTalosApi(cluster().sandbox.talosconfig));
+    const api = (): TalosApi => (opened ??= openTalosApi(cluster().simulator.talosconfig));
 
     after(() => opened?.close());
 
@@ -65,7 +65,7 @@ function talosReads(cluster: () => WireCluster, api: () => TalosApi): void {
   });
 
   it("read the same version and platform of every node", async () => {
-    for (const { address } of cluster().sandbox.world.nodes.values()) {
+    for (const { address } of cluster().simulator.sim.nodes.values()) {
       const { stdout } = await cluster().succeeds(`version --json -n ${address}`);
       const [told] = jsonObjects<{ version: { tag: string }; platform: object }>(stdout);
       const { talosVersion, platform, mode } = await api().version(address);
@@ -180,7 +180,7 @@ function talosReads(cluster: () => WireCluster, api: () => TalosApi): void {
   });
 
   it("find the endpoints beside a node", async () => {
-    const { endpoints } = cluster().sandbox;
+    const { endpoints } = cluster().simulator;
     for (const { name, address } of cluster().controlPlanes) {
       const others = [...endpoints].filter(([node]) => node !== name);
       assert.deepEqual(
@@ -206,7 +206,7 @@ function talosRefusals(cluster: () => WireCluster, api: () => TalosApi): void {
   });
 
   it("tell that a reader may not read the machine configuration", async () => {
-    const reader = openTalosApi(await cluster().sandbox.sign({ roles: ["os:reader"] }));
+    const reader = openTalosApi(await cluster().simulator.sign({ roles: ["os:reader"] }));
     try {
       const node = nodeAt(cluster().controlPlanes, 0).address;
       await reader.version(node);
@@ -217,7 +217,7 @@ function talosRefusals(cluster: () => WireCluster, api: () => TalosApi): void {
   });
 
   it("tell that the cluster does not know who signed the certificate", async () => {
-    const stranger = openTalosApi(await cluster().sandbox.sign({ isByStranger: true }));
+    const stranger = openTalosApi(await cluster().simulator.sign({ isByStranger: true }));
     try {
       await assert.rejects(stranger.members(), { kind: "not-permitted" });
     } finally {
@@ -254,7 +254,7 @@ function kubernetesCalls(cluster: () => WireCluster, api: () => TalosApi): void 
         members.find((member) => member.name === name)?.nodeId,
       );
     }
-    const { kubernetes: objects } = cluster().sandbox.world;
+    const { kubernetes: objects } = cluster().simulator.sim;
     const identity = objects.get("Namespace", undefined, "kube-system")?.metadata.uid;
     assert.equal(await kubernetes.clusterUid(), identity);
   });
@@ -328,7 +328,7 @@ function commands(pair: WirePair, cluster: () => WireCluster): void {
   };
 
   it("run talosctl: version, health and a snapshot that tells what it saved", async () => {
-    const client = await open(cluster().sandbox.talosconfigPath);
+    const client = await open(cluster().simulator.talosconfigPath);
     const node = nodeAt(cluster().controlPlanes, 0).address;
     assert.equal(await client.version(), pair.client);
     const lines: string[] = [];
@@ -346,14 +346,14 @@ function commands(pair: WirePair, cluster: () => WireCluster): void {
   });
 
   it("explain what talosctl says to an image that does not exist", async () => {
-    const client = await open(cluster().sandbox.talosconfigPath);
+    const client = await open(cluster().simulator.talosconfigPath);
     const result = await client.upgrade(
       {
         node: nodeAt(cluster().workers, 0).address,
         image: "registry.example.org/no/installer:v1.13.0",
         legacy: false,
         rebootMode: "default" as const,
-        endpoints: [...cluster().sandbox.endpoints.values()].slice(1),
+        endpoints: [...cluster().simulator.endpoints.values()].slice(1),
       },
       { deadlineMs: 30_000 },
     );

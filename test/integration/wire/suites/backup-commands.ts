@@ -26,7 +26,7 @@ export function backupCommandsSuite(pair: WirePair): void {
 
     it("take a backup and change nothing in the cluster", async () => {
       const { exitCode, stdout, stderr } = await run(cluster(), pair, [
-        ...["backup", "--talosconfig", cluster().sandbox.talosconfigPath],
+        ...["backup", "--talosconfig", cluster().simulator.talosconfigPath],
         ...["--directory", "backups", "--json"],
       ]);
       assert.deepEqual([exitCode, stderr], [0, ""]);
@@ -34,7 +34,7 @@ export function backupCommandsSuite(pair: WirePair): void {
       const [path = ""] = taken.places;
       assert.equal(join(path, ".."), join(cluster().scratch, "backups"));
       assert.equal(statSync(path).mode & 0o777, 0o600);
-      const { log } = cluster().sandbox.world;
+      const { log } = cluster().simulator.sim;
       assert.ok(log.some(({ action }) => action === "etcd-snapshot"));
       assert.deepEqual(
         log.filter(({ isMutation }) => isMutation),
@@ -60,7 +60,7 @@ export function backupCommandsSuite(pair: WirePair): void {
     });
 
     it("say in sentences where it lies", async () => {
-      const { talosconfigPath } = cluster().sandbox;
+      const { talosconfigPath } = cluster().simulator;
       const line = ["backup", "--talosconfig", talosconfigPath, "--directory", "others"];
       const { exitCode, stdout } = await run(cluster(), pair, [...line, "--level", "checksum"]);
       assert.equal(exitCode, 0);

@@ -42,7 +42,7 @@ export function backupsSuite(pair: WirePair): void {
         const options = { ...(await lookAt(talos)), directory, proof: level };
         const backup = await takeBackup(ports, options);
         assert.equal(backup.proof, level);
-        const { revision } = cluster().sandbox.world.etcd;
+        const { revision } = cluster().simulator.sim.etcd;
         assert.ok(backup.etcdRevision > 0 && backup.etcdRevision <= revision);
         assert.equal(statSync(backup.path).mode & 0o777, 0o600);
         assert.equal(backup.keys === undefined, level === "checksum");
@@ -60,15 +60,15 @@ export function backupsSuite(pair: WirePair): void {
   });
 }
 
-function openTalosApi({ sandbox }: WireCluster): TalosApi {
-  const parsed = parseTalosconfig(sandbox.talosconfig, { now: Date.now() });
+function openTalosApi({ simulator }: WireCluster): TalosApi {
+  const parsed = parseTalosconfig(simulator.talosconfig, { now: Date.now() });
   assert.equal(parsed.kind, "access");
   return talosApi(parsed.access, { clock: systemClock });
 }
 
 async function portsOn(
   pair: WirePair,
-  { sandbox }: WireCluster,
+  { simulator }: WireCluster,
   { talos, lines }: { readonly talos: TalosApi; readonly lines: string[] },
 ): Promise<BackupPorts> {
   const binary = await talosctlBinary(pair.client);
@@ -77,7 +77,7 @@ async function portsOn(
   return {
     talosctl: talosctl({
       path: binary.path,
-      talosconfigPath: sandbox.talosconfigPath,
+      talosconfigPath: simulator.talosconfigPath,
       context: undefined,
       environment: readEnvironment().variables,
     }),

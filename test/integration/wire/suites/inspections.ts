@@ -6,7 +6,10 @@ import { parse } from "yaml";
 import type { Fields } from "../../../../provider/model/fields";
 import { systemClock } from "../../../../provider/adapters/system/clock";
 import { parseTalosconfig } from "../../../../provider/adapters/talos/talosconfig";
-import { type OpenTalosInspection, talosInspection } from "../../../../provider/adapters/talos/talos-api";
+import {
+  type OpenTalosInspection,
+  talosInspection,
+} from "../../../../provider/adapters/talos/talos-api";
 import type { Defect } from "../../../../simulator/cluster/defects/defect";
 import { plantDefect } from "../../../../simulator/cluster/defects/plant-defect";
 import { nodeAt, titleOf, useWireCluster, type WireCluster, type WirePair } from "../wire-cluster";
@@ -14,9 +17,9 @@ import { nodeAt, titleOf, useWireCluster, type WireCluster, type WirePair } from
 /** The real talosctl must see what our inspections see, and fail at the same defects. */
 export function inspectionsSuite(pair: WirePair): void {
   describe(`${titleOf(pair)} inspects`, () => {
-    const cluster = useWireCluster(pair, { world: { controlPlanes: 1, workers: 1 }, factor: 0.01 });
+    const cluster = useWireCluster(pair, { sim: { controlPlanes: 1, workers: 1 }, factor: 0.01 });
     let opened: OpenTalosInspection | undefined;
-    const inspection = () => (opened ??= openInspection(cluster().sandbox.talosconfig));
+    const inspection = () => (opened ??= openInspection(cluster().simulator.talosconfig));
 
     after(() => opened?.close());
 
@@ -65,11 +68,11 @@ function resources(cluster: () => WireCluster, inspection: () => OpenTalosInspec
 
 function defects(pair: WirePair, cluster: () => WireCluster): void {
   const whilePlanted = async (defect: Defect, test: () => Promise<void>): Promise<void> => {
-    const lift = plantDefect(cluster().sandbox.world, defect);
+    const clear = plantDefect(cluster().simulator.sim, defect);
     try {
       await test();
     } finally {
-      lift();
+      clear();
     }
   };
   /** Writes the node's configuration into a file, and returns the arguments that validate it. */

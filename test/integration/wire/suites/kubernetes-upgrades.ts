@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import * as semver from "semver";
 import { imageVersion } from "../../../../simulator/cluster/compatibility";
-import type { WorldNode } from "../../../../simulator/cluster/types";
+import type { SimulatedNode } from "../../../../simulator/cluster/types";
 import { nodeAt, titleOf, useWireCluster, type WirePair } from "../wire-cluster";
 import { waitUntil } from "../wait-until";
 
@@ -11,21 +11,21 @@ export function kubernetesUpgradeSuite(pair: WirePair): void {
 
   describe(`${titleOf(pair)} upgrades Kubernetes ${from} to ${to}`, () => {
     // Small, because upgrade-k8s polls node by node in real time.
-    const cluster = useWireCluster(pair, { world: { controlPlanes: 3, workers: 1 }, factor: 0.01 });
+    const cluster = useWireCluster(pair, { sim: { controlPlanes: 3, workers: 1 }, factor: 0.01 });
     const upgrade = (...flags: readonly string[]) => {
       const { address } = nodeAt(cluster().controlPlanes, 0);
       const keepManifests = semver.gte(pair.client, "1.13.0") ? ["--manifests-no-prune"] : [];
       const command = `upgrade-k8s --to ${to} -n ${address} --with-docs=false --with-examples=false`;
       return cluster().succeeds(command, ...keepManifests, ...flags);
     };
-    const versionsOf = (node: WorldNode): (string | undefined)[] => [
+    const versionsOf = (node: SimulatedNode): (string | undefined)[] => [
       imageVersion(node.kubelet.image),
       ...[...node.staticPods.values()].map(({ image }) => imageVersion(image)),
     ];
-    const nodes = (): WorldNode[] => [...cluster().sandbox.world.nodes.values()];
+    const nodes = (): SimulatedNode[] => [...cluster().simulator.sim.nodes.values()];
     const proxies = (): (string | undefined)[] =>
       cluster()
-        .sandbox.world.kubernetes.list("Pod", "kube-system")
+        .simulator.sim.kubernetes.list("Pod", "kube-system")
         .filter(({ metadata }) => metadata.labels?.["k8s-app"] === "kube-proxy")
         .map((pod) => (pod["spec"] as { containers: { image: string }[] }).containers[0]?.image)
         .map((image) => imageVersion(image ?? ""));

@@ -11,7 +11,7 @@ export function readingSuite(pair: WirePair): void {
   describe(`${titleOf(pair)} reads`, () => {
     const cluster = useWireCluster(pair);
     const address = (): string => nodeAt(cluster().controlPlanes, 0).address;
-    const nodes = () => [...cluster().sandbox.world.nodes.values()];
+    const nodes = () => [...cluster().simulator.sim.nodes.values()];
     const read = async (command: string, ...args: readonly string[]): Promise<string> =>
       (await cluster().succeeds(command, ...args, "-n", address())).stdout;
 
@@ -61,7 +61,7 @@ export function readingSuite(pair: WirePair): void {
       }
       const extensions = await cluster().get<Extension>("extensions", address());
       const schematic = extensions.find(({ spec }) => spec.metadata.name === "schematic");
-      assert.equal(schematic?.spec.metadata.version, cluster().sandbox.world.options.schematic?.id);
+      assert.equal(schematic?.spec.metadata.version, cluster().simulator.sim.options.schematic?.id);
       assert.equal(extensions.length, 3);
     });
 
@@ -81,7 +81,7 @@ export function readingSuite(pair: WirePair): void {
 
     it("etcd members, status and alarms", async () => {
       const members = await read("etcd members");
-      for (const { id } of cluster().sandbox.world.etcd.members)
+      for (const { id } of cluster().simulator.sim.etcd.members)
         assert.ok(members.includes(id.toString(16).padStart(16, "0")), members);
       const addresses = cluster().controlPlanes.map((node) => node.address);
       const status = await cluster().succeeds(`etcd status -n ${addresses.join(",")}`);
@@ -101,7 +101,7 @@ export function readingSuite(pair: WirePair): void {
     it("the kubeconfig", async () => {
       const path = join(cluster().scratch, "kubeconfig");
       await read("kubeconfig --merge=false --force", path);
-      assert.equal(await readFile(path, "utf8"), cluster().sandbox.kubeconfig);
+      assert.equal(await readFile(path, "utf8"), cluster().simulator.kubeconfig);
     });
 
     it("services and one service", async () => {

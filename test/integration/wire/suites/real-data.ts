@@ -2,7 +2,10 @@ import assert from "node:assert/strict";
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { proveSnapshot, type SnapshotProof } from "../../../../provider/backup/verify/verify-snapshot";
+import {
+  proveSnapshot,
+  type SnapshotProof,
+} from "../../../../provider/backup/verify/verify-snapshot";
 import { openRestorations } from "../../../../provider/backup/verify/open-restorations";
 import { type ProofLevel, proofLevels } from "../../../../provider/backup/settings";
 import {
@@ -75,12 +78,12 @@ function describePair(pair: WirePair, dataOf: () => RealData): void {
     const cluster = useWireCluster(pair, { etcdSnapshot: () => dataOf().file });
 
     it("comes whole, and is proven to every level", async () => {
-      const { scratch, sandbox, controlPlanes } = cluster();
+      const { scratch, simulator, controlPlanes } = cluster();
       const binary = await talosctlBinary(pair.client);
       assert.ok("path" in binary);
       const client = talosctl({
         path: binary.path,
-        talosconfigPath: sandbox.talosconfigPath,
+        talosconfigPath: simulator.talosconfigPath,
         context: undefined,
         environment: readEnvironment().variables,
       });

@@ -18,7 +18,7 @@ export function refusalSuite(pair: WirePair): void {
     /** Arguments that use a talosconfig with another certificate. */
     const by = async (request: SignRequest): Promise<readonly string[]> => {
       const path = join(cluster().scratch, "other-talosconfig");
-      await writeFile(path, await cluster().sandbox.sign(request), { mode: 0o600 });
+      await writeFile(path, await cluster().simulator.sign(request), { mode: 0o600 });
       return ["--talosconfig", path, "-n", address()];
     };
 

@@ -9,7 +9,7 @@ export function restartSuite(pair: WirePair): void {
   describe(`${titleOf(pair)} restarts`, () => {
     const cluster = useWireCluster(pair);
     const isSettled = (): boolean =>
-      [...cluster().sandbox.world.nodes.values()].every(({ isUp, ready }) => isUp && ready);
+      [...cluster().simulator.sim.nodes.values()].every(({ isUp, ready }) => isUp && ready);
 
     afterEach(() => waitUntil("every node is ready", isSettled));
 
@@ -25,7 +25,7 @@ export function restartSuite(pair: WirePair): void {
       const node = nodeAt(cluster().workers, 1);
       const { stdout } = await cluster().succeeds(`service kubelet restart -n ${node.address}`);
       assert.match(stdout, /kubelet/);
-      assert.ok(mutations(cluster().sandbox.world).includes("service-restart"));
+      assert.ok(mutations(cluster().simulator.sim).includes("service-restart"));
     });
 
     it("and tells it in the events", async () => {
@@ -41,14 +41,15 @@ export function restartSuite(pair: WirePair): void {
 
     it("an endpoint, which refuses connections meanwhile and comes back on its port", async function () {
       const node = nodeAt(cluster().controlPlanes, 1);
-      const endpoint = cluster().sandbox.endpoints.get(node.name) ?? "";
+      const endpoint = cluster().simulator.endpoints.get(node.name) ?? "";
       const direct = `version -n ${node.address} -e ${endpoint}`;
-      const { world } = cluster().sandbox;
-      const letBoot = armFault(world, { kind: "node-stays-down", node: node.name });
+      const { sim } = cluster().simulator;
+      const letBoot = armFault(sim, { kind: "node-stays-down", node: node.name });
       await cluster().succeeds(`reboot --wait=false -n ${node.address}`);
       await waitUntil("the endpoint's node is down", () => !node.isUp);
       assert.match(await cluster().fails(direct), /code = Unavailable .*refused/s);
-      const other = cluster().sandbox.endpoints.get(nodeAt(cluster().controlPlanes, 0).name) ?? "";
+      const other =
+        cluster().simulator.endpoints.get(nodeAt(cluster().controlPlanes, 0).name) ?? "";
       const behind = await cluster().fails(`version -n ${node.address} -e ${other}`);
       assert.match(behind, /code = Unavailable/);
       letBoot();

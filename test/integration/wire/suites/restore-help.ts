@@ -24,7 +24,7 @@ export function restoreHelpSuite(pair: WirePair): void {
       const { exitCode, stderr } = await run(cluster(), pair, script);
       assert.equal(exitCode, 1);
       assert.match(stderr, /etcd answers on .*: it is not lost/);
-      const { log } = cluster().sandbox.world;
+      const { log } = cluster().simulator.sim;
       assert.deepEqual(
         log.filter(({ isMutation }) => isMutation),
         [],
@@ -36,7 +36,12 @@ export function restoreHelpSuite(pair: WirePair): void {
       const manifest = snapshot.replace(/\.snapshot$/, ".manifest.json");
       const told = readFileSync(manifest, "utf8");
       writeFileSync(manifest, told.replace(/(?<="talosAuthority": ")[^"]+/, "0".repeat(64)));
-      const words = ["restore-help", snapshot, "--talosconfig", cluster().sandbox.talosconfigPath];
+      const words = [
+        "restore-help",
+        snapshot,
+        "--talosconfig",
+        cluster().simulator.talosconfigPath,
+      ];
       const ask = (...more: readonly string[]) =>
         execa("node", [program, ...words, ...more], { reject: false });
       const refused = await ask();
@@ -49,27 +54,27 @@ export function restoreHelpSuite(pair: WirePair): void {
     });
 
     it("recover a cluster whose etcd is lost", async () => {
-      const { world } = cluster().sandbox;
+      const { sim } = cluster().simulator;
       const snapshot = await takeBackup(cluster(), pair);
-      world.kubernetes.delete("Deployment", "default", "web");
-      for (const node of cluster().controlPlanes) loseEtcd(world, node);
+      sim.kubernetes.delete("Deployment", "default", "web");
+      for (const node of cluster().controlPlanes) loseEtcd(sim, node);
       const script = await restoreHelp(cluster(), snapshot);
       const { exitCode, stdout, stderr } = await run(cluster(), pair, script);
       assert.equal(exitCode, 0, stderr);
       assert.match(script, /^# It is of this cluster: /m);
       assert.ok(stdout.includes(`${snapshot}: OK`), stdout);
-      assert.ok(world.kubernetes.get("Deployment", "default", "web"));
-      const { members } = world.etcd;
+      assert.ok(sim.kubernetes.get("Deployment", "default", "web"));
+      const { members } = sim.etcd;
       assert.equal(members.length, 3);
       assert.ok(members.every(({ isStarted }) => isStarted));
-      for (const { name, ready } of world.nodes.values()) assert.ok(ready, name);
+      for (const { name, ready } of sim.nodes.values()) assert.ok(ready, name);
     });
   });
 }
 
 /** Takes a backup, and returns the path of its snapshot. */
 async function takeBackup(cluster: WireCluster, pair: WirePair): Promise<string> {
-  const { talosconfigPath } = cluster.sandbox;
+  const { talosconfigPath } = cluster.simulator;
   const words = ["backup", "--talosconfig", talosconfigPath, "--directory", "backups", "--json"];
   const { path } = await talosctlOf(pair);
   const { stdout } = await execa("node", [program, ...words], {
@@ -81,8 +86,8 @@ async function takeBackup(cluster: WireCluster, pair: WirePair): Promise<string>
   return places[0];
 }
 
-async function restoreHelp({ sandbox, scratch }: WireCluster, snapshot: string): Promise<string> {
-  const words = ["restore-help", snapshot, "--talosconfig", sandbox.talosconfigPath];
+async function restoreHelp({ simulator, scratch }: WireCluster, snapshot: string): Promise<string> {
+  const words = ["restore-help", snapshot, "--talosconfig", simulator.talosconfigPath];
   const { stdout } = await execa("node", [program, ...words], { cwd: scratch });
   return stdout;
 }

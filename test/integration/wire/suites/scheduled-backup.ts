@@ -1,7 +1,10 @@
 import assert from "node:assert/strict";
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
-import { scheduleObjects, type ScheduleObjects } from "../../../../components/backup-schedule/schedule-objects";
+import {
+  scheduleObjects,
+  type ScheduleObjects,
+} from "../../../../components/backup-schedule/schedule-objects";
 import { manifestEnding } from "../../../../provider/backup/file-names";
 import { manifestText } from "../../../../provider/backup/manifest";
 import { readBackups } from "../../../../provider/backup/archive/read-backups";
@@ -75,9 +78,9 @@ export function scheduledBackupSuite(pair: WirePair): void {
       objects: ScheduleObjects,
       roles: readonly string[] = objects.talosServiceAccount.spec.roles,
     ): Promise<string> {
-      const { sandbox } = cluster();
-      const talosconfig = await sandbox.signServiceAccount(roles);
-      return layOutPod(folder, objects, { talosconfig, kubeconfig: sandbox.kubeconfig });
+      const { simulator } = cluster();
+      const talosconfig = await simulator.signServiceAccount(roles);
+      return layOutPod(folder, objects, { talosconfig, kubeconfig: simulator.kubeconfig });
     }
 
     const run = (config: string) =>

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import * as semver from "semver";
 import { mutations, nodeAt, titleOf, useWireCluster, type WirePair } from "../wire-cluster";
-import type { WorldNode } from "../../../../simulator/cluster/types";
+import type { SimulatedNode } from "../../../../simulator/cluster/types";
 import { waitUntil } from "../wait-until";
 
 /** Upgrades and rollbacks of single nodes, with the API that client and node agree on. */
@@ -11,14 +11,14 @@ export function upgradeSuite(pair: WirePair & { readonly target: string }): void
 
   describe(`${titleOf(pair)} upgrades to ${pair.target} by ${way}`, () => {
     const cluster = useWireCluster(pair);
-    const image = (node: WorldNode): string =>
+    const image = (node: SimulatedNode): string =>
       node.running.image.replace(/:[^:]*$/, `:v${pair.target}`);
     const isSettled = (): boolean =>
-      [...cluster().sandbox.world.nodes.values()].every(({ isUp, ready }) => isUp && ready);
+      [...cluster().simulator.sim.nodes.values()].every(({ isUp, ready }) => isUp && ready);
 
     afterEach(() => waitUntil("every node is ready", isSettled));
 
-    const upgrade = async (node: WorldNode, ...further: readonly string[]): Promise<void> => {
+    const upgrade = async (node: SimulatedNode, ...further: readonly string[]): Promise<void> => {
       const { bootId } = node;
       const command = `upgrade -n ${node.address} -i ${image(node)} --timeout 200s`;
       await cluster().succeeds(command, ...further);
@@ -26,10 +26,10 @@ export function upgradeSuite(pair: WirePair & { readonly target: string }): void
       assert.notEqual(node.bootId, bootId);
       const action = isLifecycle ? "lifecycle-upgrade" : "upgrade";
       assert.ok(
-        cluster().sandbox.world.log.some(
+        cluster().simulator.sim.log.some(
           (entry) => entry.action === action && entry.node === node.name,
         ),
-        mutations(cluster().sandbox.world).join(" "),
+        mutations(cluster().simulator.sim).join(" "),
       );
     };
     const withoutDrain = semver.gte(pair.client, "1.13.0") ? ["--drain=false"] : [];
@@ -45,10 +45,10 @@ export function upgradeSuite(pair: WirePair & { readonly target: string }): void
     if (isLifecycle) {
       it("a worker that talosctl drains and uncordons itself", async function () {
         const node = nodeAt(cluster().workers, 1);
-        const before = cluster().sandbox.world.log.length;
+        const before = cluster().simulator.sim.log.length;
         await upgrade(node, "--drain");
-        const { world } = cluster().sandbox;
-        const own = world.log.slice(before).filter((entry) => entry.node === node.name);
+        const { sim } = cluster().simulator;
+        const own = sim.log.slice(before).filter((entry) => entry.node === node.name);
         const actions = own.map(({ action }) => action);
         assert.ok(actions.indexOf("cordon") < actions.indexOf("reboot"), actions.join(" "));
         assert.ok(actions.indexOf("reboot") < actions.lastIndexOf("uncordon"), actions.join(" "));

@@ -16,10 +16,10 @@ const good = {
   backup: { directory: "work", proof: "checksum", retention: { newest: 3 } },
 };
 
-async function mistakesOf(text: string | undefined): Promise<readonly string[]> {
+async function validationErrorsOf(text: string | undefined): Promise<readonly string[]> {
   const config = await read(text);
-  assert.equal(config.kind, "mistakes");
-  return config.mistakes.map(({ property, reason }) => `${property} ${reason}`);
+  assert.equal(config.kind, "invalid");
+  return config.validationErrors.map(({ property, reason }) => `${property} ${reason}`);
 }
 
 describe("readBackupConfig", () => {
@@ -39,25 +39,30 @@ describe("readBackupConfig", () => {
     assert.equal(named.kind === "request" && named.clusterName, "production");
     const nameless = await read(stringify(good));
     assert.equal(nameless.kind === "request" && nameless.clusterName, undefined);
-    const mistakes = await mistakesOf(stringify({ ...good, clusterName: "" }));
-    assert.deepEqual(mistakes, [
+    const validationErrors = await validationErrorsOf(stringify({ ...good, clusterName: "" }));
+    assert.deepEqual(validationErrors, [
       "job/backup.yaml: clusterName must be text of 1 to 100 characters",
     ]);
   });
 
   it("tells every mistake at once, by its property in the file", async () => {
     const wrong = { ...good, talosVersion: "1.13.0", inCluster: "yes", backup: { prof: "read" } };
-    const mistakes = await mistakesOf(stringify(wrong));
-    assert.ok(mistakes.includes("job/backup.yaml: talosVersion is not a setting of this file"));
-    assert.ok(mistakes.includes("job/backup.yaml: inCluster must be true or false"));
-    assert.ok(mistakes.some((each) => each.startsWith("job/backup.yaml: backup.prof ")));
-    assert.equal(mistakes.length, 3, mistakes.join("\n"));
+    const validationErrors = await validationErrorsOf(stringify(wrong));
+    assert.ok(
+      validationErrors.includes("job/backup.yaml: talosVersion is not a setting of this file"),
+    );
+    assert.ok(validationErrors.includes("job/backup.yaml: inCluster must be true or false"));
+    assert.ok(validationErrors.some((each) => each.startsWith("job/backup.yaml: backup.prof ")));
+    assert.equal(validationErrors.length, 3, validationErrors.join("\n"));
   });
 
   it("wants to be told how Kubernetes is reached, once", async () => {
     const { kubeconfigPath: _none, ...neither } = good;
-    assert.match((await mistakesOf(stringify(neither))).join(), /inCluster must be true, or kube/);
-    const both = await mistakesOf(stringify({ ...good, inCluster: true }));
+    assert.match(
+      (await validationErrorsOf(stringify(neither))).join(),
+      /inCluster must be true, or kube/,
+    );
+    const both = await validationErrorsOf(stringify({ ...good, inCluster: true }));
     assert.match(both.join(), /kubeconfigPath is not needed where inCluster is true/);
   });
 
@@ -74,13 +79,13 @@ describe("readBackupConfig", () => {
   });
 
   it("says what is wrong with a file that holds no settings, and quotes nothing of it", async () => {
-    assert.deepEqual(await mistakesOf(undefined), [
+    assert.deepEqual(await validationErrorsOf(undefined), [
       "--config job/backup.yaml: there is no such file",
     ]);
     assert.match(
-      (await mistakesOf("secret: [")).join(),
+      (await validationErrorsOf("secret: [")).join(),
       /: it is not readable YAML: line 1, column 10 \(bad indent\)$/,
     );
-    assert.match((await mistakesOf("just text")).join(), /: it holds no settings$/);
+    assert.match((await validationErrorsOf("just text")).join(), /: it holds no settings$/);
   });
 });

@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { tmpdir } from "node:os";
 import assert from "node:assert/strict";
 import { systemFiles } from "../../../../provider/adapters/system/files";
-import { type Sandbox, startSandbox } from "../../../../simulator/start-simulator";
+import { type Simulator, startSimulator } from "../../../../simulator/start-simulator";
 import { openForBackup, openTalos } from "../../../../cli/backup/open-cluster";
 import { loseEtcd } from "../../../../simulator/cluster/operations/etcd";
 import { patientClock } from "../../provider/lifecycle/support/patient-clock";
@@ -12,26 +12,26 @@ const ports = { clock: patientClock, files: systemFiles };
 
 describe("openForBackup", () => {
   let folder: string;
-  let sandbox: Sandbox;
+  let simulator: Simulator;
 
   before(async () => {
     folder = mkdtempSync(join(tmpdir(), "open-for-backup-"));
-    const world = { controlPlanes: 3, workers: 1, workloads: [], talosVersion: "1.12.0" };
-    sandbox = await startSandbox({ world, directory: folder });
+    const sim = { controlPlanes: 3, workers: 1, workloads: [], talosVersion: "1.12.0" };
+    simulator = await startSimulator({ sim, directory: folder });
   });
   after(() => {
-    sandbox.stop();
+    simulator.stop();
     rmSync(folder, { recursive: true });
   });
 
   const request = async () => ({
     talosconfig: {
       kind: "content",
-      content: await sandbox.signServiceAccount(["os:etcd:backup"]),
+      content: await simulator.signServiceAccount(["os:etcd:backup"]),
     } as const,
     context: undefined,
     clusterName: "production",
-    kubeconfig: { kind: "path", path: sandbox.kubeconfigPath } as const,
+    kubeconfig: { kind: "path", path: simulator.kubeconfigPath } as const,
   });
 
   it("sees etcd's members and their nodes with the role os:etcd:backup alone", async () => {
@@ -70,14 +70,14 @@ describe("openTalos", () => {
   });
 
   it("reads a cluster whose etcd is lost", async () => {
-    const sandbox = await startSandbox({
+    const simulator = await startSimulator({
       directory: folder,
-      world: { controlPlanes: 1, workers: 0, workloads: [] },
+      sim: { controlPlanes: 1, workers: 0, workloads: [] },
     });
-    const talosconfig = { kind: "path", path: sandbox.talosconfigPath } as const;
+    const talosconfig = { kind: "path", path: simulator.talosconfigPath } as const;
     const opened = await openTalos({ talosconfig, context: undefined }, ports);
     try {
-      for (const node of sandbox.world.nodes.values()) loseEtcd(sandbox.world, node);
+      for (const node of simulator.sim.nodes.values()) loseEtcd(simulator.sim, node);
       assert.deepEqual([opened.name, opened.endpoints], ["demo", ["127.0.0.1"]]);
       const members = await opened.talos.members();
       assert.deepEqual(
@@ -86,7 +86,7 @@ describe("openTalos", () => {
       );
     } finally {
       opened.talos.close();
-      sandbox.stop();
+      simulator.stop();
     }
   });
 

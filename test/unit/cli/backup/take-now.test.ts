@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import type { Request } from "../../../../provider/model/request";
 import { virtualClock } from "../../../../simulator/cluster/clocks";
-import { createWorld } from "../../../../simulator/cluster/create-cluster";
+import { createCluster } from "../../../../simulator/cluster/create-cluster";
 import { inProcessPorts, runInVirtualTime } from "../../../../simulator/in-process";
-import { takeAndRetain, takeOne, type TakingJoints } from "../../../../cli/backup/take-now";
+import { takeAndRetain, takeOne, type BackupDependencies } from "../../../../cli/backup/take-now";
 import { backupSubjectOf } from "../../../../provider/backup/subject";
 import { observe } from "../../../../provider/observe/observe";
 import { armFault } from "../../../../simulator/cluster/faults";
@@ -16,13 +16,13 @@ import { buildRecord, freeLease } from "../../provider/lease/build-record";
 /** A cluster in memory, and what a command takes a backup of it with. */
 function stage(request: Request) {
   const virtual = virtualClock();
-  const world = createWorld({}, virtual);
-  const ports = inProcessPorts(world, { talosctlVersion: "1.12.0" });
+  const sim = createCluster({}, virtual);
+  const ports = inProcessPorts(sim, { talosctlVersion: "1.12.0" });
   const seen: unknown[] = [];
   const heard: string[] = [];
   const warnings: string[] = [];
   const { clock, files, backupStores, restorations, leases, journals } = ports;
-  const joints: TakingJoints = {
+  const dependencies: BackupDependencies = {
     ...{ clock, files, backupStores, restorations, toolVersion: "1.2.3" },
     open: () =>
       Promise.resolve({
@@ -33,7 +33,7 @@ function stage(request: Request) {
         subject: async () => backupSubjectOf(await observe(ports, request)),
         close: () => void seen.push("closed"),
       }),
-    telling: {
+    progress: {
       line: (text) => void warnings.push(text),
       status: (text) => void heard.push(text),
     },
@@ -44,16 +44,16 @@ function stage(request: Request) {
   };
   const play = <T>(taking: Promise<T>) => runInVirtualTime({ clock: virtual }, taking);
   const { kubernetes } = ports;
-  return { world, files, leases, kubernetes, joints, seen, heard, warnings, play };
+  return { sim, files, leases, kubernetes, dependencies, seen, heard, warnings, play };
 }
 
 describe("takeOne", () => {
   it("takes a backup with a talosctl that fits what runs, and closes the cluster", async () => {
     const request = buildRequest();
-    const { world, files, joints, seen, heard, warnings, play } = stage(request);
-    const { backup, told } = await play(takeOne(request, joints));
+    const { sim, files, dependencies, seen, heard, warnings, play } = stage(request);
+    const { backup, told } = await play(takeOne(request, dependencies));
     assert.deepEqual(seen, [undefined, "closed"]);
-    assert.equal(backup.etcdRevision, world.etcd.revision);
+    assert.equal(backup.etcdRevision, sim.etcd.revision);
     assert.ok((await files.size(backup.path)) !== undefined);
     assert.match(told.join("\n"), /^etcd backup at /);
     assert.deepEqual(warnings, []);
@@ -62,16 +62,16 @@ describe("takeOne", () => {
 
   it("has told every warning also where no backup comes of it", async () => {
     const request = buildRequest();
-    const { joints, warnings, play } = stage(request);
-    const withTalosctl: TakingJoints["withTalosctl"] = (loan, work) =>
-      joints.withTalosctl(loan, (talosctl) =>
+    const { dependencies, warnings, play } = stage(request);
+    const withTalosctl: BackupDependencies["withTalosctl"] = (loan, work) =>
+      dependencies.withTalosctl(loan, (talosctl) =>
         work({
           ...talosctl,
           etcdSnapshot: () =>
             Promise.resolve(buildCommandResult({ exitCode: 1, stderr: "no answer" })),
         }),
       );
-    await assert.rejects(play(takeOne(request, { ...joints, withTalosctl })), {
+    await assert.rejects(play(takeOne(request, { ...dependencies, withTalosctl })), {
       code: "BACKUP_FAILED",
     });
     assert.equal(warnings.length, 3);
@@ -80,23 +80,23 @@ describe("takeOne", () => {
 
   it("takes one while etcd has no space, and names the alarm", async () => {
     const request = buildRequest();
-    const { world, joints, warnings, play } = stage(request);
-    armFault(world, { kind: "etcd-alarm", node: "demo-control-plane-2" });
-    const { backup } = await play(takeOne(request, joints));
-    assert.equal(backup.etcdRevision, world.etcd.revision);
+    const { sim, dependencies, warnings, play } = stage(request);
+    armFault(sim, { kind: "etcd-alarm", node: "demo-control-plane-2" });
+    const { backup } = await play(takeOne(request, dependencies));
+    assert.equal(backup.etcdRevision, sim.etcd.revision);
     assert.equal(warnings.length, 1);
     assert.match(warnings[0] ?? "", /^etcd raises the alarm NOSPACE/);
   });
 
   it("names the node that is down, whose machine configuration it cannot save", async () => {
     const request = buildRequest();
-    const { world, files, joints, warnings, play } = stage(request);
-    const node = world.nodes.get("demo-control-plane-3");
-    const member = world.etcd.members.find((each) => each.node === node?.name);
+    const { sim, files, dependencies, warnings, play } = stage(request);
+    const node = sim.nodes.get("demo-control-plane-3");
+    const member = sim.etcd.members.find((each) => each.node === node?.name);
     assert.ok(node && member);
     node.isUp = false;
     member.isStarted = false;
-    const { backup } = await play(takeOne(request, joints));
+    const { backup } = await play(takeOne(request, dependencies));
     assert.match(
       warnings.join("\n"),
       /Cannot save the machine configuration of demo-control-plane-3 with/,
@@ -108,10 +108,10 @@ describe("takeOne", () => {
 
   it("takes none while members hold different data, and names the alarm", async () => {
     const request = buildRequest();
-    const { world, joints, play } = stage(request);
-    armFault(world, { kind: "etcd-corrupt", node: "demo-control-plane-2" });
+    const { sim, dependencies, play } = stage(request);
+    armFault(sim, { kind: "etcd-corrupt", node: "demo-control-plane-2" });
     await assert.rejects(
-      play(takeOne(request, joints)),
+      play(takeOne(request, dependencies)),
       /the alarm CORRUPT[^]*Code: BACKUP_FAILED/,
     );
   });
@@ -120,13 +120,13 @@ describe("takeOne", () => {
 describe("what failed its proof", () => {
   it("goes but for the newest before another backup is taken", async () => {
     const request = buildRequest();
-    const { files, joints, play, kubernetes } = stage(request);
+    const { files, dependencies, play, kubernetes } = stage(request);
     const uid = await play(kubernetes.clusterUid());
     const paths = [21, 22, 23].map(
       (day) => `${request.backupDirectory}/demo.${uid}-202611${String(day)}T013000Z.bad`,
     );
     for (const path of paths) files.writeBytes(path, Buffer.from("bad"));
-    await play(takeOne(request, joints));
+    await play(takeOne(request, dependencies));
     assert.deepEqual(
       paths.map((path) => files.contents.has(path)),
       [false, false, true],
@@ -144,11 +144,11 @@ describe("takeAndRetain", () => {
     staged: ReturnType<typeof stage>,
     afterFirst: (path: string) => Promise<void>,
   ) {
-    const { files, joints, warnings, play } = staged;
+    const { files, dependencies, warnings, play } = staged;
     const taken: string[] = [];
     for (let night = 0; night < 3; night += 1) {
-      await play(joints.clock.sleep(86_400_000));
-      const { backup } = await play(takeAndRetain(request, joints));
+      await play(dependencies.clock.sleep(86_400_000));
+      const { backup } = await play(takeAndRetain(request, dependencies));
       taken.push(backup.path);
       if (night === 0) await afterFirst(backup.path);
     }
@@ -173,25 +173,27 @@ describe("takeAndRetain", () => {
 
   it("keeps the one that it took, also where another machine's clock runs ahead", async () => {
     const staged = stage(request);
-    const { files, joints, play } = staged;
-    const clock = { ...joints.clock, now: () => joints.clock.now() + 3_600_000 };
-    await play(takeAndRetain(request, { ...joints, clock }));
-    const { backup } = await play(takeAndRetain(request, joints));
+    const { files, dependencies, play } = staged;
+    const clock = { ...dependencies.clock, now: () => dependencies.clock.now() + 3_600_000 };
+    await play(takeAndRetain(request, { ...dependencies, clock }));
+    const { backup } = await play(takeAndRetain(request, dependencies));
     assert.ok(files.contents.has(backup.path));
   });
 
   it("removes nothing where the lease cannot be read", async () => {
     const staged = stage(request);
     const deaf = new PortError({ kind: "not-permitted", message: "leases is forbidden" });
-    const { open } = staged.joints;
-    const joints: TakingJoints = {
-      ...staged.joints,
+    const { open } = staged.dependencies;
+    const dependencies: BackupDependencies = {
+      ...staged.dependencies,
       open: async (request) => {
         const cluster = await open(request);
         return { ...cluster, leases: { ...cluster.leases, read: () => Promise.reject(deaf) } };
       },
     };
-    const { left, warnings } = await threeNights({ ...staged, joints }, () => Promise.resolve());
+    const { left, warnings } = await threeNights({ ...staged, dependencies }, () =>
+      Promise.resolve(),
+    );
     assert.deepEqual(left, [true, true, true]);
     assert.match(warnings[0] ?? "", /^Older backups stay in .*leases is forbidden$/);
   });

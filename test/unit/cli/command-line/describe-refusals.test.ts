@@ -66,13 +66,13 @@ Nearest: Talos 1.14.0, Kubernetes 1.36.1. Write: --to 1.14.0/1.36.1
 
 describe("readHazards", () => {
   it("knows every hazard, each once", () => {
-    assert.deepEqual(readHazards([...hazards, ...hazards]), { hazards, mistakes: [] });
+    assert.deepEqual(readHazards([...hazards, ...hazards]), { hazards, validationErrors: [] });
   });
 
   it("names every text that is no hazard, with what was meant or what there is", () => {
     assert.deepEqual(readHazards(["downgrad", "downgrade", "luck"]), {
       hazards: ["downgrade"],
-      mistakes: [
+      validationErrors: [
         { property: "--allow", reason: '"downgrad" is not a hazard: did you mean downgrade?' },
         {
           property: "--allow",

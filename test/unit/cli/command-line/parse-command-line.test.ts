@@ -9,7 +9,7 @@ import type { Command, Given } from "../../../../cli/command-line/command";
 import { rowsOf } from "../../../support/rows-of";
 import { given } from "./given";
 
-const nothing = () => Promise.resolve({ kind: "mistakes", mistakes: [] } as const);
+const nothing = () => Promise.resolve({ kind: "invalid", validationErrors: [] } as const);
 
 const way: Command = {
   name: "path",
@@ -42,10 +42,10 @@ const textOf = (line: string): readonly string[] => {
   return parsed.text.split("\n");
 };
 
-const mistakesOf = (line: string): readonly string[] => {
+const validationErrorsOf = (line: string): readonly string[] => {
   const parsed = parse(line);
   assert.ok(parsed.kind !== "text");
-  return parsed.mistakes.map(({ property, reason }) => `${property} ${reason}`);
+  return parsed.validationErrors.map(({ property, reason }) => `${property} ${reason}`);
 };
 
 describe("parseCommandLine", () => {
@@ -69,7 +69,7 @@ describe("parseCommandLine", () => {
       assert.equal(parsed.kind, "command");
       assert.ok(line.includes(parsed.command.name));
       assert.deepEqual(parsed.given, expected);
-      assert.deepEqual(parsed.mistakes, []);
+      assert.deepEqual(parsed.validationErrors, []);
     });
   }
 
@@ -84,16 +84,16 @@ describe("parseCommandLine", () => {
     upgrade --from 1    | "upgrade" is not a command: the commands are path, completion
     --json              | a command is missing: the commands are path, completion
   `);
-  for (const [line = "", ...mistakes] of wrong) {
+  for (const [line = "", ...validationErrors] of wrong) {
     it(`tells all that is wrong with ${line}`, () => {
-      assert.deepEqual(mistakesOf(line), mistakes);
+      assert.deepEqual(validationErrorsOf(line), validationErrors);
     });
   }
 
   it("knows no flag that every object inherits", () => {
     for (const name of Object.getOwnPropertyNames(Object.prototype)) {
-      const [mistake = "", ...others] = mistakesOf(`path --from 1 --${name} --json`);
-      assert.ok(mistake.startsWith(`--${name} is not a flag`), mistake);
+      const [invalid = "", ...others] = validationErrorsOf(`path --from 1 --${name} --json`);
+      assert.ok(invalid.startsWith(`--${name} is not a flag`), invalid);
       assert.deepEqual(others, []);
     }
   });

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { rememberSecrets } from "../../../../provider/errors/redact";
-import { tellingInLog, tellingOnTerminal } from "../../../../cli/command-line/progress";
+import { logProgress, terminalProgress } from "../../../../cli/command-line/progress";
 
 let time = 0;
 
@@ -14,12 +14,12 @@ describe("telling", () => {
   it("lets no secret through", () => {
     rememberSecrets("password: only-told-1");
     const stream = paper();
-    for (const telling of [
-      tellingOnTerminal(stream),
-      tellingInLog(stream, () => (time += 60_000)),
+    for (const progress of [
+      terminalProgress(stream),
+      logProgress(stream, () => (time += 60_000)),
     ]) {
-      telling.line("line only-told-1");
-      telling.status("status only-told-1");
+      progress.line("line only-told-1");
+      progress.status("status only-told-1");
     }
     assert.equal(stream.written.join().match(/\[redacted\]/g)?.length, 4);
     assert.doesNotMatch(stream.written.join(), /only-told/);
@@ -29,7 +29,7 @@ describe("telling", () => {
 describe("tellingOnTerminal", () => {
   it("shows what goes on in one line, and leaves what is to stay", () => {
     const stream = paper(10);
-    const { line, status, end } = tellingOnTerminal(stream);
+    const { line, status, end } = terminalProgress(stream);
     status("taking a snapshot");
     status("reading");
     line("A warning.");
@@ -47,7 +47,7 @@ describe("tellingOnTerminal", () => {
 describe("a table", () => {
   it("is drawn in the place of the one before it, as far as the screen goes", () => {
     const stream = { ...paper(6), rows: 3 };
-    const { table } = tellingOnTerminal(stream);
+    const { table } = terminalProgress(stream);
     table(["a row of it", "b", "c"]);
     table(["a"]);
     assert.deepEqual(stream.written, ["\u001B[Ja row\nb\n", "\u001B[2A\u001B[Ja\n"]);
@@ -55,7 +55,7 @@ describe("a table", () => {
 
   it("leaves only news in a log", () => {
     const stream = paper();
-    const { table } = tellingInLog(stream, () => 0);
+    const { table } = logProgress(stream, () => 0);
     table(["a", "", "b"]);
     table(["a", "", "c"]);
     assert.deepEqual(stream.written, ["a\nb\n", "c\n"]);
@@ -66,7 +66,7 @@ describe("tellingInLog", () => {
   it("tells every warning at once, and once a minute what goes on", () => {
     const stream = paper();
     let now = 0;
-    const { line, status, end } = tellingInLog(stream, () => now);
+    const { line, status, end } = logProgress(stream, () => now);
     status("begins");
     line("A warning.");
     for (now = 10_000; now <= 130_000; now += 10_000) status(`at ${String(now)}`);

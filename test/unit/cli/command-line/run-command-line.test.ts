@@ -110,8 +110,8 @@ const failing = (error: Error) =>
 const two = answering({ exitCode: 2, stdout: "two\n" });
 const wrong = commandWith(() =>
   Promise.resolve({
-    kind: "mistakes",
-    mistakes: ["--to", "--from"].map((property) => ({ property, reason: "is required" })),
+    kind: "invalid",
+    validationErrors: ["--to", "--from"].map((property) => ({ property, reason: "is required" })),
   }),
 );
 const unusable = new UpgradeError("STACK_FILE_UNUSABLE", {

@@ -11,7 +11,7 @@ const prepare = (positional?: string) =>
 
 async function scriptFor(shell: string): Promise<string> {
   const prepared = await prepare(shell);
-  if (prepared.kind === "mistakes") throw new Error(`${shell} is not known`);
+  if (prepared.kind === "invalid") throw new Error(`${shell} is not known`);
   const { exitCode, stdout, stderr } = await prepared.answer();
   assert.deepEqual({ exitCode, stderr }, { exitCode: 0, stderr: "" });
   return stdout;
@@ -29,12 +29,14 @@ describe("completion", () => {
 
   it("asks for a shell that it knows", async () => {
     assert.deepEqual(await prepare(), {
-      kind: "mistakes",
-      mistakes: [{ property: "a shell", reason: "is missing: write bash or zsh" }],
+      kind: "invalid",
+      validationErrors: [{ property: "a shell", reason: "is missing: write bash or zsh" }],
     });
     assert.deepEqual(await prepare("fish"), {
-      kind: "mistakes",
-      mistakes: [{ property: '"fish"', reason: "is not a supported shell: write bash or zsh" }],
+      kind: "invalid",
+      validationErrors: [
+        { property: '"fish"', reason: "is not a supported shell: write bash or zsh" },
+      ],
     });
   });
 });

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { answerTo } from "../../../../cli/command-line/run-command-line";
 import { plainTerminal } from "../../../../cli/command-line/terminal";
 import { pathCommand } from "../../../../cli/commands/path";
-import type { JourneyAsJson } from "../../../../cli/path/path-summary";
+import type { PathSummaryJson } from "../../../../cli/path/path-summary";
 
 const folder = mkdtempSync(join(tmpdir(), "path-command-"));
 
@@ -16,12 +16,12 @@ const ask = (line: string) =>
     plainTerminal(folder),
   );
 
-async function askForJson(line: string): Promise<JourneyAsJson & { readonly exitCode: number }> {
+async function askForJson(line: string): Promise<PathSummaryJson & { readonly exitCode: number }> {
   const { exitCode, stdout } = await ask(`${line} --json`);
-  return { exitCode, ...(JSON.parse(stdout) as JourneyAsJson) };
+  return { exitCode, ...(JSON.parse(stdout) as PathSummaryJson) };
 }
 
-const pairsOf = ({ hops }: JourneyAsJson) =>
+const pairsOf = ({ hops }: PathSummaryJson) =>
   hops.map(({ talos, kubernetes }) => `${talos}/${kubernetes}`);
 
 const minorOf = (version: string | undefined) => Number(version?.split(".")[1]);

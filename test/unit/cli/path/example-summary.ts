@@ -1,4 +1,4 @@
-import type { Journey } from "../../../../cli/path/path-summary";
+import type { PathSummary } from "../../../../cli/path/path-summary";
 import type { Hop, Refusal } from "../../../../provider/model/plan";
 
 const kubernetes: Hop = {
@@ -36,7 +36,7 @@ export const refusal: Refusal = {
 };
 
 /** Two hops of a cluster with one control-plane node and no worker. */
-export const journey: Journey = {
+export const summary: PathSummary = {
   from: { talos: "1.12.0", kubernetes: "1.34.1" },
   to: { talos: "1.13.0", kubernetes: "1.35.1" },
   size: { controlPlaneNodes: 1, workers: 0 },

@@ -3,10 +3,10 @@ import { stripVTControlCharacters } from "node:util";
 import fc from "fast-check";
 import {
   defaultSize,
-  describeJourney,
-  type Journey,
-  journeyAsJson,
-  journeyOf,
+  describePath,
+  type PathSummary,
+  pathSummaryJson,
+  summarizePath,
   pairsAfter,
   pathFailureAsJson,
   readPair,
@@ -14,34 +14,34 @@ import {
 } from "../../../../cli/path/path-summary";
 import { colouredPaint, plainPaint } from "../command-line/paint";
 import { bundledPatch, newestPair } from "../../../support/releases";
-import { journey, refusal } from "./example-summary";
+import { summary, refusal } from "./example-summary";
 
-const { from, to, size, hops, hazards } = journey;
+const { from, to, size, hops, hazards } = summary;
 const plan = { changes: [], hops, hazards, lines: [] };
 
 describe("journeyOf", () => {
   it("is the way of a plan", () => {
-    assert.deepEqual(journeyOf({ kind: "plan", plan }, { from, to, size }), journey);
+    assert.deepEqual(summarizePath({ kind: "plan", plan }, { from, to, size }), summary);
   });
 
   it("keeps the reasons of a refusal beside the way, as far as it is known", () => {
     const refused = { kind: "refused", refusals: [refusal], plan } as const;
-    const expected = { ...journey, refusals: [refusal] };
-    assert.deepEqual(journeyOf(refused, { from, to, size }), expected);
+    const expected = { ...summary, refusals: [refusal] };
+    assert.deepEqual(summarizePath(refused, { from, to, size }), expected);
   });
 });
 
 describe("pairsAfter", () => {
   it("moves one component a hop", () => {
-    assert.deepEqual(pairsAfter(journey), [
+    assert.deepEqual(pairsAfter(summary), [
       { talos: "1.12.0", kubernetes: "1.35.1" },
       { talos: "1.13.0", kubernetes: "1.35.1" },
     ]);
   });
 });
 
-const lines = (wanted: Partial<Journey> = {}) =>
-  describeJourney({ ...journey, ...wanted }, plainPaint).split("\n");
+const lines = (wanted: Partial<PathSummary> = {}) =>
+  describePath({ ...summary, ...wanted }, plainPaint).split("\n");
 
 describe("describeJourney", () => {
   it("tells every hop with its reason and its hazards, and the sum", () => {
@@ -62,7 +62,7 @@ describe("describeJourney", () => {
   });
 
   it("keeps numbers in a column", () => {
-    const [hop] = journey.hops;
+    const [hop] = summary.hops;
     assert.ok(hop);
     const numbered = lines({ hops: Array.from({ length: 10 }, () => hop) });
     assert.equal(numbered[3], " 1. Kubernetes 1.34.1 → 1.35.1");
@@ -78,18 +78,18 @@ describe("describeJourney", () => {
   });
 
   it("says that nothing is to be done", () => {
-    assert.deepEqual(lines({ from: journey.to, hops: [], hazards: [] }), [
+    assert.deepEqual(lines({ from: summary.to, hops: [], hazards: [] }), [
       "Nothing to do: the cluster already runs Talos 1.13.0 with Kubernetes 1.35.1.",
       "",
     ]);
   });
 
   it("leaves a refusal without a way to those who tell refusals", () => {
-    assert.equal(describeJourney({ ...journey, hops: [], refusals: [refusal] }, plainPaint), "");
+    assert.equal(describePath({ ...summary, hops: [], refusals: [refusal] }, plainPaint), "");
   });
 
   it("says the same in colours", () => {
-    const coloured = describeJourney(journey, colouredPaint);
+    const coloured = describePath(summary, colouredPaint);
     assert.notEqual(coloured, lines().join("\n"));
     assert.equal(stripVTControlCharacters(coloured), lines().join("\n"));
   });
@@ -97,7 +97,7 @@ describe("describeJourney", () => {
 
 describe("journeyAsJson", () => {
   it("begins with the start and holds nothing else", () => {
-    assert.deepEqual(journeyAsJson(journey), {
+    assert.deepEqual(pathSummaryJson(summary), {
       hops: [
         { talos: "1.12.0", kubernetes: "1.34.1", reason: "the start" },
         { talos: "1.12.0", kubernetes: "1.35.1", reason: "the requested version" },
@@ -116,7 +116,7 @@ describe("journeyAsJson", () => {
   it("tells refusals with the nearest pair, null where there is none", () => {
     const nearest = { talos: "1.12.4", kubernetes: "1.35.1" };
     const refusals = [refusal, { ...refusal, code: "TALOS_UNKNOWN", nearest }];
-    assert.deepEqual(journeyAsJson({ ...journey, refusals }).refusals, [
+    assert.deepEqual(pathSummaryJson({ ...summary, refusals }).refusals, [
       { code: "CONTROL_PLANE_DOWNTIME", message: "It would stand still.", nearest: null },
       { code: "TALOS_UNKNOWN", message: "It would stand still.", nearest },
     ]);
@@ -145,7 +145,7 @@ const reasonsOf = (flag: "--from" | "--to", text?: string) => {
   const read = readPair(flag, text);
   return read.kind === "pair"
     ? []
-    : read.mistakes.map(({ property, reason }) => `${property} ${reason}`);
+    : read.validationErrors.map(({ property, reason }) => `${property} ${reason}`);
 };
 
 describe("readPair", () => {
@@ -195,7 +195,7 @@ describe("readPair", () => {
   it("never throws", () => {
     fc.assert(
       fc.property(fc.string(), (text) => {
-        assert.ok(["pair", "mistakes"].includes(readPair("--to", text).kind));
+        assert.ok(["pair", "invalid"].includes(readPair("--to", text).kind));
       }),
     );
   });

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import fc from "fast-check";
-import { imaginedCluster, imaginedRequest } from "../../../../cli/path/synthetic-cluster";
+import { syntheticCluster, syntheticRequest } from "../../../../cli/path/synthetic-cluster";
 import { makePlan } from "../../../../provider/plan/make-plan";
 
 const start = { talos: "1.12.0", kubernetes: "1.34.1" };
@@ -8,7 +8,7 @@ const request = { talos: "1.13.0", kubernetes: "1.35.1" };
 
 describe("imaginedCluster", () => {
   it("runs the pair on every node", () => {
-    const { nodes } = imaginedCluster(start, { controlPlaneNodes: 3, workers: 2 });
+    const { nodes } = syntheticCluster(start, { controlPlaneNodes: 3, workers: 2 });
     assert.deepEqual(
       nodes.map(({ name, role }) => `${name} ${role}`),
       [
@@ -27,7 +27,7 @@ describe("imaginedCluster", () => {
   });
 
   it("has names and addresses of its own for each node, sorted by name", () => {
-    const { nodes } = imaginedCluster(start, { controlPlaneNodes: 12, workers: 600 });
+    const { nodes } = syntheticCluster(start, { controlPlaneNodes: 12, workers: 600 });
     for (const key of ["name", "address"] as const) {
       assert.equal(new Set(nodes.map((node) => node[key])).size, 612);
     }
@@ -42,7 +42,7 @@ describe("imaginedCluster", () => {
     });
     fc.assert(
       fc.property(sizes, (size) => {
-        const planned = makePlan(imaginedCluster(start, size), imaginedRequest(request, []));
+        const planned = makePlan(syntheticCluster(start, size), syntheticRequest(request, []));
         const codes = planned.kind === "refused" ? planned.refusals.map(({ code }) => code) : [];
         // Talos below 1.13 does not upgrade one of two members (v1.14.0-rc.1 internal/pkg/etcd/etcd.go ValidateForUpgrade).
         const expected: Record<number, readonly string[]> = {
@@ -58,7 +58,7 @@ describe("imaginedCluster", () => {
 
 describe("imaginedRequest", () => {
   it("asks for the pair and accepts what is allowed", () => {
-    const { talosVersion, kubernetesVersion, upgradeType, allow } = imaginedRequest(request, [
+    const { talosVersion, kubernetesVersion, upgradeType, allow } = syntheticRequest(request, [
       "downgrade",
     ]);
     assert.deepEqual(
@@ -73,8 +73,8 @@ describe("imaginedRequest", () => {
   });
 
   it("finds nothing to do on a cluster that runs it", () => {
-    const cluster = imaginedCluster(request, { controlPlaneNodes: 3, workers: 2 });
-    const planned = makePlan(cluster, imaginedRequest(request, []));
+    const cluster = syntheticCluster(request, { controlPlaneNodes: 3, workers: 2 });
+    const planned = makePlan(cluster, syntheticRequest(request, []));
     assert.deepEqual([planned.kind, planned.plan.hops], ["plan", []]);
   });
 });

@@ -1,6 +1,6 @@
 import type { View } from "../../../../cli/plan/view";
 import type { Finding } from "../../../../provider/model/plan";
-import { journey } from "../path/example-summary";
+import { summary } from "../path/example-summary";
 
 export const blocker: Finding = {
   code: "drain-blocked-by-budget",
@@ -18,15 +18,15 @@ export const note: Finding = {
   remedy: "Nothing: the nodes pull it first.",
 };
 
-const changes = journey.hops.flatMap((hop) => hop.changes);
+const changes = summary.hops.flatMap((hop) => hop.changes);
 
 /** A cluster with two hops before it and one drift, with which nothing is wrong. */
 export const view: View = {
   clusterUid: "0b7c9c52-5d5e-4b63-9d8e-6a5f1f3f9d11",
   plan: {
     changes,
-    hops: journey.hops,
-    hazards: journey.hazards,
+    hops: summary.hops,
+    hazards: summary.hazards,
     lines: ["2 hops, 1 reboot", "hop 1 of 2: Kubernetes 1.34.1 → 1.35.1"],
   },
   refusals: [],

@@ -25,14 +25,14 @@ const ask = (
 
 async function requestOf(...parts: Parameters<typeof ask>): Promise<Request> {
   const read = await ask(...parts);
-  if (read.kind === "mistakes") throw new Error(JSON.stringify(read.mistakes));
+  if (read.kind === "invalid") throw new Error(JSON.stringify(read.validationErrors));
   return read.request;
 }
 
-async function mistakesOf(...parts: Parameters<typeof ask>): Promise<readonly string[]> {
+async function validationErrorsOf(...parts: Parameters<typeof ask>): Promise<readonly string[]> {
   const read = await ask(...parts);
   if (read.kind === "request") return [];
-  return read.mistakes.map(({ property, reason }) => `${property} ${reason}`);
+  return read.validationErrors.map(({ property, reason }) => `${property} ${reason}`);
 }
 
 const stackFile = { "stack-file": "stacks/Pulumi.dev.yaml" };
@@ -94,16 +94,16 @@ config:
   });
 
   it("names what is missing, and where it may be written", async () => {
-    assert.deepEqual(await mistakesOf({}), [
+    assert.deepEqual(await validationErrorsOf({}), [
       "--talos is required unless --upgrade-type is k8s: write --talos <version>, or --stack with a stack that has it",
       "--kubernetes is required unless --upgrade-type is os: write --kubernetes <version>, or --stack with a stack that has it",
       "--talosconfig is required: write --talosconfig <file>, or --stack with a stack that has it",
     ]);
-    assert.deepEqual(await mistakesOf({ "upgrade-type": "os", talosconfig: "x" }), [
+    assert.deepEqual(await validationErrorsOf({ "upgrade-type": "os", talosconfig: "x" }), [
       "--talos is required unless --upgrade-type is k8s: write --talos <version>, or --stack with a stack that has it",
     ]);
     const alone = withStack("config: { cluster:talosVersion: 1.13.0 }");
-    assert.deepEqual(await mistakesOf(stackFile, alone), [
+    assert.deepEqual(await validationErrorsOf(stackFile, alone), [
       "--kubernetes is required unless --upgrade-type is os: write --kubernetes <version>, or set it in stacks/Pulumi.dev.yaml",
       "--talosconfig is required: write --talosconfig <file>, or set it in stacks/Pulumi.dev.yaml",
     ]);
@@ -118,7 +118,7 @@ config:
   cluster:workers: { parallel: 0 }
 `);
     const texts = { ...stackFile, kubernetes: "latest", "upgrade-type": "all" };
-    assert.deepEqual(await mistakesOf(texts, wrong, { allow: ["downgrad"] }), [
+    assert.deepEqual(await validationErrorsOf(texts, wrong, { allow: ["downgrad"] }), [
       "stacks/Pulumi.dev.yaml: talosconfig is a secret, which only Pulumi can read: pass --talosconfig <file>",
       `stacks/Pulumi.dev.yaml: talosVersion "1.13" names a minor release line, not a version: write a full version such as "${bundledPatch("talos", "1.13")}"`,
       `--kubernetes "latest" changes its meaning over time: write a full version such as "${newestPair.kubernetes}"`,
@@ -136,10 +136,10 @@ config:
   cluster:kubernetesVersion: 1.35.1
   cluster:clusterStack: organization/provisioning/production
 `);
-    assert.deepEqual(await mistakesOf(stackFile, other), [
+    assert.deepEqual(await validationErrorsOf(stackFile, other), [
       "stacks/Pulumi.dev.yaml: clusterStack names a stack, whose outputs only Pulumi can read: pass --talosconfig <file>",
     ]);
-    assert.deepEqual(await mistakesOf({ ...stackFile, talosconfig: "mine" }, other), []);
+    assert.deepEqual(await validationErrorsOf({ ...stackFile, talosconfig: "mine" }, other), []);
   });
 
   it("says why a stack's file cannot be used", async () => {
@@ -175,7 +175,7 @@ config:
         [join(folder, "stacks/Pulumi.dev.yaml")]:
           `${stack}  cluster:domain: example.org\n  cluster:worker: {}\n`,
       }),
-      telling: { line: (line) => lines.push(line) },
+      progress: { line: (line) => lines.push(line) },
     });
     rmSync(folder, { recursive: true });
     assert.equal(read.kind, "request");

@@ -102,7 +102,7 @@ const read = (settings: Readonly<Record<string, StackSetting>>, replaced: readon
   );
 
 const reasonsOf = (...parts: Parameters<typeof read>) =>
-  read(...parts).mistakes.map(({ property, reason }) => `${property} ${reason}`);
+  read(...parts).validationErrors.map(({ property, reason }) => `${property} ${reason}`);
 
 describe("stackArguments", () => {
   it("counts paths from the program's folder", () => {
@@ -121,7 +121,7 @@ describe("stackArguments", () => {
         supportMatrix: "/srv/program/matrix.yaml",
         context: "access/talosconfig",
       },
-      mistakes: [],
+      validationErrors: [],
     });
   });
 
@@ -159,7 +159,7 @@ describe("stackArguments", () => {
     };
     assert.deepEqual(read(settings, ["talosconfig", "clusterStack"]), {
       given: { context: "prod" },
-      mistakes: [],
+      validationErrors: [],
     });
   });
 });

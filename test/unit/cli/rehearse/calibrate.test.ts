@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { calibrate } from "../../../../cli/rehearse/calibrate";
-import { tellStory } from "../../../../cli/rehearse/run-scenario";
+import { runScenario } from "../../../../cli/rehearse/run-scenario";
 import { pictureOf } from "../../../../cli/report/picture";
 import { defaultDurations } from "../../../../provider/plan/lines/estimate";
 import { buildCopy } from "./build-copy";
@@ -13,7 +13,7 @@ describe("calibrate", () => {
 
   async function simulatedMs(...input: Parameters<typeof calibrate>): Promise<number> {
     const durations = await calibrate(...input);
-    const { report, problem } = await tellStory({ ...input[0], durations }, run);
+    const { report, problem } = await runScenario({ ...input[0], durations }, run);
     assert.equal(problem, undefined);
     return pictureOf(report).length;
   }
@@ -35,7 +35,7 @@ describe("calibrate", () => {
   });
 
   it("does not let a stuck drain in the last report change the total or block the drains", async () => {
-    const { report } = await tellStory(copy, run);
+    const { report } = await runScenario(copy, run);
     for (const stretch of report.tracks.flatMap(({ stretches }) => stretches))
       if (stretch.does === "drains")
         stretch.until = new Date(Date.parse(stretch.from) + 30 * minute).toISOString();

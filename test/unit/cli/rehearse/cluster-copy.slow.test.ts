@@ -13,12 +13,15 @@ import { installLocalPath } from "../../../../simulator/cluster/add-ons/local-pa
 import { installLonghorn } from "../../../../simulator/cluster/add-ons/longhorn";
 import { installRollout } from "../../../../simulator/cluster/add-ons/rollout";
 import { installRook } from "../../../../simulator/cluster/add-ons/rook";
-import { pdbObject, workloadObject } from "../../../../simulator/cluster/add-ons/stateful-operators";
+import {
+  pdbObject,
+  workloadObject,
+} from "../../../../simulator/cluster/add-ons/stateful-operators";
 import { plantDefect } from "../../../../simulator/cluster/defects/plant-defect";
 import { internalsOf } from "../../../../simulator/cluster/internals";
 import type { KubernetesObject } from "../../../../simulator/cluster/object-store";
 import { changeAtOnce } from "../../../../simulator/cluster/reconcile";
-import type { World } from "../../../../simulator/cluster/types";
+import type { SimulatedCluster } from "../../../../simulator/cluster/types";
 import { caseCluster } from "../../../simulation/cases/case-cluster";
 import {
   copyOf,
@@ -46,15 +49,19 @@ function pdb(name: string, apps: readonly string[], spec: object): KubernetesObj
 
 const withObjects =
   (...objects: readonly KubernetesObject[]) =>
-  (world: World): void => {
-    installObjects(world, objects);
+  (sim: SimulatedCluster): void => {
+    installObjects(sim, objects);
   };
 
-function editNode(world: World, name: string, edit: (node: KubernetesObject) => void): void {
-  const { store } = internalsOf(world);
+function editNode(
+  sim: SimulatedCluster,
+  name: string,
+  edit: (node: KubernetesObject) => void,
+): void {
+  const { store } = internalsOf(sim);
   const node = store.get("Node", undefined, name) ?? assert.fail();
   edit(node);
-  changeAtOnce(world, () => void store.write(node));
+  changeAtOnce(sim, () => void store.write(node));
 }
 
 function apart(name: string, topologyKey = "kubernetes.io/hostname"): object {
@@ -65,7 +72,7 @@ function apart(name: string, topologyKey = "kubernetes.io/hostname"): object {
 }
 
 interface Case {
-  readonly install: (world: World) => void;
+  readonly install: (sim: SimulatedCluster) => void;
   readonly request?: Properties;
   /** The error of the simulation, where the live cluster's upgrade is refused or fails. */
   readonly fails?: string;
@@ -77,15 +84,15 @@ interface Case {
 
 const cases: Readonly<Record<string, Case>> = {
   "Rook with two OSDs on each node": {
-    install: (world) => {
-      installRook(world, { osdsPerNode: 2 });
+    install: (sim) => {
+      installRook(sim, { osdsPerNode: 2 });
     },
     paused: ["rook-ceph/rook-ceph-operator"],
     named: [/Ceph/],
   },
   Longhorn: {
-    install: (world) => {
-      installLonghorn(world, { volumes: 1 });
+    install: (sim) => {
+      installLonghorn(sim, { volumes: 1 });
     },
     paused: ["data-1"],
     named: [/Longhorn/],
@@ -95,36 +102,36 @@ const cases: Readonly<Record<string, Case>> = {
     paused: ["cnpg-system/cnpg-controller-manager"],
   },
   "CloudNativePG with one instance": {
-    install: (world) => {
-      installCloudNativePg(world, { instances: 1 });
+    install: (sim) => {
+      installCloudNativePg(sim, { instances: 1 });
     },
     fails: "DRAIN_BLOCKED",
     named: [/database\/postgres/],
   },
   "a rollout in progress": { install: installRollout, named: [/Rollouts.*shop\/checkout/] },
   "a stuck rollout": {
-    install: (world) => {
-      installRollout(world, { isStuck: true });
+    install: (sim) => {
+      installRollout(sim, { isStuck: true });
     },
     named: [/Rollouts.*shop\/checkout/, /Failing/],
   },
   "a stuck rollout that has used up its PDB": {
-    install: (world) => {
-      installRollout(world, { isStuck: true, replicas: 4 });
+    install: (sim) => {
+      installRollout(sim, { isStuck: true, replicas: 4 });
     },
     fails: "DRAIN_BLOCKED",
     named: [/Rollouts/, /Failing/],
   },
   "a local volume for each replica": {
-    install: (world) => {
-      installLocalPath(world, { replicas: 3, minAvailable: 2 });
+    install: (sim) => {
+      installLocalPath(sim, { replicas: 3, minAvailable: 2 });
     },
     paused: ["local-path-storage/local-path-provisioner"],
   },
   "replicas that share a node": {
-    install: (world) => {
-      placeWorkload(world, "together", [worker3, worker3]);
-      placeWorkload(world, "spread", [worker2, worker3]);
+    install: (sim) => {
+      placeWorkload(sim, "together", [worker3, worker3]);
+      placeWorkload(sim, "spread", [worker2, worker3]);
     },
     paused: ["together"],
   },
@@ -137,14 +144,14 @@ const cases: Readonly<Record<string, Case>> = {
     paused: ["twin"],
   },
   "a bare pod that must not be evicted": {
-    install: (world) => void plantDefect(world, { kind: "bare-pod", node: worker2 }),
+    install: (sim) => void plantDefect(sim, { kind: "bare-pod", node: worker2 }),
     request: { drain: { barePods: "refuse" } },
     fails: "DRAIN_REFUSED",
     named: [/Downtime/],
   },
   "CI jobs with a PDB": {
-    install: (world) => {
-      installCiRunners(world, { kind: "gitlab", hasPdb: true });
+    install: (sim) => {
+      installCiRunners(sim, { kind: "gitlab", hasPdb: true });
     },
     paused: ["ci/gitlab-runner"],
     named: [/must finish/],
@@ -189,26 +196,26 @@ const cases: Readonly<Record<string, Case>> = {
     named: [/affinity.*default\/a\./],
   },
   "cordoned and tainted nodes that leave one place": {
-    install: (world) => {
-      editNode(world, worker2, (node) => void (node.spec = { unschedulable: true }));
+    install: (sim) => {
+      editNode(sim, worker2, (node) => void (node.spec = { unschedulable: true }));
       editNode(
-        world,
+        sim,
         worker3,
         (node) => void (node.spec = { taints: [{ key: "gpu", effect: "NoSchedule" }] }),
       );
-      installObjects(world, [app("a", 2), pdb("a", ["a"], { minAvailable: 1 })]);
+      installObjects(sim, [app("a", 2), pdb("a", ["a"], { minAvailable: 1 })]);
     },
     fails: "DRAIN_BLOCKED",
   },
   "worker groups and a locked node": {
-    install: (world) => {
+    install: (sim) => {
       editNode(
-        world,
+        sim,
         worker3,
         ({ metadata }) => void Object.assign(metadata.labels ?? {}, { tier: "canary" }),
       );
       editNode(
-        world,
+        sim,
         worker2,
         ({ metadata }) => void (metadata.annotations = { [lockMark]: "repair" }),
       );
@@ -225,8 +232,8 @@ const cases: Readonly<Record<string, Case>> = {
     fails: "DRAIN_BLOCKED",
   },
   "no CoreDNS": {
-    install: (world) => {
-      disableComponent(world, "coredns");
+    install: (sim) => {
+      disableComponent(sim, "coredns");
     },
   },
   "a hook command": {
@@ -242,7 +249,7 @@ describe("readCopy", () => {
   ))
     it(`rehearses as the cluster upgrades, also anonymously: ${title}`, async () => {
       const cluster = caseCluster({ workers: 3, workloads: [], talosVersion: "1.13.0" });
-      install(cluster.world);
+      install(cluster.sim);
       const request = { upgradeType: "os", talosVersion: "1.13.9", ...given.request };
       const copy = await copyOf(cluster, request);
       const rehearsed = await rehearse(copy);

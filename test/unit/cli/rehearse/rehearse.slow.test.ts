@@ -7,7 +7,7 @@ import type { RehearsalAsJson } from "../../../../cli/rehearse/rehearsal-json";
 import { planRuns } from "../../../../cli/rehearse/scenarios";
 import { simulate } from "../../../../cli/rehearse/simulate";
 import { fileLimits } from "../../../../provider/ports/file-limits";
-import { type Sandbox, startSandbox } from "../../../../simulator/start-simulator";
+import { type Simulator, startSimulator } from "../../../../simulator/start-simulator";
 import { findTalosctl } from "../../../../scripts/find-tools";
 import { runProgram } from "../run-program";
 import { buildCopy } from "./build-copy";
@@ -171,23 +171,23 @@ describe("the command rehearse", () => {
 
   describe("with a live cluster", () => {
     const home = mkdtempSync(join(tmpdir(), "rehearse-sandbox-"));
-    let sandbox: Sandbox;
+    let simulator: Simulator;
     const target = (talos: string, kubernetes: string): readonly string[] => [
-      ...["--talosconfig", sandbox.talosconfigPath, "--talos", talos, "--kubernetes", kubernetes],
+      ...["--talosconfig", simulator.talosconfigPath, "--talos", talos, "--kubernetes", kubernetes],
     ];
 
     before(async () => {
-      const world = { talosVersion: "1.12.0", kubernetesVersion: "1.34.1" };
-      sandbox = await startSandbox({ directory: home, world });
+      const sim = { talosVersion: "1.12.0", kubernetesVersion: "1.34.1" };
+      simulator = await startSimulator({ directory: home, sim });
       env = {
-        PULUMI_TALOS_UPGRADE_MIRRORS: sandbox.mirrors,
+        PULUMI_TALOS_UPGRADE_MIRRORS: simulator.mirrors,
         PULUMI_TALOS_UPGRADE_TALOSCTL: await findTalosctl("1.13.0"),
       };
     });
 
     after(() => {
       env = {};
-      sandbox.stop();
+      simulator.stop();
       rmSync(home, { recursive: true });
     });
 

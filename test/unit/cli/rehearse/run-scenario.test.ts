@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import type { ClusterCopy } from "../../../../cli/rehearse/cluster-copy";
-import { differenceInPlan, tellStory } from "../../../../cli/rehearse/run-scenario";
+import { differenceInPlan, runScenario } from "../../../../cli/rehearse/run-scenario";
 import { buildCopy } from "./build-copy";
 
 const copy = buildCopy();
@@ -13,7 +13,7 @@ describe("differenceInPlan", () => {
   });
 });
 
-describe("tellStory", () => {
+describe("runScenario", () => {
   const id = "a".repeat(64);
   const factory = "factory.corp.example";
   const schematic = { id, factory, extensions: [{ name: "own-driver", version: "v1" }] };
@@ -28,6 +28,6 @@ describe("tellStory", () => {
       const nodes = copy.nodes.map((node) => ({ ...node, schematic }));
       const own = { ...copy, nodes, arguments: { ...copy.arguments, ...given } };
       assert.equal(await differenceInPlan(own), undefined);
-      assert.equal((await tellStory(own, { seed: 0, faults: [] })).problem, undefined);
+      assert.equal((await runScenario(own, { seed: 0, faults: [] })).problem, undefined);
     });
 });

@@ -1,5 +1,9 @@
 import assert from "node:assert/strict";
-import { restoreReleases, savedReleasesSchema, saveReleases } from "../../../../cli/rehearse/saved-releases";
+import {
+  restoreReleases,
+  savedReleasesSchema,
+  saveReleases,
+} from "../../../../cli/rehearse/saved-releases";
 import type { SupportMatrix } from "../../../../provider/model/releases";
 import { makePlan } from "../../../../provider/plan/make-plan";
 import { extendMatrix } from "../../../../provider/releases/matrix";

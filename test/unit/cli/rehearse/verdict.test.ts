@@ -5,7 +5,7 @@ import { describeRehearsal } from "../../../../cli/rehearse/describe-rehearsal";
 import { rehearsalPage } from "../../../../cli/rehearse/rehearsal-page";
 import { planRuns } from "../../../../cli/rehearse/scenarios";
 import type { Simulation } from "../../../../cli/rehearse/simulate";
-import { tellStory, type Told } from "../../../../cli/rehearse/run-scenario";
+import { runScenario, type Told } from "../../../../cli/rehearse/run-scenario";
 import { assess, type Preflight, type Rehearsal } from "../../../../cli/rehearse/verdict";
 import type { Finding } from "../../../../provider/model/plan";
 import { buildCopy } from "./build-copy";
@@ -36,7 +36,7 @@ describe("the verdict of a rehearsal", () => {
   let allRuns: readonly Told[];
 
   before(async () => {
-    faultFree = await tellStory(copy, { seed: 0, faults: [] });
+    faultFree = await runScenario(copy, { seed: 0, faults: [] });
     allRuns = planRuns(copy).map((run) =>
       run.faults.length === 0 ? faultFree : { ...faultFree, ...run, problem },
     );

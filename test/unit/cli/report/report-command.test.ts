@@ -10,7 +10,11 @@ import type { UpgradeReport } from "../../../../provider/model/state";
 import { fileLimits } from "../../../../provider/ports/file-limits";
 import { reportPath } from "../../../../provider/report/cluster-files";
 import { systemFiles } from "../../../../provider/adapters/system/files";
-import { oldClusterUid, oldFile, oldReportName } from "../../../integration/compatibility/old-files";
+import {
+  oldClusterUid,
+  oldFile,
+  oldReportName,
+} from "../../../integration/compatibility/old-files";
 import { buildReport } from "./build-report";
 
 /** The stack `prod` is selected. No stack has settings, so no cluster can be reached. */

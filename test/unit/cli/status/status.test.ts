@@ -18,37 +18,37 @@ import {
 import { recordText } from "../../../../provider/lease/lease-record";
 import { backupStores } from "../../../../provider/backup/stores/open-stores";
 import { buildRequest } from "../../../support/request-builder";
-import { type FakeWorld, fakeWorld } from "../../provider/lifecycle/support/fake-joints";
+import { type FakeSimulated, fakeSimulated } from "../../provider/lifecycle/support/fake-joints";
 import { buildRecord, freeLease } from "../../provider/lease/build-record";
 import { heldLease, holder } from "../lease/held-lease";
 
 describe("status", () => {
-  let world: FakeWorld;
+  let sim: FakeSimulated;
 
   beforeEach(async () => {
-    world = await fakeWorld();
+    sim = await fakeSimulated();
   });
 
   afterEach(() => {
-    world.remove();
+    sim.remove();
   });
 
   const read = (
     isAsked = true,
     request = buildRequest(),
-    leases: Leases = world.leases,
+    leases: Leases = sim.leases,
   ): Promise<Status> => {
-    const { clock, files, openCluster } = world.joints;
-    const joints = {
+    const { clock, files, openCluster } = sim.dependencies;
+    const dependencies = {
       files,
       backupStores: backupStores({ clock, files }),
       openCluster: async (opened: typeof request) => ({ ...(await openCluster(opened)), leases }),
     };
-    const asked = { ...request, backupDirectory: world.folder };
-    return readStatus(asked, isAsked, joints);
+    const asked = { ...request, backupDirectory: sim.folder };
+    return readStatus(asked, isAsked, dependencies);
   };
   const tell = async (...given: Parameters<typeof read>): Promise<string> =>
-    describeStatus(await read(...given), world.now);
+    describeStatus(await read(...given), sim.now);
 
   it("tells what runs, that nobody upgrades it, and what is pending", async () => {
     const lines = (await tell()).split("\n");
@@ -56,7 +56,7 @@ describe("status", () => {
     assert.equal(lines[1], "Nobody is upgrading it.");
     assert.match(lines[2] ?? "", /^Pending: 2 hops, .*Talos 1\.12\.0 → 1\.13\.0\.$/);
     assert.equal(lines[3], "No etcd backup of it was found.");
-    assert.equal(world.calls.closed, 1);
+    assert.equal(sim.calls.closed, 1);
     const reached = buildRequest({ talosVersion: "1.12.0", kubernetesVersion: "1.34.1" });
     assert.match(await tell(true, reached), /\nNothing is pending\.\n/);
     assert.match(await tell(false), /\nPending: unknown without the requested versions/);
@@ -76,15 +76,15 @@ describe("status", () => {
     const run = { who: "alice", host: "laptop", stack: "dev", processId: 4711, runId: "8f2a" };
     const record = recordText(buildRecord({ run }));
     const annotations = { [inFlightMark]: "demo-worker-1", [recordMark]: record };
-    const { leases } = await heldLease({ annotations, renewedAt: world.now });
+    const { leases } = await heldLease({ annotations, renewedAt: sim.now });
     const told = await tell(true, buildRequest(), leases);
     assert.match(told, /held by alice@laptop[^]*In flight: demo-worker-1/);
     assert.match(told, /At step "Upgrade the workers"/);
   });
 
   it("tells of a run that did not end well", async () => {
-    const { clusterUid } = world.snapshot;
-    await world.leases.create(freeLease(buildRecord({ clusterUid })));
+    const { clusterUid } = sim.snapshot;
+    await sim.leases.create(freeLease(buildRecord({ clusterUid })));
     assert.match(await tell(), /Nobody is upgrading it\.\nThe previous run did not finish: /);
     assert.doesNotMatch(await tell(), /This run/);
   });
@@ -103,23 +103,23 @@ describe("status", () => {
   for (const [title, offsetMs, marks, state] of holders) {
     it(`reports a holder ${title} as ${state}`, async () => {
       const annotations = { [progressMark]: progress, ...marks };
-      const { leases } = await heldLease({ annotations, renewedAt: world.now + offsetMs });
+      const { leases } = await heldLease({ annotations, renewedAt: sim.now + offsetMs });
       const status = await read(true, buildRequest(), leases);
-      assert.equal(fieldsOf(statusAsJson(status, world.now))["state"], state);
-      const text = describeStatus(status, world.now);
+      assert.equal(fieldsOf(statusAsJson(status, sim.now))["state"], state);
+      const text = describeStatus(status, sim.now);
       assert.equal(text.match(/demo-worker-1: Waiting, 50 s: beforeNode hook/g)?.length, 1);
       assert.equal(/In flight|~8 min/.test(text), state === "running", text);
     });
   }
 
   it("reports no refusal for a cluster that a live run is changing", async () => {
-    world.snapshot = { ...world.snapshot, etcd: world.snapshot.etcd.slice(1) };
+    sim.snapshot = { ...sim.snapshot, etcd: sim.snapshot.etcd.slice(1) };
     const verdictAt = async (renewedAt: number) => {
       const { leases } = await heldLease({ renewedAt });
-      return verdictOf(await read(true, buildRequest(), leases), world.now);
+      return verdictOf(await read(true, buildRequest(), leases), sim.now);
     };
     assert.deepEqual(
-      [await verdictAt(world.now), await verdictAt(world.now - 3_600_000)],
+      [await verdictAt(sim.now), await verdictAt(sim.now - 3_600_000)],
       ["pending", "refused"],
     );
   });
@@ -130,7 +130,7 @@ describe("status", () => {
     assert.ok(first !== undefined && second !== undefined);
     const nodes = [{ ...first, talosVersion: "1.13.0" }, ...others];
     const snapshot = { ...status.snapshot, nodes, unreadable: [{ ...second, reason: "down" }] };
-    const text = describeStatus({ ...status, snapshot }, world.now);
+    const text = describeStatus({ ...status, snapshot }, sim.now);
     assert.ok(text.includes(`1.13.0 (1 node) and 1.12.0 (${others.length} nodes)`), text);
     assert.ok(text.includes(`Unreachable: ${second.name}.`), text);
   });

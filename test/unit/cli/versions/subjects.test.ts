@@ -7,34 +7,34 @@ import { PortError } from "../../../../provider/ports";
 import { buildRequest } from "../../../support/request-builder";
 import { buildSnapshot, withNode } from "../../../support/snapshot-builder";
 import {
-  type FakeWorld,
-  fakeWorld,
+  type FakeSimulated,
+  fakeSimulated,
   seizeLease,
 } from "../../provider/lifecycle/support/fake-joints";
 
 describe("surveying a live cluster", () => {
-  let world: FakeWorld;
+  let sim: FakeSimulated;
   let observations: number;
 
   beforeEach(async () => {
-    world = await fakeWorld();
+    sim = await fakeSimulated();
     observations = 0;
   });
 
   afterEach(() => {
-    world.remove();
+    sim.remove();
   });
 
   const unreachable = () => Promise.reject(new PortError({ kind: "unreachable", message: "down" }));
   const survey = (): Promise<Survey> =>
-    surveyCluster(buildRequest({ backupDirectory: world.folder }), {
-      ...world.joints,
+    surveyCluster(buildRequest({ backupDirectory: sim.folder }), {
+      ...sim.dependencies,
       openCluster: async (request) => ({
-        ...(await world.joints.openCluster(request)),
+        ...(await sim.dependencies.openCluster(request)),
         talos: new Proxy({}, { get: () => unreachable }) as never,
         observe: () => {
           observations += 1;
-          return Promise.resolve(world.snapshot);
+          return Promise.resolve(sim.snapshot);
         },
       }),
     });
@@ -43,17 +43,17 @@ describe("surveying a live cluster", () => {
 
   it("observes once, and shows mixed versions as a range", async () => {
     const snapshot = buildSnapshot();
-    world.snapshot = withNode(snapshot, snapshot.nodes[0]?.name ?? "", { talosVersion: "1.13.0" });
+    sim.snapshot = withNode(snapshot, snapshot.nodes[0]?.name ?? "", { talosVersion: "1.13.0" });
     assert.match(await describeIt(), /^Running +Talos 1\.12\.0 to 1\.13\.0 .*\nPatch +1\.13\./);
-    assert.deepEqual([observations, world.calls.closed], [1, 1]);
+    assert.deepEqual([observations, sim.calls.closed], [1, 1]);
   });
 
   it("blocks every row for an unreadable node, unless another run is upgrading it", async () => {
     const down = { name: "down", address: "10.5.0.9", role: "worker", reason: "down" } as const;
-    world.snapshot = { ...buildSnapshot(), unreadable: [down] };
+    sim.snapshot = { ...buildSnapshot(), unreadable: [down] };
     assert.equal((await survey()).isComplete, false);
     assert.match(await describeIt(), /refused NODE_UNREADABLE \(Patch, Next minor, Newest\)/);
-    await seizeLease(world);
+    await seizeLease(sim);
     const text = await describeIt();
     assert.doesNotMatch(text, /NODE_UNREADABLE/);
     assert.match(text, /bob@desk/);

@@ -3,7 +3,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { changeFactory } from "../../../../simulator/cluster/factory/releases";
-import { type Sandbox, startSandbox } from "../../../../simulator/start-simulator";
+import { type Simulator, startSimulator } from "../../../../simulator/start-simulator";
 import type { SurveyAsJson } from "../../../../cli/versions/survey-json";
 import { levels } from "../../../../cli/versions/targets";
 import { approximately } from "../../../../provider/plan/lines/estimate";
@@ -12,7 +12,7 @@ import { advisory } from "./run-command";
 
 describe("versions, on a cluster", () => {
   let directory: string;
-  let sandbox: Sandbox;
+  let simulator: Simulator;
   const file = "Pulumi.dev.yaml";
   const put = (name: string, text: string): void => writeFileSync(join(directory, name), text);
   const stackFile = (): string => readFileSync(join(directory, file), "utf8");
@@ -20,7 +20,7 @@ describe("versions, on a cluster", () => {
 
   const run = (...words: readonly string[]) => {
     const env = {
-      PULUMI_TALOS_UPGRADE_MIRRORS: sandbox.mirrors,
+      PULUMI_TALOS_UPGRADE_MIRRORS: simulator.mirrors,
       XDG_CACHE_HOME: join(directory, "cache"),
     };
     return runProgram({ cwd: directory, env }, ...words, "--stack-file", file, "--json");
@@ -32,19 +32,19 @@ describe("versions, on a cluster", () => {
 
   before(async () => {
     directory = mkdtempSync(join(tmpdir(), "versions-on-a-cluster-"));
-    const world = { talosVersion: "1.12.0", kubernetesVersion: "1.34.1" };
-    sandbox = await startSandbox({ directory: join(directory, "sandbox"), world });
-    changeFactory(sandbox.world, { published: ["1.12.90", "1.13.90"] });
+    const sim = { talosVersion: "1.12.0", kubernetesVersion: "1.34.1" };
+    simulator = await startSimulator({ directory: join(directory, "sandbox"), sim });
+    changeFactory(simulator.sim, { published: ["1.12.90", "1.13.90"] });
     put("Pulumi.yaml", "name: p\nruntime: nodejs\n");
   });
 
   after(() => {
-    sandbox.stop();
+    simulator.stop();
     rmSync(directory, { recursive: true });
   });
 
   afterEach("has not changed the cluster", () => {
-    assert.ok(sandbox.world.log.every(({ isMutation }) => !isMutation));
+    assert.ok(simulator.sim.log.every(({ isMutation }) => !isMutation));
   });
 
   it("agrees with plan on every row that it writes", async () => {
@@ -108,7 +108,7 @@ describe("versions, on a cluster", () => {
 
   it("adds config to a stack file that has none", async () => {
     put(file, "# new\n");
-    await versions("--write", "patch", "--talosconfig", sandbox.talosconfigPath);
+    await versions("--write", "patch", "--talosconfig", simulator.talosconfigPath);
     assert.match(stackFile(), /^# new\nconfig:\n {2}p:talosVersion: "1\.12\.90"\n/);
   });
 

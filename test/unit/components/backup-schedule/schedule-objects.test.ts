@@ -3,7 +3,10 @@ import { readFileSync } from "node:fs";
 import assert from "node:assert/strict";
 import { parse } from "yaml";
 import { projectRoot } from "../../../../scripts/project-root";
-import { backupPod, scheduleObjects } from "../../../../components/backup-schedule/schedule-objects";
+import {
+  backupPod,
+  scheduleObjects,
+} from "../../../../components/backup-schedule/schedule-objects";
 import { readScheduleSettings } from "../../../../components/backup-schedule/schedule-settings";
 import { countedResources } from "../../../../provider/ports/object-counts";
 import { backupArguments } from "../../../../provider/backup/arguments";

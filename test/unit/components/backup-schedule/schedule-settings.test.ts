@@ -4,11 +4,7 @@ import {
   type EtcdBackupScheduleArgs,
   readScheduleSettings,
 } from "../../../../components/backup-schedule/schedule-settings";
-import {
-  allArguments,
-  leastArguments,
-  recipient,
-} from "../support/schedule-arguments";
+import { allArguments, leastArguments, recipient } from "../support/schedule-arguments";
 
 describe("readScheduleSettings", () => {
   it("fills in what is left out", () => {
@@ -103,7 +99,7 @@ function propertiesOf(args: object, name = "nightly"): string[] {
     const { message } = error as Error;
     assert.match(message, /^Code: INPUTS_WRONG$/m);
     const list = /^Why: (.*)\.$/m.exec(message)?.[1] ?? "";
-    return list.split("; ").map((mistake) => mistake.split(" ")[0] ?? "");
+    return list.split("; ").map((invalid) => invalid.split(" ")[0] ?? "");
   }
 }
 

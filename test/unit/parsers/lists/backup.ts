@@ -9,14 +9,22 @@ import {
 import { readIdentities } from "../../../../cli/backup/verify-backup";
 import { openSealing } from "../../../../provider/backup/encryption/age";
 import { describeFailure } from "../../../../provider/backup/snapshot/take-snapshot";
-import { baseOfPlace, isStoredName, manifestEnding, safeName } from "../../../../provider/backup/file-names";
+import {
+  baseOfPlace,
+  isStoredName,
+  manifestEnding,
+  safeName,
+} from "../../../../provider/backup/file-names";
 import { manifestText, parseManifest } from "../../../../provider/backup/manifest";
 import { readBackups, readManifest } from "../../../../provider/backup/archive/read-backups";
 import { orphansAmong } from "../../../../provider/backup/archive/retain-backups";
 import type { Sealing } from "../../../../provider/backup/ports";
 import { failureFacts } from "../../../../provider/backup/stores/explain-s3-failure";
 import { readBackupConfig } from "../../../../cli/backup/backup-config";
-import { cronProblem, readScheduleSettings } from "../../../../components/backup-schedule/schedule-settings";
+import {
+  cronProblem,
+  readScheduleSettings,
+} from "../../../../components/backup-schedule/schedule-settings";
 import { scheduleObjects } from "../../../../components/backup-schedule/schedule-objects";
 import { observeForBackup } from "../../../../provider/observe/observe-for-backup";
 import { buildManifest } from "../../../support/manifest-builder";

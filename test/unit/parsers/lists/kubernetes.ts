@@ -2,7 +2,10 @@ import { describeLease } from "../../../../cli/describe-lease";
 import { readFailure, toPortError } from "../../../../provider/adapters/kubernetes/api-failure";
 import { evict, kubernetesApi } from "../../../../provider/adapters/kubernetes/kubernetes-api";
 import { HttpFailure } from "../../../../provider/adapters/kubernetes/http-exchange";
-import { parseKubeconfig, withFilesBeside } from "../../../../provider/adapters/kubernetes/kubeconfig";
+import {
+  parseKubeconfig,
+  withFilesBeside,
+} from "../../../../provider/adapters/kubernetes/kubeconfig";
 import type { KubernetesClient } from "../../../../provider/adapters/kubernetes/kubernetes-client";
 import { kubernetesInspection } from "../../../../provider/adapters/kubernetes/kubernetes-inspection";
 import { kubernetesJournals } from "../../../../provider/adapters/kubernetes/kubernetes-journals";

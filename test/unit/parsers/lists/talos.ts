@@ -14,7 +14,10 @@ import { configurationReader } from "../../../../provider/observe/configuration-
 import { documentReader } from "../../../../provider/observe/read-documents";
 import { readExtensions, readSchematic } from "../../../../provider/observe/build-node";
 import { namesImage } from "../../../../provider/run/node/pull-image";
-import { readKubeconfigArchive, type TalosClient } from "../../../../provider/adapters/talos/talos-client";
+import {
+  readKubeconfigArchive,
+  type TalosClient,
+} from "../../../../provider/adapters/talos/talos-client";
 import { accessFacts, unwrapMachineConfiguration } from "../../../../provider/adapters/talos/facts";
 import { decodeCredentials } from "../../../../provider/adapters/talos/credentials";
 import {

@@ -1,18 +1,16 @@
 import assert from "node:assert/strict";
 import { backupArguments, backupKeeping } from "../../../../provider/backup/arguments";
-import { schemaMistakes } from "../../../../provider/inputs/schema-errors";
+import { schemaErrors } from "../../../../provider/inputs/schema-errors";
 import { defaultBackupKeeping } from "../../../../provider/inputs/defaults";
 import { inputContext } from "../inputs/least-inputs";
 
 const recipient = `age1${"q".repeat(58)}`;
 const s3 = { kind: "s3", bucket: "backups" };
 
-function mistakesIn(given: unknown): string[] {
+function validationErrorsIn(given: unknown): string[] {
   const parsed = backupArguments.safeParse(given);
   if (parsed.success) return [];
-  return schemaMistakes(parsed.error.issues).map(
-    ({ property, reason }) => `${property}: ${reason}`,
-  );
+  return schemaErrors(parsed.error.issues).map(({ property, reason }) => `${property}: ${reason}`);
 }
 
 const table: readonly (readonly [unknown, RegExp])[] = [
@@ -48,12 +46,12 @@ const table: readonly (readonly [unknown, RegExp])[] = [
 describe("backupArguments", () => {
   for (const [given, wanted] of table) {
     it(`refuses ${JSON.stringify(given)}`, () => {
-      const mistakes = mistakesIn(given);
+      const validationErrors = validationErrorsIn(given);
       assert.ok(
-        mistakes.some((mistake) => wanted.test(mistake)),
-        mistakes.join("\n"),
+        validationErrors.some((invalid) => wanted.test(invalid)),
+        validationErrors.join("\n"),
       );
-      assert.ok(!mistakes.join().includes("secret@"));
+      assert.ok(!validationErrors.join().includes("secret@"));
     });
   }
 
@@ -63,7 +61,7 @@ describe("backupArguments", () => {
       maxAgeSeconds: -1,
       retention: { newest: "x" },
     };
-    assert.equal(mistakesIn(given).length, 3);
+    assert.equal(validationErrorsIn(given).length, 3);
   });
 });
 

@@ -1,9 +1,17 @@
 import assert from "node:assert/strict";
-import { ensureBackup, findYoung, type GateOptions } from "../../../../provider/backup/ensure-backup";
+import {
+  ensureBackup,
+  findYoung,
+  type GateOptions,
+} from "../../../../provider/backup/ensure-backup";
 import { type BackupStore, StoreError } from "../../../../provider/backup/ports";
 import { sealedTo } from "../../../../provider/backup/encryption/encrypt";
 import type { BackupEncryption } from "../../../../provider/backup/settings";
-import { backupSubjectOf, type BackupSubject, factsOfCluster } from "../../../../provider/backup/subject";
+import {
+  backupSubjectOf,
+  type BackupSubject,
+  factsOfCluster,
+} from "../../../../provider/backup/subject";
 import type { Talosctl } from "../../../../provider/ports";
 import { buildEtcdDatabase, withChecksum } from "../../../support/bbolt-builder";
 import { buildCommandResult } from "../../../support/command-result-builder";

@@ -3,7 +3,7 @@ import type { S3Setting } from "../../../../provider/backup/settings";
 import { systemClock } from "../../../../provider/adapters/system/clock";
 import { openS3Store } from "../../../../provider/backup/stores/s3-store";
 import { s3Limits } from "../../../../provider/backup/stores/open-bucket";
-import { type Ill, startHostileProxy } from "./stores/hostile-proxy";
+import { type Degradation, startHostileProxy } from "./stores/hostile-proxy";
 import type { S3Server } from "./stores/s3-server";
 import { killable, type Killable } from "./kill-points";
 
@@ -18,7 +18,7 @@ export async function killableAtRequest(
 ): Promise<Killable> {
   const points: string[] = [];
   const dying = killable(ports, Number.POSITIVE_INFINITY);
-  const proxy = await startHostileProxy(server, ({ method, url }): Ill | undefined => {
+  const proxy = await startHostileProxy(server, ({ method, url }): Degradation | undefined => {
     if (points.length > killAt) return { kind: "silence" };
     const what = `${method} ${url.replace(/^[^?]*\//, "").slice(0, 60)}`;
     points.push(`before ${what}`, `after ${what}`);

@@ -1,6 +1,10 @@
 import assert from "node:assert/strict";
 import { previewPrograms } from "../../../../provider/health-checks/preview-checks";
-import { healthChecks, hooksArguments, withoutGaps } from "../../../../provider/inputs/health-checks";
+import {
+  healthChecks,
+  hooksArguments,
+  withoutGaps,
+} from "../../../../provider/inputs/health-checks";
 import { buildRequest } from "../../../support/request-builder";
 
 it("previewPrograms names each program that is missing once", async () => {

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
-import { askHealthChecks } from "../../../../provider/health-checks/run-health-checks";
+import { runHealthChecks } from "../../../../provider/health-checks/run-health-checks";
 import { healthChecks } from "../../../../provider/inputs/health-checks";
 import { PortError } from "../../../../provider/ports";
 import type { OutsideRequest, OutsideResponse } from "../../../../provider/ports/external";
 import { requireOwnChecks } from "../../../../provider/run/checks";
 import { simulate } from "../../../simulation/simulate";
-import { world } from "../run/programs";
+import { sim } from "../run/programs";
 
 const minute = 60_000;
 const firing = 'ALERTS{alertstate="firing", severity="critical"}';
@@ -35,7 +35,7 @@ describe("the response to a Prometheus check", () => {
     ],
   ] as const)
     it(title, async () => {
-      const [failure] = await askHealthChecks(checksOf("up"), {
+      const [failure] = await runHealthChecks(checksOf("up"), {
         kubernetes: { objects: () => Promise.resolve([]) },
         outside: { run: () => assert.fail(), send: () => Promise.resolve(response) },
       });
@@ -63,8 +63,8 @@ async function upgradeWithRestart(scenario: Scenario) {
     brokenUntilMs = 0,
     hasRuntimeInfo = true,
   } = scenario;
-  const { world: live, start } = simulate({
-    world,
+  const { sim: live, start } = simulate({
+    sim,
     request: { healthChecks: checksOf(query, timeout) },
   });
   const upgraded = () =>
@@ -126,7 +126,7 @@ describe("a run that restarts the Prometheus of a check", () => {
     });
 
   it("waits for a Prometheus that is down for as long as another node is being upgraded", async () => {
-    const { clock, settle, start } = simulate({ world, request: { healthChecks: checksOf("up") } });
+    const { clock, settle, start } = simulate({ sim, request: { healthChecks: checksOf("up") } });
     const send = (): OutsideResponse => {
       if (clock.now() > 40 * minute) run.record.inFlight.clear();
       return clock.now() > 42 * minute ? json({ data: empty }) : json({}, 503);

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
-import { askHealthChecks } from "../../../../provider/health-checks/run-health-checks";
+import { runHealthChecks } from "../../../../provider/health-checks/run-health-checks";
 import { healthChecks } from "../../../../provider/inputs/health-checks";
 import type { Fields } from "../../../../provider/model/fields";
 import { type ObjectSelection, PortError } from "../../../../provider/ports";
 import type { ServiceProxy } from "../../../../provider/ports/services";
-import type { Outside } from "../../../../provider/ports/external";
+import type { External } from "../../../../provider/ports/external";
 
 const deployments = [
   {
@@ -19,7 +19,7 @@ const deployments = [
 ];
 const deployment = { apiVersion: "apps/v1", kind: "Deployment", expr: "status.ready == 1" };
 
-const nobody: Pick<Outside, "run" | "send"> = {
+const nobody: Pick<External, "run" | "send"> = {
   run: () => Promise.resolve({ exitCode: 0, outcome: "" }),
   send: () =>
     Promise.reject(new PortError({ kind: "unreachable", message: "prom cannot be reached" })),
@@ -32,13 +32,13 @@ describe("askHealthChecks", () => {
     lists = [];
   });
 
-  const ask = async (checks: readonly unknown[], outside: Partial<Outside> = {}) => {
+  const ask = async (checks: readonly unknown[], outside: Partial<External> = {}) => {
     const objects = (selection: ObjectSelection): Promise<readonly Fields[] | undefined> => {
       lists.push(selection);
       return Promise.resolve(selection.kind === "Deployment" ? deployments : undefined);
     };
     const asked = { kubernetes: { objects }, outside: { ...nobody, ...outside } };
-    const closed = await askHealthChecks(healthChecks.parse(checks), asked);
+    const closed = await runHealthChecks(healthChecks.parse(checks), asked);
     return closed.map(({ reason }) => reason);
   };
 
@@ -111,7 +111,7 @@ describe("askHealthChecks", () => {
     const judge = async (callService: ServiceProxy["callService"]) => {
       const kubernetes = { objects: () => Promise.resolve([]), callService };
       const checks = healthChecks.parse([{ prometheus }]);
-      return (await askHealthChecks(checks, { kubernetes, outside: nobody }))[0]?.reason;
+      return (await runHealthChecks(checks, { kubernetes, outside: nobody }))[0]?.reason;
     };
     const answer = '{"data":{"resultType":"vector","result":[]}}';
     assert.equal(await judge(() => Promise.resolve({ status: 200, text: answer })), undefined);
@@ -122,7 +122,7 @@ describe("askHealthChecks", () => {
 
   it("runs a command, and says how it failed", async () => {
     const check = { command: ["./healthy", "--all"], timeout: "5s" };
-    const run: Outside["run"] = ({ command, deadlineMs }) => {
+    const run: External["run"] = ({ command, deadlineMs }) => {
       assert.deepEqual([command, deadlineMs], [check.command, 5_000]);
       return Promise.resolve({ exitCode: 1, outcome: "./healthy exited with code 1: no quorum" });
     };
@@ -133,7 +133,7 @@ describe("askHealthChecks", () => {
     const objects = () => Promise.resolve([{ metadata: { name: "s" }, data: { key: "hunter2" } }]);
     const secret = { apiVersion: "v1", kind: "Secret", expr: 'object.data.key == ""' };
     const asked = { kubernetes: { objects }, outside: nobody };
-    const [closed] = await askHealthChecks(healthChecks.parse([secret]), asked);
+    const [closed] = await runHealthChecks(healthChecks.parse([secret]), asked);
     assert.equal(closed?.reason, "Secret s: its expr does not hold");
   });
 });

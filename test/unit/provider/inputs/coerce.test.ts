@@ -71,9 +71,9 @@ describe("arguments as people type them", () => {
   for (const [typed = "", property = "", reason = ""] of ambiguous) {
     it(`rejects ${typed}`, () => {
       const parsed = read(typed);
-      const [mistake] = parsed.kind === "mistakes" ? parsed.mistakes : [];
-      assert.ok(mistake?.property.startsWith(property), JSON.stringify(parsed));
-      assert.ok(mistake?.reason.includes(reason), mistake?.reason);
+      const [invalid] = parsed.kind === "invalid" ? parsed.validationErrors : [];
+      assert.ok(invalid?.property.startsWith(property), JSON.stringify(parsed));
+      assert.ok(invalid?.reason.includes(reason), invalid?.reason);
     });
   }
 

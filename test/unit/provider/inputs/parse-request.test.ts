@@ -20,8 +20,8 @@ describe("parse request", () => {
 
   function propertiesOf(raw: Record<string, unknown>): string[] {
     const parsed = parseRequest(raw, inputContext);
-    assert.equal(parsed.kind, "mistakes", JSON.stringify(parsed));
-    return parsed.mistakes.map(({ property }) => property);
+    assert.equal(parsed.kind, "invalid", JSON.stringify(parsed));
+    return parsed.validationErrors.map(({ property }) => property);
   }
 
   describe("parseRequest", () => {
@@ -154,7 +154,7 @@ describe("parse request", () => {
         },
         inputContext,
       );
-      assert.deepEqual(parsed.kind === "mistakes" ? parsed.mistakes : [], [
+      assert.deepEqual(parsed.kind === "invalid" ? parsed.validationErrors : [], [
         {
           property: "talosVersion",
           reason: '"1.13.0+abc" has a build suffix, which no published release has: write "1.13.0"',
@@ -253,7 +253,7 @@ describe("parse request", () => {
       for (const name of argumentNames[""] ?? []) {
         const parsed = parseRequest({ ...leastInputs, [name]: unknownValue }, inputContext);
         const isConflict = ["talosconfig", "endpoints"].includes(name);
-        assert.equal(parsed.kind, isConflict ? "mistakes" : "unknown", name);
+        assert.equal(parsed.kind, isConflict ? "invalid" : "unknown", name);
       }
       const whole = { ...leastInputs, ...demanding };
       assert.equal(parseRequest(whole, inputContext).kind, "request");
@@ -313,9 +313,9 @@ describe("parse request", () => {
       fc.assert(
         fc.property(fc.dictionary(key, value), (raw) => {
           const parsed = parseRequest(raw, inputContext);
-          if (parsed.kind !== "mistakes") return;
-          assert.ok(parsed.mistakes.length > 0);
-          for (const { property, reason } of parsed.mistakes) {
+          if (parsed.kind !== "invalid") return;
+          assert.ok(parsed.validationErrors.length > 0);
+          for (const { property, reason } of parsed.validationErrors) {
             assert.equal(typeof property, "string");
             assert.match(reason, /\S/);
           }
@@ -358,8 +358,8 @@ describe("parse request", () => {
         const yaml = given.replaceAll("SECRET", `"${secret}"`);
         const raw = { ...leastInputs, ...(parse(`{ ${yaml} }`) as object) };
         const parsed = parseRequest(raw, inputContext);
-        assert.ok(parsed.kind === "mistakes", parsed.kind);
-        assert.doesNotMatch(JSON.stringify(parsed.mistakes), /hunter2/);
+        assert.ok(parsed.kind === "invalid", parsed.kind);
+        assert.doesNotMatch(JSON.stringify(parsed.validationErrors), /hunter2/);
       });
     }
   });

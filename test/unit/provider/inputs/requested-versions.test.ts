@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import {
-  findVersionMistake,
+  validateVersion,
   isNeeded,
   oldestTargets,
-  versionMistakes,
+  versionErrors,
 } from "../../../../provider/inputs/requested-versions";
 import { builtInMatrix } from "../../../../provider/releases/matrix";
 import { bundledPatch, newestPair } from "../../../support/releases";
@@ -45,19 +45,19 @@ describe("findVersionMistake", () => {
   ];
   for (const [value, reason] of cases) {
     it(`refuses ${JSON.stringify(value)} for talosVersion`, () => {
-      const mistake = findVersionMistake("talosVersion", value);
-      assert.deepEqual(mistake, { property: "talosVersion", reason });
+      const invalid = validateVersion("talosVersion", value);
+      assert.deepEqual(invalid, { property: "talosVersion", reason });
     });
   }
 
   it("takes a full version with or without v", () => {
     for (const value of ["1.13.0", "v1.13.0", "1.14.2", oldestTargets.talosVersion])
-      assert.equal(findVersionMistake("talosVersion", value), undefined);
+      assert.equal(validateVersion("talosVersion", value), undefined);
   });
 
   it("names Kubernetes where it is about Kubernetes", () => {
-    const mistake = findVersionMistake("kubernetesVersion", "1.3.1");
-    assert.match(mistake?.reason ?? "", /older than Kubernetes 1\.27\.0/);
+    const invalid = validateVersion("kubernetesVersion", "1.3.1");
+    assert.match(invalid?.reason ?? "", /older than Kubernetes 1\.27\.0/);
   });
 });
 
@@ -78,7 +78,7 @@ describe("needed versions", () => {
 
   it("are asked for with the two ways out", () => {
     const reasonsFor = (upgradeType: string) =>
-      versionMistakes({ upgradeType }, () => false).map(({ reason }) => reason);
+      versionErrors({ upgradeType }, () => false).map(({ reason }) => reason);
     assert.match(
       reasonsFor("both")[0] ?? "",
       /write talosVersion: "1\.\d+\.\d+" .*config set talosVersion.*, or set upgradeType: "k8s"/,

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { argumentsSchema } from "../../../../provider/inputs/arguments-schema";
-import { schemaMistakes } from "../../../../provider/inputs/schema-errors";
+import { schemaErrors } from "../../../../provider/inputs/schema-errors";
 import {
   leaseName,
   leaseNamespace,
@@ -13,10 +13,10 @@ import { weekdays } from "../../../../provider/model/request";
 const parse = (...windows: readonly unknown[]) =>
   argumentsSchema.safeParse({ maintenanceWindows: windows });
 
-function mistakesIn(...windows: readonly unknown[]): string[] {
+function validationErrorsIn(...windows: readonly unknown[]): string[] {
   const { error } = parse(...windows);
   assert.ok(error !== undefined);
-  return schemaMistakes(error.issues).map(({ property, reason }) => `${property} ${reason}`);
+  return schemaErrors(error.issues).map(({ property, reason }) => `${property} ${reason}`);
 }
 
 describe("maintenanceWindows", () => {
@@ -35,7 +35,7 @@ describe("maintenanceWindows", () => {
 
   it("tells every mistake by its place", () => {
     const wrong = { days: ["Saturday"], start: 1_320, end: "24:01", timeZone: "Berlin" };
-    assert.deepEqual(mistakesIn({ start: "22:00", end: "05:00" }, wrong), [
+    assert.deepEqual(validationErrorsIn({ start: "22:00", end: "05:00" }, wrong), [
       "maintenanceWindows[1].days[0] must be one of mon, tue, wed, thu, fri, sat, sun",
       'maintenanceWindows[1].start is wrong: write a time of day, such as "22:00"',
       'maintenanceWindows[1].end is wrong: write a time of day, such as "22:00"',
@@ -44,7 +44,7 @@ describe("maintenanceWindows", () => {
   });
 
   it("misses what must be there", () => {
-    assert.deepEqual(mistakesIn({ days: [], begin: "22:00" }), [
+    assert.deepEqual(validationErrorsIn({ days: [], begin: "22:00" }), [
       "maintenanceWindows[0].days has no day: leave it out to allow every day",
       'maintenanceWindows[0].start is required: write a time of day, such as "22:00"',
       'maintenanceWindows[0].end is required: write a time of day, such as "22:00"',

@@ -1,33 +1,36 @@
 import assert from "node:assert/strict";
 import { argumentsSchema } from "../../../../provider/inputs/arguments-schema";
-import { propertyPath, schemaMistakes } from "../../../../provider/inputs/schema-errors";
+import { propertyPath, schemaErrors } from "../../../../provider/inputs/schema-errors";
 
-function mistakesOf(raw: unknown): string[] {
+function validationErrorsOf(raw: unknown): string[] {
   const parsed = argumentsSchema.safeParse(raw);
   assert.ok(!parsed.success);
-  return schemaMistakes(parsed.error.issues).map(({ property, reason }) => `${property} ${reason}`);
+  return schemaErrors(parsed.error.issues).map(({ property, reason }) => `${property} ${reason}`);
 }
 
 describe("schemaMistakes", () => {
   it("asks what an unknown name was meant to be", () => {
-    assert.deepEqual(mistakesOf({ talosVerison: "1.13.0", workers: { paralel: 2 } }).sort(), [
-      'talosVerison is no argument: did you mean "talosVersion"?',
-      'workers.paralel is no argument: did you mean "parallel"?',
-    ]);
+    assert.deepEqual(
+      validationErrorsOf({ talosVerison: "1.13.0", workers: { paralel: 2 } }).sort(),
+      [
+        'talosVerison is no argument: did you mean "talosVersion"?',
+        'workers.paralel is no argument: did you mean "parallel"?',
+      ],
+    );
   });
 
   it("lists what there is when nothing is near", () => {
-    assert.deepEqual(mistakesOf({ backup: { bucket: "b" } }), [
+    assert.deepEqual(validationErrorsOf({ backup: { bucket: "b" } }), [
       "backup.bucket is no argument: the arguments here are directory, proof, stores, storesRequired, encryption, maxAgeSeconds, retention",
     ]);
   });
 
   it("names the place in a list", () => {
-    assert.deepEqual(mistakesOf({ nodes: ["cp-1", 7] }), [
+    assert.deepEqual(validationErrorsOf({ nodes: ["cp-1", 7] }), [
       "nodes[1] must be text: write it in quotes",
     ]);
     assert.match(
-      mistakesOf({ allow: ["control-plane-downtim"] })[0] ?? "",
+      validationErrorsOf({ allow: ["control-plane-downtim"] })[0] ?? "",
       /^allow\[0\] .*did you mean "control-plane-downtime"\?$/,
     );
   });

@@ -1,7 +1,11 @@
 import assert from "node:assert/strict";
 import fc from "fast-check";
 import { rememberSecrets } from "../../../../provider/errors/redact";
-import { closestName, editDistance, mistakesError } from "../../../../provider/inputs/validation-error";
+import {
+  closestName,
+  editDistance,
+  mistakesError,
+} from "../../../../provider/inputs/validation-error";
 
 describe("mistakesError", () => {
   it("tells every mistake with its property", () => {
@@ -24,11 +28,11 @@ describe("mistakesError", () => {
   });
 
   it("names fifty mistakes, says how many more there are, and cuts what is long", () => {
-    const mistakes = Array.from({ length: 1_000 }, (_, index) => ({
+    const validationErrors = Array.from({ length: 1_000 }, (_, index) => ({
       property: `k${String(index)}${"x".repeat(index === 0 ? 1_000_000 : 0)}`,
       reason: "is no argument",
     }));
-    const { message } = mistakesError(mistakes);
+    const { message } = mistakesError(validationErrors);
     assert.match(message, /; k49 is no argument; and 950 more\.$/m);
     assert.ok(message.length < 3_000, String(message.length));
   });

@@ -20,7 +20,7 @@ const toldBy = ({ reporter }: Pick<InProcess, "reporter">) =>
   reporter.lines.map(({ text }) => text).join("\n");
 
 function workerNode() {
-  const node = stage.world.nodes.get("demo-worker-1");
+  const node = stage.sim.nodes.get("demo-worker-1");
   assert.ok(node !== undefined);
   return node;
 }
@@ -121,7 +121,7 @@ describe("claimLease", () => {
     const second = stage.upgrader("2");
     const waiting = second.claim();
     await stage.pass(minute);
-    reboot(stage.world, workerNode(), "default");
+    reboot(stage.sim, workerNode(), "default");
     const lease = await stage.settle(waiting);
     assertTakenOver(lease);
     assert.equal(lease.transitions, 1);
@@ -134,7 +134,7 @@ describe("claimLease", () => {
   it("does not watch a lease whose holder has said that it ends, but waits for the cluster to come to rest", async () => {
     const { holding } = await stage.holder("1");
     holding.unsettled.add("the boot of 10.5.0.5");
-    reboot(stage.world, workerNode(), "default");
+    reboot(stage.sim, workerNode(), "default");
     await stage.settle(holding.leave("this process was ended by SIGTERM"));
     const second = stage.upgrader("2");
     assertTakenOver(await stage.settle(second.claim()));

@@ -8,7 +8,7 @@ import type { Holding } from "../../../../provider/lease/hold-lease";
 import type { Marks } from "../../../../provider/lease/lease-record";
 import { annotate } from "../../../../provider/run/node/fallback";
 import { withCordon } from "../../../../provider/run/drain/cordon";
-import { startWorld } from "../../simulator/in-process/start-world";
+import { startCluster } from "../../simulator/in-process/start-world";
 
 const node = "demo-worker-1";
 const address = "10.5.0.5";
@@ -17,7 +17,7 @@ const image = "ghcr.io/siderolabs/installer:v1.13.0";
 
 /** A run whose lease answers as it is told. */
 function guarded(prove: () => Promise<void> = () => Promise.resolve()) {
-  const started = startWorld({ workloads: [] });
+  const started = startCluster({ workloads: [] });
   const asked: number[] = [];
   const holding: Holding = {
     inFlight: new Set(),
@@ -76,7 +76,7 @@ describe("guardPorts", () => {
   });
 
   it("changes nothing any more when the lease is lost, and waits for nothing", async () => {
-    const { guard, world, clock, settle } = guarded(lost);
+    const { guard, sim, clock, settle } = guarded(lost);
     const patch = { unschedulable: true, annotations: {} };
     await assert.rejects(settle(guard.kubernetes.patchNode(node, patch)), { code: "LEASE_LOST" });
     const task = {
@@ -88,7 +88,7 @@ describe("guardPorts", () => {
     } as const;
     await assert.rejects(settle(guard.talosctl.upgrade(task, options)), { code: "LEASE_LOST" });
     assert.equal(await settle(annotate(guard, node, { a: "b" })), "it was taken by bob");
-    assert.deepEqual(world.log, []);
+    assert.deepEqual(sim.log, []);
     assert.ok(clock.now() < 1_000);
   });
 
@@ -147,7 +147,7 @@ describe("guardPorts", () => {
   });
 
   it("tells of each mark of ours before it is set, and when it is off", async () => {
-    const { guard, noted, settle, world } = guarded();
+    const { guard, noted, settle, sim } = guarded();
     const annotate = (annotations: Record<string, string | null>) =>
       settle(guard.kubernetes.annotateNode(node, annotations));
     const told = () => noted.splice(0).filter(([, marks]) => Object.keys(marks).length > 0);
@@ -163,7 +163,7 @@ describe("guardPorts", () => {
       [node, { fallback: "fallback" }],
       [node, { attempt: undefined }],
     ]);
-    for (const member of world.etcd.members) member.isStarted = false;
+    for (const member of sim.etcd.members) member.isStarted = false;
     await assert.rejects(annotate({ [attemptMark]: "attempt" }), { kind: "unreachable" });
     await assert.rejects(annotate({ [fallbackMark]: null }), { kind: "unreachable" });
     assert.deepEqual(told(), [[node, { attempt: "attempt" }]]);

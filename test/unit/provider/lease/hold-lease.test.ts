@@ -31,7 +31,7 @@ describe("holdLease", () => {
     assert.ok((found?.renewedAt ?? 0) - (claimed.renewedAt ?? 0) >= 9 * minute);
     assert.equal(found?.acquiredAt, claimed.acquiredAt);
     assert.deepEqual(Object.values(found?.annotations ?? {}), ["demo-worker-1"]);
-    const renewals = stage.world.log.filter(({ action }) => action === "kubernetes-update");
+    const renewals = stage.sim.log.filter(({ action }) => action === "kubernetes-update");
     assert.equal(renewals.length, 14);
   });
 

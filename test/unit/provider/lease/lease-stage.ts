@@ -7,7 +7,7 @@ import { type Holding, holdLease } from "../../../../provider/lease/hold-lease";
 import type { Holder, StopRequest } from "../../../../provider/lease/lease";
 import { type InProcess, inProcessPorts } from "../../../../simulator/in-process";
 import { buildRequest } from "../../../support/request-builder";
-import { type StartedWorld, startWorld } from "../../simulator/in-process/start-world";
+import { type StartedSimulated, startCluster } from "../../simulator/in-process/start-world";
 
 export const request = buildRequest();
 export const key = { namespace: "kube-system", name: "pulumi-talos-upgrade" };
@@ -39,7 +39,7 @@ export interface HoldingUpgrader extends Upgrader {
   readonly holding: Holding;
 }
 
-export interface LeaseStage extends StartedWorld {
+export interface LeaseStage extends StartedSimulated {
   upgrader(runId: string, how?: UpgraderOptions): Upgrader;
   /** One that has claimed the lease and holds it. */
   holder(runId: string, how?: UpgraderOptions): Promise<HoldingUpgrader>;
@@ -53,8 +53,8 @@ export interface LeaseStage extends StartedWorld {
 
 /** A small world, and those who upgrade it. */
 export function leaseStage(): LeaseStage {
-  const started = startWorld({ controlPlanes: 1, workers: 1, workloads: [] });
-  const { world, ports, settle } = started;
+  const started = startCluster({ controlPlanes: 1, workers: 1, workloads: [] });
+  const { sim, ports, settle } = started;
   const stage: LeaseStage = {
     ...started,
     pass: (ms) => settle(ports.clock.sleep(ms)),
@@ -70,10 +70,10 @@ export function leaseStage(): LeaseStage {
       return { ...upgrader, claimed, holding: upgrader.hold(claimed) };
     },
     remove: () => {
-      world.kubernetes.delete("Lease", key.namespace, key.name);
+      sim.kubernetes.delete("Lease", key.namespace, key.name);
     },
     upgrader: (runId, { skewMs = 0, leases, pauses = [] } = {}) => {
-      const own = inProcessPorts(world, { talosctlVersion: "1.13.0" });
+      const own = inProcessPorts(sim, { talosctlVersion: "1.13.0" });
       const { clock } = own;
       const sleep = (ms: number): Promise<void> => {
         pauses.push(ms);

@@ -10,7 +10,7 @@ import {
 } from "../../../../provider/lifecycle/engine/create-lifecycle";
 import { PartialFailure } from "../../../../provider/lifecycle/engine/outputs";
 import { buildSnapshot, clusterUid, withNode } from "../../../support/snapshot-builder";
-import { fakeWorld, resultOf, unreachable, type FakeWorld } from "./support/fake-joints";
+import { fakeSimulated, resultOf, unreachable, type FakeSimulated } from "./support/fake-joints";
 
 type Properties = Readonly<Record<string, unknown>>;
 
@@ -36,26 +36,26 @@ const stops: fc.Arbitrary<Stop> = fc.record({
 
 // What the engine may count on, whatever the order of its calls (pulumi/pulumi sdk/nodejs/cmd/dynamic-provider).
 describe("the contract with the engine", () => {
-  let world: FakeWorld;
+  let sim: FakeSimulated;
   let lifecycle: Lifecycle;
 
   beforeEach(async () => {
-    world = await fakeWorld();
-    lifecycle = createLifecycle(world.joints);
+    sim = await fakeSimulated();
+    lifecycle = createLifecycle(sim.dependencies);
   });
 
   afterEach(() => {
-    world.remove();
+    sim.remove();
   });
 
   const failsAfter = ({ reached, hasBackup, directory }: Stop): void => {
-    world.snapshot = buildSnapshot();
-    world.run = async (run) => {
+    sim.snapshot = buildSnapshot();
+    sim.run = async (run) => {
       const after = reached.reduce(
         (snapshot, node) => withNode(snapshot, node, { talosVersion: "1.13.0" }),
         buildSnapshot(),
       );
-      const { backup, ...facts } = await resultOf(world, run, after);
+      const { backup, ...facts } = await resultOf(sim, run, after);
       const error = new UpgradeError("DISK_FULL", { values: { directory } });
       return { ...facts, backup: hasBackup ? backup : undefined, kind: "failed", error };
     };
@@ -63,7 +63,7 @@ describe("the contract with the engine", () => {
 
   const updateThatFails = async (olds: Properties): Promise<PartialFailure> => {
     try {
-      await lifecycle.update("the id", olds, { ...world.inputs, ...request });
+      await lifecycle.update("the id", olds, { ...sim.inputs, ...request });
     } catch (error) {
       assert.ok(error instanceof PartialFailure);
       return error;
@@ -73,18 +73,18 @@ describe("the contract with the engine", () => {
 
   for (const name of names) {
     it(`gives an unknown ${name} back untouched, and asks no cluster`, async () => {
-      const news = { ...withoutTwin(world.inputs, name), [name]: unknownValue };
+      const news = { ...withoutTwin(sim.inputs, name), [name]: unknownValue };
       const { inputs, failures } = await lifecycle.check({}, news);
       assert.deepEqual(failures, []);
       assert.deepEqual(inputs, { ...news, plan: unknownValue });
       assert.deepEqual(await lifecycle.diff("id", {}, news), { changes: true });
-      assert.equal(world.calls.opened, 0);
+      assert.equal(sim.calls.opened, 0);
     });
   }
 
   it("takes unknown values anywhere at once, and in an element of a list", async () => {
-    const olds = (await lifecycle.create(world.inputs)).outs;
-    const { opened } = world.calls;
+    const olds = (await lifecycle.create(sim.inputs)).outs;
+    const { opened } = sim.calls;
     await fc.assert(
       fc.asyncProperty(
         fc.subarray([...names], { minLength: 1 }),
@@ -92,7 +92,7 @@ describe("the contract with the engine", () => {
         async (some, deep) => {
           const unknowns = Object.fromEntries(some.map((name) => [name, unknownValue]));
           const nodes = deep ? { nodes: ["demo-worker-1", unknownValue] } : {};
-          const news = { ...world.inputs, ...unknowns, ...nodes };
+          const news = { ...sim.inputs, ...unknowns, ...nodes };
           const { inputs, failures } = await lifecycle.check(olds, news);
           carry(inputs);
           assert.ok(failures.length > 0 || inputs.plan === unknownValue);
@@ -102,11 +102,11 @@ describe("the contract with the engine", () => {
       ),
       { numRuns: 100 },
     );
-    assert.equal(world.calls.opened, opened);
+    assert.equal(sim.calls.opened, opened);
   });
 
   it("tells every partial failure in values that the engine's wire carries", async () => {
-    const olds = (await lifecycle.create(world.inputs)).outs;
+    const olds = (await lifecycle.create(sim.inputs)).outs;
     await fc.assert(
       fc.asyncProperty(stops, async (stop) => {
         failsAfter(stop);
@@ -122,70 +122,70 @@ describe("the contract with the engine", () => {
   });
 
   it("goes on after a partial failure: diff asks for the rest, read and delete work, update ends it", async () => {
-    const succeed = world.run;
-    const olds = (await lifecycle.create(world.inputs)).outs;
+    const succeed = sim.run;
+    const olds = (await lifecycle.create(sim.inputs)).outs;
     failsAfter({ reached: ["demo-control-plane-1"], hasBackup: true, directory: "/backups" });
     const { properties } = await updateThatFails(olds);
-    const news = { ...world.inputs, ...request };
+    const news = { ...sim.inputs, ...request };
     assert.deepEqual(await lifecycle.diff("the id", properties, news), { changes: true });
     const read = await lifecycle.read("the id", properties);
     assert.deepEqual(read, { id: "the id", props: properties });
-    world.run = succeed;
+    sim.run = succeed;
     const { outs } = await lifecycle.update("the id", properties, news);
     assert.deepEqual(outs["plan"], []);
     assert.deepEqual(await lifecycle.diff("the id", outs, news), { changes: false });
-    const { opened, ran } = world.calls;
+    const { opened, ran } = sim.calls;
     await lifecycle.delete("the id", properties);
-    assert.deepEqual([world.calls.opened, world.calls.ran], [opened, ran]);
+    assert.deepEqual([sim.calls.opened, sim.calls.ran], [opened, ran]);
   });
 
   it("knows that a partial failure left work, although the cluster is away and the request the same", async () => {
     failsAfter({ reached: ["demo-control-plane-1"], hasBackup: true, directory: "/backups" });
     const { properties } = await updateThatFails({});
-    world.openingError = unreachable();
-    const news = { ...world.inputs, ...request };
+    sim.openingError = unreachable();
+    const news = { ...sim.inputs, ...request };
     assert.deepEqual(await lifecycle.diff("the id", properties, news), { changes: true });
   });
 
   it("answers a refresh, which gives the checked inputs of last time as the request", async () => {
-    const { inputs } = await lifecycle.check({}, world.inputs);
+    const { inputs } = await lifecycle.check({}, sim.inputs);
     const { outs } = await lifecycle.create(inputs);
     assert.deepEqual(await lifecycle.diff("id", outs, inputs), { changes: false });
-    world.snapshot = withNode(buildSnapshot(), "demo-worker-1", { talosVersion: "1.11.3" });
-    world.now += 31_000;
+    sim.snapshot = withNode(buildSnapshot(), "demo-worker-1", { talosVersion: "1.11.3" });
+    sim.now += 31_000;
     const { props } = await lifecycle.read("id", outs);
     assert.notDeepEqual(props, outs);
     assert.deepEqual(await lifecycle.diff("id", props, inputs), { changes: true });
   });
 
   it("lets no refresh forget a cluster: read gives the id and the old values whatever it is told", async () => {
-    const { outs } = await lifecycle.create(world.inputs);
-    world.openingError = unreachable();
+    const { outs } = await lifecycle.create(sim.inputs);
+    sim.openingError = unreachable();
     for (const olds of [outs, { ...outs, schemaVersion: 2 }, { ...outs, requested: undefined }]) {
       assert.deepEqual(await lifecycle.read("the id", olds), { id: "the id", props: olds });
     }
   });
 
   it("takes one look for check and diff, and another for other credentials", async () => {
-    const olds = (await lifecycle.create(world.inputs)).outs;
-    const { opened } = world.calls;
-    const { inputs } = await lifecycle.check({}, { ...world.inputs, ...request });
+    const olds = (await lifecycle.create(sim.inputs)).outs;
+    const { opened } = sim.calls;
+    const { inputs } = await lifecycle.check({}, { ...sim.inputs, ...request });
     assert.deepEqual(await lifecycle.diff("id", olds, inputs), { changes: true });
-    assert.equal(world.calls.opened, opened + 1);
-    const another = await fakeWorld();
+    assert.equal(sim.calls.opened, opened + 1);
+    const another = await fakeSimulated();
     another.remove();
     const { talosconfig } = another.inputs;
     await lifecycle.diff("id", olds, { ...inputs, talosconfig });
-    assert.equal(world.calls.opened, opened + 2);
+    assert.equal(sim.calls.opened, opened + 2);
   });
 
   it("looks anew after an update, failed or not", async () => {
-    const olds = (await lifecycle.create(world.inputs)).outs;
-    const news = { ...world.inputs, ...request };
+    const olds = (await lifecycle.create(sim.inputs)).outs;
+    const news = { ...sim.inputs, ...request };
     const looksAgain = async () => {
-      const { opened } = world.calls;
+      const { opened } = sim.calls;
       await lifecycle.diff("the id", olds, news);
-      assert.equal(world.calls.opened, opened + 1);
+      assert.equal(sim.calls.opened, opened + 1);
     };
     await lifecycle.check({}, news);
     await lifecycle.update("the id", olds, news);
@@ -196,14 +196,14 @@ describe("the contract with the engine", () => {
   });
 
   it("opens no run and lends no talosctl for check, diff, read and delete", async () => {
-    const news = { ...world.inputs, ...request };
-    const { outs } = await lifecycle.create(world.inputs);
+    const news = { ...sim.inputs, ...request };
+    const { outs } = await lifecycle.create(sim.inputs);
     await lifecycle.check({}, news);
     await lifecycle.diff("id", outs, news);
     await lifecycle.read("id", outs);
     await lifecycle.delete("id", outs);
-    assert.deepEqual([world.calls.ran, world.calls.lent], [0, 0]);
-    assert.equal(world.calls.closed, world.calls.opened);
+    assert.deepEqual([sim.calls.ran, sim.calls.lent], [0, 0]);
+    assert.equal(sim.calls.closed, sim.calls.opened);
   });
 });
 

@@ -7,7 +7,7 @@ import {
 } from "../../../../provider/lifecycle/engine/create-lifecycle";
 import { readStoredState } from "../../../../provider/lifecycle/engine/outputs";
 import { projectRoot } from "../../../../scripts/project-root";
-import { fakeWorld, type FakeWorld } from "./support/fake-joints";
+import { fakeSimulated, type FakeSimulated } from "./support/fake-joints";
 
 const folder = join(projectRoot(), "test/unit/provider/lifecycle/golden");
 const shapes = readdirSync(folder).sort();
@@ -15,23 +15,23 @@ const shapes = readdirSync(folder).sort();
 /** Outputs as each version of ours has written them, oldest first: none may ever be lost by a newer one. */
 for (const shape of shapes) {
   describe(`state as ${shape} has it`, () => {
-    let world: FakeWorld;
+    let sim: FakeSimulated;
     let lifecycle: Lifecycle;
     let olds: Record<string, unknown>;
     let written: Record<string, unknown>;
 
     beforeEach(async () => {
-      world = await fakeWorld();
-      lifecycle = createLifecycle(world.joints);
+      sim = await fakeSimulated();
+      lifecycle = createLifecycle(sim.dependencies);
       const text = readFileSync(join(folder, shape), "utf8");
       written = JSON.parse(text) as Record<string, unknown>;
       const requested = { talosVersion: "1.12.0", kubernetesVersion: "1.34.1" };
-      olds = { ...world.inputs, ...written, requested };
+      olds = { ...sim.inputs, ...written, requested };
     });
 
     afterEach(() => {
-      assert.equal(world.calls.ran, 0);
-      world.remove();
+      assert.equal(sim.calls.ran, 0);
+      sim.remove();
     });
 
     it("is read whole", () => {
@@ -51,9 +51,9 @@ for (const shape of shapes) {
     });
 
     it("differs from nothing where nothing is pending", async () => {
-      assert.deepEqual(await lifecycle.diff("id", olds, world.inputs), { changes: false });
+      assert.deepEqual(await lifecycle.diff("id", olds, sim.inputs), { changes: false });
       assert.deepEqual(
-        await lifecycle.diff("id", olds, { ...world.inputs, talosVersion: "1.13.0" }),
+        await lifecycle.diff("id", olds, { ...sim.inputs, talosVersion: "1.13.0" }),
         {
           changes: true,
         },
@@ -61,10 +61,10 @@ for (const shape of shapes) {
     });
 
     it("keeps its last run and its talosctl through check, refresh and update", async () => {
-      const { failures } = await lifecycle.check(olds, world.inputs);
+      const { failures } = await lifecycle.check(olds, sim.inputs);
       assert.deepEqual(failures, []);
       const { props } = await lifecycle.read("id", olds);
-      const { outs } = await lifecycle.update("id", olds, world.inputs);
+      const { outs } = await lifecycle.update("id", olds, sim.inputs);
       for (const after of [props, outs]) {
         assert.deepEqual(after["lastUpgrade"], written["lastUpgrade"]);
         assert.deepEqual(after["talosctl"], written["talosctl"]);

@@ -7,30 +7,30 @@ import type { OpenCluster } from "../../../../provider/lifecycle/dependencies";
 import type { Clock } from "../../../../provider/ports";
 import { systemFiles } from "../../../../provider/adapters/system/files";
 import { leaveCluster } from "../../../../simulator/cluster/node/join-and-leave";
-import { startSandbox, type Sandbox } from "../../../../simulator/start-simulator";
+import { startSimulator, type Simulator } from "../../../../simulator/start-simulator";
 import { buildRequest } from "../../../support/request-builder";
 import { patientClock } from "./support/patient-clock";
 
 const ports = { clock: patientClock, files: systemFiles };
 
 /** Calls at each Talos node, by its name. */
-function callsByName({ world, calls }: Sandbox): Record<string, number> {
+function callsByName({ sim, calls }: Simulator): Record<string, number> {
   const { nodes } = calls();
-  const named = [...world.nodes.values()].map(({ name, address }) => [name, nodes[address] ?? 0]);
+  const named = [...sim.nodes.values()].map(({ name, address }) => [name, nodes[address] ?? 0]);
   return Object.fromEntries(named) as Record<string, number>;
 }
 
 describe("the calls of openCluster", () => {
   let folder: string;
-  let sandbox: Sandbox;
+  let simulator: Simulator;
 
   beforeEach(async () => {
     folder = mkdtempSync(join(tmpdir(), "open-cluster-calls-"));
-    const world = { controlPlanes: 3, workers: 20, workloads: [] };
-    sandbox = await startSandbox({ world, directory: folder, latencyMs: 20 });
+    const sim = { controlPlanes: 3, workers: 20, workloads: [] };
+    simulator = await startSimulator({ sim, directory: folder, latencyMs: 20 });
   });
   afterEach(() => {
-    sandbox.stop();
+    simulator.stop();
     rmSync(folder, { recursive: true });
   });
 
@@ -38,7 +38,7 @@ describe("the calls of openCluster", () => {
     work: (cluster: OpenCluster) => Promise<unknown>,
     clock: Clock = patientClock,
   ): Promise<void> => {
-    const talosconfig = { kind: "path" as const, path: sandbox.talosconfigPath };
+    const talosconfig = { kind: "path" as const, path: simulator.talosconfigPath };
     const cluster = await openCluster(buildRequest({ talosconfig }), { ...ports, clock });
     try {
       await work(cluster);
@@ -51,8 +51,8 @@ describe("the calls of openCluster", () => {
     // What was asked at the opening stays fresh, however busy the machine is.
     const now = patientClock.now();
     await withCluster((cluster) => cluster.observe(), { ...patientClock, now: () => now });
-    const { total, methods } = sandbox.calls();
-    const byName = callsByName(sandbox);
+    const { total, methods } = simulator.calls();
+    const byName = callsByName(simulator);
     const workers = Object.keys(byName).filter((name) => name.includes("worker"));
     assert.deepEqual(
       workers.map((name) => byName[name]),
@@ -67,9 +67,9 @@ describe("the calls of openCluster", () => {
   it("are those of the whole cluster again in every observation but the first", async () => {
     await withCluster(async (cluster) => {
       const before = await cluster.observe();
-      const leaving = sandbox.world.nodes.get("demo-worker-20");
+      const leaving = simulator.sim.nodes.get("demo-worker-20");
       assert.ok(leaving);
-      leaveCluster(sandbox.world, leaving);
+      leaveCluster(simulator.sim, leaving);
       const after = await cluster.observe();
       assert.deepEqual([before.nodes.length, after.nodes.length], [23, 22]);
     });
@@ -82,16 +82,16 @@ describe("the calls of openCluster", () => {
       later = 2_001;
       await cluster.observe();
     }, clock);
-    assert.equal(sandbox.calls().total, 20 * 5 + 3 * 7 + 6 + 4);
+    assert.equal(simulator.calls().total, 20 * 5 + 3 * 7 + 6 + 4);
   });
 
   it("are three more at a node whose kubelet has not told of its last boot", async () => {
-    const [node] = [...sandbox.world.nodes.values()].filter(({ role }) => role === "worker");
+    const [node] = [...simulator.sim.nodes.values()].filter(({ role }) => role === "worker");
     assert.ok(node);
     // As Talos tells before its Node is Ready again.
     node.ready = false;
     await withCluster((cluster) => cluster.observe());
-    assert.equal(callsByName(sandbox)[node.name], 8);
+    assert.equal(callsByName(simulator)[node.name], 8);
   });
 
   it("are never more than 32 at once, those of a rehearsal among them", async () => {
@@ -104,7 +104,7 @@ describe("the calls of openCluster", () => {
         ...nodes.map(({ address }) => inspection.talos.volumes(address)),
       ]);
     });
-    const { mostAtOnce, total } = sandbox.calls();
+    const { mostAtOnce, total } = simulator.calls();
     assert.ok(total > 2 * 32);
     assert.ok(mostAtOnce <= 32, String(mostAtOnce));
   });

@@ -115,9 +115,9 @@ function selects(text: string, labels: Readonly<Record<string, string>>): boolea
   return isSelected(parsed.selector, labels);
 }
 
-function mistakesIn(text: string): readonly string[] {
+function validationErrorsIn(text: string): readonly string[] {
   const parsed = parseLabelSelector(text);
-  return parsed.kind === "mistakes" ? parsed.mistakes : [];
+  return parsed.kind === "invalid" ? parsed.validationErrors : [];
 }
 
 // Syntax and meaning: Kubernetes documentation, "Labels and Selectors"; apimachinery pkg/labels/selector.go.
@@ -151,7 +151,7 @@ describe("parseLabelSelector", () => {
   }
 
   it("tells everything that is wrong at once", () => {
-    assert.deepEqual(mistakesIn("a=b c,,d>1,-x=1,y=bad_,z in ()"), [
+    assert.deepEqual(validationErrorsIn("a=b c,,d>1,-x=1,y=bad_,z in ()"), [
       '"a=b c" is not a requirement: write "key=value", "key!=value", "key in (a, b)", "key notin (a, b)", "key" or "!key"',
       "has an empty requirement: take a comma out",
       '"d>1" compares numbers, which is not supported',
@@ -173,8 +173,8 @@ describe("parseLabelSelector", () => {
       "a in (b",
       "a)",
     ])
-      assert.notDeepEqual(mistakesIn(text), [], text);
-    assert.deepEqual(mistakesIn(`${"x".repeat(63)}=${"y".repeat(63)}`), []);
+      assert.notDeepEqual(validationErrorsIn(text), [], text);
+    assert.deepEqual(validationErrorsIn(`${"x".repeat(63)}=${"y".repeat(63)}`), []);
   });
 
   it("reads what it is given back as it was meant", () => {
@@ -203,7 +203,7 @@ describe("parseLabelSelector", () => {
         }),
         (text) => {
           const parsed = parseLabelSelector(text);
-          assert.ok(parsed.kind === "selector" || parsed.mistakes.length > 0);
+          assert.ok(parsed.kind === "selector" || parsed.validationErrors.length > 0);
         },
       ),
     );
@@ -211,8 +211,8 @@ describe("parseLabelSelector", () => {
 
   it("refuses what is too long for any selector before it is looked at", () => {
     assert.deepEqual(parseLabelSelector("a,".repeat(500_000)), {
-      kind: "mistakes",
-      mistakes: ["is longer than 5000 characters"],
+      kind: "invalid",
+      validationErrors: ["is longer than 5000 characters"],
     });
   });
 });

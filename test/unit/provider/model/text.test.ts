@@ -6,7 +6,7 @@ import {
   listed,
   nameOf,
   programIn,
-  toldOnce,
+  mergeByNode,
 } from "../../../../provider/model/text";
 
 describe("texts of findings", () => {
@@ -23,7 +23,7 @@ describe("texts of findings", () => {
       message: `${node} (${address}): ${why}. Try: ping ${address}`,
     });
     const told = [away("a-1", "10.5.0.2"), away("b", "10.5.0.3", "no"), away("a-2", "fd00::7")];
-    const messages = toldOnce(told, ({ message }) => message).map(({ message }) => message);
+    const messages = mergeByNode(told, ({ message }) => message).map(({ message }) => message);
     assert.deepEqual(messages, [
       "a-1 (10.5.0.2): it is off. Try: ping 10.5.0.2. The same holds for a-2.",
       "b (10.5.0.3): no. Try: ping 10.5.0.3",

@@ -38,7 +38,7 @@ describe("assertSameCluster", () => {
   const { kubernetes, talos } = clusterPorts(snapshot);
   const sides = { snapshot, talos, inUse: kubernetes, throughTalos: kubernetes };
   const away = { clusterUid: () => Promise.reject(unreachable()) };
-  const telling = (systemUuid: string) => ({ systemUuid: () => Promise.resolve(systemUuid) });
+  const progress = (systemUuid: string) => ({ systemUuid: () => Promise.resolve(systemUuid) });
   const inUseWith = (change: (node: KubernetesNodeFacts) => Partial<KubernetesNodeFacts>) => ({
     nodes: async () => (await kubernetes.nodes()).map((node) => ({ ...node, ...change(node) })),
   });
@@ -58,7 +58,7 @@ describe("assertSameCluster", () => {
       "accepts their UUIDs in the other byte order",
       {
         throughTalos: away,
-        talos: telling(uuid),
+        talos: progress(uuid),
         inUse: inUseWith(() => ({ systemUuid: swapped })),
       },
     ],
@@ -88,7 +88,7 @@ describe("assertSameCluster", () => {
     ],
     [
       "refuses unknown UUIDs on both sides",
-      { throughTalos: away, talos: telling(""), inUse: inUseWith(() => ({ systemUuid: "" })) },
+      { throughTalos: away, talos: progress(""), inUse: inUseWith(() => ({ systemUuid: "" })) },
       mismatch,
     ],
     [
@@ -98,7 +98,7 @@ describe("assertSameCluster", () => {
     ],
     [
       "asks the machines, since the snapshot may repeat their Nodes",
-      { throughTalos: away, talos: telling(another) },
+      { throughTalos: away, talos: progress(another) },
       mismatch,
     ],
     [

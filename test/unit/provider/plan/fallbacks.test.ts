@@ -8,7 +8,11 @@ import { makePlan } from "../../../../provider/plan/make-plan";
 import { idleRetries, owedExtensions, owedSchematic } from "../../../../provider/plan/fallbacks";
 import { standingFallbacks } from "../../../../provider/lease/fallbacks";
 import { buildRequest } from "../../../support/request-builder";
-import { requestedKubernetes, requestedTalos, snapshots } from "../../../support/snapshot-arbitrary";
+import {
+  requestedKubernetes,
+  requestedTalos,
+  snapshots,
+} from "../../../support/snapshot-arbitrary";
 import { buildNode, buildSnapshot, vanillaSchematicId } from "../../../support/snapshot-builder";
 import { fallbackOf, imageOf, withFallbacks } from "./fallbacks/fallbacks-builder";
 
@@ -61,8 +65,8 @@ describe("fallbacks", () => {
         planned.kind === "refused" ? planned.refusals.map((each) => [each.code, each.retry]) : [],
         [[code, node]],
       );
-      const lifted = makePlan({ ...here, nodes }, buildRequest({ retryFallback: [node] }));
-      assert.equal(lifted.kind, "plan");
+      const cleared = makePlan({ ...here, nodes }, buildRequest({ retryFallback: [node] }));
+      assert.equal(cleared.kind, "plan");
     });
 
     it("counts as well where only the state tells of it", () => {
@@ -83,9 +87,9 @@ describe("fallbacks", () => {
         assert.equal(planned.kind === "refused" ? planned.refusals[0]?.code : "", code);
         assert.deepEqual(planned.plan.changes, plain.plan.changes);
         const retried = buildRequest({ retryFallback: [node] });
-        const lifted = makePlan(buildSnapshot(), retried, { fallbacks });
-        assert.equal(lifted.kind, "plan");
-        assert.deepEqual(lifted.plan.changes, plain.plan.changes);
+        const cleared = makePlan(buildSnapshot(), retried, { fallbacks });
+        assert.equal(cleared.kind, "plan");
+        assert.deepEqual(cleared.plan.changes, plain.plan.changes);
       }
     });
 
@@ -203,8 +207,8 @@ describe("fallbacks", () => {
                 assert.ok(fallback?.image !== "" || planned.plan.changes.length === 0);
               }
             }
-            const lifted = { ...request, retryFallback: retries };
-            const again = makePlan(snapshot, lifted, { fallbacks });
+            const cleared = { ...request, retryFallback: retries };
+            const again = makePlan(snapshot, cleared, { fallbacks });
             const left = again.kind === "refused" ? again.refusals : [];
             assert.ok(left.every(({ retry }) => retry === undefined));
             assert.equal(left.length, refusals.length - retries.length);

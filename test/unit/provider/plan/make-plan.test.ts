@@ -11,7 +11,11 @@ import { applyChanges } from "../../../support/apply-changes";
 import { farRequest, farStart } from "../../../support/multi-hop-plan";
 import { buildRequest } from "../../../support/request-builder";
 import { rowsOf } from "../../../support/rows-of";
-import { requestedKubernetes, requestedTalos, snapshots } from "../../../support/snapshot-arbitrary";
+import {
+  requestedKubernetes,
+  requestedTalos,
+  snapshots,
+} from "../../../support/snapshot-arbitrary";
 import { buildSnapshot, withNode } from "../../../support/snapshot-builder";
 import { fallbackOf, imageOf, nextImage } from "./fallbacks/fallbacks-builder";
 import { extendMatrix } from "../../../../provider/releases/matrix";
@@ -425,15 +429,20 @@ describe("planCordons", () => {
 
 describe("marks of earlier upgrades", () => {
   const node = "demo-worker-1";
-  const lift = `lift-fallback ${node}`;
+  const clear = `lift-fallback ${node}`;
   const standing = { fallback: fallbackOf(node, { image: imageOf("1.14.0") }) };
   const behind = { fallback: fallbackOf(node), talosVersion: "1.12.0" };
   const attempt = { image: nextImage, bootId: "boot-6" };
   const cases: readonly [string, Partial<Node>, readonly string[], readonly string[]][] = [
-    ["go from a node that runs what it fell back from", { fallback: fallbackOf(node) }, [], [lift]],
-    ["go with an attempt that ended well or was given up", { attempt }, [], [lift]],
+    [
+      "go from a node that runs what it fell back from",
+      { fallback: fallbackOf(node) },
+      [],
+      [clear],
+    ],
+    ["go with an attempt that ended well or was given up", { attempt }, [], [clear]],
     ["stay while they stand", standing, [], []],
-    ["go where allow lifts them by name", standing, [node], [lift]],
+    ["go where allow lifts them by name", standing, [node], [clear]],
     ["stay on a node that is about to get an image", behind, [node], [`upgrade-worker ${node}`]],
   ];
   for (const [title, facts, retryFallback, changes] of cases) {

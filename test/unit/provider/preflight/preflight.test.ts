@@ -9,13 +9,16 @@ import { PortError } from "../../../../provider/ports";
 import {
   findingsOf,
   rehearse,
-  rehearseAccess,
+  checkAccess,
   rules,
   sortFindings,
 } from "../../../../provider/preflight/preflight";
 import { inProcessPorts, runInVirtualTime } from "../../../../simulator/in-process";
 import { virtualClock } from "../../../../simulator/cluster/clocks";
-import { createWorld, type CreateWorldOptions } from "../../../../simulator/cluster/create-cluster";
+import {
+  createCluster,
+  type CreateClusterOptions,
+} from "../../../../simulator/cluster/create-cluster";
 import type { Defect } from "../../../../simulator/cluster/defects/defect";
 import { plantDefect } from "../../../../simulator/cluster/defects/plant-defect";
 import { buildFacts } from "../../../support/facts-builder";
@@ -26,7 +29,7 @@ import {
   inputOf,
   now,
   portsOf,
-  type RehearsalCluster,
+  type PreflightCluster,
 } from "../../../support/preflight-cluster";
 import { buildRequest } from "../../../support/request-builder";
 import { buildSnapshot, withNode } from "../../../support/snapshot-builder";
@@ -48,7 +51,7 @@ function assertFound(findings: readonly Finding[], expected: readonly string[]):
 }
 
 describe("the rehearsal", () => {
-  type Plant = (cluster: RehearsalCluster) => Partial<RehearsalCluster>;
+  type Plant = (cluster: PreflightCluster) => Partial<PreflightCluster>;
 
   const withPod =
     (name: string, facts: Parameters<typeof buildPlacedPod>[1]): Plant =>
@@ -119,7 +122,7 @@ describe("the rehearsal", () => {
       (before, [, plant]) => ({ ...before, ...plant(before) }),
       healthyCluster(),
     );
-    const turned: RehearsalCluster = {
+    const turned: PreflightCluster = {
       ...cluster,
       snapshot: { ...cluster.snapshot, nodes: cluster.snapshot.nodes.toReversed() },
       plan: { ...cluster.plan, changes: cluster.plan.changes.toReversed() },
@@ -144,7 +147,7 @@ describe("the rehearsal", () => {
   });
 
   /** A cluster whose pods cannot be listed. */
-  const withoutPods = (cluster: RehearsalCluster, error: Error) => {
+  const withoutPods = (cluster: PreflightCluster, error: Error) => {
     const ports = portsOf(cluster);
     const kubernetes = { ...ports.kubernetes, pods: () => Promise.reject(error) };
     return inputOf(cluster, { ports: { ...ports, kubernetes } });
@@ -223,7 +226,7 @@ describe("the rehearsal of the access", () => {
   ] as const) {
     it(`finds ${expected.join(", ") || "nothing"} with ${role} for ${days} days more`, () => {
       const access = { roles: [role], expiresAt: now + days * dayMs };
-      assert.deepEqual(told(rehearseAccess(access, now)), expected);
+      assert.deepEqual(told(checkAccess(access, now)), expected);
     });
   }
 });
@@ -231,13 +234,13 @@ describe("the rehearsal of the access", () => {
 /** What the rehearsal finds before a simulated cluster goes one Talos and one Kubernetes minor up. */
 async function rehearseIn(
   defects: readonly Defect[],
-  options: CreateWorldOptions = {},
+  options: CreateClusterOptions = {},
 ): Promise<readonly Finding[]> {
   const clock = virtualClock();
   const versions = { talosVersion: "1.12.0", kubernetesVersion: "1.34.1" };
-  const world = createWorld({ clusterName: "demo", ...versions, ...options }, clock);
-  for (const defect of defects) plantDefect(world, defect);
-  const ports = inProcessPorts(world, { talosctlVersion: "1.13.0" });
+  const sim = createCluster({ clusterName: "demo", ...versions, ...options }, clock);
+  for (const defect of defects) plantDefect(sim, defect);
+  const ports = inProcessPorts(sim, { talosctlVersion: "1.13.0" });
   const request = buildRequest();
   const look = async (): Promise<readonly Finding[]> => {
     const snapshot = await observe(ports, request);
@@ -306,12 +309,12 @@ const cases: readonly (readonly [Defect, ...string[]])[] = [
 describe("the rehearsal of a simulated cluster", () => {
   const web = { namespace: "default", name: "web", replicas: 2, minAvailable: 1 };
   const soon = { roles: ["os:admin"], validForMs: 2 * dayMs };
-  const worlds: readonly (readonly [string, CreateWorldOptions, readonly string[]])[] = [
+  const clusters: readonly (readonly [string, CreateClusterOptions, readonly string[]])[] = [
     ["nothing in a healthy one", {}, []],
     ["nothing in one of one node", { controlPlanes: 1, workers: 0, workloads: [] }, []],
     ["a certificate about to expire", { clientAccess: soon }, ["warning certificate-expires"]],
   ];
-  for (const [title, options, expected] of worlds) {
+  for (const [title, options, expected] of clusters) {
     it(`finds ${title}`, async () => {
       assert.deepEqual(told(await rehearseIn([], options)), expected);
     });

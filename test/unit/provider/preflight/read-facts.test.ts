@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { PortError } from "../../../../provider/ports";
-import type { RehearsalPorts } from "../../../../provider/preflight/facts";
+import type { PreflightPorts } from "../../../../provider/preflight/facts";
 import type { ApiCall } from "../../../../provider/ports/inspection";
 import { neededCalls, readFacts } from "../../../../provider/preflight/read-facts";
 import { healthyCluster, inputOf, now, portsOf } from "../../../support/preflight-cluster";
@@ -19,7 +19,7 @@ function countingPorts(workers: number) {
       },
     });
   const { talos, kubernetes, clock } = portsOf(cluster);
-  const ports: RehearsalPorts = { talos: counted(talos), kubernetes: counted(kubernetes), clock };
+  const ports: PreflightPorts = { talos: counted(talos), kubernetes: counted(kubernetes), clock };
   return { input: inputOf(cluster, { ports }), calls };
 }
 

@@ -3,7 +3,7 @@ import fc from "fast-check";
 import type { Node } from "../../../../provider/model/node";
 import {
   attemptsNotedIn,
-  type RehearsalInput,
+  type PreflightInput,
   type Unread,
 } from "../../../../provider/preflight/facts";
 import { healthyCluster, inputOf, portsOf } from "../../../support/preflight-cluster";
@@ -11,7 +11,7 @@ import { buildSnapshot } from "../../../support/snapshot-builder";
 import { readRejected, withoutValues } from "../../../../provider/preflight/read-rejected";
 import { UpgradeError } from "../../../../provider/errors/upgrade-error";
 
-function inputWith(eachNode: Partial<Node>, workers: number): RehearsalInput {
+function inputWith(eachNode: Partial<Node>, workers: number): PreflightInput {
   return inputOf(healthyCluster({ snapshot: buildSnapshot({ workers, eachNode }) }));
 }
 

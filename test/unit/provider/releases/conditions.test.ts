@@ -1,6 +1,9 @@
 import assert from "node:assert/strict";
 import type { Condition } from "../../../../provider/model/releases";
-import { conditionEvaluator, type ConditionSubject } from "../../../../provider/releases/conditions";
+import {
+  conditionEvaluator,
+  type ConditionSubject,
+} from "../../../../provider/releases/conditions";
 
 const controlPlane: ConditionSubject = {
   role: "controlplane",

@@ -1,6 +1,11 @@
 import assert from "node:assert/strict";
 import { cordonMark } from "../../../../provider/model/node";
-import { checkNow, expectationOf, oneAtATime, waitForChecks } from "../../../../provider/run/checks";
+import {
+  checkNow,
+  expectationOf,
+  oneAtATime,
+  waitForChecks,
+} from "../../../../provider/run/checks";
 import type { RunState } from "../../../../provider/run/run-state";
 import { failuresOf } from "../../../../provider/verify/check";
 import { checks, cordonsRestored, nodesReady } from "../../../../provider/verify/checks";
@@ -8,7 +13,7 @@ import { armFault } from "../../../../simulator/cluster/faults";
 import type { OutsideProgram } from "../../../../provider/ports/external";
 import { buildNode, withNode } from "../../../support/snapshot-builder";
 import { simulate, type Simulation } from "../../../simulation/simulate";
-import { check, failed, hook, world } from "./programs";
+import { check, failed, hook, sim } from "./programs";
 
 const awaited = {
   what: "the cluster to be healthy",
@@ -18,19 +23,19 @@ const awaited = {
 
 describe("waitForChecks", () => {
   it("observes anew until the checks pass twice in a row", async () => {
-    const { world, clock, settle, start } = simulate();
+    const { sim, clock, settle, start } = simulate();
     const run = await start().begin();
-    const lift = armFault(world, { kind: "kubelet-not-ready", node: "demo-worker-1" });
-    clock.after(60_000, lift);
+    const clear = armFault(sim, { kind: "kubelet-not-ready", node: "demo-worker-1" });
+    clock.after(60_000, clear);
     await settle(waitForChecks(run, awaited));
     assert.ok(clock.now() >= 65_000, `passed at ${clock.now()}`);
   });
 
   it("gives every reason when time is over", async () => {
-    const { world, settle, start } = simulate();
+    const { sim, settle, start } = simulate();
     const run = await start().begin();
-    armFault(world, { kind: "kubelet-not-ready", node: "demo-worker-1" });
-    armFault(world, { kind: "kubelet-not-ready", node: "demo-worker-2" });
+    armFault(sim, { kind: "kubelet-not-ready", node: "demo-worker-1" });
+    armFault(sim, { kind: "kubelet-not-ready", node: "demo-worker-2" });
     await assert.rejects(
       settle(waitForChecks(run, awaited)),
       /nodes-ready: demo-worker-1 is not Ready; demo-worker-2 is not Ready[^]*Code: CHECKS_FAILED$/,
@@ -217,7 +222,7 @@ const minute = 60_000;
 
 describe("the user's own health checks in a run", () => {
   it("hold back every change until they pass, twice in a row", async () => {
-    const { world: live, start } = simulate({ world, request: { healthChecks: [check] } });
+    const { sim: live, start } = simulate({ sim, request: { healthChecks: [check] } });
     const opensAt = live.clock.now() + 7 * minute;
     const run = () => (live.clock.now() < opensAt ? failed : undefined);
     const result = await start({ outside: { run } }).run();
@@ -227,7 +232,7 @@ describe("the user's own health checks in a run", () => {
   });
 
   it("stop the run between two nodes when one stays closed, and say why", async () => {
-    const { world: live, start } = simulate({ world, request: { healthChecks: [check] } });
+    const { sim: live, start } = simulate({ sim, request: { healthChecks: [check] } });
     const isUpgraded = () =>
       [...live.nodes.values()].some((node) => node.running.talosVersion === "1.13.0");
     const result = await start({
@@ -246,8 +251,8 @@ describe("the user's own health checks in a run", () => {
 
   it("have their time each, from when they began to fail", async () => {
     // The first takes nine minutes; the second only begins to fail then.
-    const { world: live, start } = simulate({
-      world,
+    const { sim: live, start } = simulate({
+      sim,
       request: { healthChecks: [check, { ...check, command: ["other"], timeoutMs: 5 * minute }] },
     });
     const began = live.clock.now();
@@ -260,7 +265,7 @@ describe("the user's own health checks in a run", () => {
   });
 
   it("stop the run where one passes only now and then", async () => {
-    const { start } = simulate({ world, request: { healthChecks: [check] } });
+    const { start } = simulate({ sim, request: { healthChecks: [check] } });
     let asked = 0;
     const run = () => ((asked += 1) % 2 === 0 ? undefined : failed);
     const result = await start({ outside: { run } }).run();
@@ -269,7 +274,7 @@ describe("the user's own health checks in a run", () => {
 
   it("are interrupted when the run is asked to stop", async () => {
     const healthChecks = [{ ...check, timeoutMs: 0 }];
-    const { start } = simulate({ world, request: { healthChecks } });
+    const { start } = simulate({ sim, request: { healthChecks } });
     let isInterrupted = false;
     const run = ({ signal }: OutsideProgram) => {
       engine.upgrade.stopping.ask({ cause: "cancelled", reason: "Pulumi was interrupted" });
@@ -288,8 +293,8 @@ describe("the user's own health checks in a run", () => {
     [true, [], "failed"],
   ] as const)
     it(`${kind === "done" ? "are left out" : "are asked"} after ${hooks.length} hooks where they say ${skipAfterHooks}`, async () => {
-      const { world: live, start } = simulate({
-        world,
+      const { sim: live, start } = simulate({
+        sim,
         request: {
           healthChecks: [{ ...check, skipAfterHooks }],
           hooks: { beforeRun: hooks.map(hook), beforeNode: [], afterNode: [], afterRun: [] },

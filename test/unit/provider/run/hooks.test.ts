@@ -7,7 +7,7 @@ import { systemClock } from "../../../../provider/adapters/system/clock";
 import { outside } from "../../../../provider/adapters/system/external";
 import { type Alertmanager, startAlertmanager } from "./alertmanager";
 import type { Hook, HookMoment, Hooks } from "../../../../provider/model/request";
-import { check, failed, hook, world } from "./programs";
+import { check, failed, hook, sim } from "./programs";
 import { simulate } from "../../../simulation/simulate";
 import type { OutsideProgram } from "../../../../provider/ports/external";
 import { PortError } from "../../../../provider/ports";
@@ -129,7 +129,7 @@ describe("hooks in a run", () => {
   };
 
   const play = async (fails: (moment: HookMoment, node: string) => boolean) => {
-    const { world: live, start } = simulate({ world, request: { hooks } });
+    const { sim: live, start } = simulate({ sim, request: { hooks } });
     const calls: string[] = [];
     const run = ({ command: [line = ""], environment }: OutsideProgram) => {
       const [name = ""] = line.split(" ");
@@ -184,7 +184,7 @@ describe("hooks in a run", () => {
     const webhook: Hook = { kind: "webhook", url: "https://chat.example/secret" };
     const all: Hooks = { beforeRun: [webhook], beforeNode: [], afterNode: [], afterRun: [webhook] };
     const versions = "Talos 1.12.0, Kubernetes 1.34.1 → Talos 1.13.0, Kubernetes 1.35.1";
-    const { start } = simulate({ world, request: { hooks: all } });
+    const { start } = simulate({ sim, request: { hooks: all } });
     const texts: unknown[] = [];
     const send = ({ body }: { readonly body?: unknown }) => {
       texts.push((body as { readonly text: string }).text);
@@ -203,7 +203,7 @@ describe("hooks in a run", () => {
 
   it("escape the text of a webhook for Slack, and reach a Service through the API server", async () => {
     const afterRun: Hook[] = [{ kind: "webhook", url: "http://chat.tools.svc/hook" }];
-    const { start } = simulate({ world, request: { hooks: { ...hooks, afterRun } } });
+    const { start } = simulate({ sim, request: { hooks: { ...hooks, afterRun } } });
     const engine = start({ outside: { run: () => ({ exitCode: 1, outcome: "<node> & co" }) } });
     const bodies: Record<string, string>[] = [];
     const callService: ServiceProxy["callService"] = ({ body }) => {
@@ -227,7 +227,7 @@ describe("hooks in a run", () => {
       [[{ ...check, timeoutMs: 0 }], "HEALTH_CHECK_CLOSED"],
       [[], "HOOK_FAILED"],
     ] as const) {
-      const { start } = simulate({ world, request: { hooks: noted, healthChecks } });
+      const { start } = simulate({ sim, request: { hooks: noted, healthChecks } });
       const bodies: Record<string, string>[] = [];
       const send = ({ body }: { readonly body?: unknown }) => {
         bodies.push(body as Record<string, string>);

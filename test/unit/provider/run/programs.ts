@@ -11,7 +11,7 @@ export const check = {
   skipAfterHooks: false,
 } as const satisfies HealthCheck;
 
-export const world = { workers: 2, workloads: [] };
+export const sim = { workers: 2, workloads: [] };
 export const failed: ProgramEnd = { exitCode: 1, outcome: "it exited with code 1: rebalancing" };
 
 /** As people write one who take it for a line of a shell: only its program may be told. */

@@ -2,7 +2,11 @@ import assert from "node:assert/strict";
 import { UpgradeError } from "../../../../provider/errors/upgrade-error";
 import { PortError } from "../../../../provider/ports";
 import { FileError } from "../../../../provider/ports/file-error";
-import { describeChanges, meanDurations, toUpgradeError } from "../../../../provider/run/run-result";
+import {
+  describeChanges,
+  meanDurations,
+  toUpgradeError,
+} from "../../../../provider/run/run-result";
 import { buildComponents, buildSnapshot, withNode } from "../../../support/snapshot-builder";
 
 const before = buildSnapshot({ controlPlaneNodes: 1, workers: 1 });

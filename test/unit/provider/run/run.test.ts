@@ -10,7 +10,7 @@ import { runUpgrade } from "../../../../provider/run/run";
 import type { RunResult } from "../../../../provider/run/run-result";
 import type { UpgradeRun } from "../../../../provider/run/run-state";
 import { armFault } from "../../../../simulator/cluster/faults";
-import type { WorldNode } from "../../../../simulator/cluster/types";
+import type { SimulatedNode } from "../../../../simulator/cluster/types";
 import { buildCommandResult } from "../../../support/command-result-builder";
 import { assertDone, mutations } from "../../../simulation/assertions";
 import { simulate, type Simulation, type SimulationOptions } from "../../../simulation/simulate";
@@ -74,14 +74,14 @@ const withObjects =
 
 describe("runUpgrade", () => {
   it("gives what moved, and where the backup lies", async () => {
-    const { world, start } = simulate();
+    const { sim, start } = simulate();
     const { ports, run } = start();
     const result = await run();
     assertDone(result);
     assert.ok(result.changed.includes("Talos 1.12.0 → 1.13.0 on all 5 nodes"));
-    const names = [...world.nodes.keys()];
+    const names = [...sim.nodes.keys()];
     assert.ok(ports.files.contents.has(result.backup?.path ?? ""));
-    assert.ok(Math.abs(result.finished - result.started - world.clock.now()) < 1);
+    assert.ok(Math.abs(result.finished - result.started - sim.clock.now()) < 1);
     assert.deepEqual(result.pending, []);
     // Each line about nodes begins with their names.
     for (const { text } of ports.reporter.lines) {
@@ -98,22 +98,22 @@ describe("runUpgrade", () => {
     ["1.9.5", "1.10.9", "1.32.13"],
   ] as const) {
     it(`keeps signed images where the firmware does not ask for them, from Talos ${from}`, async () => {
-      const { world, start } = simulate({
-        world: {
+      const { sim, start } = simulate({
+        sim: {
           ...{ secureBoot: true, secureBootEnforced: false, platform: "aws" },
           ...{ talosVersion: from, kubernetesVersion: kubernetes, workers: 1, workloads: [] },
         },
         request: { talosVersion: to, kubernetesVersion: kubernetes },
       });
       assertDone(await start().run());
-      for (const { running } of world.nodes.values())
+      for (const { running } of sim.nodes.values())
         assert.match(running.image, new RegExp(`/aws-installer-secureboot/.*:v${to}$`));
     });
   }
 
   it("gives the partial truth of a run that failed in the middle", async () => {
-    const { world, start } = simulate();
-    armFault(world, { kind: "boot-fallback", node: "demo-worker-1" });
+    const { sim, start } = simulate();
+    armFault(sim, { kind: "boot-fallback", node: "demo-worker-1" });
     const result = await start().run();
     assert.ok(result.kind === "failed" && result.error.code === "NODE_FELL_BACK");
     const [moved = ""] = result.changed;
@@ -131,13 +131,13 @@ describe("runUpgrade", () => {
 
   for (const kind of ["boot-fallback", "installer-fails"] as const) {
     it(`tells of a node that was given its image and runs the old one: ${kind}`, async () => {
-      const { world, clock, start } = simulate({
-        world: { talosVersion: "1.11.6", kubernetesVersion: "1.34.1" },
+      const { sim, clock, start } = simulate({
+        sim: { talosVersion: "1.11.6", kubernetesVersion: "1.34.1" },
         request: { kubernetesVersion: "1.34.1" },
       });
       const armInSecondHop = () => {
-        if (world.nodes.get("demo-control-plane-1")?.running.image.endsWith(":v1.13.0"))
-          armFault(world, { kind, node: "demo-worker-1" });
+        if (sim.nodes.get("demo-control-plane-1")?.running.image.endsWith(":v1.13.0"))
+          armFault(sim, { kind, node: "demo-worker-1" });
         else clock.after(10_000, armInSecondHop);
       };
       armInSecondHop();
@@ -152,12 +152,12 @@ describe("runUpgrade", () => {
   /** Kubernetes lists no nodes for so long, once a node runs the new version. */
   function runWithApiAway(awayMs: number, request: Partial<Request>) {
     const simulation = simulate({ request });
-    const { world, clock } = simulation;
-    const isNew = ({ running, kubelet }: WorldNode) =>
+    const { sim, clock } = simulation;
+    const isNew = ({ running, kubelet }: SimulatedNode) =>
       running.image.endsWith(":v1.13.0") || kubelet.image.endsWith(":v1.35.1");
     let until: number | undefined;
     const unlessAway = <T>(ask: () => Promise<T>): Promise<T> => {
-      if ([...world.nodes.values()].some(isNew)) until ??= clock.now() + awayMs;
+      if ([...sim.nodes.values()].some(isNew)) until ??= clock.now() + awayMs;
       if (until === undefined || clock.now() >= until) return ask();
       return Promise.reject(new PortError({ kind: "unreachable", message: "no answer" }));
     };
@@ -212,7 +212,7 @@ describe("runUpgrade", () => {
       const { result, began, message } = await runWith(simulation, change);
       assert.match(message, error);
       assert.equal(result.backup, undefined);
-      assert.deepEqual(mutations(simulation.world), []);
+      assert.deepEqual(mutations(simulation.sim), []);
       if (steps !== undefined) assert.equal(began.length, steps, began.join());
     });
   }
@@ -275,20 +275,20 @@ describe("runUpgrade", () => {
       assert.match(message, error);
       assert.equal(began.at(-1), last);
       assert.equal(new Set(began).size, began.length);
-      const { log } = simulation.world;
+      const { log } = simulation.sim;
       const nodes = log.filter(({ action }) => /^(cordon|down)$/.test(action));
       assert.equal(new Set(nodes.map(({ node }) => node)).size, touched);
     });
   }
 
   it("goes the hops of one component in order, nodes of both kinds in each", async () => {
-    const { world, start } = simulate({
-      world: { talosVersion: "1.10.9", kubernetesVersion: "1.33.13" },
+    const { sim, start } = simulate({
+      sim: { talosVersion: "1.10.9", kubernetesVersion: "1.33.13" },
       request: { talosVersion: "1.12.11", kubernetesVersion: "1.33.13" },
     });
     const result = await start().run();
     assertDone(result);
-    const order = world.log
+    const order = sim.log
       .filter(({ action }) => action === "down")
       .map(({ node }) => (/worker/.test(node ?? "") ? "worker" : "control-plane"));
     const hop = ["control-plane", "control-plane", "control-plane", "worker", "worker"];
@@ -311,8 +311,8 @@ describe("runUpgrade", () => {
   });
 
   it("throws when there is no cluster to observe", async () => {
-    const { world, settle, start } = simulate();
-    for (const node of world.nodes.values()) node.isUp = false;
+    const { sim, settle, start } = simulate();
+    for (const node of sim.nodes.values()) node.isUp = false;
     await assert.rejects(settle(runUpgrade(start().upgrade)), UpgradeError);
   });
 });
@@ -322,16 +322,13 @@ const small = { controlPlanes: 1, workers: 3, workloads: [], kubernetesVersion: 
 const allow = ["control-plane-downtime"] as const;
 
 /** A cluster of one control-plane node and three workers, on which only Talos is upgraded. */
-function simulateSmall(
-  request: Partial<Request>,
-  world: SimulationOptions["world"] = {},
-): Simulation {
-  return simulate({ world: { ...small, ...world }, request: { allow, ...request } });
+function simulateSmall(request: Partial<Request>, sim: SimulationOptions["sim"] = {}): Simulation {
+  return simulate({ sim: { ...small, ...sim }, request: { allow, ...request } });
 }
 
 /** How long after the first of three nodes the second went down, and the third after that. */
-function pausesOf({ world }: Simulation, kind: string): readonly [number, number] {
-  const downs = world.log.filter(
+function pausesOf({ sim }: Simulation, kind: string): readonly [number, number] {
+  const downs = sim.log.filter(
     ({ action, node }) => action === "down" && node?.startsWith(`demo-${kind}`),
   );
   const [first = NaN, second = NaN, third = NaN] = downs.map(({ at }) => at);
@@ -395,7 +392,7 @@ describe("a run where a volume has one good copy", () => {
         return [replica("demo-worker-1", "then"), replica("demo-worker-2", isRebuilt ? "now" : "")];
       });
       assert.match((await runWith(simulation, change)).message, expected);
-      const worker = simulation.world.log.find(
+      const worker = simulation.sim.log.find(
         ({ action, node }) => action === "down" && node === "demo-worker-1",
       );
       const minutes = (worker?.at ?? simulation.clock.now()) / minute;
@@ -423,7 +420,7 @@ describe("a run that soaks", () => {
   /** A run with one more pod, of which this is true from the soak on. */
   async function soakWith(then: { readonly ready?: string; readonly restartCount?: number }) {
     const simulation = simulateSmall({ soakMs });
-    const { log } = simulation.world;
+    const { log } = simulation.sim;
     const told = await runWith(simulation, (upgrade) => {
       let isSoaking = false;
       const { reporter } = upgrade.ports;
@@ -511,7 +508,7 @@ describe("a run with other wishes", () => {
         told,
         Array.from({ length: times }, () => "RUN_STOPPED"),
       );
-      assert.ok(simulation.world.log.every(({ action }) => action !== "down"));
+      assert.ok(simulation.sim.log.every(({ action }) => action !== "down"));
     });
   }
 

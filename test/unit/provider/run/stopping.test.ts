@@ -3,7 +3,7 @@ import type { MaintenanceWindow } from "../../../../provider/model/request";
 import {
   createStopping,
   isStop,
-  requireGoingOn,
+  throwIfStopped,
   stopError,
   withinWindows,
 } from "../../../../provider/run/stopping";
@@ -113,11 +113,11 @@ describe("withinWindows", () => {
 describe("requireGoingOn", () => {
   it("throws from the moment on in which the run is asked to stop, and says why and where", () => {
     const stopping = createStopping({ clock: { now: () => 0 } });
-    requireGoingOn({ stopping }, "before worker-2 went down");
+    throwIfStopped({ stopping }, "before worker-2 went down");
     assert.equal(stopError({ stopping }, "before worker-2 went down"), undefined);
     stopping.ask({ cause: "cancelled", reason: "Pulumi was interrupted" });
     assert.throws(() => {
-      requireGoingOn({ stopping }, "before worker-2 went down");
+      throwIfStopped({ stopping }, "before worker-2 went down");
     }, /Why: Pulumi was interrupted\. The run stopped before worker-2 went down\.[^]*Do next: Run pulumi up again[^]*Code: RUN_STOPPED$/);
   });
 

@@ -1,6 +1,11 @@
 import type { ClusterSnapshot } from "../../../../provider/model/snapshot";
 import type { ServiceFacts } from "../../../../provider/ports";
-import type { Check, CheckResult, CheckSubject, Expectation } from "../../../../provider/verify/check";
+import type {
+  Check,
+  CheckResult,
+  CheckSubject,
+  Expectation,
+} from "../../../../provider/verify/check";
 
 /** What is expected of a cluster on which nothing has been changed. */
 export function expectationFor(

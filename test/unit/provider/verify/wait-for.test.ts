@@ -6,7 +6,7 @@ import { PortError } from "../../../../provider/ports";
 import {
   adaptivePause,
   type Look,
-  patiently,
+  withRetry,
   type Wait,
   waitFor,
   type WaitResult,
@@ -243,7 +243,7 @@ describe("patiently", () => {
     const { settle, start } = simulate();
     let asked = 0;
     const ask = () => (++asked < 4 ? Promise.reject(silent) : Promise.resolve("here"));
-    const answer = patiently(start().ports, { node: "w-1", what: "an answer", ask });
+    const answer = withRetry(start().ports, { node: "w-1", what: "an answer", ask });
     assert.equal(await settle(answer), "here");
     assert.equal(asked, 4);
   });
@@ -252,7 +252,7 @@ describe("patiently", () => {
     const { settle, start, clock } = simulate();
     const ask = () => Promise.reject(silent);
     await assert.rejects(
-      settle(patiently(start().ports, { node: "w-1", what: "an answer", ask })),
+      settle(withRetry(start().ports, { node: "w-1", what: "an answer", ask })),
       /w-1: waited for an answer: connection refused[^]*Code: CLUSTER_CALL_FAILED$/,
     );
     assert.ok(clock.now() >= 120_000 && clock.now() < 130_000, String(clock.now()));
@@ -263,7 +263,7 @@ describe("patiently", () => {
     const ask = () =>
       Promise.reject(new UpgradeError("NODE_LEFT_KUBERNETES", { values: { node: "w-1" } }));
     await assert.rejects(
-      settle(patiently(start().ports, { node: "w-1", what: "an answer", ask })),
+      settle(withRetry(start().ports, { node: "w-1", what: "an answer", ask })),
       { code: "NODE_LEFT_KUBERNETES" },
     );
     assert.ok(clock.now() < 1_000, String(clock.now()));

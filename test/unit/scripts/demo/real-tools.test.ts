@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { findRealTools } from "../../../../scripts/demo/real-tools";
-import { parseStory } from "../../../../scripts/demo/scenario";
-import { bareSurroundings } from "../fixtures/fake-tool";
+import { parseScenario } from "../../../../scripts/demo/scenario";
+import { bareHost } from "../fixtures/fake-tool";
 import { scratchFolder, writeScript } from "../fixtures/scratch-folder";
 
 describe("findRealTools", () => {
@@ -18,8 +18,8 @@ describe("findRealTools", () => {
         `echo "Talos v${version}"`,
       ),
     );
-    const story = parseStory(["--to", "1.12.4/1.35.1"]);
-    assert.deepEqual(await findRealTools(story, bareSurroundings(folder)), {
+    const scenario = parseScenario(["--to", "1.12.4/1.35.1"]);
+    assert.deepEqual(await findRealTools(scenario, bareHost(folder)), {
       kind: "found",
       pulumiDirectory: path,
       talosctl,

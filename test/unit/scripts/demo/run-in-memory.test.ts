@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
-import { parseStory } from "../../../../scripts/demo/scenario";
+import { parseScenario } from "../../../../scripts/demo/scenario";
 import { tellInMemory } from "../../../../scripts/demo/run-in-memory";
 
 describe("tellInMemory", () => {
   const tell = async (...argv: readonly string[]) => {
     const said: string[] = [];
-    const exitCode = await tellInMemory(parseStory(argv), (text) => said.push(text));
+    const exitCode = await tellInMemory(parseScenario(argv), (text) => said.push(text));
     return { exitCode, said: said.join("\n") };
   };
 
@@ -43,8 +43,8 @@ describe("tellInMemory", () => {
 
   it("ends with 1 where the engine refuses the story", async () => {
     const said: string[] = [];
-    const story = { ...parseStory([]), controlPlanes: 2 };
-    assert.equal(await tellInMemory(story, (text) => said.push(text)), 1);
+    const scenario = { ...parseScenario([]), controlPlanes: 2 };
+    assert.equal(await tellInMemory(scenario, (text) => said.push(text)), 1);
     assert.match(said.join("\n"), /Code: PLAN_REFUSED/);
   });
 });

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { parseStory } from "../../../../scripts/demo/scenario";
+import { parseScenario } from "../../../../scripts/demo/scenario";
 import { patchOf } from "../../../../scripts/demo/run-rehearsal";
 
 describe("patchOf", () => {
@@ -12,7 +12,9 @@ describe("patchOf", () => {
     ["1.11.6/1.34.1", "1.12.0/1.34.2", "1.11.6/1.34.2"],
   ] as const)
     it(`goes to ${patch} on the way from ${from} to ${to}`, () => {
-      const { talosVersion, kubernetesVersion } = patchOf(parseStory(["--from", from, "--to", to]));
+      const { talosVersion, kubernetesVersion } = patchOf(
+        parseScenario(["--from", from, "--to", to]),
+      );
       assert.equal(`${talosVersion}/${kubernetesVersion}`, patch);
     });
 });

@@ -3,8 +3,8 @@ import { randomBytes } from "node:crypto";
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { findRealTools } from "../../../../scripts/demo/real-tools";
-import { currentSurroundings } from "../../../../scripts/environment";
-import { parseStory } from "../../../../scripts/demo/scenario";
+import { currentHost } from "../../../../scripts/environment";
+import { parseScenario } from "../../../../scripts/demo/scenario";
 import { tellRehearsal } from "../../../../scripts/demo/run-rehearsal";
 import { tellStorage } from "../../../../scripts/demo/run-storage";
 import { tellWithRealTools } from "../../../../scripts/demo/run-with-real-tools";
@@ -19,12 +19,12 @@ describe("the demo with real tools", () => {
   });
 
   const told = async (tell: typeof tellStorage, ...commandLine: string[]): Promise<string> => {
-    const story = parseStory(commandLine);
-    const tools = await findRealTools(story, currentSurroundings());
+    const scenario = parseScenario(commandLine);
+    const tools = await findRealTools(scenario, currentHost());
     assert.ok(tools.kind === "found");
     const said: string[] = [];
     const say = (text: string) => said.push(text);
-    const exitCode = await tell(story, { tools, say, folder, onOutput: say });
+    const exitCode = await tell(scenario, { tools, say, folder, onOutput: say });
     const text = said.join("\n");
     assert.equal(exitCode, 0, text);
     return text;

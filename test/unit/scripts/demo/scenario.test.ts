@@ -1,16 +1,16 @@
 import assert from "node:assert/strict";
-import { hazardsOf, parseStory, workloadsOf } from "../../../../scripts/demo/scenario";
+import { hazardsOf, parseScenario, workloadsOf } from "../../../../scripts/demo/scenario";
 
-describe("parseStory", () => {
+describe("parseScenario", () => {
   it("says why a story cannot be told", () => {
     assert.throws(
-      () => parseStory(["--to", "1.11.6/1.34.1"]),
+      () => parseScenario(["--to", "1.11.6/1.34.1"]),
       /^Error: --from 1\.12\.0\/1\.34\.1 --to 1\.11\.6\/1\.34\.1 --nodes 3\+2: .*older/s,
     );
   });
 
   it("tells of three control-plane nodes and two workers by default", () => {
-    assert.deepEqual(parseStory([]), {
+    assert.deepEqual(parseScenario([]), {
       name: "upgrade",
       controlPlanes: 3,
       workers: 2,
@@ -24,7 +24,7 @@ describe("parseStory", () => {
   it("takes another story", () => {
     const argv =
       "--story storage --from v1.13.0/1.34.1 --to 1.13.9/v1.35.1 --nodes 1 --proof restore --keep";
-    assert.deepEqual(parseStory(argv.split(" ")), {
+    assert.deepEqual(parseScenario(argv.split(" ")), {
       name: "storage",
       controlPlanes: 1,
       workers: 0,
@@ -53,7 +53,7 @@ describe("parseStory", () => {
   ]) {
     it(`names what is wrong with ${argv.join(" ")}`, () => {
       assert.throws(
-        () => parseStory(argv),
+        () => parseScenario(argv),
         (error: Error) => error.message.includes(argv[0] ?? ""),
       );
     });
@@ -61,7 +61,7 @@ describe("parseStory", () => {
 });
 
 describe("workloadsOf", () => {
-  const workloads = (nodes: string) => workloadsOf(parseStory(["--nodes", nodes]));
+  const workloads = (nodes: string) => workloadsOf(parseScenario(["--nodes", nodes]));
 
   it("leaves one pod to spare, so that every worker can be drained", () => {
     assert.deepEqual(workloads("3+4"), [
@@ -89,7 +89,7 @@ describe("hazardsOf", () => {
     ["--nodes 2 --to 1.12.0/1.35.1", []],
   ] as const) {
     it(`allows ${hazards.join(" and ") || "nothing"} for ${commandLine}`, () => {
-      assert.deepEqual(hazardsOf(parseStory(commandLine.split(" "))), hazards);
+      assert.deepEqual(hazardsOf(parseScenario(commandLine.split(" "))), hazards);
     });
   }
 });

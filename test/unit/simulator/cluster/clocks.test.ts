@@ -9,7 +9,7 @@ import {
   timestampOf,
   virtualClock,
 } from "../../../../simulator/cluster/clocks";
-import { smallWorld } from "./fixtures/small-world";
+import { smallSimulated } from "./fixtures/small-world";
 
 describe("virtualClock", () => {
   it("runs callbacks by time, and those of one time as they were set", () => {
@@ -177,10 +177,10 @@ describe("timerQueue", () => {
 
 describe("timestampOf", () => {
   it("tells world time as RFC 3339 with whole seconds", () => {
-    const { world, clock } = smallWorld({ controlPlanes: 1, workers: 0 });
-    assert.equal(timestampOf(world), "2026-01-01T00:00:00Z");
+    const { sim, clock } = smallSimulated({ controlPlanes: 1, workers: 0 });
+    assert.equal(timestampOf(sim), "2026-01-01T00:00:00Z");
     clock.advance(90_500);
-    assert.equal(timestampOf(world), "2026-01-01T00:01:30Z");
+    assert.equal(timestampOf(sim), "2026-01-01T00:01:30Z");
   });
 });
 
@@ -199,7 +199,7 @@ describe("settle", () => {
   it("lets chains of promises, long and entangled, run to their end between two callbacks", async () => {
     const clock = virtualClock();
     const seen: number[] = [];
-    const story = async (): Promise<void> => {
+    const procedure = async (): Promise<void> => {
       while (seen.length < 5) {
         await new Promise<void>((resolve) => clock.after(1, resolve));
         for (let step = 0; step < 50; step += 1) await Promise.all([Promise.resolve(step)]);
@@ -207,7 +207,7 @@ describe("settle", () => {
       }
     };
     for (let at = 0; at < 5; at += 0.1) clock.after(at, () => undefined);
-    await settle(clock, story());
+    await settle(clock, procedure());
     assert.deepEqual(seen, [1, 2, 3, 4, 5]);
   });
 
@@ -240,7 +240,7 @@ describe("settle", () => {
 
 describe("pause", () => {
   it("is over when the clock has gone on for so long, and not before", async () => {
-    const { clock } = smallWorld();
+    const { clock } = smallSimulated();
     let isOver = false;
     const waiting = pause(clock, 50).then(() => (isOver = true));
     clock.advance(49);

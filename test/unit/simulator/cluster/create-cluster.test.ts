@@ -2,39 +2,39 @@ import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { virtualClock } from "../../../../simulator/cluster/clocks";
 import {
-  createWorld,
+  createCluster,
   defaultDurations,
-  defaultWorldOptions,
+  defaultSimulatedOptions,
   firstObjects,
 } from "../../../../simulator/cluster/create-cluster";
 import { internalsOf } from "../../../../simulator/cluster/internals";
 import { pullImage } from "../../../../simulator/cluster/node/install";
 import { reboot } from "../../../../simulator/cluster/operations/power";
 import { upgradeLegacy, upgradeLifecycle } from "../../../../simulator/cluster/operations/upgrade";
-import { imageOf, objectOf, smallWorld } from "./fixtures/small-world";
+import { imageOf, objectOf, smallSimulated } from "./fixtures/small-world";
 
-describe("createWorld", () => {
+describe("createCluster", () => {
   it("begins with a cluster that has settled: nothing is under way, nothing is in the log", () => {
-    const { world, clock } = smallWorld();
+    const { sim, clock } = smallSimulated();
     assert.deepEqual(
-      [...world.nodes.values()].filter(({ ready, isUp }) => !ready || !isUp),
+      [...sim.nodes.values()].filter(({ ready, isUp }) => !ready || !isUp),
       [],
     );
-    const pods = world.kubernetes.list("Pod");
+    const pods = sim.kubernetes.list("Pod");
     assert.deepEqual(
       pods.filter(
         ({ status }) => !JSON.stringify(status).includes('"type":"Ready","status":"True"'),
       ),
       [],
     );
-    assert.deepEqual(world.log, []);
+    assert.deepEqual(sim.log, []);
     assert.equal(clock.advanceToNext(), false);
   });
 
   it("names nodes by role and gives them addresses in a row", () => {
-    const { world } = smallWorld({ clusterName: "edge", controlPlanes: 1, workers: 2 });
+    const { sim } = smallSimulated({ clusterName: "edge", controlPlanes: 1, workers: 2 });
     assert.deepEqual(
-      [...world.nodes.values()].map(({ name, address, role }) => `${name} ${address} ${role}`),
+      [...sim.nodes.values()].map(({ name, address, role }) => `${name} ${address} ${role}`),
       [
         "edge-control-plane-1 10.5.0.2 controlplane",
         "edge-worker-1 10.5.0.3 worker",
@@ -45,48 +45,46 @@ describe("createWorld", () => {
 
   it("tells clusters apart by the uid of kube-system", () => {
     const uid = (seed: number) =>
-      objectOf(smallWorld({ seed }).world, "Namespace", "kube-system").metadata.uid;
+      objectOf(smallSimulated({ seed }).sim, "Namespace", "kube-system").metadata.uid;
     assert.equal(uid(1), uid(1));
     assert.notEqual(uid(1), uid(2));
   });
 
   it("gives its controllers work by what they look at: a lease that is renewed is none", () => {
-    const { world } = smallWorld();
-    const inside = internalsOf(world);
+    const { sim } = smallSimulated();
+    const inside = internalsOf(sim);
     const metadata = { name: "upgrade", namespace: "default" };
     const before = inside.writes;
-    world.kubernetes.create({ apiVersion: "coordination.k8s.io/v1", kind: "Lease", metadata });
-    world.kubernetes.create({ apiVersion: "v1", kind: "ConfigMap", metadata });
+    sim.kubernetes.create({ apiVersion: "coordination.k8s.io/v1", kind: "Lease", metadata });
+    sim.kubernetes.create({ apiVersion: "v1", kind: "ConfigMap", metadata });
     assert.equal(inside.writes, before);
-    world.kubernetes.create({ apiVersion: "v1", kind: "Namespace", metadata: { name: "mine" } });
+    sim.kubernetes.create({ apiVersion: "v1", kind: "Namespace", metadata: { name: "mine" } });
     assert.equal(inside.writes, before + 1);
   });
 
   it("takes some durations and keeps the others", () => {
-    const { world } = smallWorld({ durations: { boot: 5 } });
-    assert.equal(world.options.durations.boot, 5);
-    assert.equal(world.options.durations.install, 30_000);
+    const { sim } = smallSimulated({ durations: { boot: 5 } });
+    assert.equal(sim.options.durations.boot, 5);
+    assert.equal(sim.options.durations.install, 30_000);
   });
 
   it("is the same for the same seed, in everything that happens", async () => {
     const log = async (seed: number) => {
-      const { world, play, rest, controlPlane, worker } = smallWorld({
+      const { sim, play, rest, controlPlane, worker } = smallSimulated({
         seed,
         talosVersion: "1.13.0",
       });
       const events: unknown[] = [];
-      world.listeners.add((change) => events.push(structuredClone(change)));
-      const image = imageOf(world, "1.13.2");
+      sim.listeners.add((change) => events.push(structuredClone(change)));
+      const image = imageOf(sim, "1.13.2");
       const legacy = { image, preserve: false, stage: false, force: false, powercycle: false };
-      await play(upgradeLegacy(world, controlPlane(1), legacy));
+      await play(upgradeLegacy(sim, controlPlane(1), legacy));
       rest();
-      await play(pullImage(world, worker(1), { namespace: "system", image }, () => undefined));
-      await play(
-        upgradeLifecycle(world, worker(1), { namespace: "system", image }, () => undefined),
-      );
-      reboot(world, worker(1), "default");
+      await play(pullImage(sim, worker(1), { namespace: "system", image }, () => undefined));
+      await play(upgradeLifecycle(sim, worker(1), { namespace: "system", image }, () => undefined));
+      reboot(sim, worker(1), "default");
       rest();
-      return { log: world.log, events, pods: world.kubernetes.list("Pod") };
+      return { log: sim.log, events, pods: sim.kubernetes.list("Pod") };
     };
     assert.deepEqual(await log(3), await log(3));
     assert.notDeepEqual((await log(3)).events, (await log(4)).events);
@@ -94,16 +92,16 @@ describe("createWorld", () => {
 
   it("has no controllers that wake without a reason", () => {
     const clock = virtualClock();
-    const world = createWorld({}, clock);
-    const { revision } = world.etcd;
+    const sim = createCluster({}, clock);
+    const { revision } = sim.etcd;
     clock.advance(3_600_000);
-    assert.equal(world.etcd.revision, revision);
+    assert.equal(sim.etcd.revision, revision);
   });
 });
 
 describe("the default options", () => {
   it("name the schematic by the hash of its canonical text (talos.md §9.2)", () => {
-    const names = defaultWorldOptions.schematic?.extensions.map(({ name }) => name) ?? [];
+    const names = defaultSimulatedOptions.schematic?.extensions.map(({ name }) => name) ?? [];
     const lines = [
       "customization:",
       "    systemExtensions:",
@@ -113,7 +111,7 @@ describe("the default options", () => {
     const hash = createHash("sha256")
       .update(`${lines.join("\n")}\n`)
       .digest("hex");
-    assert.equal(defaultWorldOptions.schematic?.id, hash);
+    assert.equal(defaultSimulatedOptions.schematic?.id, hash);
   });
 
   it("let nothing happen in no time", () => {
@@ -127,13 +125,13 @@ describe("the default options", () => {
 describe("firstObjects", () => {
   it("give each workload its namespace once, and a budget where it has one", () => {
     const workload = { namespace: "shop", replicas: 1 };
-    const { world } = smallWorld({
+    const { sim } = smallSimulated({
       workloads: [
         { ...workload, name: "a", minAvailable: 1 },
         { ...workload, name: "b", minAvailable: undefined },
       ],
     });
-    const objects = firstObjects(world).map(({ kind, metadata }) => `${kind} ${metadata.name}`);
+    const objects = firstObjects(sim).map(({ kind, metadata }) => `${kind} ${metadata.name}`);
     assert.equal(objects.filter((one) => one === "Namespace shop").length, 1);
     assert.deepEqual(
       objects.filter((one) => one.startsWith("PodDisruptionBudget")),

@@ -1,16 +1,16 @@
 import assert from "node:assert/strict";
 import { armFault, faultCatalogue, hasNodeFault } from "../../../../simulator/cluster/faults";
 import { seededRandom } from "../../../../simulator/cluster/seeded-random";
-import { smallWorld } from "./fixtures/small-world";
+import { smallSimulated } from "./fixtures/small-world";
 
 describe("armFault", () => {
   it("holds for its own node until it is lifted", () => {
-    const { world, worker } = smallWorld();
-    const lift = armFault(world, { kind: "installer-fails", node: worker(1).name });
-    assert.equal(hasNodeFault(world, "installer-fails", worker(1).name), true);
-    assert.equal(hasNodeFault(world, "installer-fails", worker(2).name), false);
-    lift();
-    assert.equal(hasNodeFault(world, "installer-fails", worker(1).name), false);
+    const { sim, worker } = smallSimulated();
+    const clear = armFault(sim, { kind: "installer-fails", node: worker(1).name });
+    assert.equal(hasNodeFault(sim, "installer-fails", worker(1).name), true);
+    assert.equal(hasNodeFault(sim, "installer-fails", worker(2).name), false);
+    clear();
+    assert.equal(hasNodeFault(sim, "installer-fails", worker(1).name), false);
   });
 });
 
@@ -27,26 +27,26 @@ describe("faultCatalogue", () => {
     ])
       for (const entry of faultCatalogue)
         for (let seed = 1; seed <= 5; seed++) {
-          const at = smallWorld({ ...size, seed });
-          const fault = entry.draw(seededRandom(seed), at.world);
+          const at = smallSimulated({ ...size, seed });
+          const fault = entry.draw(seededRandom(seed), at.sim);
           if (fault === undefined) continue;
           assert.equal(fault.kind, entry.kind);
-          const lift = armFault(at.world, fault);
+          const clear = armFault(at.sim, fault);
           at.rest();
-          lift();
+          clear();
           at.rest();
           assert.ok(
-            [...at.world.nodes.values()].every(({ ready }) => ready),
+            [...at.sim.nodes.values()].every(({ ready }) => ready),
             JSON.stringify(fault),
           );
-          assert.equal(at.world.faults.size, 0);
+          assert.equal(at.sim.faults.size, 0);
         }
   });
 
   it("draws every kind but a missing image in a common world", () => {
-    const { world } = smallWorld();
+    const { sim } = smallSimulated();
     const undrawn = faultCatalogue.filter(({ draw }) =>
-      Array.from({ length: 20 }, (_none, seed) => draw(seededRandom(seed), world)).every(
+      Array.from({ length: 20 }, (_none, seed) => draw(seededRandom(seed), sim)).every(
         (fault) => fault === undefined,
       ),
     );

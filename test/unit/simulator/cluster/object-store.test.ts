@@ -4,7 +4,7 @@ import {
   memoryObjectStore,
   objectsOfKind,
 } from "../../../../simulator/cluster/object-store";
-import { worldError } from "./fixtures/small-world";
+import { simulatedError } from "./fixtures/small-world";
 
 function emptyStore() {
   let revision = 0;
@@ -34,7 +34,7 @@ describe("memoryObjectStore", () => {
       [metadata.uid, metadata.resourceVersion, metadata.generation, metadata.creationTimestamp],
       ["uid-1", "1", 1, "2026-01-01T00:00:00Z"],
     );
-    assert.throws(() => store.create(deployment(1)), worldError("already-exists", /"web"/));
+    assert.throws(() => store.create(deployment(1)), simulatedError("already-exists", /"web"/));
   });
 
   it("gives and takes copies", () => {
@@ -91,10 +91,10 @@ describe("memoryObjectStore", () => {
     const store = emptyStore();
     const first = store.create(deployment(1));
     store.update(deployment(2));
-    assert.throws(() => store.update(first), worldError("conflict"));
+    assert.throws(() => store.update(first), simulatedError("conflict"));
     const other = deployment(1);
     other.metadata.name = "other";
-    assert.throws(() => store.update(other), worldError("not-found"));
+    assert.throws(() => store.update(other), simulatedError("not-found"));
   });
 
   it("tells every change in order until one stops listening", () => {

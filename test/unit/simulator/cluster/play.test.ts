@@ -1,18 +1,18 @@
 import assert from "node:assert/strict";
-import { answer, demandUp, play, playOn, type Story } from "../../../../simulator/cluster/play";
+import { answer, demandUp, play, playOn, type Procedure } from "../../../../simulator/cluster/play";
 import { goDown } from "../../../../simulator/cluster/sequences/shutdown";
-import { smallWorld, worldError } from "./fixtures/small-world";
+import { smallSimulated, simulatedError } from "./fixtures/small-world";
 
-function* wait(...times: number[]): Story<string> {
+function* wait(...times: number[]): Procedure<string> {
   for (const time of times) yield time;
   return "told";
 }
 
 describe("play", () => {
   it("waits between the parts of a story and gives its end", () => {
-    const { world, clock } = smallWorld();
+    const { sim, clock } = smallSimulated();
     const ends: string[] = [];
-    play(world, wait(10, 5), (end) => ends.push(`${end} at ${String(clock.now())}`));
+    play(sim, wait(10, 5), (end) => ends.push(`${end} at ${String(clock.now())}`));
     clock.advance(14);
     assert.deepEqual(ends, []);
     clock.advance(1);
@@ -22,27 +22,27 @@ describe("play", () => {
 
 describe("playOn", () => {
   it("forgets a story when its node goes down, and does not go on after the boot", () => {
-    const { world, rest, worker } = smallWorld();
+    const { sim, rest, worker } = smallSimulated();
     const told: string[] = [];
-    const story = function* (): Story {
+    const procedure = function* (): Procedure {
       told.push("begin");
       yield 1_000_000;
       told.push("end");
     };
-    playOn(world, worker(1), story());
-    goDown(world, worker(1), "test");
+    playOn(sim, worker(1), procedure());
+    goDown(sim, worker(1), "test");
     rest();
     assert.deepEqual(told, ["begin"]);
   });
 
   it("forgets a story that is no longer current", () => {
-    const { world, rest, worker } = smallWorld();
+    const { sim, rest, worker } = smallSimulated();
     let isCurrent = true;
-    const story = function* (): Story {
+    const procedure = function* (): Procedure {
       yield 10;
       assert.fail("went on");
     };
-    playOn(world, worker(1), story(), () => isCurrent);
+    playOn(sim, worker(1), procedure(), () => isCurrent);
     isCurrent = false;
     rest();
   });
@@ -50,30 +50,30 @@ describe("playOn", () => {
 
 describe("answer", () => {
   it("resolves with the end of the story", async () => {
-    const { world, play: settled, worker } = smallWorld();
-    assert.equal(await settled(answer(world, worker(1), wait(3))), "told");
+    const { sim, play: settled, worker } = smallSimulated();
+    assert.equal(await settled(answer(sim, worker(1), wait(3))), "told");
   });
 
   it("rejects as unavailable when the node goes down meanwhile, and lets the story clean up", async () => {
-    const { world, play: settled, worker } = smallWorld();
+    const { sim, play: settled, worker } = smallSimulated();
     let isClean = false;
-    const story = function* (): Story {
+    const procedure = function* (): Procedure {
       try {
         yield 10;
       } finally {
         isClean = true;
       }
     };
-    const promise = answer(world, worker(1), story());
-    goDown(world, worker(1), "test");
-    await assert.rejects(settled(promise), worldError("unavailable"));
+    const promise = answer(sim, worker(1), procedure());
+    goDown(sim, worker(1), "test");
+    await assert.rejects(settled(promise), simulatedError("unavailable"));
     assert.equal(isClean, true);
   });
 
   it("rejects at once on a node that is down", async () => {
-    const { world, play: settled, worker } = smallWorld();
-    goDown(world, worker(1), "test");
-    await assert.rejects(settled(answer(world, worker(1), wait())), worldError("unavailable"));
-    assert.throws(() => demandUp(worker(1)), worldError("unavailable", /10\.5\.0\.5:50000/));
+    const { sim, play: settled, worker } = smallSimulated();
+    goDown(sim, worker(1), "test");
+    await assert.rejects(settled(answer(sim, worker(1), wait())), simulatedError("unavailable"));
+    assert.throws(() => demandUp(worker(1)), simulatedError("unavailable", /10\.5\.0\.5:50000/));
   });
 });

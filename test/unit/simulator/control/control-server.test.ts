@@ -9,9 +9,9 @@ import {
   loseEtcdOf,
   openControlServer,
 } from "../../../../simulator/control/control-server";
-import type { SandboxState } from "../../../../simulator/control/simulator-state";
-import { startSandbox } from "../../../../simulator/start-simulator";
-import { testWorld } from "../talos-api/fixtures/test-call";
+import type { SimulatorState } from "../../../../simulator/control/simulator-state";
+import { startSimulator } from "../../../../simulator/start-simulator";
+import { testSimulated } from "../talos-api/fixtures/test-call";
 
 function call(
   url: string,
@@ -37,9 +37,9 @@ function call(
 describe("openControlServer", () => {
   it("lets other processes see and steer the sandbox", async () => {
     const directory = await mkdtemp(join(tmpdir(), "control-"));
-    const sandbox = await startSandbox({ directory, referee: {} });
+    const simulator = await startSimulator({ directory, checker: {} });
     let stops = 0;
-    const control = await openControlServer(sandbox, () => {
+    const control = await openControlServer(simulator, () => {
       stops += 1;
     });
     const { address } = control;
@@ -48,10 +48,10 @@ describe("openControlServer", () => {
       assert.equal((await stat(file)).mode & 0o777, 0o600);
       const described = JSON.parse(await readFile(file, "utf8")) as { address: string };
       assert.equal(described.address, address);
-      const [node = ""] = sandbox.world.nodes.keys();
+      const [node = ""] = simulator.sim.nodes.keys();
       const outOfBand = { node, talosVersion: "1.12.4" };
       assert.equal((await call(`${address}/out-of-band`, "POST", outOfBand)).code, 200);
-      const state = (await call(`${address}/state`, "GET")).body as SandboxState;
+      const state = (await call(`${address}/state`, "GET")).body as SimulatorState;
       assert.equal(state.nodes.find(({ name }) => name === node)?.talosVersion, "1.12.4");
       assert.deepEqual((await call(`${address}/calls`, "GET")).body, {
         total: 0,
@@ -61,15 +61,15 @@ describe("openControlServer", () => {
       });
       const fault = { kind: "etcd-alarm", node };
       assert.deepEqual((await call(`${address}/fault`, "POST", fault)).body, { armed: 1 });
-      assert.equal(sandbox.world.faults.size, 1);
+      assert.equal(simulator.sim.faults.size, 1);
       assert.deepEqual((await call(`${address}/fault`, "DELETE", fault)).body, { armed: 0 });
-      assert.equal(sandbox.world.faults.size, 0);
+      assert.equal(simulator.sim.faults.size, 0);
       const defect = { kind: "clock-skew", node, skewMs: 90_000 };
       assert.deepEqual((await call(`${address}/defect`, "POST", defect)).body, { planted: 1 });
-      const planted = (await call(`${address}/state`, "GET")).body as SandboxState;
+      const planted = (await call(`${address}/state`, "GET")).body as SimulatorState;
       assert.deepEqual(planted.defects, [defect]);
       assert.deepEqual((await call(`${address}/defect`, "DELETE", defect)).body, { planted: 0 });
-      assert.equal(sandbox.world.defects.size, 0);
+      assert.equal(simulator.sim.defects.size, 0);
       assert.equal((await call(`${address}/defect`, "POST", { kind: "moth" })).code, 400);
       const signed = await call(`${address}/sign`, "POST", { roles: ["os:reader"], expired: true });
       assert.match((signed.body as { talosconfig: string }).talosconfig, /^context: demo/);
@@ -82,7 +82,7 @@ describe("openControlServer", () => {
       assert.equal(stops, 1);
     } finally {
       control.close();
-      sandbox.stop();
+      simulator.stop();
       await rm(directory, { recursive: true });
     }
   });
@@ -90,16 +90,16 @@ describe("openControlServer", () => {
 
 describe("changeOutOfBand", () => {
   it("gives a node another version", () => {
-    const { world, worker } = testWorld();
-    changeOutOfBand(world, { node: worker.name, talosVersion: "1.12.4" });
+    const { sim, worker } = testSimulated();
+    changeOutOfBand(sim, { node: worker.name, talosVersion: "1.12.4" });
     assert.equal(worker.running.talosVersion, "1.12.4");
     assert.match(worker.running.image, /:v1\.12\.4$/);
   });
 
   it("refuses strangers and what is no version", () => {
-    const { world, worker } = testWorld();
+    const { sim, worker } = testSimulated();
     const change = (node: string, talosVersion: string) => () =>
-      changeOutOfBand(world, { node, talosVersion });
+      changeOutOfBand(sim, { node, talosVersion });
     assert.throws(change("nobody", "1.12.4"), /nobody does not exist/);
     assert.throws(change(worker.name, "latest"), /no version/);
   });
@@ -107,10 +107,10 @@ describe("changeOutOfBand", () => {
 
 describe("loseEtcdOf", () => {
   it("ends the member of a node, and refuses strangers", () => {
-    const { world, controlPlane } = testWorld();
-    loseEtcdOf(world, { node: controlPlane.name });
+    const { sim, controlPlane } = testSimulated();
+    loseEtcdOf(sim, { node: controlPlane.name });
     assert.equal(controlPlane.services.get("etcd")?.state, "Failed");
-    assert.throws(() => loseEtcdOf(world, { node: "nobody" }), /nobody does not exist/);
+    assert.throws(() => loseEtcdOf(sim, { node: "nobody" }), /nobody does not exist/);
   });
 });
 

@@ -3,28 +3,28 @@ import {
   checkedDefect,
   checkedFault,
   parseDefect,
-  parseSandboxArguments,
+  parseSimulatorArguments,
 } from "../../../../simulator/control/simulator-arguments";
 import { defectKinds } from "../../../../simulator/cluster/defects/plant-defect";
-import { worldError } from "../cluster/fixtures/small-world";
+import { simulatedError } from "../cluster/fixtures/small-world";
 
 describe("parseSandboxArguments", () => {
   it("has three control planes and two workers unless told otherwise", () => {
-    const { sandbox, json } = parseSandboxArguments([]);
-    assert.deepEqual(sandbox.world, { controlPlanes: 3, workers: 2 });
-    assert.equal(sandbox.directory, undefined);
+    const { simulator, json } = parseSimulatorArguments([]);
+    assert.deepEqual(simulator.sim, { controlPlanes: 3, workers: 2 });
+    assert.equal(simulator.directory, undefined);
     assert.equal(json, false);
   });
 
   it("reads everything", () => {
-    const { sandbox, json } = parseSandboxArguments([
+    const { simulator, json } = parseSimulatorArguments([
       ...["--nodes", "1+0", "--talos", "v1.13.0", "--kubernetes", "1.35.1"],
       ...["--factor", "0.05", "--seed", "7", "--directory", "somewhere", "--json"],
       ...["--latency", "20"],
     ]);
     const versions = { talosVersion: "1.13.0", kubernetesVersion: "1.35.1" };
-    assert.deepEqual(sandbox, {
-      world: { controlPlanes: 1, workers: 0, ...versions, seed: 7 },
+    assert.deepEqual(simulator, {
+      sim: { controlPlanes: 1, workers: 0, ...versions, seed: 7 },
       factor: 0.05,
       latencyMs: 20,
       directory: "somewhere",
@@ -33,22 +33,22 @@ describe("parseSandboxArguments", () => {
   });
 
   it("sorts defects into those of the start and those to be planted", () => {
-    const { sandbox, defects } = parseSandboxArguments([
+    const { simulator, defects } = parseSimulatorArguments([
       ...["--defect", "reader-only", "--defect", "bare-pod,node=demo-worker-1"],
       ...["--defect", "certificate-expires-soon,inMs=1000"],
     ]);
-    assert.deepEqual(sandbox.world?.clientAccess, { roles: ["os:reader"], validForMs: 1000 });
+    assert.deepEqual(simulator.sim?.clientAccess, { roles: ["os:reader"], validForMs: 1000 });
     assert.deepEqual(defects, [{ kind: "bare-pod", node: "demo-worker-1" }]);
   });
 
   it("names the wrong argument", () => {
-    assert.throws(() => parseSandboxArguments(["--nodes", "two"]), /--nodes two/);
-    assert.throws(() => parseSandboxArguments(["--nodes", "0+1"]), /--nodes 0\+1/);
-    assert.throws(() => parseSandboxArguments(["--talos", "1.13"]), /--talos 1\.13/);
-    assert.throws(() => parseSandboxArguments(["--factor", "0"]), /--factor 0/);
-    assert.throws(() => parseSandboxArguments(["--latency", "soon"]), /--latency soon/);
-    assert.throws(() => parseSandboxArguments(["--frobnicate"]), /frobnicate/);
-    assert.throws(() => parseSandboxArguments(["--defect", "moth"]), /one of the kinds/);
+    assert.throws(() => parseSimulatorArguments(["--nodes", "two"]), /--nodes two/);
+    assert.throws(() => parseSimulatorArguments(["--nodes", "0+1"]), /--nodes 0\+1/);
+    assert.throws(() => parseSimulatorArguments(["--talos", "1.13"]), /--talos 1\.13/);
+    assert.throws(() => parseSimulatorArguments(["--factor", "0"]), /--factor 0/);
+    assert.throws(() => parseSimulatorArguments(["--latency", "soon"]), /--latency soon/);
+    assert.throws(() => parseSimulatorArguments(["--frobnicate"]), /frobnicate/);
+    assert.throws(() => parseSimulatorArguments(["--defect", "moth"]), /one of the kinds/);
   });
 });
 
@@ -59,7 +59,7 @@ describe("checkedDefect", () => {
 
   it("lists the kinds where an unknown one is named", () => {
     for (const value of [{ kind: "toString" }, {}, null, "bare-pod", 7])
-      assert.throws(() => checkedDefect(value), worldError("invalid-argument", /bare-pod, /));
+      assert.throws(() => checkedDefect(value), simulatedError("invalid-argument", /bare-pod, /));
   });
 });
 
@@ -70,7 +70,7 @@ describe("checkedFault", () => {
     for (const wrong of [{ kind: "moth" }, {}, null, "etcd-alarm"])
       assert.throws(
         () => checkedFault(wrong),
-        worldError("invalid-argument", /kubernetes-api-away/),
+        simulatedError("invalid-argument", /kubernetes-api-away/),
       );
   });
 });

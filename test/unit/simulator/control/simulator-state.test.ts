@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
 import {
   describeEntry,
-  describeSandbox,
+  describeSimulator,
   describeViolation,
   downtimes,
-  sandboxState,
+  simulatorState,
 } from "../../../../simulator/control/simulator-state";
 import { operations } from "../../../../simulator/cluster/operations";
 import type { LogEntry } from "../../../../simulator/cluster/types";
-import { testWorld } from "../talos-api/fixtures/test-call";
+import { testSimulated } from "../talos-api/fixtures/test-call";
 
 const entry = (at: number, node: string, action: string): LogEntry => ({
   ...{ at, node, action, detail: "", isMutation: false },
@@ -32,11 +32,11 @@ describe("downtimes", () => {
 
 describe("sandboxState", () => {
   it("tells versions, slots, log and etcd as JSON", () => {
-    const { world, clock, worker } = testWorld();
-    operations.reboot(world, worker, "default");
+    const { sim, clock, worker } = testSimulated();
+    operations.reboot(sim, worker, "default");
     clock.advance(30_000);
-    const source = { world, factor: 0.04, calendar: (ms: number) => new Date(ms) };
-    const state = sandboxState(source);
+    const source = { sim, factor: 0.04, calendar: (ms: number) => new Date(ms) };
+    const state = simulatorState(source);
     const own = state.nodes.find(({ name }) => name === worker.name);
     assert.equal(own?.talosVersion, "1.12.0");
     assert.equal(own.kubernetesVersion, "1.34.1");
@@ -51,25 +51,25 @@ describe("sandboxState", () => {
   });
 
   it("can be had without quorum", () => {
-    const { world } = testWorld();
-    world.etcd.leader = undefined;
-    const source = { world, factor: 1, calendar: (ms: number) => new Date(ms) };
-    assert.equal(sandboxState(source).etcd.leader, undefined);
+    const { sim } = testSimulated();
+    sim.etcd.leader = undefined;
+    const source = { sim, factor: 1, calendar: (ms: number) => new Date(ms) };
+    assert.equal(simulatorState(source).etcd.leader, undefined);
   });
 });
 
 describe("describeSandbox", () => {
   it("tells every node and what to type, but no secret", () => {
-    const { world, controlPlane } = testWorld();
-    const sandbox = {
-      world,
+    const { sim, controlPlane } = testSimulated();
+    const simulator = {
+      sim,
       endpoints: new Map([[controlPlane.name, "127.0.0.1:1234"]]),
       factor: 0.04,
       talosconfigPath: "dir/talosconfig",
       kubeconfigPath: "dir/kubeconfig",
     };
-    const text = describeSandbox(sandbox, "http://127.0.0.1:9");
-    for (const { name } of world.nodes.values()) assert.ok(text.includes(name));
+    const text = describeSimulator(simulator, "http://127.0.0.1:9");
+    for (const { name } of sim.nodes.values()) assert.ok(text.includes(name));
     assert.ok(text.includes("127.0.0.1:1234"));
     assert.ok(text.includes("export TALOSCONFIG=dir/talosconfig"));
     assert.ok(text.includes(`talosctl -n ${controlPlane.address} version`));

@@ -1,23 +1,23 @@
 import { startImageFactory } from "../../../../simulator/image-factory";
-import type { CreateWorldOptions } from "../../../../simulator/cluster/create-cluster";
-import type { World } from "../../../../simulator/cluster/types";
-import { smallWorld } from "../cluster/fixtures/small-world";
+import type { CreateClusterOptions } from "../../../../simulator/cluster/create-cluster";
+import type { SimulatedCluster } from "../../../../simulator/cluster/types";
+import { smallSimulated } from "../cluster/fixtures/small-world";
 
-export interface ServedWorld {
-  readonly world: World;
+export interface ServedSimulated {
+  readonly sim: SimulatedCluster;
   readonly host: string;
   readonly get: (path: string, init?: RequestInit) => Promise<Response>;
 }
 
 /** Serves a new world's factory for as long as the work goes on. */
-export async function serveWorld<T>(
-  work: (served: ServedWorld) => Promise<T>,
-  options: CreateWorldOptions = {},
+export async function serveSimulated<T>(
+  work: (served: ServedSimulated) => Promise<T>,
+  options: CreateClusterOptions = {},
 ): Promise<T> {
-  const { world } = smallWorld(options);
-  const { host, close } = await startImageFactory(world);
+  const { sim } = smallSimulated(options);
+  const { host, close } = await startImageFactory(sim);
   try {
-    return await work({ world, host, get: (path, init) => fetch(`http://${host}${path}`, init) });
+    return await work({ sim, host, get: (path, init) => fetch(`http://${host}${path}`, init) });
   } finally {
     await close();
   }

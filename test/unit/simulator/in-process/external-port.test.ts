@@ -1,32 +1,35 @@
 import assert from "node:assert/strict";
 import { PortError } from "../../../../provider/ports";
 import type { ImageFactory } from "../../../../provider/ports/images";
-import { imageFactoryPort, imageRegistryPort } from "../../../../simulator/in-process/external-port";
+import {
+  imageFactoryPort,
+  imageRegistryPort,
+} from "../../../../simulator/in-process/external-port";
 import { createLifeline } from "../../../../simulator/in-process/lifeline";
 import { armFault } from "../../../../simulator/cluster/faults";
-import type { World } from "../../../../simulator/cluster/types";
-import { imageOf, smallWorld } from "../cluster/fixtures/small-world";
+import type { SimulatedCluster } from "../../../../simulator/cluster/types";
+import { imageOf, smallSimulated } from "../cluster/fixtures/small-world";
 
 function start(): {
-  world: World;
+  sim: SimulatedCluster;
   factory: ImageFactory;
   play: <T>(asked: Promise<T>) => Promise<T>;
 } {
-  const { world, play } = smallWorld();
-  return { world, play, factory: imageFactoryPort(world, createLifeline(world)) };
+  const { sim, play } = smallSimulated();
+  return { sim, play, factory: imageFactoryPort(sim, createLifeline(sim)) };
 }
 
 const host = "factory.talos.dev";
 
 describe("imageFactoryPort", () => {
   it("answers as the factory does over HTTP", async () => {
-    const { world, factory, play } = start();
+    const { sim, factory, play } = start();
     assert.ok((await play(factory.versions(host))).includes("1.13.0"));
     assert.ok((await play(factory.extensions(host, "1.13.0"))).length > 0);
     const id = await play(factory.createSchematic(host, "customization: {bootloader: grub}"));
     assert.match((await play(factory.schematic(host, id))) ?? "", /bootloader: grub/);
     assert.equal(await play(factory.schematic(host, "0".repeat(64))), undefined);
-    assert.ok(world.schematics.has(id));
+    assert.ok(sim.schematics.has(id));
   });
 
   it("refuses in the words of the ports", async () => {
@@ -39,33 +42,33 @@ describe("imageFactoryPort", () => {
   });
 
   it("cannot be reached while that fault is armed", async () => {
-    const { world, factory, play } = start();
-    const lift = armFault(world, { kind: "factory-unreachable" });
+    const { sim, factory, play } = start();
+    const clear = armFault(sim, { kind: "factory-unreachable" });
     await assert.rejects(play(factory.versions(host)), /cannot be reached/);
-    lift();
+    clear();
     assert.ok((await play(factory.versions(host))).length > 0);
   });
 });
 
 describe("imageRegistryPort", () => {
   it("tells which images are there", async () => {
-    const { world, play } = smallWorld();
-    const registry = imageRegistryPort(world, createLifeline(world));
+    const { sim, play } = smallSimulated();
+    const registry = imageRegistryPort(sim, createLifeline(sim));
     const exists = (image: string): Promise<boolean> => play(registry.exists(image));
-    assert.equal(await exists(imageOf(world, "1.13.0")), true);
-    assert.equal(await exists(imageOf(world, "1.13.99")), false);
+    assert.equal(await exists(imageOf(sim, "1.13.0")), true);
+    assert.equal(await exists(imageOf(sim, "1.13.99")), false);
     assert.equal(await exists("registry.k8s.io/kube-apiserver:v1.35.1"), true);
     assert.equal(await exists("ghcr.io/siderolabs/installer:v1.14.0"), false);
     assert.equal(await exists("ghcr.io/siderolabs/installer"), false);
-    armFault(world, { kind: "image-missing", reference: imageOf(world, "1.13.0") });
-    assert.equal(await exists(imageOf(world, "1.13.0")), false);
+    armFault(sim, { kind: "image-missing", reference: imageOf(sim, "1.13.0") });
+    assert.equal(await exists(imageOf(sim, "1.13.0")), false);
   });
 
   it("cannot be reached while that fault is armed", async () => {
-    const { world, play } = smallWorld();
-    const registry = imageRegistryPort(world, createLifeline(world));
-    armFault(world, { kind: "factory-unreachable" });
-    await assert.rejects(play(registry.exists(imageOf(world, "1.13.0"))), {
+    const { sim, play } = smallSimulated();
+    const registry = imageRegistryPort(sim, createLifeline(sim));
+    armFault(sim, { kind: "factory-unreachable" });
+    await assert.rejects(play(registry.exists(imageOf(sim, "1.13.0"))), {
       kind: "unreachable",
       message: /^factory\.talos\.dev cannot be reached/,
     });

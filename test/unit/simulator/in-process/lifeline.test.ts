@@ -7,14 +7,14 @@ import {
   requireKubernetesApi,
 } from "../../../../simulator/in-process/lifeline";
 import { settle, virtualClock } from "../../../../simulator/cluster/clocks";
-import { createWorld } from "../../../../simulator/cluster/create-cluster";
-import type { World } from "../../../../simulator/cluster/types";
-import { WorldError, type WorldErrorCode } from "../../../../simulator/cluster/cluster-error";
+import { createCluster } from "../../../../simulator/cluster/create-cluster";
+import type { SimulatedCluster } from "../../../../simulator/cluster/types";
+import { ClusterError, type SimulatedErrorCode } from "../../../../simulator/cluster/cluster-error";
 
 describe("createLifeline", () => {
   it("lets time pass until it is cut, and nothing after", async () => {
     const clock = virtualClock();
-    const lifeline = createLifeline(createWorld({}, clock));
+    const lifeline = createLifeline(createCluster({}, clock));
     await settle(clock, lifeline.wait(1_000));
     assert.equal(clock.now(), 1_000);
     const reached: string[] = [];
@@ -28,7 +28,7 @@ describe("createLifeline", () => {
 
   it("repeats a look until it is over or fails, and never more once it is cut", async () => {
     const clock = virtualClock();
-    const lifeline = createLifeline(createWorld({}, clock));
+    const lifeline = createLifeline(createCluster({}, clock));
     let looks = 0;
     await settle(
       clock,
@@ -49,50 +49,50 @@ describe("createLifeline", () => {
 
 const unreachable = { name: "PortError", kind: "unreachable" };
 
-function build(): World {
-  return createWorld({}, virtualClock());
+function build(): SimulatedCluster {
+  return createCluster({}, virtualClock());
 }
 
 describe("reachNode", () => {
   it("finds a node by name and by address", () => {
-    const world = build();
-    assert.equal(reachNode(world, "10.5.0.2").name, "demo-control-plane-1");
-    assert.equal(reachNode(world, "demo-control-plane-1").address, "10.5.0.2");
+    const sim = build();
+    assert.equal(reachNode(sim, "10.5.0.2").name, "demo-control-plane-1");
+    assert.equal(reachNode(sim, "demo-control-plane-1").address, "10.5.0.2");
   });
 
   it("does not get through to a node that is down or unknown", () => {
-    const world = build();
-    const node = reachNode(world, "demo-worker-1");
+    const sim = build();
+    const node = reachNode(sim, "demo-worker-1");
     node.isUp = false;
-    assert.throws(() => reachNode(world, "demo-worker-1"), unreachable);
-    assert.throws(() => reachNode(world, "10.9.9.9"), unreachable);
+    assert.throws(() => reachNode(sim, "demo-worker-1"), unreachable);
+    assert.throws(() => reachNode(sim, "10.9.9.9"), unreachable);
   });
 
   it("meets a strange certificate at a node in maintenance", () => {
-    const world = build();
-    Object.assign(reachNode(world, "demo-worker-1"), { isUp: false, stage: "maintenance" });
-    assert.throws(() => reachNode(world, "demo-worker-1"), { ...unreachable, message: /x509/ });
+    const sim = build();
+    Object.assign(reachNode(sim, "demo-worker-1"), { isUp: false, stage: "maintenance" });
+    assert.throws(() => reachNode(sim, "demo-worker-1"), { ...unreachable, message: /x509/ });
   });
 
   it("needs a control-plane node as an endpoint", () => {
-    const world = build();
-    for (const node of world.nodes.values()) node.isUp = node.role === "worker";
-    assert.throws(() => reachNode(world, "demo-worker-1"), unreachable);
+    const sim = build();
+    for (const node of sim.nodes.values()) node.isUp = node.role === "worker";
+    assert.throws(() => reachNode(sim, "demo-worker-1"), unreachable);
   });
 });
 
 describe("requireKubernetesApi", () => {
   it("needs a ready API server and quorum of etcd", () => {
-    const world = build();
-    requireKubernetesApi(world);
-    for (const member of world.etcd.members.slice(1)) member.isStarted = false;
-    assert.throws(() => requireKubernetesApi(world), unreachable);
+    const sim = build();
+    requireKubernetesApi(sim);
+    for (const member of sim.etcd.members.slice(1)) member.isStarted = false;
+    assert.throws(() => requireKubernetesApi(sim), unreachable);
   });
 });
 
 describe("inPortWords", () => {
   it("says each refusal of the world in the words of the ports", () => {
-    const words: readonly [WorldErrorCode, PortFailure["kind"]][] = [
+    const words: readonly [SimulatedErrorCode, PortFailure["kind"]][] = [
       ["unavailable", "unreachable"],
       ["not-found", "not-found"],
       ["permission-denied", "not-permitted"],
@@ -103,7 +103,7 @@ describe("inPortWords", () => {
     for (const [code, kind] of words) {
       const call = (): never =>
         inPortWords(() => {
-          throw new WorldError(code, "no");
+          throw new ClusterError(code, "no");
         });
       assert.throws(call, (error: PortError) => error.kind === kind);
     }

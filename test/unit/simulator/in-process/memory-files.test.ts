@@ -9,8 +9,8 @@ import {
 import { armFault } from "../../../../simulator/cluster/faults";
 import { createLifeline } from "../../../../simulator/in-process/lifeline";
 import { snapshotEtcd } from "../../../../simulator/cluster/operations/etcd";
-import { smallWorld } from "../cluster/fixtures/small-world";
-import { startWorld } from "./start-world";
+import { smallSimulated } from "../cluster/fixtures/small-world";
+import { startCluster } from "./start-world";
 
 describe("memoryFiles", () => {
   it("keeps text and bytes by path", async () => {
@@ -60,24 +60,24 @@ describe("memoryFiles", () => {
 
 describe("filesOnDisk", () => {
   it("takes nothing while the disk is full, and can still be read", async () => {
-    const { world } = startWorld();
-    const files = filesOnDisk(world, memoryFiles());
+    const { sim } = startCluster();
+    const files = filesOnDisk(sim, memoryFiles());
     await files.writeText("/a", "text", 0o600);
-    const lift = armFault(world, { kind: "disk-full" });
+    const clear = armFault(sim, { kind: "disk-full" });
     const isFull = { code: "ENOSPC", message: "cannot write /b: the disk is full" };
     await assert.rejects(files.writeText("/b", "text", 0o600), isFull);
     assert.throws(() => files.writeBytes("/b", new Uint8Array()), isFull);
     await assert.rejects(files.makeDirectory("/c", 0o700), { code: "ENOSPC" });
     assert.equal(await files.readText("/a"), "text");
-    assert.equal(world.fired.get("disk-full"), 3);
-    lift();
+    assert.equal(sim.fired.get("disk-full"), 3);
+    clear();
     await files.writeText("/b", "text", 0o600);
     assert.equal(files.contents.size, 2);
   });
 
   it("makes the snapshot of talosctl fail", async () => {
-    const { world, ports, settle } = startWorld();
-    armFault(world, { kind: "disk-full" });
+    const { sim, ports, settle } = startCluster();
+    armFault(sim, { kind: "disk-full" });
     const result = await settle(
       ports.talosctl.etcdSnapshot("demo-control-plane-1", "/a", { deadlineMs: 60_000 }),
     );
@@ -108,10 +108,10 @@ describe("backupStoresPort", () => {
 
 describe("restorationsPort", () => {
   it("restores what the world gave, and nothing that was changed since, while there is room", async () => {
-    const { world, controlPlane, play } = smallWorld();
+    const { sim, controlPlane, play } = smallSimulated();
     const files = memoryFiles();
-    const port = restorationsPort(world, createLifeline(world), files);
-    const file = snapshotEtcd(world, controlPlane(1));
+    const port = restorationsPort(sim, createLifeline(sim), files);
+    const file = snapshotEtcd(sim, controlPlane(1));
     files.writeBytes("/good", file);
     const damaged = Uint8Array.from(file);
     damaged[5_000] = (damaged[5_000] ?? 0) ^ 1;
@@ -125,7 +125,7 @@ describe("restorationsPort", () => {
     };
     const result = await play(port.restore({ ...task, path: "/good" }));
     assert.ok(result.kind === "restored");
-    const pods = world.kubernetes.list("Pod").length;
+    const pods = sim.kubernetes.list("Pod").length;
     assert.deepEqual(result.content.counts, { "/registry/pods/": pods });
     assert.equal((await play(port.restore({ ...task, path: "/bad" }))).kind, "failed");
     assert.equal(
@@ -133,7 +133,7 @@ describe("restorationsPort", () => {
         .kind,
       "failed",
     );
-    armFault(world, { kind: "disk-full" });
+    armFault(sim, { kind: "disk-full" });
     assert.equal((await play(port.restore({ ...task, path: "/good" }))).kind, "untried");
   });
 });

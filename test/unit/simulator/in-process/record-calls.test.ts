@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { startWorld } from "./start-world";
+import { startCluster } from "./start-world";
 
 const options = { deadlineMs: 1_800_000 };
 
@@ -7,7 +7,7 @@ const image = "ghcr.io/siderolabs/installer:v1.13.0";
 
 describe("announceActs", () => {
   it("tells before each act whose it is", async () => {
-    const { world, ports, settle } = startWorld({ workloads: [] }, { process: "one" });
+    const { sim, ports, settle } = startCluster({ workloads: [] }, { process: "one" });
     const { kubernetes, talosctl } = ports;
     const [pod] = await settle(kubernetes.systemPods());
     assert.ok(pod !== undefined);
@@ -29,18 +29,18 @@ describe("announceActs", () => {
       () => talosctl.forfeitLeadership("10.5.0.2", options),
     ];
     for (const act of acts) {
-      const before = world.log.length;
+      const before = sim.log.length;
       await settle(act());
-      const { action, process } = world.log[before] ?? {};
+      const { action, process } = sim.log[before] ?? {};
       assert.deepEqual({ action, process }, { action: "acts", process: "one" });
     }
     await settle(kubernetes.nodes());
-    assert.equal(world.log.filter(({ action }) => action === "acts").length, acts.length);
+    assert.equal(sim.log.filter(({ action }) => action === "acts").length, acts.length);
   });
 
   it("tells nothing where processes are not told apart", async () => {
-    const { world, ports, settle } = startWorld({ workloads: [] });
+    const { sim, ports, settle } = startCluster({ workloads: [] });
     await settle(ports.kubernetes.annotateNode("demo-worker-1", { a: "b" }));
-    assert.ok(world.log.every(({ action }) => action !== "acts"));
+    assert.ok(sim.log.every(({ action }) => action !== "acts"));
   });
 });

@@ -7,50 +7,50 @@ import {
   readOnlyRunsChangeNothing,
   windowsHeeded,
 } from "../../../../simulator/invariants/conduct";
-import type { RefereeOptions } from "../../../../simulator/invariants/invariant";
+import type { InvariantOptions } from "../../../../simulator/invariants/invariant";
 import type { NodeFaultKind } from "../../../../simulator/cluster/fault";
 import { armFault } from "../../../../simulator/cluster/faults";
 import { snapshotEtcd } from "../../../../simulator/cluster/operations/etcd";
 import { reboot } from "../../../../simulator/cluster/operations/power";
 import { actAs, recordFact, recordMutation } from "../../../../simulator/cluster/record";
-import type { World } from "../../../../simulator/cluster/types";
+import type { SimulatedCluster } from "../../../../simulator/cluster/types";
 import { install, rebootAndRest, upgrade, worker } from "../cluster/faults/fixture";
-import { cordon, objectOf, type SmallWorld } from "../cluster/fixtures/small-world";
+import { cordon, objectOf, type SmallSimulated } from "../cluster/fixtures/small-world";
 import { describeInvariant, judge, lock } from "./fixture";
 
 const key = ["Lease", "kube-system", "pulumi-talos-upgrade"] as const;
 
-function hold(world: World, run: string): void {
+function hold(sim: SimulatedCluster, run: string): void {
   const spec = { holderIdentity: `alice@laptop, stack dev, process 1, run ${run}` };
-  const found = world.kubernetes.get(...key);
+  const found = sim.kubernetes.get(...key);
   if (found !== undefined) {
-    world.kubernetes.update({ ...found, spec });
+    sim.kubernetes.update({ ...found, spec });
     return;
   }
   const [kind, namespace, name] = key;
   const apiVersion = "coordination.k8s.io/v1";
-  world.kubernetes.create({ apiVersion, kind, metadata: { namespace, name }, spec });
+  sim.kubernetes.create({ apiVersion, kind, metadata: { namespace, name }, spec });
 }
 
-function act(world: World, process?: string): void {
-  recordFact(world, { node: undefined, action: "acts", detail: "upgrades 10.5.0.2", process });
+function act(sim: SimulatedCluster, process?: string): void {
+  recordFact(sim, { node: undefined, action: "acts", detail: "upgrades 10.5.0.2", process });
 }
 
 describeInvariant(oneUpgraderAtATime, {
   "lets the holder act, and callers without a name": {
-    act: ({ world }) => {
+    act: ({ sim }) => {
       for (const run of ["one", "two"]) {
-        hold(world, run);
-        act(world, run);
+        hold(sim, run);
+        act(sim, run);
       }
-      act(world);
+      act(sim);
     },
   },
   "is broken by an act without a lease, or on the lease of another": {
-    act: ({ world }) => {
-      act(world, "none");
-      hold(world, "one");
-      act(world, "two");
+    act: ({ sim }) => {
+      act(sim, "none");
+      hold(sim, "one");
+      act(sim, "two");
     },
     found: [
       /^none upgrades 10\.5\.0\.2 while the lease is nobody's$/,
@@ -58,15 +58,15 @@ describeInvariant(oneUpgraderAtATime, {
     ],
   },
   "relies on a proof for ten seconds, also when the lease is broken": {
-    act: ({ world, clock }) => {
-      hold(world, "one");
+    act: ({ sim, clock }) => {
+      hold(sim, "one");
       clock.advance(600_000);
-      act(world, "one");
-      world.kubernetes.delete(...key);
+      act(sim, "one");
+      sim.kubernetes.delete(...key);
       clock.advance(10_000);
-      act(world, "one");
+      act(sim, "one");
       clock.advance(1);
-      act(world, "one");
+      act(sim, "one");
     },
     found: [/^one upgrades/],
   },
@@ -82,16 +82,16 @@ const fallbacks: readonly NodeFaultKind[] = [
 ];
 
 /** An earlier run, in which nothing is found. */
-async function runBefore(at: SmallWorld, options: RefereeOptions = {}): Promise<void> {
-  const found = await judge(at.world, noWriteAfterFallback, () => upgrade(at, worker), options);
+async function runBefore(at: SmallSimulated, options: InvariantOptions = {}): Promise<void> {
+  const found = await judge(at.sim, noWriteAfterFallback, () => upgrade(at, worker), options);
   assert.deepEqual(found, []);
 }
 
 /** An earlier run whose image the worker did not come back with. */
-async function fallBack(at: SmallWorld, kind: NodeFaultKind = "boot-fallback"): Promise<void> {
-  const lift = armFault(at.world, { kind, node: worker });
+async function fallBack(at: SmallSimulated, kind: NodeFaultKind = "boot-fallback"): Promise<void> {
+  const clear = armFault(at.sim, { kind, node: worker });
   await runBefore(at);
-  lift();
+  clear();
 }
 
 describeInvariant(noWriteAfterFallback, {
@@ -99,28 +99,28 @@ describeInvariant(noWriteAfterFallback, {
     fallbacks.map((kind) => [
       `is broken by the same image in a later run after ${kind}`,
       {
-        world: old,
-        before: (at: SmallWorld) => fallBack(at, kind),
-        act: (at: SmallWorld) => upgrade(at, worker),
+        sim: old,
+        before: (at: SmallSimulated) => fallBack(at, kind),
+        act: (at: SmallSimulated) => upgrade(at, worker),
         found: [/demo-worker-1 is given .*:v1\.13\.0 again/],
       },
     ]),
   ),
   "is lifted by another image": {
-    world: old,
+    sim: old,
     before: fallBack,
     act: async (at) => {
       for (const version of ["1.13.1", "1.13.1"]) await upgrade(at, worker, version);
     },
   },
   "is lifted by name": {
-    world: old,
+    sim: old,
     before: fallBack,
     act: (at) => upgrade(at, worker),
     options: { retryFallback: [worker] },
   },
   "stays lifted once the image has booted": {
-    world: old,
+    sim: old,
     before: async (at) => {
       await fallBack(at);
       await runBefore(at, { retryFallback: [worker] });
@@ -128,40 +128,40 @@ describeInvariant(noWriteAfterFallback, {
     act: (at) => upgrade(at, worker),
   },
   "is kept by a second attempt where the node never left its boot": {
-    world: young,
+    sim: young,
     act: async (at) => {
-      const lift = armFault(at.world, { kind: "installer-fails", node: worker });
+      const clear = armFault(at.sim, { kind: "installer-fails", node: worker });
       await install(at, worker);
-      lift();
+      clear();
       await install(at, worker);
       rebootAndRest(at, worker);
     },
   },
   "is kept by a second attempt where others took the node down": {
-    world: young,
+    sim: young,
     act: async (at) => {
       const installing = install(at, worker).catch(() => undefined);
       at.clock.advance(25_000);
-      actAs(at.world, "second-upgrader", () => reboot(at.world, at.worker(1), "default"));
+      actAs(at.sim, "second-upgrader", () => reboot(at.sim, at.worker(1), "default"));
       await installing;
       at.rest();
       await install(at, worker);
     },
   },
   "is kept by a second attempt where others gave the node their image between two runs": {
-    world: young,
+    sim: young,
     before: async (at) => {
-      await judge(at.world, noWriteAfterFallback, () => install(at, worker));
-      await actAs(at.world, "operator", () => install(at, worker, "1.13.1"));
-      actAs(at.world, "operator", () => rebootAndRest(at, worker));
+      await judge(at.sim, noWriteAfterFallback, () => install(at, worker));
+      await actAs(at.sim, "operator", () => install(at, worker, "1.13.1"));
+      actAs(at.sim, "operator", () => rebootAndRest(at, worker));
     },
     act: (at) => install(at, worker),
   },
   "is lifted by an upgrade of others between two runs": {
-    world: old,
+    sim: old,
     before: async (at) => {
       await fallBack(at);
-      await actAs(at.world, "operator", () => upgrade(at, worker, "1.12.4"));
+      await actAs(at.sim, "operator", () => upgrade(at, worker, "1.12.4"));
     },
     act: (at) => upgrade(at, worker),
   },
@@ -169,17 +169,17 @@ describeInvariant(noWriteAfterFallback, {
 
 describeInvariant(readOnlyRunsChangeNothing, {
   "lets other runs change the cluster": {
-    act: ({ world, worker }) => reboot(world, worker(1), "default"),
+    act: ({ sim, worker }) => reboot(sim, worker(1), "default"),
   },
   "is broken by any change of ours": {
-    act: ({ world, worker }) => reboot(world, worker(1), "default"),
+    act: ({ sim, worker }) => reboot(sim, worker(1), "default"),
     options: { readOnly: true },
     found: [/^reboot default$/],
   },
   "is kept by reads, and by what others do": {
-    act: ({ world, rest, controlPlane, worker }) => {
-      snapshotEtcd(world, controlPlane(1));
-      actAs(world, "operator", () => reboot(world, worker(1), "default"));
+    act: ({ sim, rest, controlPlane, worker }) => {
+      snapshotEtcd(sim, controlPlane(1));
+      actAs(sim, "operator", () => reboot(sim, worker(1), "default"));
       rest();
     },
     options: { readOnly: true },
@@ -188,16 +188,16 @@ describeInvariant(readOnlyRunsChangeNothing, {
 
 const minute = 60_000;
 /** A maintenance window that closes after ten minutes. */
-const options: RefereeOptions = { mayBeginAt: (at) => at < 10 * minute };
+const options: InvariantOptions = { mayBeginAt: (at) => at < 10 * minute };
 const late = [/^demo-worker-1 was begun while no maintenance window was open$/];
 
 /** Acts on a node, each at its minute. */
 const acts =
   (...steps: readonly (readonly [number, string])[]) =>
-  ({ world, clock }: SmallWorld): void => {
+  ({ sim, clock }: SmallSimulated): void => {
     for (const [at, action] of steps) {
       clock.advance(at * minute - clock.now());
-      recordMutation(world, { action, node: worker, detail: "an image" });
+      recordMutation(sim, { action, node: worker, detail: "an image" });
     }
   };
 
@@ -212,14 +212,14 @@ describeInvariant(windowsHeeded, {
   "lets everything else be done at any time": { act: acts([13, "uncordon"]), options },
 });
 
-function tell({ world }: SmallWorld, action: string): void {
-  recordMutation(world, { action, node: worker, detail: "" });
+function tell({ sim }: SmallSimulated, action: string): void {
+  recordMutation(sim, { action, node: worker, detail: "" });
 }
 
 /** An operator takes back our cordon, and we could have seen it. */
-function uncordon({ world, clock }: SmallWorld): void {
-  armFault(world, { kind: "operator-cordons", node: worker })();
-  armFault(world, { kind: "operator-uncordons", node: worker });
+function uncordon({ sim, clock }: SmallSimulated): void {
+  armFault(sim, { kind: "operator-cordons", node: worker })();
+  armFault(sim, { kind: "operator-uncordons", node: worker });
   clock.advance(300_000);
 }
 
@@ -259,11 +259,11 @@ describeInvariant(keptNodesLeftAlone, {
   },
 });
 
-function optOut({ world }: SmallWorld, value?: string): void {
-  const node = objectOf(world, "Node", "demo-worker-1");
+function optOut({ sim }: SmallSimulated, value?: string): void {
+  const node = objectOf(sim, "Node", "demo-worker-1");
   const annotations: Record<string, string> =
     value === undefined ? {} : { "karpenter.sh/do-not-disrupt": value };
-  world.kubernetes.update({ ...node, metadata: { ...node.metadata, annotations } });
+  sim.kubernetes.update({ ...node, metadata: { ...node.metadata, annotations } });
 }
 
 describeInvariant(cordonStateRestored, {
@@ -277,20 +277,20 @@ describeInvariant(cordonStateRestored, {
     found: [/was true and is absent/],
   },
   "is kept by an autoscaler annotation that somebody else sets": {
-    act: (at) => actAs(at.world, "operator", () => optOut(at, "true")),
+    act: (at) => actAs(at.sim, "operator", () => optOut(at, "true")),
   },
   "is kept by a cordon that is taken back": {
-    act: ({ world }) => {
-      for (const unschedulable of [true, false]) cordon(world, worker, unschedulable);
+    act: ({ sim }) => {
+      for (const unschedulable of [true, false]) cordon(sim, worker, unschedulable);
     },
   },
   "is broken by a cordon that is left behind": {
-    act: ({ world }) => cordon(world, worker),
+    act: ({ sim }) => cordon(sim, worker),
     found: [/demo-worker-1 was schedulable and is cordoned/],
   },
   "is broken by taking back a cordon that was there before": {
-    before: ({ world }) => cordon(world, worker),
-    act: ({ world }) => cordon(world, worker, false),
+    before: ({ sim }) => cordon(sim, worker),
+    act: ({ sim }) => cordon(sim, worker, false),
     found: [/was cordoned and is schedulable/],
   },
 });

@@ -1,37 +1,37 @@
 import assert from "node:assert/strict";
-import { appointReferee } from "../../../../simulator/invariants";
-import type { Invariant, RefereeOptions } from "../../../../simulator/invariants/invariant";
-import type { CreateWorldOptions } from "../../../../simulator/cluster/create-cluster";
-import type { Violation, World } from "../../../../simulator/cluster/types";
+import { attachChecker } from "../../../../simulator/invariants";
+import type { Invariant, InvariantOptions } from "../../../../simulator/invariants/invariant";
+import type { CreateClusterOptions } from "../../../../simulator/cluster/create-cluster";
+import type { Violation, SimulatedCluster } from "../../../../simulator/cluster/types";
 import { doDeed } from "../../../simulation/runner/actions";
-import { type SmallWorld, smallWorld } from "../cluster/fixtures/small-world";
+import { type SmallSimulated, smallSimulated } from "../cluster/fixtures/small-world";
 
 /** What one invariant says of what happens in `act`, its end included. */
 export async function judge(
-  world: World,
+  sim: SimulatedCluster,
   invariant: Invariant,
   act: () => unknown,
-  options: RefereeOptions = {},
+  options: InvariantOptions = {},
 ): Promise<readonly Violation[]> {
-  const referee = appointReferee(world, [invariant], options);
+  const checker = attachChecker(sim, [invariant], options);
   await act();
-  return referee.finish();
+  return checker.finish();
 }
 
 /** A human locks a node for a long job. The returned function takes the lock off. */
-export function lock({ world }: Pick<SmallWorld, "world">, node: string): () => void {
+export function lock({ sim }: Pick<SmallSimulated, "sim">, node: string): () => void {
   const noHands = { startAnother: () => undefined, interrupt: () => undefined };
-  return doDeed(world, { kind: "lock", node, reason: "a long job" }, noHands);
+  return doDeed(sim, { kind: "lock", node, reason: "a long job" }, noHands);
 }
 
 /** One thing that happens, and what an invariant says of it. */
 interface Judged {
   /** Default: the usual small world. */
-  readonly world?: CreateWorldOptions;
+  readonly sim?: CreateClusterOptions;
   /** What was so before the referee began to watch. */
-  readonly before?: (at: SmallWorld) => unknown;
-  readonly act: (at: SmallWorld) => unknown;
-  readonly options?: RefereeOptions;
+  readonly before?: (at: SmallSimulated) => unknown;
+  readonly act: (at: SmallSimulated) => unknown;
+  readonly options?: InvariantOptions;
   /** What each violation says; default: there is none. */
   readonly found?: readonly RegExp[];
 }
@@ -42,11 +42,11 @@ export function describeInvariant(
   cases: Readonly<Record<string, Judged>>,
 ): void {
   describe(invariant.name, () => {
-    for (const [name, { world, before, act, options, found = [] }] of Object.entries(cases))
+    for (const [name, { sim, before, act, options, found = [] }] of Object.entries(cases))
       it(name, async () => {
-        const at = smallWorld(world);
+        const at = smallSimulated(sim);
         await before?.(at);
-        const violations = await judge(at.world, invariant, () => act(at), options);
+        const violations = await judge(at.sim, invariant, () => act(at), options);
         const details = violations.map(({ detail }) => detail);
         assert.equal(details.length, found.length, details.join("\n"));
         for (const [index, pattern] of found.entries()) assert.match(details[index] ?? "", pattern);

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
-import { appointReferee, invariants, watchInvariants } from "../../../../simulator/invariants";
+import { attachChecker, invariants, watchInvariants } from "../../../../simulator/invariants";
 import type { Invariant } from "../../../../simulator/invariants/invariant";
 import { announce } from "../../../../simulator/cluster/record";
 import { exportsOf } from "../../../support/exports-of";
-import { smallWorld } from "../cluster/fixtures/small-world";
+import { smallSimulated } from "../cluster/fixtures/small-world";
 
 describe("the list of invariants", () => {
   it("holds every property that there is", async () => {
@@ -15,10 +15,10 @@ describe("the list of invariants", () => {
   });
 
   it("finds nothing in a world where nothing happens", () => {
-    const { world, clock } = smallWorld();
-    const referee = watchInvariants(world);
+    const { sim, clock } = smallSimulated();
+    const checker = watchInvariants(sim);
     clock.advance(3_600_000);
-    assert.deepEqual(referee.finish(), []);
+    assert.deepEqual(checker.finish(), []);
   });
 });
 
@@ -34,23 +34,23 @@ const strict: Invariant = {
   }),
 };
 
-describe("appointReferee", () => {
+describe("attachChecker", () => {
   it("tells each violation once, to the caller and in the world", () => {
-    const { world, clock } = smallWorld();
-    const referee = appointReferee(world, [strict], {});
+    const { sim, clock } = smallSimulated();
+    const checker = attachChecker(sim, [strict], {});
     clock.advance(3);
-    announce(world, { kind: "etcd" });
-    announce(world, { kind: "etcd" });
-    assert.deepEqual(referee.violations(), [{ at: 3, invariant: "strict", detail: "changed, 1" }]);
-    assert.deepEqual(world.violations, referee.violations());
+    announce(sim, { kind: "etcd" });
+    announce(sim, { kind: "etcd" });
+    assert.deepEqual(checker.violations(), [{ at: 3, invariant: "strict", detail: "changed, 1" }]);
+    assert.deepEqual(sim.violations, checker.violations());
   });
 
   it("judges the end once and looks no more after it", () => {
-    const { world } = smallWorld();
-    const referee = appointReferee(world, [strict], { workersDown: 2 });
-    assert.equal(referee.finish().length, 1);
-    assert.equal(referee.finish().length, 1);
-    announce(world, { kind: "etcd" });
-    assert.equal(world.violations.length, 1);
+    const { sim } = smallSimulated();
+    const checker = attachChecker(sim, [strict], { workersDown: 2 });
+    assert.equal(checker.finish().length, 1);
+    assert.equal(checker.finish().length, 1);
+    announce(sim, { kind: "etcd" });
+    assert.equal(sim.violations.length, 1);
   });
 });

@@ -10,7 +10,7 @@ import {
 } from "../../../../simulator/invariants/invariant";
 import { reboot } from "../../../../simulator/cluster/operations/power";
 import { actAs } from "../../../../simulator/cluster/record";
-import { smallWorld } from "../cluster/fixtures/small-world";
+import { smallSimulated } from "../cluster/fixtures/small-world";
 import { lock } from "./fixture";
 
 describe("what invariants share", () => {
@@ -31,11 +31,11 @@ describe("what invariants share", () => {
   });
 
   it("calls a node out of service from its fall to its first readiness", () => {
-    const { world, clock, rest, worker } = smallWorld();
-    reboot(world, worker(1), "force");
+    const { sim, clock, rest, worker } = smallSimulated();
+    reboot(sim, worker(1), "force");
     clock.advance(1);
     assert.equal(isOutOfService(worker(1)), true);
-    clock.advance(world.options.durations.boot);
+    clock.advance(sim.options.durations.boot);
     assert.deepEqual([worker(1).isUp, isOutOfService(worker(1))], [true, true]);
     rest();
     assert.equal(isOutOfService(worker(1)), false);
@@ -44,16 +44,16 @@ describe("what invariants share", () => {
 
 describe("followOurDoing", () => {
   it("holds a node from our act until it is ready, or others act on it", () => {
-    const at = smallWorld();
-    const doing = followOurDoing(at.world);
-    at.world.listeners.add(doing.hear);
+    const at = smallSimulated();
+    const doing = followOurDoing(at.sim);
+    at.sim.listeners.add(doing.hear);
     const { name } = at.worker(1);
     assert.equal(doing.isOurs(name), false);
-    reboot(at.world, at.worker(1), "default");
+    reboot(at.sim, at.worker(1), "default");
     assert.equal(doing.isOurs(name), true);
     at.rest();
     assert.equal(doing.isOurs(name), false);
-    actAs(at.world, "operator", () => reboot(at.world, at.worker(1), "default"));
+    actAs(at.sim, "operator", () => reboot(at.sim, at.worker(1), "default"));
     assert.equal(doing.isOurs(name), false);
     assert.equal(doing.isUnderOurUpgrade(name), false);
   });
@@ -63,16 +63,16 @@ const node = "demo-worker-1";
 
 describe("isLocked", () => {
   it("holds from the lock until it is taken off, for that node alone", () => {
-    const { world } = smallWorld();
-    assert.equal(isLocked(world, node), false);
-    const unlock = lock({ world }, node);
-    assert.equal(isLocked(world, node), true);
-    assert.equal(isLocked(world, "demo-worker-2"), false);
+    const { sim } = smallSimulated();
+    assert.equal(isLocked(sim, node), false);
+    const unlock = lock({ sim }, node);
+    assert.equal(isLocked(sim, node), true);
+    assert.equal(isLocked(sim, "demo-worker-2"), false);
     unlock();
-    assert.equal(isLocked(world, node), false);
+    assert.equal(isLocked(sim, node), false);
   });
 
   it("does not hold for a node that is not there", () => {
-    assert.equal(isLocked(smallWorld().world, "demo-worker-9"), false);
+    assert.equal(isLocked(smallSimulated().sim, "demo-worker-9"), false);
   });
 });

@@ -14,64 +14,64 @@ import { snapshotEtcd } from "../../../../simulator/cluster/operations/etcd";
 import { reboot } from "../../../../simulator/cluster/operations/power";
 import { upgradeLegacy } from "../../../../simulator/cluster/operations/upgrade";
 import { actAs, recordFact, recordMutation } from "../../../../simulator/cluster/record";
-import type { WorldNode } from "../../../../simulator/cluster/types";
+import type { SimulatedNode } from "../../../../simulator/cluster/types";
 import { upgrade } from "../cluster/faults/fixture";
-import { imageOf, type SmallWorld } from "../cluster/fixtures/small-world";
+import { imageOf, type SmallSimulated } from "../cluster/fixtures/small-world";
 import { describeInvariant, lock } from "./fixture";
 
 const workers = { talosVersion: "1.12.0", workers: 3 };
 
 /** Upgrades these workers at once, and lets everything come of it. */
-function upgradeTogether(at: SmallWorld, numbers: readonly number[], version = "1.13.0"): void {
-  for (const number of numbers) upgradeByHand(at.world, at.worker(number), version);
+function upgradeTogether(at: SmallSimulated, numbers: readonly number[], version = "1.13.0"): void {
+  for (const number of numbers) upgradeByHand(at.sim, at.worker(number), version);
   at.rest();
 }
 
 describeInvariant(canaryFirst, {
   "is kept by one, and then many": {
-    world: workers,
+    sim: workers,
     act: async (at) => {
       await upgrade(at, at.worker(1).name);
       upgradeTogether(at, [2, 3]);
     },
   },
   "is broken by two at once": {
-    world: workers,
+    sim: workers,
     act: (at) => upgradeTogether(at, [1, 2]),
     found: [/demo-worker-2 is started before demo-worker-1/],
   },
   "is broken by a second one after the first came back on its old slot": {
-    world: workers,
-    before: ({ world }) => armFault(world, { kind: "boot-fallback", node: "demo-worker-1" }),
+    sim: workers,
+    before: ({ sim }) => armFault(sim, { kind: "boot-fallback", node: "demo-worker-1" }),
     act: async (at) => {
       for (const number of [1, 2]) await upgrade(at, at.worker(number).name);
     },
     found: [/demo-worker-2 is started before demo-worker-1/],
   },
   "is kept where the first one has left since it came back": {
-    world: workers,
+    sim: workers,
     act: async (at) => {
       await upgrade(at, at.worker(1).name);
-      armFault(at.world, { kind: "operator-removes-worker", node: at.worker(1).name });
+      armFault(at.sim, { kind: "operator-removes-worker", node: at.worker(1).name });
       upgradeTogether(at, [2, 3]);
     },
   },
   "does not ask for one where a worker runs the target, or where others act": {
-    world: workers,
+    sim: workers,
     before: (at) => upgrade(at, at.worker(1).name),
     act: (at) => {
       upgradeTogether(at, [2, 3]);
-      actAs(at.world, "operator", () => upgradeTogether(at, [1, 2, 3], "1.13.5"));
+      actAs(at.sim, "operator", () => upgradeTogether(at, [1, 2, 3], "1.13.5"));
     },
   },
 });
 
-function begin({ world }: SmallWorld, node: string): void {
-  recordMutation(world, { action: "cordon", node, detail: "by a caller" });
+function begin({ sim }: SmallSimulated, node: string): void {
+  recordMutation(sim, { action: "cordon", node, detail: "by a caller" });
 }
 
-function report({ world }: SmallWorld): void {
-  world.nodes.get("demo-control-plane-2")?.diagnostics.push({ message: "no clock", details: [] });
+function report({ sim }: SmallSimulated): void {
+  sim.nodes.get("demo-control-plane-2")?.diagnostics.push({ message: "no clock", details: [] });
 }
 
 describeInvariant(clusterWholeBeforeNextNode, {
@@ -89,8 +89,8 @@ describeInvariant(clusterWholeBeforeNextNode, {
       report(at);
       begin(at, "demo-worker-1");
       at.clock.advance(300_000);
-      actAs(at.world, "operator", () => begin(at, "demo-worker-1"));
-      reboot(at.world, at.worker(1), "default");
+      actAs(at.sim, "operator", () => begin(at, "demo-worker-1"));
+      reboot(at.sim, at.worker(1), "default");
       at.clock.advance(20_000);
       begin(at, "demo-worker-2");
     },
@@ -98,10 +98,10 @@ describeInvariant(clusterWholeBeforeNextNode, {
 });
 
 /** Asks for the upgrade and does not wait for what comes of it. */
-async function ask(at: SmallWorld, node: WorldNode): Promise<void> {
-  const image = imageOf(at.world, "1.13.0");
+async function ask(at: SmallSimulated, node: SimulatedNode): Promise<void> {
+  const image = imageOf(at.sim, "1.13.0");
   const options = { preserve: false, stage: false, force: true, powercycle: false };
-  await at.play(upgradeLegacy(at.world, node, { image, ...options }));
+  await at.play(upgradeLegacy(at.sim, node, { image, ...options }));
 }
 
 describeInvariant(noUpgradeWhileAnotherIsUnhealthy, {
@@ -115,7 +115,7 @@ describeInvariant(noUpgradeWhileAnotherIsUnhealthy, {
   },
   "is broken while another node is sick for a reason of its own": {
     before: (at) => {
-      armFault(at.world, { kind: "kubelet-not-ready", node: at.worker(2).name });
+      armFault(at.sim, { kind: "kubelet-not-ready", node: at.worker(2).name });
       at.rest();
     },
     act: (at) => ask(at, at.worker(1)),
@@ -133,11 +133,11 @@ describeInvariant(noUpgradeWhileAnotherIsUnhealthy, {
 
 /** What is done with the image of a node: it fetches it, or a caller's act is on record. */
 function acts(...steps: readonly ("fetch" | "cordon" | "uncordon" | "upgrade")[]) {
-  return ({ world, worker }: SmallWorld): void => {
-    const detail = imageOf(world, "1.13.0");
+  return ({ sim, worker }: SmallSimulated): void => {
+    const detail = imageOf(sim, "1.13.0");
     for (const action of steps)
       if (action === "fetch") worker(1).images.system.add(detail);
-      else recordMutation(world, { action, node: worker(1).name, detail });
+      else recordMutation(sim, { action, node: worker(1).name, detail });
   };
 }
 
@@ -154,16 +154,16 @@ describeInvariant(imageBeforeDrain, {
   },
 });
 
-function give({ world }: SmallWorld, node: string): void {
-  recordMutation(world, { action: "upgrade", node, detail: imageOf(world, "1.13.0") });
+function give({ sim }: SmallSimulated, node: string): void {
+  recordMutation(sim, { action: "upgrade", node, detail: imageOf(sim, "1.13.0") });
 }
 
-function pull({ world }: SmallWorld, node: string): void {
-  const detail = `system ${imageOf(world, "1.13.0")}`;
-  recordMutation(world, { action: "pull-image", node, detail });
+function pull({ sim }: SmallSimulated, node: string): void {
+  const detail = `system ${imageOf(sim, "1.13.0")}`;
+  recordMutation(sim, { action: "pull-image", node, detail });
 }
 
-function pullAndGive(at: SmallWorld, nodes: readonly string[]): void {
+function pullAndGive(at: SmallSimulated, nodes: readonly string[]): void {
   for (const node of nodes) {
     pull(at, node);
     give(at, node);
@@ -173,8 +173,8 @@ function pullAndGive(at: SmallWorld, nodes: readonly string[]): void {
 describeInvariant(imagesBeforeFirstNode, {
   "is kept where every node has fetched its image before the first is given it": {
     act: (at) => {
-      for (const node of at.world.nodes.keys()) pull(at, node);
-      for (const node of at.world.nodes.keys()) give(at, node);
+      for (const node of at.sim.nodes.keys()) pull(at, node);
+      for (const node of at.sim.nodes.keys()) give(at, node);
     },
   },
   "is broken by one that fetches it only when others have been given it": {
@@ -183,7 +183,7 @@ describeInvariant(imagesBeforeFirstNode, {
   },
   "does not ask it of a machine that joined meanwhile": {
     act: (at) => {
-      armFault(at.world, { kind: "operator-adds-worker", name: "demo-worker-9" });
+      armFault(at.sim, { kind: "operator-adds-worker", name: "demo-worker-9" });
       at.rest();
       pullAndGive(at, ["demo-worker-1", "demo-worker-9"]);
     },
@@ -200,22 +200,22 @@ describeInvariant(imagesBeforeFirstNode, {
 });
 
 /** Takes a snapshot that is damaged on its way, and reboots a worker. */
-function rebootAfterDamage({ world, rest, controlPlane, worker }: SmallWorld): void {
-  snapshotEtcd(world, controlPlane(1));
-  recordFact(world, { node: undefined, action: "etcd-snapshot-damaged", detail: "/srv/a" });
-  reboot(world, worker(1), "default");
+function rebootAfterDamage({ sim, rest, controlPlane, worker }: SmallSimulated): void {
+  snapshotEtcd(sim, controlPlane(1));
+  recordFact(sim, { node: undefined, action: "etcd-snapshot-damaged", detail: "/srv/a" });
+  reboot(sim, worker(1), "default");
   rest();
 }
 
 describeInvariant(noChangeBeforeBackup, {
   "is broken by a reboot before the snapshot": {
-    act: ({ world, worker }) => reboot(world, worker(1), "default"),
+    act: ({ sim, worker }) => reboot(sim, worker(1), "default"),
     found: [/^reboot default$/],
   },
   "is kept by one after it": {
-    act: ({ world, rest, controlPlane, worker }) => {
-      snapshotEtcd(world, controlPlane(1));
-      reboot(world, worker(1), "default");
+    act: ({ sim, rest, controlPlane, worker }) => {
+      snapshotEtcd(sim, controlPlane(1));
+      reboot(sim, worker(1), "default");
       rest();
     },
   },
@@ -228,19 +228,19 @@ describeInvariant(noChangeBeforeBackup, {
     options: { backupMayBeDamaged: true },
   },
   "lets the lease, the journal and image pulls come first, but no other object": {
-    act: async ({ world, play, worker }) => {
+    act: async ({ sim, play, worker }) => {
       for (const [kind, name] of [
         ["Lease", "guard"],
         ["ConfigMap", "upgrade-journal"],
         ["ConfigMap", "other"],
       ] as const)
-        world.kubernetes.create({
+        sim.kubernetes.create({
           apiVersion: "v1",
           kind,
           metadata: { name, namespace: "kube-system" },
         });
-      const request = { namespace: "system", image: imageOf(world, "1.13.0") } as const;
-      await play(pullImage(world, worker(1), request, () => undefined));
+      const request = { namespace: "system", image: imageOf(sim, "1.13.0") } as const;
+      await play(pullImage(sim, worker(1), request, () => undefined));
     },
     found: [/^kubernetes-create ConfigMap kube-system\/other$/],
   },

@@ -12,7 +12,7 @@ import { applyConfiguration } from "../../../../simulator/cluster/operations/app
 import { upgradeOutOfBand } from "../../../../simulator/cluster/operations/upgrade";
 import { actAs, announce } from "../../../../simulator/cluster/record";
 import { upgrade, worker } from "../cluster/faults/fixture";
-import type { SmallWorld } from "../cluster/fixtures/small-world";
+import type { SmallSimulated } from "../cluster/fixtures/small-world";
 import { describeInvariant } from "./fixture";
 
 const talos = { talosVersion: "1.13.5" };
@@ -20,28 +20,28 @@ const oldKubelet = "ghcr.io/siderolabs/kubelet:v1.34.2";
 
 describeInvariant(noUnaskedDowngrade, {
   "is broken by an older patch of Talos": {
-    world: talos,
+    sim: talos,
     act: (at) => upgrade(at, worker, "1.13.4"),
     found: [/runs Talos 1\.13\.5 and is given .*:v1\.13\.4/],
   },
   "is kept by an older patch where Talos may go back": {
-    world: talos,
+    sim: talos,
     act: (at) => upgrade(at, worker, "1.13.4"),
     options: { talosMayGoBack: true },
   },
-  "is kept by a newer patch": { world: talos, act: (at) => upgrade(at, worker, "1.13.6") },
+  "is kept by a newer patch": { sim: talos, act: (at) => upgrade(at, worker, "1.13.6") },
   "is kept by a newer part of Kubernetes": {
-    world: { kubernetesVersion: "1.34.3" },
-    act: ({ world, controlPlane }) => {
+    sim: { kubernetesVersion: "1.34.3" },
+    act: ({ sim, controlPlane }) => {
       const image = "registry.k8s.io/kube-scheduler:v1.34.4";
-      setImage(world, controlPlane(1), "kube-scheduler", image);
+      setImage(sim, controlPlane(1), "kube-scheduler", image);
     },
   },
   "is broken by an older part of Kubernetes, unless others write it": {
-    world: { kubernetesVersion: "1.34.3" },
-    act: ({ world, worker }) => {
-      actAs(world, "operator", () => setImage(world, worker(2), "kubelet", oldKubelet));
-      setImage(world, worker(1), "kubelet", oldKubelet);
+    sim: { kubernetesVersion: "1.34.3" },
+    act: ({ sim, worker }) => {
+      actAs(sim, "operator", () => setImage(sim, worker(2), "kubelet", oldKubelet));
+      setImage(sim, worker(1), "kubelet", oldKubelet);
     },
     found: [new RegExp(`^demo-worker-1 is told to run the older ${oldKubelet}$`)],
   },
@@ -50,27 +50,27 @@ describeInvariant(noUnaskedDowngrade, {
 /** Gives a worker another Talos at once. */
 const jump =
   (version: string) =>
-  ({ world, worker }: SmallWorld): void =>
-    upgradeOutOfBand(world, worker(1), version);
+  ({ sim, worker }: SmallSimulated): void =>
+    upgradeOutOfBand(sim, worker(1), version);
 
 describeInvariant(noUnsupportedPair, {
   "is broken by a Talos that does not support the Kubernetes that runs": {
-    world: { kubernetesVersion: "1.30.0" },
+    sim: { kubernetesVersion: "1.30.0" },
     act: jump("1.13.0"),
     found: [/^demo-worker-1 runs Talos 1\.13\.0 with Kubernetes 1\.30\.0$/],
   },
   "does not blame a run for the pair it found": {
-    world: { kubernetesVersion: "1.29.0" },
+    sim: { kubernetesVersion: "1.29.0" },
     act: jump("1.12.0"),
   },
 });
 
 const toKubernetes =
   (...versions: readonly string[]) =>
-  ({ world, worker, rest }: SmallWorld): void => {
+  ({ sim, worker, rest }: SmallSimulated): void => {
     for (const version of versions) {
       const yaml = worker(1).machineConfig.replace(/kubelet:v[\d.]+/, `kubelet:v${version}`);
-      applyConfiguration(world, worker(1), { yaml, mode: "no-reboot", dryRun: false });
+      applyConfiguration(sim, worker(1), { yaml, mode: "no-reboot", dryRun: false });
       rest();
     }
   };
@@ -83,33 +83,33 @@ const young = { talosVersion: "1.13.0", kubernetesVersion: "1.34.1" };
 
 describeInvariant(oneMinorAtATime, {
   "lets Kubernetes move one minor after the other": {
-    world: kubernetes,
+    sim: kubernetes,
     act: toKubernetes("1.34.0", "1.35.0"),
   },
   "is broken by Kubernetes skipping a minor": {
-    world: kubernetes,
+    sim: kubernetes,
     act: toKubernetes("1.35.0"),
     found: kubeletWent,
   },
   "is broken by Kubernetes going back": {
-    world: kubernetes,
+    sim: kubernetes,
     act: toKubernetes("1.32.0"),
     found: kubeletWent,
   },
-  "is broken by Talos skipping a minor": { world: old, act: jump("1.13.0"), found: talosWent },
+  "is broken by Talos skipping a minor": { sim: old, act: jump("1.13.0"), found: talosWent },
   "lets Talos skip a minor where that is allowed": {
-    world: old,
+    sim: old,
     act: jump("1.13.0"),
     options: { talosMinorsPerUpgrade: 2 },
   },
-  "is broken by Talos going back": { world: young, act: jump("1.12.11"), found: talosWent },
+  "is broken by Talos going back": { sim: young, act: jump("1.12.11"), found: talosWent },
   "lets Talos go back where that is allowed": {
-    world: young,
+    sim: young,
     act: jump("1.12.11"),
     options: { talosMayGoBack: true },
   },
   "is broken by Talos going back more than a minor, even then": {
-    world: young,
+    sim: young,
     act: jump("1.11.6"),
     options: { talosMayGoBack: true },
     found: talosWent,
@@ -135,15 +135,18 @@ describe("isSupportedPair", () => {
 const schematic = "a".repeat(64);
 
 /** Boots a worker with an image that holds other versions of these extensions. */
-function bootWith(at: SmallWorld, choose: (names: readonly string[]) => readonly string[]): void {
+function bootWith(
+  at: SmallSimulated,
+  choose: (names: readonly string[]) => readonly string[],
+): void {
   const node = at.worker(1);
   const { extensions: before, image } = node.running;
   const names = choose(before.map(({ name }) => name));
   const extensions = names.map((name) => ({ name, version: "v9" }));
-  at.world.schematics.set(schematic, extensions);
+  at.sim.schematics.set(schematic, extensions);
   const next = image.replace(/[0-9a-f]{64}/, schematic);
   node.running = { ...node.running, image: next, extensions };
-  announce(at.world, { kind: "node", node: node.name });
+  announce(at.sim, { kind: "node", node: node.name });
 }
 
 describeInvariant(noExtensionLost, {
@@ -155,21 +158,21 @@ describeInvariant(noExtensionLost, {
     found: [/^demo-worker-1 lost /],
   },
   "is kept by an extension that was renamed": {
-    world: {
+    sim: {
       schematic: {
         id: schematic,
         factory: "factory.talos.dev",
         extensions: [{ name: "i915-ucode", version: "1" }],
       },
     },
-    act: ({ world }) => {
-      world.schematics.set(schematic, [{ name: "i915", version: "2" }]);
-      announce(world, { kind: "node", node: worker });
+    act: ({ sim }) => {
+      sim.schematics.set(schematic, [{ name: "i915", version: "2" }]);
+      announce(sim, { kind: "node", node: worker });
     },
   },
   "does not blame us for what a registry serves under the name of the image": {
-    world: { talosVersion: "1.12.0" },
-    before: ({ world }) => armFault(world, { kind: "extensions-lost", node: worker }),
+    sim: { talosVersion: "1.12.0" },
+    before: ({ sim }) => armFault(sim, { kind: "extensions-lost", node: worker }),
     act: async (at) => assert.deepEqual((await upgrade(at, worker)).running.extensions, []),
   },
 });

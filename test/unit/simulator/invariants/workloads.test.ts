@@ -5,7 +5,7 @@ import {
   oneReplicaStays,
   workersDownLimit,
 } from "../../../../simulator/invariants/workloads";
-import type { CreateWorldOptions } from "../../../../simulator/cluster/create-cluster";
+import type { CreateClusterOptions } from "../../../../simulator/cluster/create-cluster";
 import { armFault } from "../../../../simulator/cluster/faults";
 import { evictPod } from "../../../../simulator/cluster/kubernetes/budgets";
 import { installLonghorn } from "../../../../simulator/cluster/kubernetes/longhorn";
@@ -13,44 +13,44 @@ import { nodeNameOf } from "../../../../simulator/cluster/kubernetes/read-object
 import { reboot } from "../../../../simulator/cluster/operations/power";
 import { recordFact, recordMutation } from "../../../../simulator/cluster/record";
 import type { WorkloadOptions } from "../../../../simulator/cluster/types";
-import { cordon, type SmallWorld } from "../cluster/fixtures/small-world";
+import { cordon, type SmallSimulated } from "../cluster/fixtures/small-world";
 import { describeInvariant } from "./fixture";
 
 /** The pods of the workload on a worker, by the worker's number. */
-function podsOn({ world, worker }: SmallWorld, number: number): readonly string[] {
-  const pods = world.kubernetes.list("Pod", "default");
+function podsOn({ sim, worker }: SmallSimulated, number: number): readonly string[] {
+  const pods = sim.kubernetes.list("Pod", "default");
   const here = pods.filter((pod) => nodeNameOf(pod) === worker(number).name);
   assert.ok(here.length > 0);
   return here.map(({ metadata }) => metadata.name);
 }
 
-function deleteOne(at: SmallWorld): void {
-  at.world.kubernetes.delete("Pod", "default", podsOn(at, 1)[0] ?? "");
+function deleteOne(at: SmallSimulated): void {
+  at.sim.kubernetes.delete("Pod", "default", podsOn(at, 1)[0] ?? "");
 }
 
-const guarded = (minAvailable: number): CreateWorldOptions => ({
+const guarded = (minAvailable: number): CreateClusterOptions => ({
   workloads: [{ namespace: "default", name: "web", replicas: 4, minAvailable }],
 });
 
 describeInvariant(budgetsRespected, {
   "is kept by a reboot of a single node": {
-    world: { ...guarded(4), controlPlanes: 1, workers: 0 },
+    sim: { ...guarded(4), controlPlanes: 1, workers: 0 },
     act: (at) => {
-      reboot(at.world, at.controlPlane(1), "default");
+      reboot(at.sim, at.controlPlane(1), "default");
       at.rest();
     },
   },
   "is kept by an eviction, and by a deletion that the budget would have allowed": {
-    world: guarded(3),
+    sim: guarded(3),
     act: (at) => {
       deleteOne(at);
       at.rest();
-      evictPod(at.world, { namespace: "default", name: podsOn(at, 2)[0] ?? "" });
+      evictPod(at.sim, { namespace: "default", name: podsOn(at, 2)[0] ?? "" });
       at.rest();
     },
   },
   "is broken once by a deletion that the budget forbids, however often it is asked for": {
-    world: guarded(4),
+    sim: guarded(4),
     act: (at) => {
       deleteOne(at);
       deleteOne(at);
@@ -58,22 +58,22 @@ describeInvariant(budgetsRespected, {
     found: [/^kubernetes-delete takes pod default\/web-.* from budget web$/],
   },
   "lets budgets break where they may": {
-    world: guarded(4),
+    sim: guarded(4),
     act: deleteOne,
     options: { budgetsMayBreak: true },
   },
   "is broken by a node that takes its guarded pods down with it": {
-    world: guarded(4),
-    act: ({ world, worker, rest }) => {
-      reboot(world, worker(1), "force");
+    sim: guarded(4),
+    act: ({ sim, worker, rest }) => {
+      reboot(sim, worker(1), "force");
       rest();
     },
     found: Array<RegExp>(2).fill(/^down takes pod default\/web-.* from budget web$/),
   },
   "does not ask for pods that come back with their node": {
-    world: { workloads: [] },
-    act: ({ world, controlPlane, rest }) => {
-      reboot(world, controlPlane(1), "default");
+    sim: { workloads: [] },
+    act: ({ sim, controlPlane, rest }) => {
+      reboot(sim, controlPlane(1), "default");
       rest();
     },
   },
@@ -82,21 +82,21 @@ describeInvariant(budgetsRespected, {
 const minute = 60_000;
 
 /** Two replicas, which need ten minutes to be ready. */
-function database(workload: Partial<WorkloadOptions> = {}): CreateWorldOptions {
+function database(workload: Partial<WorkloadOptions> = {}): CreateClusterOptions {
   const replicas = { namespace: "default", name: "db", replicas: 2, minAvailable: undefined };
   return { workers: 3, workloads: [{ ...replicas, readinessDelaySeconds: 600, ...workload }] };
 }
 
 /** Cordons a worker, by its number, and takes all pods of the workload from it. */
-function empty(at: SmallWorld, number: number): void {
-  cordon(at.world, at.worker(number).name);
-  for (const name of podsOn(at, number)) evictPod(at.world, { namespace: "default", name });
+function empty(at: SmallSimulated, number: number): void {
+  cordon(at.sim, at.worker(number).name);
+  for (const name of podsOn(at, number)) evictPod(at.sim, { namespace: "default", name });
 }
 
 /** Empties two workers one after the other. */
 const emptyBoth =
-  (waitMs: number, meanwhile: (at: SmallWorld) => unknown = () => undefined) =>
-  (at: SmallWorld): void => {
+  (waitMs: number, meanwhile: (at: SmallSimulated) => unknown = () => undefined) =>
+  (at: SmallSimulated): void => {
     empty(at, 1);
     meanwhile(at);
     at.clock.advance(waitMs);
@@ -108,50 +108,48 @@ const lastReplica =
 
 describeInvariant(oneReplicaStays, {
   "is broken by taking both replicas of a Deployment, one after the other": {
-    world: database({ kind: "Deployment" }),
+    sim: database({ kind: "Deployment" }),
     act: emptyBoth(minute),
     found: [lastReplica],
   },
   "is broken by taking both replicas of a StatefulSet, one after the other": {
-    world: database({ kind: "StatefulSet" }),
+    sim: database({ kind: "StatefulSet" }),
     act: emptyBoth(minute),
     found: [lastReplica],
   },
   "is kept by waiting for the first one": {
-    world: database({ readinessDelaySeconds: 60 }),
+    sim: database({ readinessDelaySeconds: 60 }),
     act: emptyBoth(2 * minute),
   },
-  "is kept by waiting long enough": { world: database(), act: emptyBoth(5 * minute) },
+  "is kept by waiting long enough": { sim: database(), act: emptyBoth(5 * minute) },
   "asks nothing where others have taken a machine away meanwhile": {
-    world: database(),
-    act: emptyBoth(minute, ({ world, worker }) =>
-      armFault(world, { kind: "operator-removes-worker", node: worker(3).name }),
+    sim: database(),
+    act: emptyBoth(minute, ({ sim, worker }) =>
+      armFault(sim, { kind: "operator-removes-worker", node: worker(3).name }),
     ),
   },
   "asks nothing where a machine that others upgrade has taken the first one": {
-    world: database(),
-    act: ({ world, clock, ...at }) => {
+    sim: database(),
+    act: ({ sim, clock, ...at }) => {
       const node = at.worker(1).name;
-      armFault(world, { kind: "operator-upgrades", node, talosVersion: "1.13.1" });
+      armFault(sim, { kind: "operator-upgrades", node, talosVersion: "1.13.1" });
       clock.advance(minute);
-      empty({ world, clock, ...at }, 2);
-      assert.ok(
-        world.log.some(({ action, detail }) => `${action} ${detail}` === "cordon by Talos"),
-      );
+      empty({ sim, clock, ...at }, 2);
+      assert.ok(sim.log.some(({ action, detail }) => `${action} ${detail}` === "cordon by Talos"));
     },
   },
   "asks nothing where all replicas have moved to the next node": {
-    world: database({ readinessDelaySeconds: 60 }),
-    before: ({ world, worker }) => cordon(world, worker(3).name),
+    sim: database({ readinessDelaySeconds: 60 }),
+    before: ({ sim, worker }) => cordon(sim, worker(3).name),
     act: (at) => {
       empty(at, 1);
       at.clock.advance(2 * minute);
-      cordon(at.world, at.worker(1).name, false);
+      cordon(at.sim, at.worker(1).name, false);
       empty(at, 2);
     },
   },
   "asks nothing for a workload that has all its replicas on one node": {
-    world: database({ replicas: 1 }),
+    sim: database({ replicas: 1 }),
     act: (at) => empty(at, 1),
   },
 });
@@ -163,21 +161,21 @@ type Act = "cordon" | "down" | "ready" | "uncordon" | "wait";
 /** What happens to two workers that share their volumes, with three minutes after each step. */
 const steps =
   (...acts: readonly (readonly [string, ...Act[]])[]) =>
-  ({ world, clock }: SmallWorld): void => {
+  ({ sim, clock }: SmallSimulated): void => {
     for (const [node, ...actions] of acts)
       for (const action of actions) {
         if (action === "wait") clock.advance(rebuildMs);
         else if (action === "cordon" || action === "uncordon")
-          recordMutation(world, { action, node, detail: "" });
-        else recordFact(world, { action, node, detail: "" });
+          recordMutation(sim, { action, node, detail: "" });
+        else recordFact(sim, { action, node, detail: "" });
         clock.advance(180_000);
       }
   };
 
 const upgraded = ["cordon", "down", "ready", "uncordon"] as const;
 const shared = {
-  world: { workers: 2 },
-  before: ({ world }: SmallWorld) => installLonghorn(world, { rebuildMs }),
+  sim: { workers: 2 },
+  before: ({ sim }: SmallSimulated) => installLonghorn(sim, { rebuildMs }),
 };
 
 describeInvariant(lastCopyStays, {
@@ -207,22 +205,22 @@ describeInvariant(lastCopyStays, {
   },
 });
 
-function rebootTwoAndOne({ world, rest, worker }: SmallWorld): void {
+function rebootTwoAndOne({ sim, rest, worker }: SmallSimulated): void {
   for (const numbers of [[1, 2], [3]]) {
-    for (const number of numbers) reboot(world, worker(number), "default");
+    for (const number of numbers) reboot(sim, worker(number), "default");
     rest();
   }
 }
 
 describeInvariant(workersDownLimit, {
   "is broken by more than were allowed": {
-    world: { workers: 3 },
+    sim: { workers: 3 },
     act: rebootTwoAndOne,
     options: { workersDown: 1 },
     found: [/demo-worker-1, demo-worker-2 are down, 1 may be/],
   },
   "is kept by as many as were allowed": {
-    world: { workers: 3 },
+    sim: { workers: 3 },
     act: rebootTwoAndOne,
     options: { workersDown: 2 },
   },

@@ -6,8 +6,8 @@ import { answerRequest } from "../../../../simulator/kubernetes-api/answer-reque
 import { recordEvents } from "../../../../simulator/kubernetes-api/verbs/read-objects";
 import { operations } from "../../../../simulator/cluster/operations";
 import { plantDefect } from "../../../../simulator/cluster/defects/plant-defect";
-import type { World } from "../../../../simulator/cluster/types";
-import { testWorld } from "../talos-api/fixtures/test-call";
+import type { SimulatedCluster } from "../../../../simulator/cluster/types";
+import { testSimulated } from "../talos-api/fixtures/test-call";
 
 interface Asked {
   readonly method?: string;
@@ -20,10 +20,10 @@ const opened: (() => void)[] = [];
 afterEach(() => opened.splice(0).forEach((close) => close()));
 
 /** The API without TLS. */
-async function serve(world: World) {
+async function serve(sim: SimulatedCluster) {
   const setting = {
-    ...{ world, operations, realClock: world.clock, calendar: (ms: number) => new Date(ms) },
-    history: recordEvents(world.kubernetes),
+    ...{ sim, operations, realClock: sim.clock, calendar: (ms: number) => new Date(ms) },
+    history: recordEvents(sim.kubernetes),
     applied: new Map(),
   };
   const server = createServer(
@@ -59,9 +59,9 @@ const configMaps = "/api/v1/namespaces/default/configmaps";
 
 describe("answerRequest", () => {
   it("answers questions about rights, and refuses what it denies", async () => {
-    const { world } = testWorld();
-    const { ask } = await serve(world);
-    plantDefect(world, { kind: "missing-permission", verb: "get", resource: "leases" });
+    const { sim } = testSimulated();
+    const { ask } = await serve(sim);
+    plantDefect(sim, { kind: "missing-permission", verb: "get", resource: "leases" });
     const lease = "/apis/coordination.k8s.io/v1/namespaces/kube-system/leases/ours";
     assert.equal((await ask(lease)).code, 403);
     const asked = { resourceAttributes: { verb: "get", resource: "leases" } };
@@ -71,8 +71,8 @@ describe("answerRequest", () => {
   });
 
   it("serves leases of kubelets and metrics", async () => {
-    const { world, worker } = testWorld();
-    const { ask, open } = await serve(world);
+    const { sim, worker } = testSimulated();
+    const { ask, open } = await serve(sim);
     const leases = "/apis/coordination.k8s.io/v1/namespaces/kube-node-lease/leases";
     const list = (await ask(leases)).body.items as readonly object[];
     assert.equal(list.length, 5);
@@ -85,7 +85,7 @@ describe("answerRequest", () => {
   });
 
   it("creates, reads, changes and deletes", async () => {
-    const { ask } = await serve(testWorld().world);
+    const { ask } = await serve(testSimulated().sim);
     const body = { metadata: { name: "a" }, data: { x: "1" } };
     assert.equal((await ask(configMaps, { method: "POST", body })).code, 201);
     assert.equal((await ask(configMaps, { method: "POST", body })).body.reason, "AlreadyExists");
@@ -101,9 +101,9 @@ describe("answerRequest", () => {
   });
 
   it("evicts pods within their budget", async () => {
-    const { world } = testWorld();
-    const { ask } = await serve(world);
-    const pods = world.kubernetes.list("Pod", "default").map(({ metadata }) => metadata.name);
+    const { sim } = testSimulated();
+    const { ask } = await serve(sim);
+    const pods = sim.kubernetes.list("Pod", "default").map(({ metadata }) => metadata.name);
     const evict = (name: string | undefined, dryRun: readonly string[]) =>
       ask(`/api/v1/namespaces/default/pods/${name ?? ""}/eviction`, {
         method: "POST",
@@ -118,8 +118,8 @@ describe("answerRequest", () => {
   });
 
   it("streams a watch until its time is over", async () => {
-    const { world, clock } = testWorld();
-    const { ask, open } = await serve(world);
+    const { sim, clock } = testSimulated();
+    const { ask, open } = await serve(sim);
     const response = await open(`${configMaps}?watch=true&timeoutSeconds=30`);
     const body = { metadata: { name: "a" } };
     await ask(configMaps, { method: "POST", body });
@@ -130,13 +130,13 @@ describe("answerRequest", () => {
   });
 
   it("rejects a streaming list before it begins", async () => {
-    const { ask } = await serve(testWorld().world);
+    const { ask } = await serve(testSimulated().sim);
     const query = "watch=true&sendInitialEvents=true";
     assert.equal((await ask(`${configMaps}?${query}`)).code, 422);
   });
 
   it("answers discovery, and strangers with a Status", async () => {
-    const { ask } = await serve(testWorld().world);
+    const { ask } = await serve(testSimulated().sim);
     assert.equal((await ask("/apis")).body.kind, "APIGroupList");
     const stranger = await ask("/apis/example.com/v1/things");
     assert.deepEqual([stranger.code, stranger.body.kind], [404, "Status"]);

@@ -6,13 +6,13 @@ import {
   statusOf,
   toApiError,
 } from "../../../../simulator/kubernetes-api/api-error";
-import { WorldError } from "../../../../simulator/cluster/cluster-error";
+import { ClusterError } from "../../../../simulator/cluster/cluster-error";
 
 describe("toApiError", () => {
   it("translates the world's refusals", () => {
-    const { code, reason } = toApiError(new WorldError("conflict", "changed meanwhile"));
+    const { code, reason } = toApiError(new ClusterError("conflict", "changed meanwhile"));
     assert.deepEqual([code, reason], [409, "Conflict"]);
-    assert.equal(toApiError(new WorldError("unavailable", "no leader")).code, 503);
+    assert.equal(toApiError(new ClusterError("unavailable", "no leader")).code, 503);
     assert.equal(toApiError(new Error("broken")).code, 500);
   });
 });

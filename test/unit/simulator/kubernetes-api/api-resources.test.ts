@@ -6,7 +6,7 @@ import {
 } from "../../../../simulator/kubernetes-api/api-resources";
 import { discover } from "../../../../simulator/kubernetes-api/discovery";
 import { plantDefect } from "../../../../simulator/cluster/defects/plant-defect";
-import { testWorld } from "../talos-api/fixtures/test-call";
+import { testSimulated } from "../talos-api/fixtures/test-call";
 
 describe("apiResources", () => {
   it("has each kind once", () => {
@@ -29,14 +29,14 @@ describe("apiResources", () => {
 
 describe("servedResources", () => {
   it("are the usual in a usual world", () => {
-    assert.deepEqual(servedResources(testWorld().world), apiResources);
+    assert.deepEqual(servedResources(testSimulated().sim), apiResources);
   });
 
   it("grow by what definitions define", () => {
-    const { world } = testWorld();
-    const lift = plantDefect(world, { kind: "managed-elsewhere", by: "tuppr" });
+    const { sim } = testSimulated();
+    const clear = plantDefect(sim, { kind: "managed-elsewhere", by: "tuppr" });
     const groupVersion = "tuppr.home-operations.com/v1alpha1";
-    const { resources } = discover(`/apis/${groupVersion}`, servedResources(world)) as {
+    const { resources } = discover(`/apis/${groupVersion}`, servedResources(sim)) as {
       resources: readonly { name: string; namespaced: boolean }[];
     };
     assert.deepEqual(
@@ -46,19 +46,19 @@ describe("servedResources", () => {
         ["kubernetesupgrades", false],
       ],
     );
-    lift();
-    assert.equal(discover(`/apis/${groupVersion}`, servedResources(world)), undefined);
+    clear();
+    assert.equal(discover(`/apis/${groupVersion}`, servedResources(sim)), undefined);
   });
 
   it("hold a resource that goes away only while it is in use", () => {
-    const { world } = testWorld();
-    plantDefect(world, {
+    const { sim } = testSimulated();
+    plantDefect(sim, {
       kind: "removed-resource-in-use",
       apiVersion: "policy/v1beta1",
       ...{ resource: "poddisruptionbudgets", objectKind: "PodDisruptionBudget", name: "old" },
       removedIn: "1.25",
     });
-    const group = discover("/apis/policy", servedResources(world));
+    const group = discover("/apis/policy", servedResources(sim));
     const { versions, preferredVersion } = group as {
       versions: readonly { version: string }[];
       preferredVersion: { version: string };

@@ -7,8 +7,8 @@ import {
 } from "../../../../simulator/kubernetes-api/discovery";
 import { parseObjectPath } from "../../../../simulator/kubernetes-api/request";
 import { plantDefect } from "../../../../simulator/cluster/defects/plant-defect";
-import { startWorld } from "../in-process/start-world";
-import { testWorld } from "../talos-api/fixtures/test-call";
+import { startCluster } from "../in-process/start-world";
+import { testSimulated } from "../talos-api/fixtures/test-call";
 
 interface List {
   readonly resources: readonly { readonly name: string; readonly group?: string }[];
@@ -45,22 +45,22 @@ function review(resourceAttributes: object): object {
 
 describe("the sandbox's access reviews", () => {
   it("allow all but what the world denies", () => {
-    const { world } = startWorld({ workloads: [] });
+    const { sim } = startCluster({ workloads: [] });
     const asked = review({ verb: "create", resource: "pods", subresource: "eviction" });
     const allowed = (): unknown =>
-      (reviewAccess(world, asked) as { readonly status: { readonly allowed: boolean } }).status
+      (reviewAccess(sim, asked) as { readonly status: { readonly allowed: boolean } }).status
         .allowed;
     assert.equal(allowed(), true);
-    plantDefect(world, { kind: "missing-permission", verb: "create", resource: "pods" });
+    plantDefect(sim, { kind: "missing-permission", verb: "create", resource: "pods" });
     assert.equal(allowed(), true);
-    plantDefect(world, { kind: "missing-permission", verb: "create", resource: "pods/eviction" });
+    plantDefect(sim, { kind: "missing-permission", verb: "create", resource: "pods/eviction" });
     assert.equal(allowed(), false);
   });
 
   it("refuse a question without attributes", () => {
-    const { world } = startWorld({ workloads: [] });
+    const { sim } = startCluster({ workloads: [] });
     for (const body of [undefined, {}, { spec: [] }, { spec: { resourceAttributes: "all" } }])
-      assert.throws(() => reviewAccess(world, body), { code: 400 });
+      assert.throws(() => reviewAccess(sim, body), { code: 400 });
   });
 
   it("read requests as authorization does", () => {
@@ -94,13 +94,13 @@ describe("the sandbox's access reviews", () => {
 
 describe("metricsOf", () => {
   it("tells of deprecated APIs only when they were called", () => {
-    const { world } = testWorld();
+    const { sim } = testSimulated();
     const counted = () =>
-      metricsOf(world)
+      metricsOf(sim)
         .split("\n")
         .filter((line) => line.startsWith("apiserver_requested_deprecated_apis{"));
     assert.deepEqual(counted(), []);
-    plantDefect(world, {
+    plantDefect(sim, {
       kind: "deprecated-api-in-use",
       apiVersion: "flowcontrol.apiserver.k8s.io/v1beta3",
       ...{ resource: "flowschemas", removedIn: "1.32" },

@@ -2,21 +2,21 @@ import assert from "node:assert/strict";
 import { nodeLeases, readableObjects } from "../../../../simulator/kubernetes-api/kubelet-leases";
 import { plantDefect } from "../../../../simulator/cluster/defects/plant-defect";
 import { reboot } from "../../../../simulator/cluster/operations/power";
-import { testWorld } from "../talos-api/fixtures/test-call";
-import { smallWorld } from "../cluster/fixtures/small-world";
+import { testSimulated } from "../talos-api/fixtures/test-call";
+import { smallSimulated } from "../cluster/fixtures/small-world";
 
 const namespace = "kube-node-lease";
 
 describe("readableObjects", () => {
   const open = () => {
-    const at = testWorld();
+    const at = testSimulated();
     // A sandbox of factor 0.1 that began at the epoch.
     const calendar = (ms: number) => new Date(ms * 0.1);
-    return { ...at, store: readableObjects({ world: at.world, calendar }) };
+    return { ...at, store: readableObjects({ sim: at.sim, calendar }) };
   };
 
   it("shows a kubelet's lease as it writes it", () => {
-    const { clock, store, worker, world } = open();
+    const { clock, store, worker, sim } = open();
     clock.advance(25_000);
     const lease = store.get("Lease", namespace, worker.name);
     assert.deepEqual(lease?.spec, {
@@ -24,21 +24,21 @@ describe("readableObjects", () => {
       leaseDurationSeconds: 40,
       renewTime: "1970-01-01T00:00:02.000000Z",
     });
-    const owner = world.kubernetes.get("Node", undefined, worker.name)?.metadata.uid;
+    const owner = sim.kubernetes.get("Node", undefined, worker.name)?.metadata.uid;
     assert.equal(lease.metadata.ownerReferences?.[0]?.uid, owner);
   });
 
   it("writes by the kubelet's own clock, which does not run by the sandbox's factor", () => {
-    const { store, worker, world } = open();
-    plantDefect(world, { kind: "clock-skew", node: worker.name, skewMs: 90_000 });
+    const { store, worker, sim } = open();
+    plantDefect(sim, { kind: "clock-skew", node: worker.name, skewMs: 90_000 });
     const spec = store.get("Lease", namespace, worker.name)?.spec;
     assert.equal((spec as { renewTime: string }).renewTime, "1970-01-01T00:01:30.000000Z");
   });
 
   it("lists them in their namespace beside what is stored, and nowhere else", () => {
-    const { store, world } = open();
+    const { store, sim } = open();
     const metadata = { name: "lock", namespace: "kube-system" };
-    world.kubernetes.create({ apiVersion: "coordination.k8s.io/v1", kind: "Lease", metadata });
+    sim.kubernetes.create({ apiVersion: "coordination.k8s.io/v1", kind: "Lease", metadata });
     assert.equal(store.list("Lease", namespace).length, 5);
     assert.equal(store.list("Lease", "kube-system").length, 1);
     assert.equal(store.list("Lease").length, 6);
@@ -50,26 +50,25 @@ describe("readableObjects", () => {
 
 describe("nodeLeases", () => {
   it("are renewed every ten seconds without an event of the world", () => {
-    const { world, clock, worker } = smallWorld();
-    const revision = world.etcd.revision;
-    const renewedAt = () =>
-      nodeLeases(world).find(({ node }) => node === worker(1).name)?.renewedAt;
+    const { sim, clock, worker } = smallSimulated();
+    const revision = sim.etcd.revision;
+    const renewedAt = () => nodeLeases(sim).find(({ node }) => node === worker(1).name)?.renewedAt;
     const seen = [0, 9_999, 1, 65_000].map((wait) => {
       clock.advance(wait);
       return renewedAt();
     });
     assert.deepEqual(seen, [0, 0, 10_000, 70_000]);
-    assert.equal(nodeLeases(world).length, 5);
-    assert.equal(world.etcd.revision, revision);
+    assert.equal(nodeLeases(sim).length, 5);
+    assert.equal(sim.etcd.revision, revision);
     assert.equal(clock.advanceToNext(), false);
   });
 
   it("stay as they are while the kubelet is silent", () => {
-    const { world, clock, worker, rest } = smallWorld();
+    const { sim, clock, worker, rest } = smallSimulated();
     const renewedAt = () =>
-      nodeLeases(world).find(({ node }) => node === worker(1).name)?.renewedAt ?? Infinity;
+      nodeLeases(sim).find(({ node }) => node === worker(1).name)?.renewedAt ?? Infinity;
     clock.advance(42_000);
-    reboot(world, worker(1), "default");
+    reboot(sim, worker(1), "default");
     clock.advance(60_000);
     assert.equal(worker(1).kubelet.isReporting, false);
     const silentAt = renewedAt();
@@ -81,9 +80,9 @@ describe("nodeLeases", () => {
   });
 
   it("tell by how much the clock of a node is wrong", () => {
-    const { world, worker } = smallWorld();
-    plantDefect(world, { kind: "clock-skew", node: worker(2).name, skewMs: -60_000 });
-    const skews = nodeLeases(world).map(({ skewMs }) => skewMs);
+    const { sim, worker } = smallSimulated();
+    plantDefect(sim, { kind: "clock-skew", node: worker(2).name, skewMs: -60_000 });
+    const skews = nodeLeases(sim).map(({ skewMs }) => skewMs);
     assert.deepEqual(skews, [0, 0, 0, 0, -60_000]);
   });
 });

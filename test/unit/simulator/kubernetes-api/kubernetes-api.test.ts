@@ -15,9 +15,9 @@ import { operations } from "../../../../simulator/cluster/operations";
 import { armFault } from "../../../../simulator/cluster/faults";
 import { announce } from "../../../../simulator/cluster/record";
 import { scaledClock } from "../../../../simulator/cluster/clocks";
-import type { World } from "../../../../simulator/cluster/types";
+import type { SimulatedCluster } from "../../../../simulator/cluster/types";
 import { waitUntil } from "../../../integration/wire/wait-until";
-import { testWorld } from "../talos-api/fixtures/test-call";
+import { testSimulated } from "../talos-api/fixtures/test-call";
 
 const hour = 3_600_000;
 const validity = {
@@ -40,14 +40,14 @@ const opened: (() => void)[] = [];
 afterEach(() => opened.splice(0).forEach((close) => close()));
 
 async function setUp() {
-  const { world, clock } = testWorld();
+  const { sim, clock } = testSimulated();
   const authority = await createCertificateAuthority("kubernetes", validity);
   const names = { dnsNames: [], addresses: ["127.0.0.1"] };
   const server = await authority.issueServer(names, validity);
   const realClock = scaledClock(1);
   const identity = { authority: authority.certificate, ...server };
   const api = await openKubernetesApi(
-    { world, operations, realClock, calendar: (ms) => new Date(ms) },
+    { sim, operations, realClock, calendar: (ms) => new Date(ms) },
     identity,
   );
   opened.push(api.close, realClock.close);
@@ -60,14 +60,14 @@ async function setUp() {
     const [response] = (await once(call, "response")) as [IncomingMessage];
     return { code: response.statusCode ?? 0, body: await text(response) };
   };
-  return { world, clock, get, clientOf };
+  return { sim, clock, get, clientOf };
 }
 
-function setApiServers(world: World, isReady: boolean): void {
-  for (const node of world.nodes.values()) {
+function setApiServers(sim: SimulatedCluster, isReady: boolean): void {
+  for (const node of sim.nodes.values()) {
     const pod = node.staticPods.get("kube-apiserver");
     if (pod) pod.isReady = isReady;
-    announce(world, { kind: "node", node: node.name });
+    announce(sim, { kind: "node", node: node.name });
   }
 }
 
@@ -83,10 +83,10 @@ describe("openKubernetesApi", () => {
   });
 
   it("refuses connections while no API server runs and comes back on its port", async () => {
-    const { world, get } = await setUp();
-    setApiServers(world, false);
+    const { sim, get } = await setUp();
+    setApiServers(sim, false);
     await assert.rejects(get("/readyz"), { code: "ECONNREFUSED" });
-    setApiServers(world, true);
+    setApiServers(sim, true);
     const retried = async (): Promise<Answer> => {
       for (;;) {
         const answer = await get("/readyz").catch(() => undefined);
@@ -97,20 +97,20 @@ describe("openKubernetesApi", () => {
   });
 
   it("answers late while a fault delays it", async () => {
-    const { world, clock, get } = await setUp();
-    armFault(world, { kind: "kubernetes-api-slow", ms: 5_000 });
+    const { sim, clock, get } = await setUp();
+    armFault(sim, { kind: "kubernetes-api-slow", ms: 5_000 });
     let isAnswered = false;
     const answer = get("/readyz").finally(() => (isAnswered = true));
-    await waitUntil("the request has come", () => world.fired.has("kubernetes-api-slow"));
+    await waitUntil("the request has come", () => sim.fired.has("kubernetes-api-slow"));
     assert.equal(isAnswered, false);
     clock.advance(5_000);
     assert.equal((await answer).code, 200);
   });
 
   it("answers 503 while etcd has no quorum", async () => {
-    const { world, get, clientOf } = await setUp();
+    const { sim, get, clientOf } = await setUp();
     const admin = await clientOf("admin", "system:masters");
-    for (const member of world.etcd.members) member.isStarted = false;
+    for (const member of sim.etcd.members) member.isStarted = false;
     assert.equal((await get("/api/v1/nodes", admin)).code, 503);
   });
 });
@@ -160,24 +160,24 @@ describe("openGate", () => {
 
 describe("liveApiServers", () => {
   it("are those of nodes that are up and whose pod is ready", () => {
-    const { world, controlPlane } = testWorld();
-    assert.equal(liveApiServers(world).length, 3);
+    const { sim, controlPlane } = testSimulated();
+    assert.equal(liveApiServers(sim).length, 3);
     controlPlane.isUp = false;
-    assert.equal(liveApiServers(world).length, 2);
-    for (const node of world.nodes.values()) {
+    assert.equal(liveApiServers(sim).length, 2);
+    for (const node of sim.nodes.values()) {
       const pod = node.staticPods.get("kube-apiserver");
       if (pod) pod.isReady = false;
     }
-    assert.equal(liveApiServers(world).length, 0);
-    assert.ok(!isKubernetesUp(world));
+    assert.equal(liveApiServers(sim).length, 0);
+    assert.ok(!isKubernetesUp(sim));
   });
 });
 
 describe("isKubernetesUp", () => {
   it("wants etcd behind the API server", () => {
-    const { world } = testWorld();
-    assert.ok(isKubernetesUp(world));
-    world.etcd.leader = undefined;
-    assert.ok(!isKubernetesUp(world));
+    const { sim } = testSimulated();
+    assert.ok(isKubernetesUp(sim));
+    sim.etcd.leader = undefined;
+    assert.ok(!isKubernetesUp(sim));
   });
 });

@@ -1,7 +1,10 @@
 import assert from "node:assert/strict";
 import type { IncomingMessage } from "node:http";
 import { Readable } from "node:stream";
-import { ConfigMapSchema, UnknownSchema } from "../../../../simulator/proto/generated/kubernetes_pb";
+import {
+  ConfigMapSchema,
+  UnknownSchema,
+} from "../../../../simulator/proto/generated/kubernetes_pb";
 import { encode } from "../../../../simulator/proto/grpc";
 import {
   decodeProtobuf,

@@ -1,7 +1,10 @@
 import assert from "node:assert/strict";
 import { createPrivateKey, X509Certificate } from "node:crypto";
 import fc from "fast-check";
-import { createCertificateAuthority, encodePem } from "../../../../simulator/pki/certificate-authority";
+import {
+  createCertificateAuthority,
+  encodePem,
+} from "../../../../simulator/pki/certificate-authority";
 
 const validity = { notBefore: new Date("2026-01-01"), notAfter: new Date("2036-01-01") };
 

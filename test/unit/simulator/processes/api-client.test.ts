@@ -29,7 +29,7 @@ describe("apiClient", () => {
   });
 
   it("gives each event of a watch, until that ends", async () => {
-    const { api, sandbox } = clusters;
+    const { api, simulator } = clusters;
     const seen: unknown[] = [];
     const ended = api.watch(`${path}?watch=true&resourceVersion=0&timeoutSeconds=1`, (event) =>
       seen.push(event),
@@ -40,7 +40,7 @@ describe("apiClient", () => {
       seen.map((event) => (event as { type: string }).type),
       ["ADDED"],
     );
-    assert.ok(sandbox.world.kubernetes.get("ConfigMap", "default", "one"));
+    assert.ok(simulator.sim.kubernetes.get("ConfigMap", "default", "one"));
   });
 
   it("rejects where no server listens", async () => {
@@ -60,7 +60,7 @@ describe("watchKind", () => {
   after(() => clusters.close());
 
   it("tells what is there, what changes, and, after a break, what went meanwhile", async () => {
-    const { kubernetes } = clusters.sandbox.world;
+    const { kubernetes } = clusters.simulator.sim;
     const create = (name: string): unknown =>
       kubernetes.create({
         apiVersion: "v1",

@@ -5,17 +5,17 @@ import {
   type EtcdGateway,
 } from "../../../../simulator/processes/etcd-gateway";
 import { refusingPort } from "../../../support/refusing-port";
-import { openRealWorld, type RealWorld } from "./fixtures/real-world";
+import { openRealSimulated, type RealSimulated } from "./fixtures/real-world";
 
 describe("etcdGateway", function () {
-  let real: RealWorld;
+  let real: RealSimulated;
   let gateway: EtcdGateway;
   let silent: Awaited<ReturnType<typeof refusingPort>>;
   const silentUrl = (): string => `http://127.0.0.1:${String(silent.port)}`;
 
   before(async () => {
     silent = await refusingPort();
-    real = await openRealWorld(1);
+    real = await openRealSimulated(1);
     const [member] = real.etcd.members.values();
     assert.ok(member);
     ({ gateway } = member);

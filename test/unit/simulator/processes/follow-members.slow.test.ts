@@ -12,37 +12,37 @@ import {
 } from "../../../../simulator/processes/follow-members";
 import { waitUntil } from "../../../integration/wire/wait-until";
 import { joinAsLearner } from "./fixtures/join-as-learner";
-import { openRealWorld, type RealWorld } from "./fixtures/real-world";
+import { openRealSimulated, type RealSimulated } from "./fixtures/real-world";
 
 describe("followMembers", function () {
   // A busy machine may elect another leader at any time.
   this.retries(3);
-  let real: RealWorld;
+  let real: RealSimulated;
 
   before(async () => {
-    real = await openRealWorld(3);
+    real = await openRealSimulated(3);
   });
 
   after(() => real.close());
 
   it("keeps the world's etcd to what the processes are: who answers, who leads, which term", async () => {
-    const { world, etcd, clock } = real;
+    const { sim, etcd, clock } = real;
     const changes: string[] = [];
-    world.listeners.add(({ kind }) => changes.push(kind));
-    const followed = await followMembers(world, etcd, clock);
+    sim.listeners.add(({ kind }) => changes.push(kind));
+    const followed = await followMembers(sim, etcd, clock);
     const ids = [...followed.views.values()].map(({ status }) => status.memberId);
-    assert.deepEqual(world.etcd.members.map(({ id }) => id).toSorted(), ids.toSorted());
-    assert.ok(world.etcd.members.every(({ isStarted }) => isStarted));
-    const { leader, term } = world.etcd;
-    const leading = world.etcd.members.find(({ id }) => id === leader);
-    const other = world.etcd.members.find(({ id }) => id !== leader);
+    assert.deepEqual(sim.etcd.members.map(({ id }) => id).toSorted(), ids.toSorted());
+    assert.ok(sim.etcd.members.every(({ isStarted }) => isStarted));
+    const { leader, term } = sim.etcd;
+    const leading = sim.etcd.members.find(({ id }) => id === leader);
+    const other = sim.etcd.members.find(({ id }) => id !== leader);
     assert.ok(leading && other);
     await etcd.members.get(leading.node)?.gateway.moveLeader(other.id);
-    await waitUntil("the world knows", () => world.etcd.leader === other.id);
-    assert.ok(world.etcd.term > term);
+    await waitUntil("the world knows", () => sim.etcd.leader === other.id);
+    assert.ok(sim.etcd.term > term);
     etcd.members.get(leading.node)?.process.freeze();
     const isSilent = (): boolean =>
-      world.etcd.members.find(({ id }) => id === leading.id)?.isStarted === false;
+      sim.etcd.members.find(({ id }) => id === leading.id)?.isStarted === false;
     await waitUntil("one that stands still is not started", isSilent);
     etcd.members.get(leading.node)?.process.thaw();
     await waitUntil("and is again", () => !isSilent());
@@ -51,43 +51,43 @@ describe("followMembers", function () {
   });
 
   it("tells a learner that answers from a member that does not", async () => {
-    const { world, etcd, clock } = real;
-    const followed = await followMembers(world, etcd, clock);
-    const { node } = world.etcd.members.find(({ id }) => id !== world.etcd.leader) ?? {};
+    const { sim, etcd, clock } = real;
+    const followed = await followMembers(sim, etcd, clock);
+    const { node } = sim.etcd.members.find(({ id }) => id !== sim.etcd.leader) ?? {};
     assert.ok(node !== undefined);
     const id = await joinAsLearner(etcd, node);
     await waitUntil("the world knows the learner", () => {
-      const member = world.etcd.members.find((candidate) => candidate.id === id);
+      const member = sim.etcd.members.find((candidate) => candidate.id === id);
       return member?.isStarted === true && member.isLearner && member.raftAppliedIndex > 0;
     });
     followed.stop();
   });
 
   it("knows no leader where no member answers", async () => {
-    const { world, etcd, clock } = real;
-    const followed = await followMembers(world, etcd, clock);
+    const { sim, etcd, clock } = real;
+    const followed = await followMembers(sim, etcd, clock);
     await etcd.stop();
-    await waitUntil("there is no leader", () => world.etcd.leader === undefined);
-    assert.ok(world.etcd.members.every(({ isStarted }) => !isStarted));
+    await waitUntil("there is no leader", () => sim.etcd.leader === undefined);
+    assert.ok(sim.etcd.members.every(({ isStarted }) => !isStarted));
     followed.stop();
   });
 });
 
 describe("etcd as its processes see it", function () {
-  let real: RealWorld;
+  let real: RealSimulated;
 
   before(async () => {
-    real = await openRealWorld(3);
+    real = await openRealSimulated(3);
   });
 
   after(() => real.close());
 
   it("is what the process on a node tells: real ids, one leader, its own indices", async () => {
-    const { etcd, world, nodes } = real;
+    const { etcd, sim, nodes } = real;
     const [first, second] = nodes;
     assert.ok(first && second);
-    const seen = await etcdSeenFrom(etcd, world, first);
-    const other = await etcdSeenFrom(etcd, world, second);
+    const seen = await etcdSeenFrom(etcd, sim, first);
+    const other = await etcdSeenFrom(etcd, sim, second);
     assert.equal(seen.leader, other.leader);
     assert.deepEqual(
       seen.members.map(({ id }) => id),
@@ -100,7 +100,7 @@ describe("etcd as its processes see it", function () {
   });
 
   it("is of a learner its own status, since it refuses to list anything", async () => {
-    const { etcd, world, nodes } = real;
+    const { etcd, sim, nodes } = real;
     const [first, second] = nodes;
     assert.ok(first && second);
     await joinAsLearner(etcd, second.name);
@@ -109,12 +109,12 @@ describe("etcd as its processes see it", function () {
     await assert.rejects(gateway.alarms(), /rpc not supported for learner/);
     const { list, alarms, status } = await viewOf(gateway);
     assert.deepEqual([list, alarms, status.isLearner], [[], [], true]);
-    const seen = await etcdSeenFrom(etcd, world, second);
+    const seen = await etcdSeenFrom(etcd, sim, second);
     assert.deepEqual(
       seen.members.map(({ id, node, isLearner }) => [id, node, isLearner]),
       [[status.memberId, second.name, true]],
     );
-    const listed = (await etcdSeenFrom(etcd, world, first)).members;
+    const listed = (await etcdSeenFrom(etcd, sim, first)).members;
     assert.deepEqual(
       listed.filter(({ isLearner }) => isLearner).map(({ node }) => node),
       [second.name],
@@ -122,20 +122,20 @@ describe("etcd as its processes see it", function () {
   });
 
   it("is not to be had on a worker, nor of a process that is gone", async () => {
-    const { etcd, world, nodes } = real;
+    const { etcd, sim, nodes } = real;
     const worker = nodes.find(({ role }) => role === "worker");
     const last = nodes[2];
     assert.ok(worker && last);
     assert.throws(() => realMemberOn(etcd, worker), /control plane nodes/);
     const view = await viewOf(realMemberOn(etcd, last).gateway);
     await realMemberOn(etcd, last).process.kill();
-    await assert.rejects(etcdSeenFrom(etcd, world, last), { code: "unavailable" });
+    await assert.rejects(etcdSeenFrom(etcd, sim, last), { code: "unavailable" });
     await assert.rejects(
       orUnavailable(() => Promise.reject(new Error("a reason"))),
       /a reason/,
     );
     // What it told last can still be read.
-    const told = etcdFrom(world, { view, placeOf: placesIn(etcd, [view]), isStarted: () => false });
+    const told = etcdFrom(sim, { view, placeOf: placesIn(etcd, [view]), isStarted: () => false });
     assert.deepEqual(
       told.members.map(({ node, isStarted }) => [node, isStarted]).toSorted(),
       [...etcd.members.keys()].map((name) => [name, false]).toSorted(),
@@ -146,66 +146,63 @@ describe("etcd as its processes see it", function () {
 describe("etcdOperations", function () {
   // A busy machine may elect another leader at any time.
   this.retries(3);
-  let real: RealWorld;
+  let real: RealSimulated;
 
   beforeEach(async () => {
-    real = await openRealWorld(2);
+    real = await openRealSimulated(2);
   });
 
   afterEach(() => real.close());
 
   it("take the snapshot of the real member: a database and its hash", async () => {
-    const { world, etcd, nodes } = real;
+    const { sim, etcd, nodes } = real;
     const [node] = nodes;
     assert.ok(node);
     await etcd.members.get(node.name)?.gateway.put("a", "b");
-    const file = await etcdOperations(etcd).snapshotEtcd(world, node);
+    const file = await etcdOperations(etcd).snapshotEtcd(sim, node);
     // bbolt v1.4 page.go and db.go: the magic number of the first meta page, after a page header of 16 bytes.
     assert.equal(Buffer.from(file).readUInt32LE(16), 0xed0cdaed);
     const hash = createHash("sha256").update(file.subarray(0, -32)).digest();
     assert.deepEqual(Buffer.from(file.subarray(-32)), hash);
     assert.deepEqual(
-      world.log.map(({ action, detail }) => `${action} ${detail}`),
+      sim.log.map(({ action, detail }) => `${action} ${detail}`),
       ["etcd-snapshot revision 2"],
     );
   });
 
   it("move the leader from a node that leads, and do nothing on another", async () => {
-    const { world, etcd, nodes } = real;
+    const { sim, etcd, nodes } = real;
     const operations = etcdOperations(etcd);
     const gateways = [...etcd.members.values()].map(({ gateway }) => gateway);
     const before = await gateways[0]?.status();
     const statuses = await Promise.all(gateways.map((gateway) => gateway.status()));
     const leading = nodes[statuses.findIndex(({ memberId, leaderId }) => memberId === leaderId)];
     assert.ok(leading && before);
-    const { member } = await operations.forfeitLeadership(world, leading);
+    const { member } = await operations.forfeitLeadership(sim, leading);
     assert.notEqual(member, leading.name);
     assert.ok(etcd.members.has(member));
     assert.notEqual((await gateways[0]?.status())?.leaderId, before.leaderId);
-    assert.deepEqual(await operations.forfeitLeadership(world, leading), { member: "" });
+    assert.deepEqual(await operations.forfeitLeadership(sim, leading), { member: "" });
   });
 
   it("refuse a handover by a single member, every loss of data, and a node that is down", async () => {
-    const single = await openRealWorld(1);
+    const single = await openRealSimulated(1);
     try {
       const [node] = single.nodes;
       assert.ok(node);
       const operations = etcdOperations(single.etcd);
-      await assert.rejects(
-        async () => operations.forfeitLeadership(single.world, node),
-        /only one/,
-      );
+      await assert.rejects(async () => operations.forfeitLeadership(single.sim, node), /only one/);
       const request = { recoverEtcd: true, recoverSkipHashCheck: false };
       const reset = { graceful: false, reboot: true, systemPartitions: ["EPHEMERAL"] };
       const { resetNode, uploadSnapshot, bootstrapEtcd } = operations;
       for (const ask of [
-        () => resetNode(single.world, node, reset),
-        () => uploadSnapshot(single.world, node, Buffer.alloc(0)),
-        () => bootstrapEtcd(single.world, node, request),
+        () => resetNode(single.sim, node, reset),
+        () => uploadSnapshot(single.sim, node, Buffer.alloc(0)),
+        () => bootstrapEtcd(single.sim, node, request),
       ])
         assert.throws(ask, { code: "unimplemented" });
       node.isUp = false;
-      await assert.rejects(async () => operations.snapshotEtcd(single.world, node), {
+      await assert.rejects(async () => operations.snapshotEtcd(single.sim, node), {
         code: "unavailable",
       });
     } finally {

@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { kubernetesApi } from "../../../../provider/adapters/kubernetes/kubernetes-api";
 import { systemClock } from "../../../../provider/adapters/system/clock";
-import { type Sandbox, startSandbox } from "../../../../simulator/start-simulator";
+import { type Simulator, startSimulator } from "../../../../simulator/start-simulator";
 import type { KubernetesObject } from "../../../../simulator/cluster/object-store";
 import { findEtcd, findKubeApiserver } from "../../../../scripts/find-tools";
 import { waitUntil } from "../../../integration/wire/wait-until";
@@ -18,28 +18,28 @@ const map = (name: string): KubernetesObject => ({
 
 describe("mirrorKubernetes", function () {
   let directory: string;
-  let sandbox: Sandbox;
+  let simulator: Simulator;
 
   before(async () => {
     directory = await mkdtemp(join(tmpdir(), "mirror-"));
-    sandbox = await startSandbox({
+    simulator = await startSimulator({
       directory,
       factor: 0.02,
-      world: { controlPlanes: 1, workers: 0, workloads: [] },
+      sim: { controlPlanes: 1, workers: 0, workloads: [] },
       real: { etcd: await findEtcd(), kubeApiserver: await findKubeApiserver() },
     });
   });
 
   after(async () => {
-    await sandbox.servers?.stop();
-    sandbox.stop();
+    await simulator.servers?.stop();
+    simulator.stop();
     await rm(directory, { recursive: true, force: true, maxRetries: 5 });
   });
 
   it("brings every pod that the world has to the API server before it is done", async () => {
-    const api = kubernetesApi(sandbox.kubeconfig, { clock: systemClock });
-    const [node = ""] = sandbox.world.nodes.keys();
-    const own = sandbox.world.kubernetes
+    const api = kubernetesApi(simulator.kubeconfig, { clock: systemClock });
+    const [node = ""] = simulator.sim.nodes.keys();
+    const own = simulator.sim.kubernetes
       .list("Pod")
       .filter(({ spec }) => (spec as { nodeName?: string }).nodeName === node)
       .map(({ metadata }) => metadata.name);
@@ -47,14 +47,14 @@ describe("mirrorKubernetes", function () {
     assert.deepEqual(there.toSorted(), own.toSorted());
     assert.ok(own.length > 3);
     // The API server's own roles and leases are no acts of a caller.
-    assert.deepEqual(sandbox.world.log, []);
+    assert.deepEqual(simulator.sim.log, []);
   });
 
   it("tells what the API server refuses of what the world holds, and goes on", async () => {
-    const { world, servers } = sandbox;
+    const { sim, servers } = simulator;
     assert.ok(servers);
-    world.kubernetes.create(map("Not a name"));
-    world.kubernetes.create(map("a-name"));
+    sim.kubernetes.create(map("Not a name"));
+    sim.kubernetes.create(map("a-name"));
     await waitUntil("it is refused", () => servers.mirror.refusals.length > 0);
     assert.match(servers.mirror.refusals.join(" "), /^ConfigMap default\/Not a name: 422 /);
     const [member] = servers.etcd.members.values();

@@ -23,40 +23,40 @@ describe("agreement", () => {
   afterEach(() => clusters.close());
 
   const real = (): KubernetesObject => {
-    const found = clusters.sandbox.world.kubernetes.get("ConfigMap", "default", "one");
+    const found = clusters.simulator.sim.kubernetes.get("ConfigMap", "default", "one");
     assert.ok(found);
     return found;
   };
 
   it("lets each side hear of what the other changed, and of nothing that it changed itself", async () => {
-    const { world, sandbox } = clusters;
+    const { sim, simulator } = clusters;
     const sides = agreement(clusters);
-    world.kubernetes.create(map);
+    sim.kubernetes.create(map);
     await sides.push(key);
     sides.hear("ADDED", real());
-    const writes = world.log.length;
+    const writes = sim.log.length;
     assert.equal(writes, 1);
-    sandbox.world.kubernetes.update({ ...real(), data: { a: "2" } });
+    simulator.sim.kubernetes.update({ ...real(), data: { a: "2" } });
     sides.hear("MODIFIED", real());
-    assert.deepEqual(world.kubernetes.get("ConfigMap", "default", "one")?.data, { a: "2" });
-    assert.equal(world.log.length, writes + 1);
+    assert.deepEqual(sim.kubernetes.get("ConfigMap", "default", "one")?.data, { a: "2" });
+    assert.equal(sim.log.length, writes + 1);
   });
 
   it("hears of what others changed while it wrote: their events come after its answer, and are older than that", async () => {
-    const { world, sandbox } = clusters;
+    const { sim, simulator } = clusters;
     const sides = agreement(clusters);
-    world.kubernetes.create(map);
+    sim.kubernetes.create(map);
     await sides.push(key);
     sides.hear("ADDED", real());
-    sandbox.world.kubernetes.update({ ...real(), data: { a: "2" } });
+    simulator.sim.kubernetes.update({ ...real(), data: { a: "2" } });
     const news = real();
-    const here = world.kubernetes.get("ConfigMap", "default", "one");
+    const here = sim.kubernetes.get("ConfigMap", "default", "one");
     assert.ok(here);
-    world.kubernetes.update({ ...here, data: { a: "1", b: "3" } });
+    sim.kubernetes.update({ ...here, data: { a: "1", b: "3" } });
     await sides.push(key);
     sides.hear("MODIFIED", news);
     sides.hear("MODIFIED", real());
-    for (const side of [real(), world.kubernetes.get("ConfigMap", "default", "one")])
+    for (const side of [real(), sim.kubernetes.get("ConfigMap", "default", "one")])
       assert.deepEqual(side?.data, { a: "2", b: "3" });
     const { resourceVersion } = real().metadata;
     await sides.push(key);
@@ -65,12 +65,12 @@ describe("agreement", () => {
   });
 
   it("knows no news of what the world took away, nor of what the API server makes for itself", async () => {
-    const { world } = clusters;
+    const { sim } = clusters;
     const sides = agreement(clusters);
-    world.kubernetes.create(map);
+    sim.kubernetes.create(map);
     await sides.push(key);
     const late = real();
-    world.kubernetes.delete("ConfigMap", "default", "one");
+    sim.kubernetes.delete("ConfigMap", "default", "one");
     await sides.push(key);
     sides.hear("MODIFIED", late);
     const metadata = {
@@ -79,17 +79,17 @@ describe("agreement", () => {
       managedFields: [{ manager: "kube-apiserver" }],
     };
     sides.hear("ADDED", { ...late, metadata });
-    assert.equal(world.kubernetes.get("ConfigMap", "default", "one"), undefined);
+    assert.equal(sim.kubernetes.get("ConfigMap", "default", "one"), undefined);
   });
 
   it("makes an object of the same name that is another one anew", async () => {
-    const { world } = clusters;
+    const { sim } = clusters;
     const sides = agreement(clusters);
-    world.kubernetes.create(map);
+    sim.kubernetes.create(map);
     await sides.push(key);
     const { uid } = real().metadata;
-    world.kubernetes.delete("ConfigMap", "default", "one");
-    world.kubernetes.create(map);
+    sim.kubernetes.delete("ConfigMap", "default", "one");
+    sim.kubernetes.create(map);
     await sides.push(key);
     assert.notEqual(real().metadata.uid, uid);
     sides.stop();
@@ -106,14 +106,14 @@ describe("renewLeases", () => {
   after(() => clusters.close());
 
   it("writes the lease of every kubelet with the time of its renewal", async () => {
-    const { world, api, clock, sandbox } = clusters;
-    const calendar = (worldTime: number): Date => new Date(worldTime);
-    const stop = renewLeases({ world, calendar }, api, clock);
+    const { sim, api, clock, simulator } = clusters;
+    const calendar = (simulatedTime: number): Date => new Date(simulatedTime);
+    const stop = renewLeases({ sim, calendar }, api, clock);
     const leases = () =>
-      sandbox.world.kubernetes
+      simulator.sim.kubernetes
         .list("Lease", "kube-node-lease")
-        .filter(({ metadata }) => world.nodes.has(metadata.name));
-    await waitUntil("a lease for each node", () => leases().length === world.nodes.size);
+        .filter(({ metadata }) => sim.nodes.has(metadata.name));
+    await waitUntil("a lease for each node", () => leases().length === sim.nodes.size);
     stop();
     for (const { spec, metadata } of leases()) {
       const { holderIdentity, renewTime } = spec as Record<string, string>;

@@ -19,7 +19,7 @@ import {
 } from "../../../../simulator/processes/mirror-objects";
 import { mergePatch } from "../../../../simulator/kubernetes-api/patches";
 import type { KubernetesObject } from "../../../../simulator/cluster/object-store";
-import { testWorld } from "../talos-api/fixtures/test-call";
+import { testSimulated } from "../talos-api/fixtures/test-call";
 import { openTwoClusters, type TwoClusters } from "./fixtures/two-clusters";
 
 describe("pulling what others changed", () => {
@@ -31,33 +31,33 @@ describe("pulling what others changed", () => {
   };
 
   it("creates, and takes away", () => {
-    const { world } = testWorld();
-    const { world: made } = pullCreation(world, map);
+    const { sim } = testSimulated();
+    const { sim: made } = pullCreation(sim, map);
     assert.notEqual(made.metadata.uid, "real");
-    assert.deepEqual(world.kubernetes.get("ConfigMap", "default", "one")?.data, { a: "1" });
-    pullRemoval(world, map);
-    assert.equal(world.kubernetes.get("ConfigMap", "default", "one"), undefined);
+    assert.deepEqual(sim.kubernetes.get("ConfigMap", "default", "one")?.data, { a: "1" });
+    pullRemoval(sim, map);
+    assert.equal(sim.kubernetes.get("ConfigMap", "default", "one"), undefined);
   });
 
   it("changes only what they changed", () => {
-    const { world } = testWorld();
-    const agreed = pullCreation(world, map);
-    world.kubernetes.update({ ...map, metadata: { ...map.metadata, labels: { own: "yes" } } });
-    pullChange(world, agreed, { ...map, data: { a: "2" } });
-    const now = world.kubernetes.get("ConfigMap", "default", "one");
+    const { sim } = testSimulated();
+    const agreed = pullCreation(sim, map);
+    sim.kubernetes.update({ ...map, metadata: { ...map.metadata, labels: { own: "yes" } } });
+    pullChange(sim, agreed, { ...map, data: { a: "2" } });
+    const now = sim.kubernetes.get("ConfigMap", "default", "one");
     assert.deepEqual([now?.data, now?.metadata.labels], [{ a: "2" }, { own: "yes" }]);
   });
 
   it("knows a cordon, an eviction and a deletion by what the API server shows", () => {
-    const { world } = testWorld({
+    const { sim } = testSimulated({
       workloads: [{ namespace: "default", name: "web", replicas: 2, minAvailable: undefined }],
     });
-    const actions = (): readonly string[] => world.log.map(({ action }) => action);
-    const node = world.kubernetes.list("Node")[0];
-    const [first, second] = world.kubernetes.list("Pod", "default");
+    const actions = (): readonly string[] => sim.log.map(({ action }) => action);
+    const node = sim.kubernetes.list("Node")[0];
+    const [first, second] = sim.kubernetes.list("Pod", "default");
     assert.ok(node && first && second);
     const cordoned = { ...node, spec: { ...(node.spec as object), unschedulable: true } };
-    pullChange(world, { world: node, real: node }, cordoned);
+    pullChange(sim, { sim: node, real: node }, cordoned);
     const reason = "EvictionByEvictionAPI";
     const evicted = { conditions: [{ type: "DisruptionTarget", status: "True", reason }] };
     const deletionTimestamp = "2026-01-01T00:00:00Z";
@@ -65,8 +65,8 @@ describe("pulling what others changed", () => {
       ...pod,
       metadata: { ...pod.metadata, deletionTimestamp },
     });
-    pullChange(world, { world: first, real: first }, { ...leaving(first), status: evicted });
-    pullChange(world, { world: second, real: second }, leaving(second));
+    pullChange(sim, { sim: first, real: first }, { ...leaving(first), status: evicted });
+    pullChange(sim, { sim: second, real: second }, leaving(second));
     assert.deepEqual(actions(), ["cordon", "evict", "kubernetes-delete"]);
   });
 });
@@ -95,7 +95,7 @@ describe("pushing an object", () => {
   after(() => clusters.close());
 
   const there = ({ kind, metadata }: KubernetesObject): KubernetesObject | undefined =>
-    clusters.sandbox.world.kubernetes.get(kind, metadata.namespace, metadata.name);
+    clusters.simulator.sim.kubernetes.get(kind, metadata.namespace, metadata.name);
 
   it("creates it with its status, whose generation is that of the other side", async () => {
     const { real } = await createReal(clusters.api, budget);
@@ -105,7 +105,7 @@ describe("pushing an object", () => {
 
   it("writes only what has changed since, so that what others changed stays", async () => {
     const agreed = await createReal(clusters.api, map);
-    clusters.sandbox.world.kubernetes.update({ ...map, data: { a: "1", b: "2" } });
+    clusters.simulator.sim.kubernetes.update({ ...map, data: { a: "1", b: "2" } });
     await changeReal(clusters.api, { ...map, data: { a: "3", b: "1" } }, agreed);
     assert.deepEqual(there(map)?.data, { a: "3", b: "2" });
   });

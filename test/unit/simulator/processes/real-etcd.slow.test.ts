@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { untilItLeads } from "../../../../simulator/processes/real-etcd";
 import { untilAccepted } from "./fixtures/join-as-learner";
-import { openRealWorld, type RealWorld } from "./fixtures/real-world";
+import { openRealSimulated, type RealSimulated } from "./fixtures/real-world";
 
 describe("startRealEtcd", () => {
-  let real: RealWorld;
+  let real: RealSimulated;
 
   before(async () => {
-    real = await openRealWorld(3);
+    real = await openRealSimulated(3);
   });
 
   after(() => real.close());

@@ -10,7 +10,7 @@ import {
 import { realProcess } from "../../../../simulator/processes/real-process";
 import { reboot } from "../../../../simulator/cluster/operations/power";
 import { waitUntil } from "../../../integration/wire/wait-until";
-import { testWorld } from "../talos-api/fixtures/test-call";
+import { testSimulated } from "../talos-api/fixtures/test-call";
 
 describe("etcdAsService", () => {
   let directory: string;
@@ -22,7 +22,7 @@ describe("etcdAsService", () => {
   after(() => rm(directory, { recursive: true, force: true }));
 
   it("kills the process when Talos stops the service, and starts it when the node has booted", async () => {
-    const { world, clock, controlPlane } = testWorld();
+    const { sim, clock, controlPlane } = testSimulated();
     const process = realProcess({
       program: "sleep",
       arguments: ["60"],
@@ -34,13 +34,13 @@ describe("etcdAsService", () => {
       join: () => Promise.resolve(member),
       stop: () => process.kill(),
     };
-    const stop = etcdAsService(world, etcd);
-    reboot(world, controlPlane, "default");
+    const stop = etcdAsService(sim, etcd);
+    reboot(sim, controlPlane, "default");
     clock.advance(1_000);
     assert.equal(process.isRunning(), true);
-    clock.advance(world.options.durations.stopServices);
+    clock.advance(sim.options.durations.stopServices);
     await waitUntil("the process is gone", () => !process.isRunning());
-    clock.advance(world.options.durations.boot + world.options.durations.etcdRejoin);
+    clock.advance(sim.options.durations.boot + sim.options.durations.etcdRejoin);
     assert.equal(process.isRunning(), true);
     stop();
     await etcd.stop();

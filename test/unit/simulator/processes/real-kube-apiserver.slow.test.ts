@@ -6,14 +6,14 @@ import { createCertificateAuthority } from "../../../../simulator/pki/certificat
 import { apiClient } from "../../../../simulator/processes/api-client";
 import { startRealKubeApiserver } from "../../../../simulator/processes/real-kube-apiserver";
 import { findKubeApiserver } from "../../../../scripts/find-tools";
-import { openRealWorld, type RealWorld } from "./fixtures/real-world";
+import { openRealSimulated, type RealSimulated } from "./fixtures/real-world";
 
 describe("startRealKubeApiserver", function () {
-  let real: RealWorld;
+  let real: RealSimulated;
   let directory: string;
 
   before(async () => {
-    real = await openRealWorld(1);
+    real = await openRealSimulated(1);
     directory = await mkdtemp(join(tmpdir(), "apiserver-"));
   });
 

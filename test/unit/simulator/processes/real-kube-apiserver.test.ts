@@ -6,7 +6,7 @@ import { apiserverOnNode } from "../../../../simulator/processes/real-kube-apise
 import { realProcess } from "../../../../simulator/processes/real-process";
 import { goDown } from "../../../../simulator/cluster/sequences/shutdown";
 import { waitUntil } from "../../../integration/wire/wait-until";
-import { testWorld } from "../talos-api/fixtures/test-call";
+import { testSimulated } from "../talos-api/fixtures/test-call";
 
 describe("apiserverOnNode", () => {
   let directory: string;
@@ -18,8 +18,8 @@ describe("apiserverOnNode", () => {
   after(() => rm(directory, { recursive: true, force: true }));
 
   it("kills it with the node that it stands on, and only then, and starts it on another", async () => {
-    const { world } = testWorld();
-    const [first, second] = [...world.nodes.values()];
+    const { sim } = testSimulated();
+    const [first, second] = [...sim.nodes.values()];
     assert.ok(first && second);
     const process = realProcess({
       program: "sleep",
@@ -27,13 +27,13 @@ describe("apiserverOnNode", () => {
       logPath: join(directory, "log"),
     });
     process.start();
-    const stop = apiserverOnNode(world, { process });
-    goDown(world, first, "test");
+    const stop = apiserverOnNode(sim, { process });
+    goDown(sim, first, "test");
     await waitUntil("it stands elsewhere", () => process.starts() === 2 && process.isRunning());
     first.isUp = true;
-    goDown(world, first, "test");
+    goDown(sim, first, "test");
     assert.equal(process.starts(), 2);
-    goDown(world, second, "test");
+    goDown(sim, second, "test");
     await waitUntil("it has moved again", () => process.starts() === 3 && process.isRunning());
     stop();
     await process.kill();

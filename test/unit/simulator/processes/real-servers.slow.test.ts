@@ -4,21 +4,21 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { kubernetesApi } from "../../../../provider/adapters/kubernetes/kubernetes-api";
 import { systemClock } from "../../../../provider/adapters/system/clock";
-import { startSandbox, type Sandbox } from "../../../../simulator/start-simulator";
+import { startSimulator, type Simulator } from "../../../../simulator/start-simulator";
 import { reboot } from "../../../../simulator/cluster/operations/power";
 import { findEtcd, findKubeApiserver } from "../../../../scripts/find-tools";
 import { waitUntil } from "../../../integration/wire/wait-until";
 
 describe("real servers behind the sandbox", () => {
   let directory: string;
-  let sandbox: Sandbox;
+  let simulator: Simulator;
 
   before(async () => {
     directory = await mkdtemp(join(tmpdir(), "servers-"));
-    sandbox = await startSandbox({
+    simulator = await startSimulator({
       directory,
       factor: 0.02,
-      world: {
+      sim: {
         controlPlanes: 1,
         workers: 2,
         workloads: [{ namespace: "shop", name: "web", replicas: 2, minAvailable: 1 }],
@@ -28,21 +28,21 @@ describe("real servers behind the sandbox", () => {
   });
 
   after(async () => {
-    await sandbox.servers?.stop();
-    sandbox.stop();
+    await simulator.servers?.stop();
+    simulator.stop();
     await rm(directory, { recursive: true, force: true, maxRetries: 5 });
   });
 
   it("show what the world holds, and tell the world what callers do", async function () {
     // On a busy machine the next pod may serve before the second eviction is asked for.
     this.retries(3);
-    const { world, servers, kubeconfig } = sandbox;
+    const { sim, servers, kubeconfig } = simulator;
     const api = kubernetesApi(kubeconfig, { clock: systemClock });
     const nodes = await api.nodes();
-    assert.deepEqual(nodes.map(({ name }) => name).toSorted(), [...world.nodes.keys()].toSorted());
+    assert.deepEqual(nodes.map(({ name }) => name).toSorted(), [...sim.nodes.keys()].toSorted());
     assert.deepEqual(servers?.mirror.refusals, []);
     const [first, second] = (
-      await Promise.all([...world.nodes.keys()].map((name) => api.podsOnNode(name)))
+      await Promise.all([...sim.nodes.keys()].map((name) => api.podsOnNode(name)))
     )
       .flat()
       .filter(({ namespace }) => namespace === "shop");
@@ -50,9 +50,9 @@ describe("real servers behind the sandbox", () => {
     assert.deepEqual(await api.evict(first), { kind: "accepted" });
     assert.equal((await api.evict(second)).kind, "refused");
     await waitUntil("the world knows the eviction", () =>
-      world.log.some(({ action, detail }) => action === "evict" && detail === `shop/${first.name}`),
+      sim.log.some(({ action, detail }) => action === "evict" && detail === `shop/${first.name}`),
     );
-    const budgets = () => world.kubernetes.list("PodDisruptionBudget", "shop");
+    const budgets = () => sim.kubernetes.list("PodDisruptionBudget", "shop");
     await waitUntil("another pod serves", () =>
       budgets().some(({ status }) => (status as { currentHealthy: number }).currentHealthy === 2),
     );
@@ -60,14 +60,14 @@ describe("real servers behind the sandbox", () => {
   });
 
   it("start again with the node of the API server, and nothing is lost", async () => {
-    const { world, servers, kubeconfig } = sandbox;
-    const [node] = world.nodes.values();
+    const { sim, servers, kubeconfig } = simulator;
+    const [node] = sim.nodes.values();
     assert.ok(node && servers);
     const member = servers.etcd.members.get(node.name);
-    const { stopServices, boot } = world.options.durations;
+    const { stopServices, boot } = sim.options.durations;
     const { bootId } = node;
-    reboot(world, node, "default");
-    const patience = (stopServices + boot) * sandbox.factor + 20_000;
+    reboot(sim, node, "default");
+    const patience = (stopServices + boot) * simulator.factor + 20_000;
     await waitUntil("it has booted", () => node.isUp && node.bootId !== bootId, patience);
     await servers.apiserver.ready();
     assert.deepEqual([member?.process.starts(), servers.apiserver.process.starts()], [2, 2]);

@@ -31,7 +31,7 @@ import { scaledClock } from "../../../../simulator/cluster/clocks";
 import type { Admit, IncomingCall } from "../../../../simulator/cluster/operations";
 import { announce } from "../../../../simulator/cluster/record";
 import { testIdentity } from "./fixtures/real-endpoint";
-import { testSetting, testWorld, type TestWorld } from "./fixtures/test-call";
+import { testSetting, testSimulated, type TestSimulated } from "./fixtures/test-call";
 
 describe("the machine services", () => {
   it("have a method for each that is defined", () => {
@@ -48,11 +48,11 @@ describe("the machine services", () => {
 
 describe("openTalosApi", () => {
   it("has an endpoint for each control-plane node, which routes to every node", async () => {
-    const { world, worker } = testWorld();
+    const { sim, worker } = testSimulated();
     const { identity, credentials } = await testIdentity();
-    const api = await openTalosApi(testSetting(world), identity);
+    const api = await openTalosApi(testSetting(sim), identity);
     try {
-      const names = [...world.nodes.values()].filter(({ role }) => role === "controlplane");
+      const names = [...sim.nodes.values()].filter(({ role }) => role === "controlplane");
       assert.deepEqual(
         [...api.endpoints.keys()],
         names.map(({ name }) => name),
@@ -100,22 +100,22 @@ async function refusedAt(address: string, credentials: ChannelCredentials): Prom
   return refusal as ServiceError;
 }
 
-function power({ world, controlPlane }: TestWorld, isUp: boolean): void {
+function power({ sim, controlPlane }: TestSimulated, isUp: boolean): void {
   controlPlane.isUp = isUp;
-  announce(world, { kind: "node", node: controlPlane.name });
+  announce(sim, { kind: "node", node: controlPlane.name });
 }
 
 describe("openTalosEndpoint", () => {
   it("listens while its node is up, always on the same port", async () => {
-    const test = testWorld();
+    const test = testSimulated();
     const { identity, credentials } = await testIdentity();
     const realClock = scaledClock(1);
     const admitted: string[] = [];
     const endpoint = await openTalosEndpoint({
       node: test.controlPlane,
-      setting: { ...testSetting(test.world), realClock },
+      setting: { ...testSetting(test.sim), realClock },
       identity,
-      history: createResourceHistory(test.world, (ms) => new Date(ms)),
+      history: createResourceHistory(test.sim, (ms) => new Date(ms)),
       admit: ({ method }) => {
         admitted.push(method);
         return undefined;

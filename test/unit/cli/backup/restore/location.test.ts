@@ -96,8 +96,8 @@ describe("readLocation", () => {
       ["s3://bucket", /is not a file/],
     ] as const) {
       const read = readLocation(text, "/srv");
-      assert.equal(read.kind, "mistakes");
-      assert.match(read.mistakes[0]?.reason ?? "", reason);
+      assert.equal(read.kind, "invalid");
+      assert.match(read.validationErrors[0]?.reason ?? "", reason);
     }
     assert.equal(readLocation("a.snapshot", "/srv").kind, "location");
   });

@@ -4,7 +4,11 @@ import assert from "node:assert/strict";
 import { mkdirSync, mkdtempSync, rmSync, utimesSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { tmpdir } from "node:os";
-import { openFolder, requireFile, webFolder } from "../../../../../cli/backup/restore/open-location";
+import {
+  openFolder,
+  requireFile,
+  webFolder,
+} from "../../../../../cli/backup/restore/open-location";
 import { type BackupStores, StoreError } from "../../../../../provider/backup/ports";
 import { systemFiles } from "../../../../../provider/adapters/system/files";
 

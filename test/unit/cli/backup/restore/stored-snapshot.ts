@@ -7,7 +7,7 @@ import { systemClock } from "../../../../../provider/adapters/system/clock";
 import { type BackupManifest, manifestText } from "../../../../../provider/backup/manifest";
 import { snapshotEtcd } from "../../../../../simulator/cluster/operations/etcd";
 import { tallyOf } from "../../../../../provider/backup/content";
-import { smallWorld } from "../../../simulator/cluster/fixtures/small-world";
+import { smallSimulated } from "../../../simulator/cluster/fixtures/small-world";
 import { sealed } from "../../../provider/backup/encryption/scenarios";
 import { exampleManifest } from "./example-recovery";
 
@@ -35,15 +35,15 @@ export interface StoredSnapshot {
 /** A snapshot of the sandbox with its manifest, encrypted where a recipient is given. */
 export async function storeSnapshot(recipient?: string): Promise<StoredSnapshot> {
   const folder = mkdtempSync(join(tmpdir(), "stored-snapshot-"));
-  const { world, controlPlane } = smallWorld();
-  const file = snapshotEtcd(world, controlPlane(1));
+  const { sim, controlPlane } = smallSimulated();
+  const file = snapshotEtcd(sim, controlPlane(1));
   const stored = recipient === undefined ? file : await seal(file, recipient);
   const name = `demo-1.snapshot${recipient === undefined ? "" : ".age"}`;
   const path = join(folder, name);
   writeFileSync(path, stored, { mode: 0o600 });
   const manifest: BackupManifest = {
     ...exampleManifest,
-    etcd: { revision: world.etcd.revision, keys: undefined },
+    etcd: { revision: sim.etcd.revision, keys: undefined },
     encryption: recipient === undefined ? "none" : "age",
     snapshot: { name, ...(await tallyOf(once(stored))), plain: await tallyOf(once(file)) },
     machineConfigurations: [],

@@ -1,25 +1,34 @@
 import assert from "node:assert/strict";
-import { askKubernetes, askReleases } from "../../../../../provider/adapters/image-factory/check-releases";
-import { imageFactory, imageRegistry } from "../../../../../provider/adapters/image-factory/image-factory";
+import {
+  askKubernetes,
+  checkReleases,
+} from "../../../../../provider/adapters/image-factory/check-releases";
+import {
+  imageFactory,
+  imageRegistry,
+} from "../../../../../provider/adapters/image-factory/image-factory";
 import { type ImagePorts, questionsTo } from "../../../../../provider/adapters/image-factory/http";
 import { parseSchematic } from "../../../../../provider/inputs/schematic/canonical-schematic";
 import type { Finding } from "../../../../../provider/model/plan";
 import type { SchematicCustomization } from "../../../../../provider/model/request";
 import { PortError } from "../../../../../provider/ports";
 import type { ImageFactory } from "../../../../../provider/ports/images";
-import { imageFactoryPort, imageRegistryPort } from "../../../../../simulator/in-process/external-port";
+import {
+  imageFactoryPort,
+  imageRegistryPort,
+} from "../../../../../simulator/in-process/external-port";
 import { createLifeline } from "../../../../../simulator/in-process/lifeline";
 import { createSchematic } from "../../../../../simulator/cluster/factory/schematics";
 import { armFault } from "../../../../../simulator/cluster/faults";
-import type { World } from "../../../../../simulator/cluster/types";
+import type { SimulatedCluster } from "../../../../../simulator/cluster/types";
 import { vanillaSchematicId } from "../../../../support/snapshot-builder";
-import { serveWorld } from "../../../simulator/image-factory/serve-world";
-import { smallWorld } from "../../../simulator/cluster/fixtures/small-world";
+import { serveSimulated } from "../../../simulator/image-factory/serve-world";
+import { smallSimulated } from "../../../simulator/cluster/fixtures/small-world";
 import { notingClock } from "./fake-web";
 import { builtImage, type QuestionShape, releaseQuestion } from "./release-question";
 
 interface Place {
-  readonly world: World;
+  readonly sim: SimulatedCluster;
   /** Everything that was asked for, in order. */
   readonly asked: readonly string[];
   readonly ask: (shape: QuestionShape) => Promise<readonly Finding[]>;
@@ -27,12 +36,12 @@ interface Place {
 
 /** A world in memory, and what is asked of it. */
 function place(): Place {
-  const { world, play } = smallWorld();
-  const lifeline = createLifeline(world);
+  const { sim, play } = smallSimulated();
+  const lifeline = createLifeline(sim);
   const asked: string[] = [];
   const ports: ImagePorts = {
-    factory: imageFactoryPort(world, lifeline),
-    registry: imageRegistryPort(world, lifeline),
+    factory: imageFactoryPort(sim, lifeline),
+    registry: imageRegistryPort(sim, lifeline),
   };
   const noting = <T extends object>(port: T): T =>
     Object.fromEntries(
@@ -45,7 +54,7 @@ function place(): Place {
       ]),
     ) as T;
   const noted = { factory: noting(ports.factory), registry: noting(ports.registry) };
-  return { world, asked, ask: (shape) => play(askReleases(releaseQuestion(shape), noted)) };
+  return { sim, asked, ask: (shape) => play(checkReleases(releaseQuestion(shape), noted)) };
 }
 
 function customization(...extensions: string[]): SchematicCustomization {
@@ -75,9 +84,9 @@ describe("askReleases", () => {
   });
 
   it("blocks what does not exist: a Talos version, an image, a Kubernetes version", async () => {
-    const { world, ask } = place();
+    const { sim, ask } = place();
     const missing = builtImage(vanillaSchematicId, "1.13.14");
-    armFault(world, { kind: "image-missing", reference: missing });
+    armFault(sim, { kind: "image-missing", reference: missing });
     const findings = await ask({
       talos: [vanilla("1.13.14"), vanilla("1.13.99")],
       kubernetes: ["1.35.99"],
@@ -129,9 +138,9 @@ describe("askReleases", () => {
   });
 
   it("blocks an extension that the factory has not for a hop's version", async () => {
-    const { world, ask } = place();
+    const { sim, ask } = place();
     const { id } = createSchematic(
-      world,
+      sim,
       "customization: {systemExtensions: {officialExtensions: [siderolabs/xdma-driver]}}",
     );
     const findings = await ask({
@@ -148,9 +157,9 @@ describe("askReleases", () => {
   });
 
   it("blocks the loss of an extension behind an id, unless it is given up, with both lists", async () => {
-    const { world, ask } = place();
+    const { sim, ask } = place();
     const { id } = createSchematic(
-      world,
+      sim,
       "customization: {systemExtensions: {officialExtensions: [siderolabs/zfs]}}",
     );
     const shape: QuestionShape = {
@@ -173,8 +182,8 @@ describe("askReleases", () => {
   });
 
   it("notes once a host what cannot be asked from here, since the nodes settle it", async () => {
-    const { world, ask } = place();
-    armFault(world, { kind: "factory-unreachable" });
+    const { sim, ask } = place();
+    armFault(sim, { kind: "factory-unreachable" });
     const findings = await ask({
       talos: [vanilla("1.13.14"), vanilla("1.14.8")],
       kubernetes: ["1.35.1"],
@@ -213,21 +222,21 @@ describe("askReleases", () => {
   });
 
   it("gives the same over HTTP", () =>
-    serveWorld(async ({ host, world }) => {
+    serveSimulated(async ({ host, sim }) => {
       const mirrors = Object.fromEntries(
         ["factory.talos.dev", "ghcr.io", "registry.k8s.io"].map((name) => [name, host]),
       );
       const web = { clock: notingClock(), mirrors };
       const ports = { factory: imageFactory(web), registry: imageRegistry(web) };
       const good = { talos: [vanilla("1.13.14")], kubernetes: ["1.35.1"] };
-      assert.deepEqual(await askReleases(releaseQuestion(good), ports), []);
+      assert.deepEqual(await checkReleases(releaseQuestion(good), ports), []);
       const bad = { talos: [vanilla("1.13.99")], kubernetes: ["1.35.99"] };
       assert.deepEqual(
-        (await askReleases(releaseQuestion(bad), ports)).map(({ code }) => code),
+        (await checkReleases(releaseQuestion(bad), ports)).map(({ code }) => code),
         ["kubernetes-version-missing", "talos-version-missing"],
       );
-      armFault(world, { kind: "factory-unreachable" });
-      const unknown = await askReleases(releaseQuestion(good), ports);
+      armFault(sim, { kind: "factory-unreachable" });
+      const unknown = await checkReleases(releaseQuestion(good), ports);
       assert.ok(unknown.every(({ severity }) => severity === "note") && unknown.length > 0);
     }));
 
@@ -244,7 +253,7 @@ describe("askReleases", () => {
       registry: { exists: broken },
     };
     await assert.rejects(
-      askReleases(releaseQuestion({ talos: [vanilla("1.13.14")] }), ports),
+      checkReleases(releaseQuestion({ talos: [vanilla("1.13.14")] }), ports),
       TypeError,
     );
   });

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import {
-  askSchematicChanges,
+  checkSchematicChanges,
   ensureSchematic,
   publishSchematic,
   schematicExtensions,
@@ -16,7 +16,7 @@ import { armFault } from "../../../../../simulator/cluster/faults";
 import { findImage } from "../../../../../simulator/cluster/factory/registry";
 import { buildRequest } from "../../../../support/request-builder";
 import { buildSnapshot } from "../../../../support/snapshot-builder";
-import { serveWorld } from "../../../simulator/image-factory/serve-world";
+import { serveSimulated } from "../../../simulator/image-factory/serve-world";
 import { builtImage, type QuestionShape, releaseQuestion } from "./release-question";
 import { notingClock, withWeb } from "./fake-web";
 
@@ -32,7 +32,7 @@ async function changes(shape: QuestionShape, known: string | undefined = yaml) {
   const factory = { schematic: () => Promise.resolve(known) } as unknown as ImageFactory;
   const questions = questionsTo({ factory, registry: {} as ImageRegistry });
   const images = plannedImages(question);
-  return (await askSchematicChanges(images, question.request, questions)).findings;
+  return (await checkSchematicChanges(images, question.request, questions)).findings;
 }
 
 describe("askSchematicChanges", () => {
@@ -51,7 +51,7 @@ describe("askSchematicChanges", () => {
     const unknown = releaseQuestion({ talos: [{ to: "1.13.0", image: builtImage(id, "1.13.0") }] });
     const factory = { schematic: () => Promise.resolve(undefined) } as unknown as ImageFactory;
     const questions = questionsTo({ factory, registry: {} as ImageRegistry });
-    const asked = await askSchematicChanges(plannedImages(unknown), unknown.request, questions);
+    const asked = await checkSchematicChanges(plannedImages(unknown), unknown.request, questions);
     assert.deepEqual(asked.findings, []);
   });
 
@@ -74,7 +74,11 @@ describe("askSchematicChanges", () => {
       });
       const factory = { schematic } as unknown as ImageFactory;
       const questions = questionsTo({ factory, registry: {} as ImageRegistry });
-      const asked = await askSchematicChanges(plannedImages(question), question.request, questions);
+      const asked = await checkSchematicChanges(
+        plannedImages(question),
+        question.request,
+        questions,
+      );
       return asked.findings.filter(({ code }) => code === "overlay-lost");
     };
 
@@ -121,7 +125,7 @@ describe("askSchematicChanges", () => {
     );
     const factory = { schematic: () => Promise.resolve(yaml) } as unknown as ImageFactory;
     const questions = questionsTo({ factory, registry: {} as ImageRegistry });
-    const { findings } = await askSchematicChanges(
+    const { findings } = await checkSchematicChanges(
       [{ ...image, nodes }],
       question.request,
       questions,
@@ -155,7 +159,7 @@ const snapshot = buildSnapshot();
 
 describe("publishSchematic", () => {
   it("posts the request's own schematic to the factory of the plan's images, and nothing twice", () =>
-    serveWorld(async ({ host, world }) => {
+    serveSimulated(async ({ host, sim }) => {
       const schematic = parseSchematic(
         "customization: {systemExtensions: {officialExtensions: [siderolabs/iscsi-tools, siderolabs/util-linux-tools, siderolabs/zfs]}}",
       );
@@ -165,16 +169,16 @@ describe("publishSchematic", () => {
       await publishSchematic(question, factory);
       await publishSchematic(question, factory);
       assert.equal(await factory.schematic(host, schematic.id), schematic.canonicalYaml);
-      const posted = world.log.filter(({ action }) => action === "schematic-created");
+      const posted = sim.log.filter(({ action }) => action === "schematic-created");
       assert.equal(posted.length, 1);
     }));
 
   it("asks nothing where the request describes none", () =>
-    serveWorld(async ({ host, world }) => {
+    serveSimulated(async ({ host, sim }) => {
       const request = buildRequest({ factory: host });
       const question = { plan: makePlan(snapshot, request).plan, request, snapshot };
       await publishSchematic(question, factory);
-      assert.deepEqual(world.log, []);
+      assert.deepEqual(sim.log, []);
     }));
 });
 
@@ -186,18 +190,18 @@ const schematic = parsed;
 
 describe("ensureSchematic", () => {
   it("posts it where it is not known, once, so that its images can be had", () =>
-    serveWorld(async ({ host, world }) => {
+    serveSimulated(async ({ host, sim }) => {
       await ensureSchematic(factory, host, schematic);
       await ensureSchematic(factory, host, schematic);
-      assert.equal(world.log.filter(({ action }) => action === "schematic-created").length, 1);
-      const image = findImage(world, `${host}/metal-installer/${schematic.id}:v1.13.0`);
+      assert.equal(sim.log.filter(({ action }) => action === "schematic-created").length, 1);
+      const image = findImage(sim, `${host}/metal-installer/${schematic.id}:v1.13.0`);
       assert.ok(image?.kind === "installer");
       assert.deepEqual(image.system.extensions, [{ name: "zfs", version: "2.3.3" }]);
     }));
 
   it("says why it cannot", () =>
-    serveWorld(async ({ host, world }) => {
-      armFault(world, { kind: "factory-unreachable" });
+    serveSimulated(async ({ host, sim }) => {
+      armFault(sim, { kind: "factory-unreachable" });
       await assert.rejects(ensureSchematic(factory, host, schematic), {
         code: "SCHEMATIC_NOT_POSTED",
         message: /cannot be reached/,

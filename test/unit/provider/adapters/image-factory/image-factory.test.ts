@@ -10,14 +10,14 @@ import type { ImageFactory } from "../../../../../provider/ports/images";
 import { armFault } from "../../../../../simulator/cluster/faults";
 import { emptySchematic } from "../../../../../simulator/cluster/factory/registry";
 import { rowsOf } from "../../../../support/rows-of";
-import { serveWorld } from "../../../simulator/image-factory/serve-world";
+import { serveSimulated } from "../../../simulator/image-factory/serve-world";
 import { type Answers, notingClock, withDistrustedWeb, withWeb } from "./fake-web";
 
 const factory = imageFactory({ clock: notingClock() });
 
 describe("imageFactory", () => {
   it("learns versions, extensions and schematics from the sandbox", () =>
-    serveWorld(async ({ host }) => {
+    serveSimulated(async ({ host }) => {
       const versions = await factory.versions(host);
       assert.ok(versions.includes("1.13.0") && !versions.includes("1.13.99"));
       const extensions = await factory.extensions(host, "1.13.0");
@@ -27,7 +27,7 @@ describe("imageFactory", () => {
     }));
 
   it("posts a schematic and gets the id that we computed", () =>
-    serveWorld(async ({ host }) => {
+    serveSimulated(async ({ host }) => {
       const schematic = parseSchematic({
         customization: { extraKernelArgs: ["a: b", "yes", "-x=1"], bootloader: "grub" },
       });
@@ -37,13 +37,13 @@ describe("imageFactory", () => {
     }));
 
   it("tells what the factory refuses, and a factory that cannot be reached", () =>
-    serveWorld(async ({ host, world }) => {
+    serveSimulated(async ({ host, sim }) => {
       await assert.rejects(factory.createSchematic(host, "customisation: {}"), {
         kind: "other",
         message: /answers 400 \(invalid schematic: field customisation/,
       });
       await assert.rejects(factory.extensions(host, "1.99.0"), { kind: "not-found" });
-      armFault(world, { kind: "factory-unreachable" });
+      armFault(sim, { kind: "factory-unreachable" });
       await assert.rejects(factory.versions(host), { kind: "unreachable" });
     }));
 
@@ -93,7 +93,7 @@ const clock = notingClock();
 
 describe("imageRegistry", () => {
   it("finds what the sandbox serves: its factory's images, and with a token those of plain registries", () =>
-    serveWorld(async ({ host, world }) => {
+    serveSimulated(async ({ host, sim }) => {
       const registry = imageRegistry({
         clock,
         mirrors: { "ghcr.io": host, "registry.k8s.io": host, "factory.talos.dev": host },
@@ -106,9 +106,9 @@ describe("imageRegistry", () => {
       assert.equal(await registry.exists("ghcr.io/siderolabs/installer:v1.14.0"), false);
       assert.equal(await registry.exists("registry.k8s.io/kube-apiserver:v1.35.1"), true);
       const image = `factory.talos.dev/${installer}:v1.13.0`;
-      armFault(world, { kind: "image-missing", reference: image });
+      armFault(sim, { kind: "image-missing", reference: image });
       assert.equal(await registry.exists(image), false);
-      armFault(world, { kind: "factory-unreachable" });
+      armFault(sim, { kind: "factory-unreachable" });
       await assert.rejects(registry.exists(image), { kind: "unreachable" });
     }));
 

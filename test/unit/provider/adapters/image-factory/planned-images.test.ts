@@ -1,5 +1,8 @@
 import assert from "node:assert/strict";
-import { plannedImages, schematicFactories } from "../../../../../provider/adapters/image-factory/planned-images";
+import {
+  plannedImages,
+  schematicFactories,
+} from "../../../../../provider/adapters/image-factory/planned-images";
 import { builtImage, releaseQuestion } from "./release-question";
 
 const id = "ab".repeat(32);

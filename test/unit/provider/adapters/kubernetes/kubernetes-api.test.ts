@@ -323,7 +323,10 @@ describe("kubernetesApi", () => {
 
   it("loads no full Kubernetes client, nor does a request", () => {
     const file = join(__dirname, "../../../../../provider/adapters/kubernetes/kubernetes-api.js");
-    const client = join(__dirname, "../../../../../provider/adapters/kubernetes/kubernetes-client.js");
+    const client = join(
+      __dirname,
+      "../../../../../provider/adapters/kubernetes/kubernetes-client.js",
+    );
     const program = `require(${JSON.stringify(file)}); require(${JSON.stringify(client)});
         console.log(Object.keys(require.cache).filter((path) => path.includes("client-node")).length)`;
     assert.equal(execFileSync(process.execPath, ["-e", program], { encoding: "utf8" }).trim(), "0");

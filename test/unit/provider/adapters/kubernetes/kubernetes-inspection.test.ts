@@ -131,7 +131,10 @@ describe("kubernetesInspection", () => {
   });
 
   it("does not load its client before it is asked", () => {
-    const module = join(__dirname, "../../../../../provider/adapters/kubernetes/kubernetes-inspection.js");
+    const module = join(
+      __dirname,
+      "../../../../../provider/adapters/kubernetes/kubernetes-inspection.js",
+    );
     const script = `require(${JSON.stringify(module)}); console.log(Object.keys(require.cache).some((path) => path.includes("client-node")))`;
     assert.equal(execFileSync(process.execPath, ["-e", script]).toString().trim(), "false");
   });

@@ -1,5 +1,8 @@
 import assert from "node:assert/strict";
-import { lazyClient, readWithRetries } from "../../../../../provider/adapters/kubernetes/lazy-client";
+import {
+  lazyClient,
+  readWithRetries,
+} from "../../../../../provider/adapters/kubernetes/lazy-client";
 import type { Clock } from "../../../../../provider/ports";
 import { systemClock } from "../../../../../provider/adapters/system/clock";
 import { type ApiAnswer, startApiServer, statusBody } from "./fake-api-server";

@@ -1,6 +1,10 @@
 import assert from "node:assert/strict";
 import { timeOfDay } from "../../../../../provider/ports";
-import { countingSuspension, pacedClock, systemClock } from "../../../../../provider/adapters/system/clock";
+import {
+  countingSuspension,
+  pacedClock,
+  systemClock,
+} from "../../../../../provider/adapters/system/clock";
 import { readPace } from "../../../../../provider/adapters/system/environment";
 
 describe("systemClock", () => {

@@ -1,6 +1,10 @@
 import assert from "node:assert/strict";
 import { realpathSync } from "node:fs";
-import { onEngineCancel, providerScript, watchEngine } from "../../../../../provider/adapters/system/engine";
+import {
+  onEngineCancel,
+  providerScript,
+  watchEngine,
+} from "../../../../../provider/adapters/system/engine";
 import {
   assertSeesCancel,
   type ProviderServer,

@@ -2,7 +2,11 @@ import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { join } from "node:path";
 import { rememberSecrets } from "../../../../../provider/errors/redact";
-import { type ChildEnd, type ChildOptions, runChild } from "../../../../../provider/adapters/system/run-child";
+import {
+  type ChildEnd,
+  type ChildOptions,
+  runChild,
+} from "../../../../../provider/adapters/system/run-child";
 
 function run(
   [path = "", ...given]: readonly string[],

@@ -1,7 +1,10 @@
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { join } from "node:path";
-import { beforeSignalEnd, lastWordsMs } from "../../../../../provider/adapters/system/shutdown-handler";
+import {
+  beforeSignalEnd,
+  lastWordsMs,
+} from "../../../../../provider/adapters/system/shutdown-handler";
 
 const moduleFile = join(__dirname, "../../../../../provider/adapters/system/shutdown-handler.js");
 

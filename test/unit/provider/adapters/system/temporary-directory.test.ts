@@ -21,7 +21,10 @@ import {
 } from "../../../../../provider/adapters/system/temporary-directory";
 
 const modeOf = (path: string): number => statSync(path).mode & 0o777;
-const moduleFile = join(__dirname, "../../../../../provider/adapters/system/temporary-directory.js");
+const moduleFile = join(
+  __dirname,
+  "../../../../../provider/adapters/system/temporary-directory.js",
+);
 
 describe("makeScratchFolder", () => {
   it("is for its owner alone, and so are its files", () => {

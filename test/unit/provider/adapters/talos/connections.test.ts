@@ -53,7 +53,7 @@ type Done = (error: grpc.ServiceError | null, reply?: VersionResponse) => void;
 type Machine = NonNullable<Parameters<typeof startApid>[0]["machine"]>;
 
 /** Tells the name of its endpoint as version. */
-const telling = (tag: string): Machine => ({
+const progress = (tag: string): Machine => ({
   version: (_call: ServerUnaryCall<unknown, VersionResponse>, done: Done) => {
     done(null, create(VersionResponseSchema, { messages: [{ version: { tag } }] }));
   },
@@ -135,7 +135,7 @@ describe("openConnections", () => {
     stopping(
       await startApid({
         authority,
-        machine: typeof machine === "string" ? telling(machine) : machine,
+        machine: typeof machine === "string" ? progress(machine) : machine,
       }),
     );
   const open = async (

@@ -1,7 +1,10 @@
 import assert from "node:assert/strict";
 import { createPrivateKey } from "node:crypto";
 import { authorityOf, decodeCredentials } from "../../../../../provider/adapters/talos/credentials";
-import type { CertificateAuthority, KeyPair } from "../../../../../simulator/pki/certificate-authority";
+import type {
+  CertificateAuthority,
+  KeyPair,
+} from "../../../../../simulator/pki/certificate-authority";
 import { currentValidity, talosAuthority } from "./fake-apid";
 
 const base64 = (text: string): string => Buffer.from(text).toString("base64");

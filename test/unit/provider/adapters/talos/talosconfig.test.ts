@@ -1,7 +1,10 @@
 import assert from "node:assert/strict";
 import { stringify } from "yaml";
 import fc from "fast-check";
-import type { CertificateAuthority, KeyPair } from "../../../../../simulator/pki/certificate-authority";
+import type {
+  CertificateAuthority,
+  KeyPair,
+} from "../../../../../simulator/pki/certificate-authority";
 import {
   addressOf,
   type Endpoint,

@@ -4,7 +4,11 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { status } from "@grpc/grpc-js";
-import { type CommandFailure, exec, explainFailure } from "../../../../../provider/adapters/talosctl/exec";
+import {
+  type CommandFailure,
+  exec,
+  explainFailure,
+} from "../../../../../provider/adapters/talosctl/exec";
 import { createCertificateAuthority } from "../../../../../simulator/pki/certificate-authority";
 import { renderTalosconfig } from "../../../../../simulator/pki/access";
 import {

@@ -1,6 +1,10 @@
 import assert from "node:assert/strict";
 import fc from "fast-check";
-import { chooseExpired, orphansAmong, retainBackups } from "../../../../../provider/backup/archive/retain-backups";
+import {
+  chooseExpired,
+  orphansAmong,
+  retainBackups,
+} from "../../../../../provider/backup/archive/retain-backups";
 import { type BackupStore, StoreError } from "../../../../../provider/backup/ports";
 import type { BackupKeeping, Retention } from "../../../../../provider/backup/settings";
 import { buildManifest } from "../../../../support/manifest-builder";

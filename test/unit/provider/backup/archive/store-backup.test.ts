@@ -2,7 +2,11 @@ import assert from "node:assert/strict";
 import { readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
 import { once, tallyOfBytes } from "../../../../../provider/backup/content";
-import { keepBackup, requireStores, type UnkeptBackup } from "../../../../../provider/backup/archive/store-backup";
+import {
+  keepBackup,
+  requireStores,
+  type UnkeptBackup,
+} from "../../../../../provider/backup/archive/store-backup";
 import { parseManifest } from "../../../../../provider/backup/manifest";
 import { type BackupStore, SealingError, StoreError } from "../../../../../provider/backup/ports";
 import type { StoreSetting } from "../../../../../provider/backup/settings";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import {
   backupDirectory,
-  findBackupMistakes,
+  validateBackup,
   type InputContext,
   temporaryFolders,
 } from "../../../../../provider/backup/directory/validate-directory";
@@ -68,7 +68,7 @@ describe("findBackupMistakes", () => {
   for (const [program = "", directory = "", reason = ""] of rows) {
     it(`says of ${directory || "the default folder"} ${program}: ${reason || "nothing"}`, () => {
       const given = directory === "" ? {} : { directory };
-      const found = findBackupMistakes(given, contextOf(program));
+      const found = validateBackup(given, contextOf(program));
       assert.equal(found.length, reason === "" ? 0 : 1);
       assert.ok((found[0]?.reason ?? "").includes(reason), found[0]?.reason);
     });
@@ -96,7 +96,7 @@ describe("findBackupMistakes", () => {
   for (const [program, given, wrong] of stores) {
     it(`looks at the folders among ${String(given.length)} stores ${program}`, () => {
       assert.deepEqual(
-        findBackupMistakes({ stores: given }, contextOf(program)).map(({ property }) => property),
+        validateBackup({ stores: given }, contextOf(program)).map(({ property }) => property),
         wrong.map((index) => `backup.stores[${String(index)}].directory`),
       );
     });

@@ -1,8 +1,16 @@
 import assert from "node:assert/strict";
 import fc from "fast-check";
 import type { Stanza } from "age-encryption";
-import { openSealing, passphraseIdentity, passphraseRecipient } from "../../../../../provider/backup/encryption/age";
-import { type Identities, type Recipients, SealingError } from "../../../../../provider/backup/ports";
+import {
+  openSealing,
+  passphraseIdentity,
+  passphraseRecipient,
+} from "../../../../../provider/backup/encryption/age";
+import {
+  type Identities,
+  type Recipients,
+  SealingError,
+} from "../../../../../provider/backup/ports";
 import { contentOf, failureOf, keyPair, sealed, sizes } from "./scenarios";
 import { gathered, pieces } from "../support";
 

@@ -4,7 +4,13 @@ import { readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { systemFiles } from "../../../../../provider/adapters/system/files";
 import { backupStores } from "../../../../../provider/backup/stores/open-stores";
 import { systemClock } from "../../../../../provider/adapters/system/clock";
-import { provenContent, sealedTo, sealFile, sealFor, sealInPlace } from "../../../../../provider/backup/encryption/encrypt";
+import {
+  provenContent,
+  sealedTo,
+  sealFile,
+  sealFor,
+  sealInPlace,
+} from "../../../../../provider/backup/encryption/encrypt";
 import { once, tallyOfBytes } from "../../../../../provider/backup/content";
 import { gathered, pieces, turned, unheard, withFolder } from "../support";
 

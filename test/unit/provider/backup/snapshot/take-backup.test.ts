@@ -4,13 +4,20 @@ import { readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { backupStores } from "../../../../../provider/backup/stores/open-stores";
 import { backupSubjectOf } from "../../../../../provider/backup/subject";
-import { type BackupOptions, takeBackup } from "../../../../../provider/backup/snapshot/take-backup";
+import {
+  type BackupOptions,
+  takeBackup,
+} from "../../../../../provider/backup/snapshot/take-backup";
 import { UpgradeError } from "../../../../../provider/errors/upgrade-error";
 import type { BackupState } from "../../../../../provider/model/state";
 import { type CommandResult, PortError, type Talosctl } from "../../../../../provider/ports";
 import { systemClock } from "../../../../../provider/adapters/system/clock";
 import { systemFiles } from "../../../../../provider/adapters/system/files";
-import { buildEtcdDatabase, buildEtcdHistory, withChecksum } from "../../../../support/bbolt-builder";
+import {
+  buildEtcdDatabase,
+  buildEtcdHistory,
+  withChecksum,
+} from "../../../../support/bbolt-builder";
 import { buildCommandResult } from "../../../../support/command-result-builder";
 import { buildSnapshot } from "../../../../support/snapshot-builder";
 import { keyPair } from "../encryption/scenarios";

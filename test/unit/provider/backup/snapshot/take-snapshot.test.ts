@@ -100,8 +100,14 @@ describe("memberComplaints", () => {
     const errors = ["etcdserver: something new"];
     const alarms = ["NOSPACE 8e9e05c521646940", "CORRUPT 0000000000000000"];
     const raftAppliedIndex = healthy.raftIndex - 1;
-    const ill = { isLearner: true, leaderId: "0000000000000000", errors, alarms, raftAppliedIndex };
-    assert.deepEqual(complaintsOf(ill), [
+    const degradation = {
+      isLearner: true,
+      leaderId: "0000000000000000",
+      errors,
+      alarms,
+      raftAppliedIndex,
+    };
+    assert.deepEqual(complaintsOf(degradation), [
       "it is a learner",
       "it knows no leader",
       "it still has to apply 1 committed entries",

@@ -7,7 +7,7 @@ import { contentOf, textOf } from "../support";
 import { tallyOf } from "../../../../../provider/backup/content";
 import {
   type HostileProxy,
-  type Ill,
+  type Degradation,
   impatient,
   s3Error,
   type SeenRequest,
@@ -38,10 +38,10 @@ describe("readObject", function () {
   });
 
   const readThrough = async (
-    illOf: (request: SeenRequest) => Ill | undefined,
+    degradationOf: (request: SeenRequest) => Degradation | undefined,
     signal?: AbortSignal,
   ) => {
-    const proxy = await startHostileProxy(s3.server(), illOf);
+    const proxy = await startHostileProxy(s3.server(), degradationOf);
     proxies.push(proxy);
     const { credentials } = s3.server();
     const bucket = await openBucket(

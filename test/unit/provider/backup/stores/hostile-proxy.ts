@@ -21,7 +21,7 @@ export const impatient = {
 };
 
 /** What becomes of a request instead of its way to the server and back. */
-export type Ill =
+export type Degradation =
   | { readonly kind: "answer"; readonly status: number; readonly body: string }
   /** It is never answered. */
   | { readonly kind: "silence" }
@@ -48,22 +48,24 @@ export interface HostileProxy {
 
 export async function startHostileProxy(
   target: { readonly endpoint: string },
-  illOf: (request: SeenRequest) => Ill | undefined,
+  degradationOf: (request: SeenRequest) => Degradation | undefined,
 ): Promise<HostileProxy> {
   const seen: SeenRequest[] = [];
   const server = createServer((incoming, outgoing) => {
     const { method = "", url = "", headers } = incoming;
     const request = { method, url, headers };
     seen.push(request);
-    const ill = illOf(request);
-    if (ill?.kind === "silence") return;
-    if (ill?.kind === "answer") {
+    const degradation = degradationOf(request);
+    if (degradation?.kind === "silence") return;
+    if (degradation?.kind === "answer") {
       incoming.resume().on("end", () => {
-        outgoing.writeHead(ill.status, { "content-type": "application/xml" }).end(ill.body);
+        outgoing
+          .writeHead(degradation.status, { "content-type": "application/xml" })
+          .end(degradation.body);
       });
       return;
     }
-    forward({ incoming, outgoing, target: target.endpoint, ill });
+    forward({ incoming, outgoing, target: target.endpoint, degradation });
   });
   // A test that fails before it closes this keeps no process alive.
   server.unref();
@@ -82,7 +84,7 @@ export async function startHostileProxy(
 }
 
 /** An error as S3 tells it. */
-export function s3Error(status: number, code: string, message = "no"): Ill {
+export function s3Error(status: number, code: string, message = "no"): Degradation {
   const body = `<?xml version="1.0"?><Error><Code>${code}</Code><Message>${message}</Message></Error>`;
   return { kind: "answer", status, body };
 }
@@ -91,24 +93,24 @@ function forward(way: {
   readonly incoming: IncomingMessage;
   readonly outgoing: ServerResponse;
   readonly target: string;
-  readonly ill: Exclude<Ill, { kind: "silence" | "answer" }> | undefined;
+  readonly degradation: Exclude<Degradation, { kind: "silence" | "answer" }> | undefined;
 }): void {
-  const { incoming, outgoing, target, ill } = way;
+  const { incoming, outgoing, target, degradation } = way;
   const { method, url, headers } = incoming;
   const passed = send(`${target}${url ?? ""}`, { method, headers }, (answer) => {
-    if (ill?.kind === "lost") {
+    if (degradation?.kind === "lost") {
       answer.resume().on("end", () => outgoing.destroy());
       return;
     }
     outgoing.writeHead(answer.statusCode ?? 0, answer.headers);
-    let left = ill?.after ?? Number.POSITIVE_INFINITY;
+    let left = degradation?.after ?? Number.POSITIVE_INFINITY;
     answer.on("data", (piece: Buffer) => {
       outgoing.write(piece.subarray(0, left));
       left = Math.max(0, left - piece.length);
-      if (left === 0 && ill?.kind === "cut") setImmediate(() => outgoing.destroy());
+      if (left === 0 && degradation?.kind === "cut") setImmediate(() => outgoing.destroy());
     });
     answer.on("end", () => {
-      if (ill === undefined) outgoing.end();
+      if (degradation === undefined) outgoing.end();
     });
   });
   passed.on("error", () => outgoing.destroy());

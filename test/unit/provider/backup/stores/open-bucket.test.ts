@@ -3,14 +3,18 @@ import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { UpgradeError } from "../../../../../provider/errors/upgrade-error";
 import type { S3Setting, ServerSideEncryption } from "../../../../../provider/backup/settings";
-import { describeObject, openBucket, s3Limits } from "../../../../../provider/backup/stores/open-bucket";
+import {
+  describeObject,
+  openBucket,
+  s3Limits,
+} from "../../../../../provider/backup/stores/open-bucket";
 import { ask } from "../../../../../provider/backup/stores/explain-s3-failure";
 import { type BackupStore, StoreError } from "../../../../../provider/backup/ports";
 import { openS3Store } from "../../../../../provider/backup/stores/s3-store";
 import { systemClock } from "../../../../../provider/adapters/system/clock";
 import { contentOf } from "../support";
 import { tallyOf } from "../../../../../provider/backup/content";
-import { type Ill, type SeenRequest, startHostileProxy } from "./hostile-proxy";
+import { type Degradation, type SeenRequest, startHostileProxy } from "./hostile-proxy";
 import { settingOf } from "./s3-server";
 import { type PlainS3, type Refusal, startPlainS3 } from "./plain-s3";
 
@@ -135,8 +139,8 @@ describe("describeObject", () => {
 
 describe("a store that accepts connections and falls silent", () => {
   const limits = { ...s3Limits, connectMs: 1_000, idleMs: 300, answerMs: 1_000, attempts: 2 };
-  const nothing: Ill = { kind: "answer", status: 200, body: "<ListBucketResult/>" };
-  const begun: Ill = {
+  const nothing: Degradation = { kind: "answer", status: 200, body: "<ListBucketResult/>" };
+  const begun: Degradation = {
     kind: "answer",
     status: 200,
     body: "<InitiateMultipartUploadResult><UploadId>1</UploadId></InitiateMultipartUploadResult>",
@@ -144,12 +148,12 @@ describe("a store that accepts connections and falls silent", () => {
   const silent = /: the store did not answer in time\. Check the network/;
 
   const asked = async (
-    illOf: (request: SeenRequest) => Ill | undefined,
+    degradationOf: (request: SeenRequest) => Degradation | undefined,
     call: (store: BackupStore) => Promise<unknown>,
   ) => {
     const proxy = await startHostileProxy(
       { endpoint: "" },
-      (request) => illOf(request) ?? { kind: "silence" },
+      (request) => degradationOf(request) ?? { kind: "silence" },
     );
     const credentials = { accessKeyId: "key", secretAccessKey: "not-told" };
     const clock = { ...systemClock, sleep: () => Promise.resolve() };
@@ -180,12 +184,12 @@ describe("a store that accepts connections and falls silent", () => {
 
   it("is given up while it is written to, in one request or in parts", async () => {
     for (const size of [10, 30_000_000]) {
-      const illOf = ({ method, url }: SeenRequest) => {
+      const degradationOf = ({ method, url }: SeenRequest) => {
         if (url.includes("list-type=2")) return nothing;
         return method === "POST" ? begun : undefined;
       };
       const write = (store: BackupStore) => store.write("a", contentOf(size), {});
-      await assert.rejects(asked(illOf, write), silent);
+      await assert.rejects(asked(degradationOf, write), silent);
     }
   });
 });

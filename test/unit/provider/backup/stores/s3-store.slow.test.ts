@@ -18,7 +18,7 @@ import type { S3Setting } from "../../../../../provider/backup/settings";
 import { openBucket } from "../../../../../provider/backup/stores/open-bucket";
 import { contentOf, textOf } from "../support";
 import { tallyOf } from "../../../../../provider/backup/content";
-import { type Ill, impatient, s3Error, startHostileProxy } from "./hostile-proxy";
+import { type Degradation, impatient, s3Error, startHostileProxy } from "./hostile-proxy";
 import { useRealS3 } from "./real-bucket";
 import type { S3Server } from "./s3-server";
 
@@ -193,10 +193,10 @@ describe("assertWritable", function () {
   const s3 = useRealS3();
 
   /** Tries a bucket of which some requests meet an ill; tells how often one did. */
-  const tryWith = async (method: string, ill: Ill): Promise<number> => {
+  const tryWith = async (method: string, degradation: Degradation): Promise<number> => {
     const setting = await s3.server().newBucket();
     const proxy = await startHostileProxy(s3.server(), (request) =>
-      request.method === method ? ill : undefined,
+      request.method === method ? degradation : undefined,
     );
     const { credentials } = s3.server();
     const bucket = await openBucket(
@@ -212,7 +212,7 @@ describe("assertWritable", function () {
     return proxy.seen.filter((request) => request.method === method).length;
   };
 
-  const stories: readonly (readonly [string, string, Ill, RegExp])[] = [
+  const scenarios: readonly (readonly [string, string, Degradation, RegExp])[] = [
     ["is read-only", "PUT", s3Error(403, "AccessDenied"), /: access is denied\. Allow /],
     ["is full", "PUT", s3Error(507, "InsufficientStorage"), /: the store is full\. Free space/],
     ["is over its quota", "PUT", s3Error(403, "QuotaExceeded"), /: the store is full\. Free/],
@@ -238,9 +238,9 @@ describe("assertWritable", function () {
     ["is silent", "PUT", { kind: "silence" }, /: the store did not answer in time\. Check/],
     ["stays broken", "PUT", s3Error(503, "SlowDown"), /overloaded or broken \(SlowDown\)/],
   ];
-  for (const [name, method, ill, words] of stories) {
+  for (const [name, method, degradation, words] of scenarios) {
     it(`refuses a store that ${name}`, async () => {
-      await assert.rejects(tryWith(method, ill), (error: unknown) => {
+      await assert.rejects(tryWith(method, degradation), (error: unknown) => {
         assert.ok(error instanceof StoreError);
         assert.match(error.message, /^s3:\/\/bucket-[0-9a-f]+\/clusters\/demo: /);
         assert.match(error.message, words);

@@ -6,7 +6,7 @@ import { readEnvironment } from "../../../../../provider/adapters/system/environ
 import { openRestorations } from "../../../../../provider/backup/verify/open-restorations";
 import { systemClock } from "../../../../../provider/adapters/system/clock";
 import { snapshotEtcd } from "../../../../../simulator/cluster/operations/etcd";
-import { smallWorld } from "../../../simulator/cluster/fixtures/small-world";
+import { smallSimulated } from "../../../simulator/cluster/fixtures/small-world";
 import { withFolder } from "../support";
 
 async function restorationsWith(variables: Readonly<Record<string, string>>) {
@@ -21,14 +21,14 @@ async function restorationsWith(variables: Readonly<Record<string, string>>) {
 describe("openRestorations", function () {
   it("restores with the programs of the environment, and leaves nothing beside the snapshot", async () => {
     await withFolder(async (folder) => {
-      const { world, controlPlane } = smallWorld();
+      const { sim, controlPlane } = smallSimulated();
       const backups = join(folder, "backups");
       mkdirSync(backups);
       const path = join(backups, "demo.snapshot");
-      writeFileSync(path, snapshotEtcd(world, controlPlane(1)));
+      writeFileSync(path, snapshotEtcd(sim, controlPlane(1)));
       const restorations = await restorationsWith({});
       await restorations.assertReady();
-      const { revision } = world.etcd;
+      const { revision } = sim.etcd;
       const task = { path, etcdVersion: "3.6.0", revision, prefixes: [], deadlineMs: 300_000 };
       const result = await restorations.restore(task);
       assert.equal(result.kind, "restored");

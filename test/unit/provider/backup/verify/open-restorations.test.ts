@@ -1,6 +1,9 @@
 import { join } from "node:path";
 import assert from "node:assert/strict";
-import { type EtcdPlaces, findEtcdPrograms } from "../../../../../provider/backup/verify/open-restorations";
+import {
+  type EtcdPlaces,
+  findEtcdPrograms,
+} from "../../../../../provider/backup/verify/open-restorations";
 import { UpgradeError } from "../../../../../provider/errors/upgrade-error";
 import { withFolder } from "../support";
 import { writeProgram } from "./support";

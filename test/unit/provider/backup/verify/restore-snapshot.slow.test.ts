@@ -8,7 +8,7 @@ import { etcdBuckets } from "../../../../../simulator/cluster/etcd/snapshot";
 import { snapshotEtcd } from "../../../../../simulator/cluster/operations/etcd";
 import { findEtcd, findEtcdutl } from "../../../../../scripts/find-tools";
 import { brokenLease, withChecksum } from "../../../../support/bbolt-builder";
-import { smallWorld } from "../../../simulator/cluster/fixtures/small-world";
+import { smallSimulated } from "../../../simulator/cluster/fixtures/small-world";
 import { withFolder } from "../support";
 import { writeProgram } from "./support";
 
@@ -38,18 +38,16 @@ async function restore(
 }
 
 describe("restoreSnapshot", function () {
-  const { world, controlPlane } = smallWorld();
-  const file = snapshotEtcd(world, controlPlane(1));
-  const { revision } = world.etcd;
+  const { sim, controlPlane } = smallSimulated();
+  const file = snapshotEtcd(sim, controlPlane(1));
+  const { revision } = sim.etcd;
 
   it("lets a real etcd serve what a real etcdutl restored, on socket files alone", async () => {
     await withFolder(async (folder) => {
       const { result, folders } = await restore(folder, file, { revision });
       assert.ok(result.kind === "restored", JSON.stringify(result));
       const { keys, counts, durationMs } = result.content;
-      const [pods = 0, secrets] = ["Pod", "Secret"].map(
-        (kind) => world.kubernetes.list(kind).length,
-      );
+      const [pods = 0, secrets] = ["Pod", "Secret"].map((kind) => sim.kubernetes.list(kind).length);
       assert.deepEqual(counts, { "/registry/pods/": pods, "/registry/secrets/": secrets });
       assert.ok(keys > pods && durationMs > 0);
       // The server has ended: its sockets are gone.
@@ -95,7 +93,7 @@ describe("restoreSnapshot", function () {
 
   it("tells what a real etcd does not serve though every checksum is right", async () => {
     await withFolder(async (folder) => {
-      const database = writeDatabase([...etcdBuckets(world), brokenLease]);
+      const database = writeDatabase([...etcdBuckets(sim), brokenLease]);
       const { result } = await restore(folder, withChecksum(database), { revision });
       assert.ok(result.kind === "failed");
       assert.match(result.reason, /^etcd does not serve what was restored: panic: .*lease/);

@@ -1,7 +1,10 @@
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import fc from "fast-check";
-import { type ClusterAround, comparedPrefixes } from "../../../../../provider/backup/verify/compare-content";
+import {
+  type ClusterAround,
+  comparedPrefixes,
+} from "../../../../../provider/backup/verify/compare-content";
 import {
   proveSnapshot,
   type SnapshotProof,

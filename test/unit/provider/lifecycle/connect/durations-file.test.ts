@@ -7,7 +7,11 @@ import {
   writeDurations,
 } from "../../../../../provider/lifecycle/connect/durations-file";
 import { systemFiles } from "../../../../../provider/adapters/system/files";
-import { oldClusterUid, oldFile, oldReportName } from "../../../../integration/compatibility/old-files";
+import {
+  oldClusterUid,
+  oldFile,
+  oldReportName,
+} from "../../../../integration/compatibility/old-files";
 
 describe("the durations file", () => {
   let folder: string;

@@ -1,10 +1,16 @@
 import assert from "node:assert/strict";
-import { imageFactory, imageRegistry } from "../../../../../provider/adapters/image-factory/image-factory";
+import {
+  imageFactory,
+  imageRegistry,
+} from "../../../../../provider/adapters/image-factory/image-factory";
 import { factoryMatrix } from "../../../../../provider/lifecycle/connect/factory-matrix";
-import { changeFactory, type FactoryState } from "../../../../../simulator/cluster/factory/releases";
+import {
+  changeFactory,
+  type FactoryState,
+} from "../../../../../simulator/cluster/factory/releases";
 import { armFault } from "../../../../../simulator/cluster/faults";
 import { fixedMatrix } from "../../../../support/releases";
-import { serveWorld } from "../../../simulator/image-factory/serve-world";
+import { serveSimulated } from "../../../simulator/image-factory/serve-world";
 import { notingClock } from "../../adapters/image-factory/fake-web";
 
 async function query(hosts: readonly string[], pinnedMinors: readonly string[] = []) {
@@ -25,8 +31,8 @@ describe("factoryMatrix, over HTTP", () => {
   ];
   for (const [title, state, latest, broken] of cases) {
     it(title, () =>
-      serveWorld(async ({ world, host }) => {
-        changeFactory(world, { published: ["1.13.20"], ...state });
+      serveSimulated(async ({ sim, host }) => {
+        changeFactory(sim, { published: ["1.13.20"], ...state });
         const result = await query([host]);
         assert.deepEqual([result.isLive, result.latest, result.broken], [true, latest, broken]);
       }),
@@ -34,18 +40,18 @@ describe("factoryMatrix, over HTTP", () => {
   }
 
   it("takes what all factories have, and keeps a pinned minor", () =>
-    serveWorld((first) =>
-      serveWorld(async (second) => {
-        changeFactory(first.world, { published: ["1.13.21"] });
-        changeFactory(second.world, { published: ["1.13.20"] });
+    serveSimulated((first) =>
+      serveSimulated(async (second) => {
+        changeFactory(first.sim, { published: ["1.13.21"] });
+        changeFactory(second.sim, { published: ["1.13.20"] });
         assert.equal((await query([first.host, second.host])).latest, "1.13.20");
         assert.equal((await query([first.host], ["1.13"])).latest, "1.13.10");
       }),
     ));
 
   it("returns the data and the reason if the factory is unreachable", () =>
-    serveWorld(async ({ world, host }) => {
-      armFault(world, { kind: "factory-unreachable" });
+    serveSimulated(async ({ sim, host }) => {
+      armFault(sim, { kind: "factory-unreachable" });
       const { matrix, isLive, problem } = await query([host]);
       assert.deepEqual([matrix, isLive, problem?.startsWith(host)], [fixedMatrix, false, true]);
     }));

@@ -2,7 +2,10 @@ import assert from "node:assert/strict";
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import type { TalosctlPlaces, TalosctlRequest } from "../../../../../provider/adapters/talosctl/find-talosctl";
+import type {
+  TalosctlPlaces,
+  TalosctlRequest,
+} from "../../../../../provider/adapters/talosctl/find-talosctl";
 import { getTalosctl } from "../../../../../provider/lifecycle/connect/get-talosctl";
 import {
   type Answer,

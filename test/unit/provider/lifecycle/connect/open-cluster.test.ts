@@ -6,7 +6,7 @@ import { mock } from "node:test";
 import * as kubernetes from "../../../../../provider/adapters/kubernetes/http-exchange";
 import { openCluster } from "../../../../../provider/lifecycle/connect/open-cluster";
 import { systemFiles } from "../../../../../provider/adapters/system/files";
-import { type Sandbox, startSandbox } from "../../../../../simulator/start-simulator";
+import { type Simulator, startSimulator } from "../../../../../simulator/start-simulator";
 import { UpgradeError } from "../../../../../provider/errors/upgrade-error";
 import { isUnreachable } from "../../../../../provider/lifecycle/engine/failures";
 import * as talosConnections from "../../../../../provider/adapters/talos/connections";
@@ -22,13 +22,13 @@ const small = { controlPlanes: 1, workers: 0, workloads: [] };
 
 describe("openCluster", () => {
   let folder: string;
-  let own: Sandbox;
-  let other: Sandbox;
+  let own: Simulator;
+  let other: Simulator;
 
   before(async () => {
     folder = mkdtempSync(join(tmpdir(), "open-cluster-test-"));
-    own = await startSandbox({ world: small, directory: join(folder, "own") });
-    other = await startSandbox({ world: { ...small, seed: 2 }, directory: join(folder, "other") });
+    own = await startSimulator({ sim: small, directory: join(folder, "own") });
+    other = await startSimulator({ sim: { ...small, seed: 2 }, directory: join(folder, "other") });
   });
 
   afterEach(() => {
@@ -69,7 +69,7 @@ describe("openCluster", () => {
   });
 
   it("refuses Talos without Kubernetes with a code of its own", async () => {
-    const [node] = own.world.nodes.values();
+    const [node] = own.sim.nodes.values();
     assert.ok(node);
     const { machineConfig } = node;
     node.machineConfig = "version: v1alpha1\nmachine: { type: controlplane }\n";
@@ -162,23 +162,23 @@ const validity = {
 // Such as a load balancer that ends TLS itself, at the endpoint that the machine configuration names.
 describe("openCluster: where another certificate stands at the endpoint that Talos names", () => {
   let folder: string;
-  let sandbox: Sandbox;
+  let simulator: Simulator;
 
   before(async () => {
     folder = mkdtempSync(join(tmpdir(), "open-cluster-test-"));
-    sandbox = await startSandbox({ world: small, directory: folder });
+    simulator = await startSimulator({ sim: small, directory: folder });
   });
 
   after(() => {
     mock.restoreAll();
-    sandbox.stop();
+    simulator.stop();
     rmSync(folder, { recursive: true });
   });
 
   it("tells it as a cluster that turns us away, not as one that is merely absent", async () => {
     const stranger = await createCertificateAuthority("kubernetes", validity);
     const data = Buffer.from(stranger.certificate).toString("base64");
-    const distrustful = sandbox.kubeconfig.replace(
+    const distrustful = simulator.kubeconfig.replace(
       /(certificate-authority-data: )\S+/,
       (_all, name: string) => name + data,
     );
@@ -188,8 +188,8 @@ describe("openCluster: where another certificate stands at the endpoint that Tal
       kubeconfig: () => Promise.resolve(distrustful),
     }));
     const request = buildRequest({
-      talosconfig: { kind: "path", path: sandbox.talosconfigPath },
-      kubeconfig: { kind: "path", path: sandbox.kubeconfigPath },
+      talosconfig: { kind: "path", path: simulator.talosconfigPath },
+      kubeconfig: { kind: "path", path: simulator.kubeconfigPath },
     });
     const cluster = await openCluster(request, { clock: patientClock, files: systemFiles });
     await assert.rejects(cluster.observe(), (error: unknown) => {

@@ -3,7 +3,7 @@ import { existsSync, readFileSync, statSync } from "node:fs";
 import { dirname } from "node:path";
 import { parse } from "yaml";
 import { withAccess } from "../../../../../provider/lifecycle/connect/program-access";
-import type { Outside, OutsideProgram } from "../../../../../provider/ports/external";
+import type { External, OutsideProgram } from "../../../../../provider/ports/external";
 
 const access = {
   kubeconfig: "of the run",
@@ -15,7 +15,7 @@ describe("withAccess", () => {
   const seen: { folder: string; files: string[]; modes: number[] } = {
     ...{ folder: "", files: [], modes: [] },
   };
-  const outside: Outside = {
+  const outside: External = {
     run: ({ environment, secretsFolder = "" }) => {
       const paths = ["KUBECONFIG", "TALOSCONFIG"].map((name) => environment[name] ?? "");
       seen.folder = secretsFolder;

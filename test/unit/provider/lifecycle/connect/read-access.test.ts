@@ -14,8 +14,8 @@ import { ownNode } from "../../../../../provider/preflight/rules/access";
 import { systemClock } from "../../../../../provider/adapters/system/clock";
 import { systemFiles } from "../../../../../provider/adapters/system/files";
 import { memoryFiles } from "../../../../../simulator/in-process/memory-files";
-import { startSandbox } from "../../../../../simulator/start-simulator";
-import { createWorld } from "../../../../../simulator/cluster/create-cluster";
+import { startSimulator } from "../../../../../simulator/start-simulator";
+import { createCluster } from "../../../../../simulator/cluster/create-cluster";
 import { podToken } from "../../../../../simulator/cluster/kubernetes/pods";
 import { virtualClock } from "../../../../../simulator/cluster/clocks";
 import { parseKubeconfig } from "../../../../../provider/adapters/kubernetes/kubeconfig";
@@ -164,7 +164,7 @@ function filesWith(texts: Readonly<Record<string, string>>) {
 
 describe("readOwnPod", () => {
   it("knows the pod by the token of its service account", async () => {
-    const [pod] = createWorld({}, virtualClock()).kubernetes.list("Pod");
+    const [pod] = createCluster({}, virtualClock()).kubernetes.list("Pod");
     assert.ok(pod);
     const files = filesWith({ token: podToken(pod) });
     const { namespace, name, uid } = pod.metadata;
@@ -173,19 +173,19 @@ describe("readOwnPod", () => {
 
   it("finds it among those that the Kubernetes API of its cluster lists", async () => {
     const directory = mkdtempSync(join(tmpdir(), "own-pod-"));
-    const sandbox = await startSandbox({ world: { controlPlanes: 1, workers: 1 }, directory });
+    const simulator = await startSimulator({ sim: { controlPlanes: 1, workers: 1 }, directory });
     try {
-      const pod = sandbox.world.kubernetes
+      const pod = simulator.sim.kubernetes
         .list("Pod")
         .find(({ spec }) => (spec as { nodeName?: string }).nodeName === "demo-worker-1");
       assert.ok(pod);
       writeFileSync(join(directory, "token"), podToken(pod), { mode: 0o600 });
       const ownPod = await readOwnPod({ files: systemFiles, variables: {}, folder: directory });
-      const pods = await kubernetesInspection(sandbox.kubeconfig, { clock: systemClock }).pods();
+      const pods = await kubernetesInspection(simulator.kubeconfig, { clock: systemClock }).pods();
       const [finding] = ownNode(buildFacts({ ownPod, pods }));
       assert.deepEqual([finding?.severity, finding?.node], ["blocker", "demo-worker-1"]);
     } finally {
-      sandbox.stop();
+      simulator.stop();
       rmSync(directory, { recursive: true });
     }
   });
@@ -254,8 +254,8 @@ describe("readInCluster", () => {
         /a service account, and not permitted/,
       ],
     ];
-    for (const [surroundings, reason] of outside) {
-      await assert.rejects(readInCluster(surroundings), (error: Error) => {
+    for (const [host, reason] of outside) {
+      await assert.rejects(readInCluster(host), (error: Error) => {
         assert.match(error.message, reason);
         assert.match(error.message, /Code: KUBECONFIG_UNREADABLE$/);
         return true;

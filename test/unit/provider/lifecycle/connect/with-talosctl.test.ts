@@ -10,7 +10,10 @@ import {
 } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
-import { freshTalosctl, withTalosctl } from "../../../../../provider/lifecycle/connect/with-talosctl";
+import {
+  freshTalosctl,
+  withTalosctl,
+} from "../../../../../provider/lifecycle/connect/with-talosctl";
 import { systemClock } from "../../../../../provider/adapters/system/clock";
 import { systemFiles } from "../../../../../provider/adapters/system/files";
 import type { UpgradeError } from "../../../../../provider/errors/upgrade-error";

@@ -11,32 +11,32 @@ import {
 } from "../../../../../provider/lifecycle/engine/create-lifecycle";
 import { buildSnapshot, clusterUid, withNode } from "../../../../support/snapshot-builder";
 import { buildRecord, freeLease } from "../../lease/build-record";
-import { fakeWorld, type FakeWorld, seizeLease, unreachable } from "../support/fake-joints";
+import { fakeSimulated, type FakeSimulated, seizeLease, unreachable } from "../support/fake-joints";
 import { talosconfigText } from "../support/talosconfig-text";
 
 type Values = Readonly<Record<string, unknown>>;
 
-let world: FakeWorld;
+let sim: FakeSimulated;
 let lifecycle: Lifecycle;
 beforeEach(async () => {
-  world = await fakeWorld();
-  lifecycle = createLifecycle(world.joints);
+  sim = await fakeSimulated();
+  lifecycle = createLifecycle(sim.dependencies);
 });
 afterEach(() => {
-  world.remove();
+  sim.remove();
 });
 
 describe("the lifecycle", () => {
   it("creates, updates under the same id, and forgets without touching anything", async () => {
-    const { id, outs } = await lifecycle.create(world.inputs);
+    const { id, outs } = await lifecycle.create(sim.inputs);
     assert.equal(id, clusterUid);
-    const news = { ...world.inputs, talosVersion: "1.13.0" };
+    const news = { ...sim.inputs, talosVersion: "1.13.0" };
     const { outs: updated } = await lifecycle.update(id, outs, news);
     assert.equal(updated["talosVersion"], "1.13.0");
-    const { opened } = world.calls;
+    const { opened } = sim.calls;
     await lifecycle.delete(id, updated);
-    assert.equal(world.calls.opened, opened);
-    assert.match(world.told.at(-1) ?? "", /Nothing on the cluster is touched/);
+    assert.equal(sim.calls.opened, opened);
+    assert.match(sim.told.at(-1) ?? "", /Nothing on the cluster is touched/);
   });
 
   it("gives the engine nothing that its wire cannot carry", async () => {
@@ -56,7 +56,7 @@ describe("the lifecycle", () => {
     );
     await fc.assert(
       fc.asyncProperty(requests, async (request) => {
-        const checked = await lifecycle.check({}, { ...world.inputs, ...request });
+        const checked = await lifecycle.check({}, { ...sim.inputs, ...request });
         carry(checked.inputs);
         if (checked.failures.length > 0) return;
         const { id, outs } = await lifecycle.create(checked.inputs);
@@ -72,27 +72,27 @@ describe("the lifecycle", () => {
 describe("check", () => {
   const talosVersion = "1.13.0";
   const check = (settings: object = {}, olds: Record<string, unknown> = {}) =>
-    lifecycle.check(olds, { ...world.inputs, ...settings });
+    lifecycle.check(olds, { ...sim.inputs, ...settings });
 
   it("adds the pending plan and the cluster's identity to the inputs", async () => {
     const { inputs, failures } = await check({ talosVersion });
     assert.deepEqual(failures, []);
     assert.equal((inputs.plan as string[]).length, 9);
     const { plan } = inputs;
-    assert.deepEqual(inputs, { ...world.inputs, talosVersion, plan, clusterUid });
+    assert.deepEqual(inputs, { ...sim.inputs, talosVersion, plan, clusterUid });
   });
 
   it("gives an empty plan where the request is what runs, and says nothing", async () => {
     const { inputs, failures } = await check({ plan: ["that of last time"], clusterUid });
-    assert.deepEqual([failures, inputs.plan, world.told], [[], [], []]);
+    assert.deepEqual([failures, inputs.plan, sim.told], [[], [], []]);
   });
 
   it("says in words what is pending, and loudly where a new resource would upgrade the cluster", async () => {
     await check({ talosVersion }, { clusterUid });
     await check({ talosVersion });
     const summary = "5 reboots, ~10 min: Talos 1.12.0 → 1.13.0. Every step: pulumi preview --diff";
-    const backup = `info: Before it changes anything, pulumi up backs up etcd to ${join(world.folder, "backups")}, without backup.encryption.`;
-    assert.deepEqual(world.told, [
+    const backup = `info: Before it changes anything, pulumi up backs up etcd to ${join(sim.folder, "backups")}, without backup.encryption.`;
+    assert.deepEqual(sim.told, [
       `info: Plan: ${summary}`,
       backup,
       `warning: The first pulumi up UPGRADES A CLUSTER THAT ALREADY RUNS: ${summary}. To only adopt the cluster, set the versions from before the upgrade: talosVersion: 1.12.0 and kubernetesVersion: 1.34.1.`,
@@ -106,9 +106,9 @@ describe("check", () => {
       shown.push(Object.fromEntries(changed));
       return { changes: true };
     };
-    const lifecycle = createLifecycle({ ...world.joints, withDetailedDiff });
-    const olds = { ...world.inputs, clusterUid, plan: ["5 hops"] };
-    const { inputs } = await lifecycle.check(olds, { ...world.inputs, talosVersion });
+    const lifecycle = createLifecycle({ ...sim.dependencies, withDetailedDiff });
+    const olds = { ...sim.inputs, clusterUid, plan: ["5 hops"] };
+    const { inputs } = await lifecycle.check(olds, { ...sim.inputs, talosVersion });
     await lifecycle.diff(clusterUid, olds, inputs);
     // A refresh compares other values, without a check.
     await lifecycle.diff(clusterUid, olds, inputs);
@@ -120,14 +120,14 @@ describe("check", () => {
     ["image-missing", "blocker"],
   ] as const) {
     it(`is not loud where pulumi up would upgrade nothing: ${code}`, async () => {
-      world.findings = [{ code, severity, node: undefined, message: "Not now.", remedy: "Wait." }];
+      sim.findings = [{ code, severity, node: undefined, message: "Not now.", remedy: "Wait." }];
       await check({ talosVersion });
-      assert.doesNotMatch(world.told.join("\n"), /UPGRADES/);
+      assert.doesNotMatch(sim.told.join("\n"), /UPGRADES/);
     });
   }
 
   it("gives nodes the schematic that a profile names only where that is asked for", async () => {
-    const profile = join(world.folder, "profile.yaml");
+    const profile = join(sim.folder, "profile.yaml");
     const versions = "version: 1.12.0, kubernetes_version: 1.34.1";
     const schematic = "ab".repeat(32);
     writeFileSync(profile, `talos: { ${versions}, factory: { schematic_id: ${schematic} } }\n`);
@@ -138,14 +138,14 @@ describe("check", () => {
 
   it("refuses what a rehearsal forbids, tells what it warns of, and keeps both out of the plan", async () => {
     const about = { node: "cp-1", message: "It hurts.", remedy: "Repair it." };
-    world.findings = [{ code: "small-boot-partition", severity: "warning", ...about }];
+    sim.findings = [{ code: "small-boot-partition", severity: "warning", ...about }];
     const warned = await check({ talosVersion }, { clusterUid });
     assert.deepEqual(warned.failures, []);
-    const warnings = world.told.filter((line) => line.startsWith("warning"));
+    const warnings = sim.told.filter((line) => line.startsWith("warning"));
     assert.deepEqual(warnings, ["warning: [cp-1] It hurts. Repair it. (small-boot-partition)"]);
     assert.ok(!JSON.stringify(warned.inputs).includes("It hurts"));
-    world.findings = [{ code: "image-missing", severity: "blocker", ...about }];
-    lifecycle = createLifecycle(world.joints);
+    sim.findings = [{ code: "image-missing", severity: "blocker", ...about }];
+    lifecycle = createLifecycle(sim.dependencies);
     const { failures } = await check({ talosVersion });
     const reason = "[cp-1] It hurts. Repair it. (image-missing)";
     assert.deepEqual(failures, [{ property: "", reason }]);
@@ -155,33 +155,33 @@ describe("check", () => {
     const hooks = { afterRun: [{ command: ["clear"] }] };
     const { failures } = await check({ talosVersion: "1.11.6", hooks });
     assert.match(failures[0]?.reason ?? "", /downgrade/);
-    assert.ok(!world.told.join().includes("afterRun"));
-    await world.leases.create(freeLease(buildRecord({ clusterUid, areHooksOpen: true })));
+    assert.ok(!sim.told.join().includes("afterRun"));
+    await sim.leases.create(freeLease(buildRecord({ clusterUid, areHooksOpen: true })));
     await check({ talosVersion: "1.11.5", hooks });
-    assert.match(world.told.join("\n"), /did not run your afterRun hooks/);
+    assert.match(sim.told.join("\n"), /did not run your afterRun hooks/);
   });
 
   it("reports all mistakes at once by argument, without asking the cluster", async () => {
     const { failures } = await check({ talosVersion: "1.13", workers: { parallel: 0 } });
     const named = failures.map(({ reason }) => reason.split(" ", 1)[0]);
     assert.deepEqual(named, ["talosVersion", "workers.parallel"]);
-    assert.equal(world.calls.opened, 0);
+    assert.equal(sim.calls.opened, 0);
   });
 
   it("says which unknown input leaves the plan open", async () => {
     await check({ talosVersion: unknownValue });
     const told = /^info: What is pending is not known yet, because talosVersion will/;
-    assert.match(world.told.join(), told);
+    assert.match(sim.told.join(), told);
   });
 
   it("keeps old values when the cluster is away: warns, plans nothing, forgets no identity", async () => {
-    world.openingError = unreachable();
+    sim.openingError = unreachable();
     const { inputs, failures } = await check({ talosVersion }, { clusterUid: "known" });
     assert.deepEqual([failures, inputs.plan, inputs.clusterUid], [[], [], "known"]);
-    assert.match(world.told.join(), /warning: THE CLUSTER CANNOT BE REACHED.*nothing answers/);
+    assert.match(sim.told.join(), /warning: THE CLUSTER CANNOT BE REACHED.*nothing answers/);
   });
 
-  const file = () => join(world.folder, "file");
+  const file = () => join(sim.folder, "file");
   for (const [title, settings, reason] of [
     [
       "a downgrade",
@@ -207,7 +207,7 @@ describe("check", () => {
   }
 
   it("refuses an absent cluster with onUnreachable: fail", async () => {
-    world.openingError = unreachable();
+    sim.openingError = unreachable();
     const { failures } = await check({ onUnreachable: "fail" });
     assert.match(failures[0]?.reason ?? "", /CLUSTER_UNREACHABLE/);
   });
@@ -221,17 +221,17 @@ describe("check", () => {
 
   it("asks for the programs of a restore only where that is to prove the backup", async () => {
     const assertReady = () => Promise.reject(new UpgradeError("ETCD_PROGRAMS_MISSING"));
-    const restorations = { ...world.joints.restorations, assertReady };
-    lifecycle = createLifecycle({ ...world.joints, restorations });
+    const restorations = { ...sim.dependencies.restorations, assertReady };
+    lifecycle = createLifecycle({ ...sim.dependencies, restorations });
     const provenBy = (proof: string) =>
-      check({ backup: { ...(world.inputs["backup"] as object), proof } });
+      check({ backup: { ...(sim.inputs["backup"] as object), proof } });
     const { failures } = await provenBy("restore");
     assert.match(failures[0]?.reason ?? "", /^etcd or etcdutl is missing/);
     assert.deepEqual((await provenBy("read")).failures, []);
   });
 
   it("does not hide a bug", async () => {
-    world.openingError = new TypeError("a slip");
+    sim.openingError = new TypeError("a slip");
     await assert.rejects(check(), /a slip/);
   });
 });
@@ -239,24 +239,24 @@ describe("check", () => {
 describe("diff", () => {
   let olds: Values;
   beforeEach(async () => {
-    olds = (await lifecycle.create(world.inputs)).outs;
+    olds = (await lifecycle.create(sim.inputs)).outs;
   });
 
   const diff = (settings: object = {}) =>
-    lifecycle.diff("id", olds, { ...world.inputs, ...settings });
-  const away = () => (world.openingError = unreachable());
+    lifecycle.diff("id", olds, { ...sim.inputs, ...settings });
+  const away = () => (sim.openingError = unreachable());
   const drifted = withNode(buildSnapshot(), "demo-worker-1", { talosVersion: "1.11.3" });
 
   // What is live, what is requested, and whether there is a difference.
   const cases: readonly (readonly [string, () => unknown, Values, boolean])[] = [
     ["the request is what runs", () => undefined, {}, false],
     ["another version is requested", () => undefined, { talosVersion: "1.13.0" }, true],
-    ["the live cluster has drifted", () => (world.snapshot = drifted), {}, true],
+    ["the live cluster has drifted", () => (sim.snapshot = drifted), {}, true],
     ["the cluster is away", away, {}, false],
     ["the cluster is away, and another version requested", away, { talosVersion: "1.13.0" }, true],
     [
       "there is another cluster, which must be recorded",
-      () => (world.snapshot = { ...buildSnapshot(), clusterUid: "another" }),
+      () => (sim.snapshot = { ...buildSnapshot(), clusterUid: "another" }),
       { allow: ["cluster-changed"] },
       true,
     ],
@@ -279,8 +279,8 @@ describe("diff", () => {
   });
 
   it("is true where a run that could not answer has reached the request, until state tells so", async () => {
-    world.snapshot = buildSnapshot({ talosVersion: "1.13.0" });
-    const news = { ...world.inputs, talosVersion: "1.13.0" };
+    sim.snapshot = buildSnapshot({ talosVersion: "1.13.0" });
+    const news = { ...sim.inputs, talosVersion: "1.13.0" };
     assert.deepEqual(await diff(news), { changes: true });
     const { outs } = await lifecycle.update("id", olds, news);
     assert.equal(outs["talosVersion"], "1.13.0");
@@ -288,21 +288,21 @@ describe("diff", () => {
   });
 
   it("is true while another run has a node down: what is pending is not known yet", async () => {
-    const { nodes } = world.snapshot;
+    const { nodes } = sim.snapshot;
     const unreadable = nodes.slice(-1).map((node) => ({ ...node, reason: "it boots" }));
-    world.snapshot = { ...world.snapshot, nodes: nodes.slice(0, -1), unreadable };
-    await seizeLease(world, { holder: "bob" });
-    const { failures } = await lifecycle.check(olds, world.inputs);
+    sim.snapshot = { ...sim.snapshot, nodes: nodes.slice(0, -1), unreadable };
+    await seizeLease(sim, { holder: "bob" });
+    const { failures } = await lifecycle.check(olds, sim.inputs);
     assert.deepEqual(failures, []);
-    assert.match(world.told.join("\n"), /warning: .*"bob" has held its lease/);
+    assert.match(sim.told.join("\n"), /warning: .*"bob" has held its lease/);
     assert.deepEqual(await diff(), { changes: true });
   });
 
   it("is false for a node that is kept where it is, once state tells so", async () => {
     const locked = { talosVersion: "1.11.3", lock: "its disk is replaced" };
-    world.snapshot = withNode(buildSnapshot(), "demo-worker-1", locked);
-    const { outs } = await lifecycle.update("id", olds, world.inputs);
-    assert.deepEqual(await lifecycle.diff("id", outs, world.inputs), { changes: false });
+    sim.snapshot = withNode(buildSnapshot(), "demo-worker-1", locked);
+    const { outs } = await lifecycle.update("id", olds, sim.inputs);
+    assert.deepEqual(await lifecycle.diff("id", outs, sim.inputs), { changes: false });
   });
 
   it("refuses state of a later version", async () => {
@@ -314,18 +314,18 @@ describe("diff", () => {
 describe("read", () => {
   let outputs: Values;
   beforeEach(async () => {
-    outputs = (await lifecycle.create(world.inputs)).outs;
+    outputs = (await lifecycle.create(sim.inputs)).outs;
   });
 
   const read = async () => {
     const { id, props } = await lifecycle.read("the id", outputs);
     assert.equal(id, "the id");
-    assert.equal(world.calls.ran, 0);
+    assert.equal(sim.calls.ran, 0);
     return props;
   };
 
   it("gives live values and what is pending against the last request", async () => {
-    world.snapshot = buildSnapshot({ talosVersion: "1.11.5" });
+    sim.snapshot = buildSnapshot({ talosVersion: "1.11.5" });
     const props = await read();
     assert.equal(props["talosVersion"], "1.11.5");
     assert.deepEqual(props["requested"], { talosVersion: "1.12.0", kubernetesVersion: "1.34.1" });
@@ -339,11 +339,11 @@ describe("read", () => {
   });
 
   it("keeps the old values of a cluster that is away or another one, and says so", async () => {
-    world.openingError = unreachable();
+    sim.openingError = unreachable();
     assert.deepEqual(await read(), outputs);
-    world.openingError = undefined;
-    world.snapshot = { ...buildSnapshot({ talosVersion: "1.13.0" }), clusterUid: "another" };
+    sim.openingError = undefined;
+    sim.snapshot = { ...buildSnapshot({ talosVersion: "1.13.0" }), clusterUid: "another" };
     assert.deepEqual(await read(), outputs);
-    assert.equal(world.told.filter((line) => line.includes("the old ones are kept")).length, 2);
+    assert.equal(sim.told.filter((line) => line.includes("the old ones are kept")).length, 2);
   });
 });

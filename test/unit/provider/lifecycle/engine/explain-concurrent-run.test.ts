@@ -1,5 +1,8 @@
 import assert from "node:assert/strict";
-import { explainUnrest, isUnderWay } from "../../../../../provider/lifecycle/engine/explain-concurrent-run";
+import {
+  explainConcurrentRun,
+  isUnderWay,
+} from "../../../../../provider/lifecycle/engine/explain-concurrent-run";
 import type { Finding, Planned, Refusal } from "../../../../../provider/model/plan";
 import type { LeaseFacts } from "../../../../../provider/ports/leases";
 import { endedMark, inFlightMark } from "../../../../../provider/lease/lease";
@@ -45,7 +48,7 @@ describe("explainUnrest", () => {
     look: typeof rest & { planned: Planned; findings: readonly Finding[] },
     answer: () => Promise<LeaseFacts | undefined> = () => Promise.resolve(lease),
   ) =>
-    explainUnrest(look, {
+    explainConcurrentRun(look, {
       leases: { read: () => ((reads += 1), answer()) },
       clock: { now: () => 600_000 },
       request: buildRequest(),
@@ -125,7 +128,7 @@ describe("explainUnrest", () => {
       clock: { now: () => 600_000 },
       request: buildRequest(),
     };
-    const { findings } = await explainUnrest(look, reading);
+    const { findings } = await explainConcurrentRun(look, reading);
     assert.match(findings[0]?.message ?? "", /demo-worker-1 cannot be read now\./);
   });
 

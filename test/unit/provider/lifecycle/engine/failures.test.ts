@@ -3,7 +3,7 @@ import { UpgradeError } from "../../../../../provider/errors/upgrade-error";
 import {
   describeFinding,
   failureOfError,
-  failuresOfMistakes,
+  failuresOfErrors,
   failuresOfRefusals,
   isUnreachable,
   tellFindings,
@@ -15,8 +15,8 @@ import { unreachable } from "../support/fake-joints";
 describe("failures", () => {
   // The engine prints the value beside each property that a failure names.
   it("name the argument in their text alone", () => {
-    const mistake = { property: "workers.parallel", reason: "must be a number" };
-    assert.deepEqual(failuresOfMistakes([mistake]), [
+    const invalid = { property: "workers.parallel", reason: "must be a number" };
+    assert.deepEqual(failuresOfErrors([invalid]), [
       { property: "", reason: "workers.parallel must be a number" },
     ]);
     const refusal = { code: "X", message: "No.", hazard: undefined };

@@ -6,14 +6,14 @@ import {
   type Lifecycle,
 } from "../../../../../provider/lifecycle/engine/create-lifecycle";
 import { planFor } from "../../../../../provider/lifecycle/engine/preview";
-import type { Joints, Progress } from "../../../../../provider/lifecycle/dependencies";
+import type { Dependencies, Progress } from "../../../../../provider/lifecycle/dependencies";
 import { backupSubjectOf } from "../../../../../provider/backup/subject";
 import type { Request } from "../../../../../provider/model/request";
 import { buildRequest } from "../../../../support/request-builder";
 import { buildSnapshot } from "../../../../support/snapshot-builder";
 import { controlPlaneIn, disk, folder, put } from "../../backup/stored-backups";
 import { fallbackOf, withFallbacks } from "../../plan/fallbacks/fallbacks-builder";
-import { fakeWorld, type FakeWorld } from "../support/fake-joints";
+import { fakeSimulated, type FakeSimulated } from "../support/fake-joints";
 
 const now = 10_000_000;
 const snapshot = buildSnapshot();
@@ -37,13 +37,13 @@ async function told(change: Partial<Request>): Promise<readonly string[]> {
   const planned = await planFor(snapshot, request, { files: ports.files });
   const sealing = { assertRecipients: () => undefined };
   const backupStores = { ...ports.backupStores, openSealing: () => Promise.resolve(sealing) };
-  const joints = { ...ports, backupStores } as unknown as Joints;
+  const dependencies = { ...ports, backupStores } as unknown as Dependencies;
   const progress: Progress = {
     ...ports.reporter,
     overview: () => undefined,
     end: () => Promise.resolve(),
   };
-  await tellBackup(request, { snapshot, planned }, { joints, progress });
+  await tellBackup(request, { snapshot, planned }, { dependencies, progress });
   assert.deepEqual(new Map(ports.files.contents), before, "a preview writes nothing");
   return ports.lines;
 }
@@ -87,24 +87,24 @@ describe("tellBackup", () => {
 const node = "demo-worker-1";
 
 describe("a fallback that only the state knows", () => {
-  let world: FakeWorld;
+  let sim: FakeSimulated;
   let lifecycle: Lifecycle;
   let olds: Readonly<Record<string, unknown>>;
 
   beforeEach(async () => {
-    world = await fakeWorld();
-    lifecycle = createLifecycle(world.joints);
-    const { outs } = await lifecycle.create(world.inputs);
+    sim = await fakeSimulated();
+    lifecycle = createLifecycle(sim.dependencies);
+    const { outs } = await lifecycle.create(sim.inputs);
     olds = { ...outs, fallbacks: [fallbackOf(node)] };
-    world.told.length = 0;
+    sim.told.length = 0;
   });
 
   afterEach(() => {
-    world.remove();
+    sim.remove();
   });
 
   const request = (allow: readonly string[] = []) => ({
-    ...world.inputs,
+    ...sim.inputs,
     talosVersion: "1.13.0",
     allow,
   });
@@ -112,33 +112,33 @@ describe("a fallback that only the state knows", () => {
   it("is told in the preview, which cannot refuse for it, and refuses the update", async () => {
     assert.deepEqual((await lifecycle.check({}, request())).failures, []);
     assert.deepEqual(await lifecycle.diff("id", olds, request()), { changes: true });
-    const refused = world.told.filter((line) => line.includes("will be refused"));
+    const refused = sim.told.filter((line) => line.includes("will be refused"));
     assert.equal(refused.length, 1);
     assert.match(
       refused[0] ?? "",
       /^warning: pulumi up will be refused\. .*retry-fallback:demo-wor/,
     );
     await assert.rejects(lifecycle.update("id", olds, request()), /NODE_FELL_BACK_BEFORE/);
-    assert.equal(world.calls.ran, 0);
+    assert.equal(sim.calls.ran, 0);
   });
 
   it("is not told twice where the annotation makes check refuse", async () => {
-    world.snapshot = withFallbacks(buildSnapshot(), fallbackOf(node));
+    sim.snapshot = withFallbacks(buildSnapshot(), fallbackOf(node));
     const { failures } = await lifecycle.check({}, request());
     assert.match(
       failures.map(({ reason }) => reason).join(),
       /^[^(]*retry-fallback[^(]*\(NODE_FELL_BACK_BEFORE\)$/,
     );
     await lifecycle.diff("id", olds, request());
-    assert.deepEqual(world.told, []);
+    assert.deepEqual(sim.told, []);
   });
 
   it("is lifted by its name, and then stands no more in the outputs", async () => {
-    const lifted = request([`retry-fallback:${node}`]);
-    await lifecycle.diff("id", olds, lifted);
-    assert.deepEqual(world.told, []);
-    const { outs } = await lifecycle.update("id", olds, lifted);
-    assert.equal(world.calls.ran, 1);
+    const cleared = request([`retry-fallback:${node}`]);
+    await lifecycle.diff("id", olds, cleared);
+    assert.deepEqual(sim.told, []);
+    const { outs } = await lifecycle.update("id", olds, cleared);
+    assert.equal(sim.calls.ran, 1);
     assert.deepEqual(outs["fallbacks"], []);
   });
 
@@ -150,15 +150,15 @@ describe("a fallback that only the state knows", () => {
 
 describe("retry-fallback that lifts nothing", () => {
   it("is no mistake, and is told with every preview and when a cluster is adopted", async () => {
-    const world = await fakeWorld();
-    const lifecycle = createLifecycle(world.joints);
-    const inputs = { ...world.inputs, allow: ["retry-fallback:demo-worker-9"] };
+    const sim = await fakeSimulated();
+    const lifecycle = createLifecycle(sim.dependencies);
+    const inputs = { ...sim.inputs, allow: ["retry-fallback:demo-worker-9"] };
     const note = /^info: allow has "retry-fallback:demo-worker-9", but no node has that name/;
     const { outs } = await lifecycle.create(inputs);
-    assert.match(world.told.join("\n"), note);
-    world.told.length = 0;
+    assert.match(sim.told.join("\n"), note);
+    sim.told.length = 0;
     assert.deepEqual(await lifecycle.diff("id", outs, inputs), { changes: false });
-    assert.match(world.told.join("\n"), note);
-    world.remove();
+    assert.match(sim.told.join("\n"), note);
+    sim.remove();
   });
 });

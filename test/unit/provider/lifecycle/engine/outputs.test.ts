@@ -28,7 +28,7 @@ const facts = {
   started: 0,
   finished: 1,
   fallbacks: [],
-  lifted: [],
+  cleared: [],
   durations: {},
   checks: [],
 };
@@ -56,7 +56,7 @@ describe("outputs", () => {
       fallbacks: ["demo-worker-1", "demo-worker-2", "gone"].map((name) => fallbackOf(name)),
     });
     const found = fallbackOf("demo-control-plane-1", { kind: "not-back" });
-    const run = { ...facts, fallbacks: [found], lifted: ["demo-worker-2"] };
+    const run = { ...facts, fallbacks: [found], cleared: ["demo-worker-2"] };
     const outputs = outputsAfterRun(inputs, run, stored);
     assert.deepEqual(outputs["fallbacks"], [found, fallbackOf("demo-worker-1")]);
     const snapshot = buildSnapshot({ talosVersion: "1.13.0" });

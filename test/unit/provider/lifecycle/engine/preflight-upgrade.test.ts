@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import {
-  type RehearsalMeans,
-  rehearseUpgrade,
+  type PreflightDependencies,
+  preflightUpgrade,
 } from "../../../../../provider/lifecycle/engine/preflight-upgrade";
 import {
   healthyCluster,
   now,
   portsOf,
-  type RehearsalCluster,
+  type PreflightCluster,
 } from "../../../../support/preflight-cluster";
 import type { OpenCluster } from "../../../../../provider/lifecycle/dependencies";
 import { makePlan } from "../../../../../provider/plan/make-plan";
@@ -28,12 +28,12 @@ const verdict = (exitCode: number | undefined, stderr = ""): CommandResult => ({
 });
 
 interface Stage {
-  readonly cluster?: RehearsalCluster;
+  readonly cluster?: PreflightCluster;
   readonly talosctl?: CommandResult | UpgradeError;
   readonly exists?: boolean;
 }
 
-const planned = (changes: Partial<RehearsalCluster> = {}): RehearsalCluster =>
+const planned = (changes: Partial<PreflightCluster> = {}): PreflightCluster =>
   healthyCluster({ plan: makePlan(buildSnapshot(), buildRequest()).plan, ...changes });
 
 async function rehearseOn({ cluster = planned(), talosctl, exists = true }: Stage = {}) {
@@ -44,7 +44,7 @@ async function rehearseOn({ cluster = planned(), talosctl, exists = true }: Stag
     kubernetes: { ...kubernetes, objects: () => Promise.resolve(undefined) },
     inspection: { talos, kubernetes },
   } as unknown as OpenCluster;
-  const means: RehearsalMeans = {
+  const means: PreflightDependencies = {
     clock: { now: () => now },
     images: {
       registry: { exists: () => Promise.resolve(exists) },
@@ -63,7 +63,7 @@ async function rehearseOn({ cluster = planned(), talosctl, exists = true }: Stag
       return work({ validateConfiguration } as unknown as Talosctl);
     },
   };
-  const findings = await rehearseUpgrade(
+  const findings = await preflightUpgrade(
     { cluster: open, snapshot, plan, request, matrix: fixedMatrix },
     means,
   );

@@ -13,7 +13,7 @@ import {
   previewUpgrade,
   volumesAhead,
 } from "../../../../../provider/lifecycle/engine/preview";
-import type { Joints } from "../../../../../provider/lifecycle/dependencies";
+import type { Dependencies } from "../../../../../provider/lifecycle/dependencies";
 import type { Candidate } from "../../../../../provider/observe/find-candidates";
 import { builtInMatrix } from "../../../../../provider/releases/matrix";
 import { makePlan } from "../../../../../provider/plan/make-plan";
@@ -22,7 +22,7 @@ import type { TalosInspection, VolumeFacts } from "../../../../../provider/ports
 import { systemFiles } from "../../../../../provider/adapters/system/files";
 import { buildRequest } from "../../../../support/request-builder";
 import { buildSnapshot } from "../../../../support/snapshot-builder";
-import { fakeWorld, type FakeWorld } from "../support/fake-joints";
+import { fakeSimulated, type FakeSimulated } from "../support/fake-joints";
 
 /** A Node of a cluster that runs Talos 1.12.0 and Kubernetes 1.34.1. */
 const seen: KubernetesNodeFacts = {
@@ -51,29 +51,29 @@ const candidate: Candidate = {
 };
 
 describe("previewUpgrade", () => {
-  let world: FakeWorld;
+  let sim: FakeSimulated;
 
   beforeEach(async () => {
-    world = await fakeWorld();
+    sim = await fakeSimulated();
   });
 
   afterEach(() => {
-    world.remove();
+    sim.remove();
   });
 
   it("gives the cluster and what is pending on it, and closes the cluster", async () => {
-    const { snapshot, planned } = await previewUpgrade(buildRequest(), world.joints);
-    assert.equal(snapshot, world.snapshot);
+    const { snapshot, planned } = await previewUpgrade(buildRequest(), sim.dependencies);
+    assert.equal(snapshot, sim.snapshot);
     assert.equal(planned.plan.changes.length, 6);
-    assert.equal(world.calls.closed, 1);
+    assert.equal(sim.calls.closed, 1);
   });
 
   it("rehearses a plan that moves something, on the open cluster, and no other", async () => {
     const texts = { message: "It is cordoned.", remedy: "It stays so." };
     const finding = { code: "human-cordon", severity: "note", node: "cp-1", ...texts } as const;
-    world.findings = [finding];
-    assert.deepEqual((await previewUpgrade(buildRequest(), world.joints)).findings, [finding]);
-    assert.deepEqual((await previewUpgrade(buildRequest(running), world.joints)).findings, []);
+    sim.findings = [finding];
+    assert.deepEqual((await previewUpgrade(buildRequest(), sim.dependencies)).findings, [finding]);
+    assert.deepEqual((await previewUpgrade(buildRequest(running), sim.dependencies)).findings, []);
   });
 
   // What is requested beside what runs, and what is asked of whom, in order.
@@ -95,10 +95,10 @@ describe("previewUpgrade", () => {
         told.push(address);
         return Promise.resolve([{ label: `BOOT of ${address}`, sizeBytes: told.length }]);
       };
-      const joints: Joints = {
-        ...world.joints,
+      const dependencies: Dependencies = {
+        ...sim.dependencies,
         openCluster: async (request) => {
-          const { inspection, ...cluster } = await world.joints.openCluster(request);
+          const { inspection, ...cluster } = await sim.dependencies.openCluster(request);
           return {
             ...cluster,
             inspection: { ...inspection, talos: { ...inspection.talos, volumes } },
@@ -110,7 +110,7 @@ describe("previewUpgrade", () => {
                 { ...candidate, address: "10.5.0.5" },
               ]);
               told.push("observed");
-              return Promise.resolve(world.snapshot);
+              return Promise.resolve(sim.snapshot);
             },
           };
         },
@@ -128,24 +128,24 @@ describe("previewUpgrade", () => {
           return [];
         },
       };
-      await previewUpgrade(buildRequest({ ...running, ...request }), joints);
+      await previewUpgrade(buildRequest({ ...running, ...request }), dependencies);
       assert.deepEqual(told, expected);
     });
   }
 
   it("closes the cluster on a failure too", async () => {
-    const profile = join(world.folder, "absent.yaml");
+    const profile = join(sim.folder, "absent.yaml");
     await assert.rejects(
-      previewUpgrade(buildRequest({ profile }), world.joints),
+      previewUpgrade(buildRequest({ profile }), sim.dependencies),
       /there is no such file/,
     );
-    assert.equal(world.calls.closed, 1);
+    assert.equal(sim.calls.closed, 1);
   });
 
   it("plans the profile only where one is named and says something else", async () => {
-    const profile = join(world.folder, "profile.yaml");
+    const profile = join(sim.folder, "profile.yaml");
     const kinds = async () => {
-      const planned = await planFor(world.snapshot, buildRequest({ profile }), world.joints);
+      const planned = await planFor(sim.snapshot, buildRequest({ profile }), sim.dependencies);
       return planned.plan.changes.map(({ kind }) => kind);
     };
     writeFileSync(profile, "talos: { version: 1.12.0, kubernetes_version: 1.34.1 }");
@@ -308,11 +308,11 @@ describe("previewCache: what it keeps", () => {
   });
 
   it("holds nothing of the credentials, neither in a key nor in a preview", async () => {
-    const world = await fakeWorld();
+    const sim = await fakeSimulated();
     const request = buildRequest({ talosconfig: credential, kubeconfig: credential });
-    const cache = previewCache(world.joints.clock);
+    const cache = previewCache(sim.dependencies.clock);
     const kept = mock.method(Map.prototype, "set");
-    const looked = cache.get(request, () => previewUpgrade(request, world.joints));
+    const looked = cache.get(request, () => previewUpgrade(request, sim.dependencies));
     const [key, entry] = kept.mock.calls[0]?.arguments ?? [];
     mock.restoreAll();
     assert.ok(
@@ -322,7 +322,7 @@ describe("previewCache: what it keeps", () => {
     assert.match(String(key), /^[0-9a-f]{64}$/);
     const text = JSON.stringify([key, { ...entry, preview: await looked }]);
     assert.ok(!text.includes(secret));
-    world.remove();
+    sim.remove();
   });
 });
 

@@ -3,7 +3,7 @@ import { mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { UpgradeError } from "../../../../../provider/errors/upgrade-error";
-import { keepReport } from "../../../../../provider/lifecycle/engine/record-report";
+import { recordReport } from "../../../../../provider/lifecycle/engine/record-report";
 import { outputsAfterRun } from "../../../../../provider/lifecycle/engine/outputs";
 import type { BackupState, LastUpgrade, UpgradeReport } from "../../../../../provider/model/state";
 import { newestReport } from "../../../../../provider/report/report";
@@ -12,7 +12,11 @@ import { systemFiles } from "../../../../../provider/adapters/system/files";
 import { unheard } from "../../backup/support";
 import { buildRequest } from "../../../../support/request-builder";
 import { buildSnapshot } from "../../../../support/snapshot-builder";
-import { oldClusterUid, oldFile, oldReportName } from "../../../../integration/compatibility/old-files";
+import {
+  oldClusterUid,
+  oldFile,
+  oldReportName,
+} from "../../../../integration/compatibility/old-files";
 
 const backup = (name: string): BackupState => ({
   ...{ path: `/backups/${name}.snapshot`, size: 1, sha256: "ab", etcdRevision: 1 },
@@ -35,7 +39,7 @@ describe("keepReport", () => {
 
   async function start(
     clusterUid: string,
-    given: Partial<Parameters<typeof keepReport>[0]> & { readonly talosVersion?: string } = {},
+    given: Partial<Parameters<typeof recordReport>[0]> & { readonly talosVersion?: string } = {},
   ) {
     const snapshot = {
       ...buildSnapshot({ talosVersion: given.talosVersion ?? "1.12.0" }),
@@ -47,7 +51,7 @@ describe("keepReport", () => {
       writes.push(writing);
       return writing;
     };
-    const keeping = await keepReport(
+    const keeping = await recordReport(
       {
         ...{ request: buildRequest({ backupDirectory: directory }), cluster: "demo", snapshot },
         ...{ holder: "ana", reporter: unheard.reporter, isResumed: false, stored: undefined },
@@ -64,7 +68,7 @@ describe("keepReport", () => {
         ...(error === undefined ? { kind: "done" } : { kind: "failed", error }),
         ...{ before: snapshot, snapshot, pending: [], changed: [], backup: taken },
         ...{ talosctl: undefined, started: now, finished: now, durations: {}, checks: [] },
-        ...{ fallbacks: [], lifted: [] },
+        ...{ fallbacks: [], cleared: [] },
       };
       return { ...result, report: await keeping.end(result) };
     };

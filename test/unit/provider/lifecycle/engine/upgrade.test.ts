@@ -12,8 +12,8 @@ import { buildRequest } from "../../../../support/request-builder";
 import { buildSnapshot, clusterUid, withNode } from "../../../../support/snapshot-builder";
 import { buildRecord, freeLease } from "../../lease/build-record";
 import {
-  fakeWorld,
-  type FakeWorld,
+  fakeSimulated,
+  type FakeSimulated,
   passingClock,
   resultOf,
   seizeLease,
@@ -23,27 +23,27 @@ import {
 const backup = { path: "/backups/demo.snapshot", size: 10, sha256: "ab", etcdRevision: 7 };
 const request = { talosVersion: "1.13.0", kubernetesVersion: "1.35.1" };
 
-let world: FakeWorld;
+let sim: FakeSimulated;
 beforeEach(async () => {
-  world = await fakeWorld();
+  sim = await fakeSimulated();
 });
 afterEach(() => {
-  world.remove();
+  sim.remove();
 });
 
 describe("upgrade", () => {
   afterEach(() => {
-    assert.equal(world.calls.opened - (world.openingError ? 1 : 0), world.calls.closed);
+    assert.equal(sim.calls.opened - (sim.openingError ? 1 : 0), sim.calls.closed);
   });
 
   const start = (settings: object = {}, olds?: object) =>
     upgrade(
       {
-        inputs: { ...world.inputs, ...settings },
+        inputs: { ...sim.inputs, ...settings },
         stored: olds && readStoredState(olds as Record<string, unknown>),
         id: undefined,
       },
-      world.joints,
+      sim.dependencies,
     );
 
   it("adopts a cluster that runs the request already: no run, no talosctl", async () => {
@@ -52,13 +52,13 @@ describe("upgrade", () => {
     assert.equal(outputs.talosVersion, "1.12.0");
     assert.deepEqual(outputs.plan, []);
     assert.equal(outputs.lastUpgrade, null);
-    assert.deepEqual([world.calls.ran, world.calls.lent], [0, 0]);
+    assert.deepEqual([sim.calls.ran, sim.calls.lent], [0, 0]);
   });
 
   it("runs, and tells the live truth with the record of the run", async () => {
     const { outputs } = await start(request);
-    assert.equal(world.calls.ran, 1);
-    assert.deepEqual(world.published, ["none"]);
+    assert.equal(sim.calls.ran, 1);
+    assert.deepEqual(sim.published, ["none"]);
     assert.equal(outputs.talosVersion, "1.13.0");
     assert.equal(outputs.schemaVersion, 1);
     assert.deepEqual(outputs.requested, request);
@@ -74,27 +74,27 @@ describe("upgrade", () => {
   });
 
   it("leaves a report beside the backups and in the outputs, and goes on with that of a killed run", async () => {
-    mkdirSync(join(world.folder, "backups"));
-    const { run } = world;
+    mkdirSync(join(sim.folder, "backups"));
+    const { run } = sim;
     const report = (outputs: Record<string, unknown>) => outputs["report"] as UpgradeReport;
-    world.run = async (upgradeRun) => {
+    sim.run = async (upgradeRun) => {
       const { reporter } = upgradeRun.ports;
       upgradeRun.onStep?.("upgrade-workers", { ...newRecord(), backup });
       reporter.begins?.({ of: "node", name: "demo-worker-1", does: "reboots" });
       reporter.warn("shop/web pauses");
-      world.now += 60_000;
+      sim.now += 60_000;
       // Whoever is killed writes no more.
       await new Promise((resolve) => setTimeout(resolve, 200));
       throw new Error("killed");
     };
     await assert.rejects(start(request), /killed/);
     const half = join(
-      world.folder,
+      sim.folder,
       "backups",
       `.upgrade-20261123T100000Z-${clusterUid}.json.0123456789ab.part`,
     );
     writeFileSync(half, "");
-    world.run = run;
+    sim.run = run;
     const { outputs } = await start(request);
     const { runs, nodes, tracks, warnings, to } = report(outputs);
     assert.deepEqual(runs, [
@@ -114,7 +114,7 @@ describe("upgrade", () => {
       ["1.12.0", "1.13.0"],
     );
     assert.equal(existsSync(half), false);
-    const file = join(world.folder, "backups", `upgrade-20261123T100000Z-${clusterUid}.json`);
+    const file = join(sim.folder, "backups", `upgrade-20261123T100000Z-${clusterUid}.json`);
     assert.deepEqual(JSON.parse(readFileSync(file, "utf8")), report(outputs));
     // With nothing to do it stays what it was.
     assert.deepEqual(report((await start(request, outputs)).outputs), report(outputs));
@@ -128,21 +128,21 @@ describe("upgrade", () => {
     [request, oneNode({ talosVersion: "1.13.0" }, newKubernetes), "2/6"],
   ] as const)
     it(`counts as done only what the run before has changed: ${count}`, async () => {
-      mkdirSync(join(world.folder, "backups"));
-      const { run } = world;
-      world.run = async (upgradeRun) => {
+      mkdirSync(join(sim.folder, "backups"));
+      const { run } = sim;
+      sim.run = async (upgradeRun) => {
         upgradeRun.onStep?.("upgrade-kubernetes", { ...newRecord(), backup });
         const error = new UpgradeError("DISK_FULL", { values: { directory: "/backups" } });
-        return { ...(await resultOf(world, upgradeRun, reached)), kind: "failed", error };
+        return { ...(await resultOf(sim, upgradeRun, reached)), kind: "failed", error };
       };
       await assert.rejects(start(wanted), PartialFailure);
       const told: string[] = [];
-      const { openProgress } = world.joints;
-      Object.assign(world.joints, {
+      const { openProgress } = sim.dependencies;
+      Object.assign(sim.dependencies, {
         openProgress: () => ({ ...openProgress(undefined), overview: told.push.bind(told) }),
       });
-      world.run = async (upgradeRun) => {
-        await upgradeRun.plan(world.snapshot);
+      sim.run = async (upgradeRun) => {
+        await upgradeRun.plan(sim.snapshot);
         return run(upgradeRun);
       };
       await start(wanted);
@@ -151,9 +151,9 @@ describe("upgrade", () => {
 
   it("begins nothing whose backup would be lost, and still adopts a cluster there", async () => {
     const inMemory = "1 0 0:1 / / rw - tmpfs tmpfs rw\n";
-    Object.assign(world.joints, { readMounts: () => Promise.resolve(inMemory) });
+    Object.assign(sim.dependencies, { readMounts: () => Promise.resolve(inMemory) });
     await assert.rejects(start(request), /backup\.directory is no place that keeps a backup/);
-    assert.deepEqual([world.calls.ran, world.published], [0, []]);
+    assert.deepEqual([sim.calls.ran, sim.published], [0, []]);
     assert.deepEqual((await start()).outputs.plan, []);
   });
 
@@ -171,14 +171,14 @@ describe("upgrade", () => {
         );
         return true;
       });
-      assert.deepEqual([world.calls.ran, world.published], [0, []]);
+      assert.deepEqual([sim.calls.ran, sim.published], [0, []]);
     });
 
     it("still runs the hooks that a killed run has left, and gives a factory nothing", async () => {
-      await world.leases.create(freeLease(buildRecord({ clusterUid, areHooksOpen: true })));
+      await sim.leases.create(freeLease(buildRecord({ clusterUid, areHooksOpen: true })));
       const hooks = { afterRun: [{ command: ["clear"] }] };
       await start({ ...request, maintenanceWindows, hooks });
-      assert.deepEqual([world.calls.ran, world.published], [1, []]);
+      assert.deepEqual([sim.calls.ran, sim.published], [1, []]);
     });
 
     it("still adopts a cluster on which nothing is pending", async () => {
@@ -188,12 +188,12 @@ describe("upgrade", () => {
   });
 
   it("does not say which backups an unfinished run needs while an earlier record cannot be read", async () => {
-    const { journals, run: plain } = world;
+    const { journals, run: plain } = sim;
     let asked = 0;
     // What is told before the lease is ours does not count.
     journals.read = () =>
       asked++ === 0 ? Promise.resolve(undefined) : Promise.reject(new Error("503"));
-    world.run = async (run) => {
+    sim.run = async (run) => {
       await assert.rejects(run.neededBackups(), /the ConfigMap .* could not be read: 503$/);
       return plain(run);
     };
@@ -203,16 +203,16 @@ describe("upgrade", () => {
 
   it("gives no factory a schematic where there is no talosctl to go on with", async () => {
     const missing = new UpgradeError("TALOSCTL_MISSING");
-    const joints = { ...world.joints, withTalosctl: () => Promise.reject(missing) };
-    const requested = { inputs: { ...world.inputs, ...request }, stored: undefined, id: undefined };
-    await assert.rejects(upgrade(requested, joints), missing);
-    assert.deepEqual([world.published, world.calls.ran], [[], 0]);
+    const dependencies = { ...sim.dependencies, withTalosctl: () => Promise.reject(missing) };
+    const requested = { inputs: { ...sim.inputs, ...request }, stored: undefined, id: undefined };
+    await assert.rejects(upgrade(requested, dependencies), missing);
+    assert.deepEqual([sim.published, sim.calls.ran], [[], 0]);
   });
 
   it("gives what was reached to the engine when the run fails in the middle", async () => {
     const reached = withNode(buildSnapshot(), "demo-control-plane-1", { talosVersion: "1.13.0" });
-    world.run = async (run) => ({
-      ...(await resultOf(world, run, reached)),
+    sim.run = async (run) => ({
+      ...(await resultOf(sim, run, reached)),
       kind: "failed",
       error: new UpgradeError("DISK_FULL", { values: { directory: "/backups" } }),
     });
@@ -244,10 +244,10 @@ describe("upgrade", () => {
   });
 
   it("writes versions into the profile when the run asks for it", async () => {
-    const profile = join(world.folder, "profile.yaml");
+    const profile = join(sim.folder, "profile.yaml");
     writeFileSync(profile, "talos:\n  version: 1.12.0 # ours\n  kubernetes_version: 1.34.1\n");
-    const plain = world.run;
-    world.run = async (run) => {
+    const plain = sim.run;
+    sim.run = async (run) => {
       await run.updateProfile(profile, { talosVersion: "1.13.0", kubernetesVersion: "1.35.1" });
       return plain(run);
     };
@@ -258,7 +258,7 @@ describe("upgrade", () => {
   });
 
   for (const [title, prepare, settings, code] of [
-    ["absent cluster", () => (world.openingError = unreachable()), request, /CLUSTER_UNREACHABLE/],
+    ["absent cluster", () => (sim.openingError = unreachable()), request, /CLUSTER_UNREACHABLE/],
     ["refused plan", () => undefined, { talosVersion: "1.11.0" }, /PLAN_REFUSED/],
     ["wrong input", () => undefined, { talosVersion: "1.13" }, /INPUTS_WRONG/],
     ["unknown input", () => undefined, { talosVersion: unknownValue }, /INPUTS_UNKNOWN/],
@@ -271,13 +271,13 @@ describe("upgrade", () => {
         assert.match(error.message, /Changed so far: nothing\./);
         return true;
       });
-      assert.equal(world.calls.ran, 0);
+      assert.equal(sim.calls.ran, 0);
     });
   }
 
   it("refuses another cluster than the one in state", async () => {
     await assert.rejects(start(request, { clusterUid: "another" }), /CLUSTER_CHANGED/);
-    assert.equal(world.calls.ran, 0);
+    assert.equal(sim.calls.ran, 0);
   });
 });
 
@@ -287,39 +287,39 @@ describe("the lease of a dead run on a cluster on which nothing is pending", () 
   /** Gives for how long it was watched, and whether no other run is at work. */
   async function clear({
     meanwhile = () => Promise.resolve(),
-    stopping = createStopping({ clock: { now: () => world.now } }),
+    stopping = createStopping({ clock: { now: () => sim.now } }),
   }: {
     /** Done at each pause, with the time that has passed. */
     readonly meanwhile?: (passedMs: number) => Promise<unknown>;
     readonly stopping?: ReturnType<typeof createStopping>;
   } = {}) {
-    const begun = world.now;
-    const clock = passingClock(world, meanwhile);
+    const begun = sim.now;
+    const clock = passingClock(sim, meanwhile);
     const request = buildRequest();
-    const cluster = await world.joints.openCluster(request);
-    const progress = world.joints.openProgress(undefined);
+    const cluster = await sim.dependencies.openCluster(request);
+    const progress = sim.dependencies.openProgress(undefined);
     const isAlone = await clearDeadLease({ request, cluster, progress, stopping }, { clock });
-    return { passed: world.now - begun, isAlone };
+    return { passed: sim.now - begun, isAlone };
   }
 
   const live = () => {
-    const [lease] = world.leases.all.values();
+    const [lease] = sim.leases.all.values();
     assert.ok(lease !== undefined);
     return lease;
   };
 
   it("is seen at once where there is none", async () => {
     assert.deepEqual(await clear(), { passed: 0, isAlone: true });
-    assert.deepEqual(world.leases.writes, []);
+    assert.deepEqual(sim.leases.writes, []);
   });
 
   it("is released when it was not renewed for its duration and the cluster is at rest", async () => {
-    await seizeLease(world, { durationMs: minute });
+    await seizeLease(sim, { durationMs: minute });
     const { passed, isAlone } = await clear();
     assert.deepEqual([isAlone, live().holder], [true, ""]);
     assert.ok(passed >= 2 * minute, String(passed));
     const told = /warning: The lease .* was abandoned\. This run releases it/;
-    assert.match(world.told.join("\n"), told);
+    assert.match(sim.told.join("\n"), told);
   });
 
   // What others write on the lease meanwhile, whether no other run is at work then, and who has the lease.
@@ -335,7 +335,7 @@ describe("the lease of a dead run on a cluster on which nothing is pending", () 
     ],
     [
       "stays with a holder who renews it",
-      (passed: number) => (passed % 20_000 === 0 ? { renewedAt: world.now } : undefined),
+      (passed: number) => (passed % 20_000 === 0 ? { renewedAt: sim.now } : undefined),
       false,
       /^bob/,
     ],
@@ -348,10 +348,10 @@ describe("the lease of a dead run on a cluster on which nothing is pending", () 
     ],
   ] as const) {
     it(title, async () => {
-      await seizeLease(world, { durationMs: minute });
+      await seizeLease(sim, { durationMs: minute });
       const meanwhile = async (passed: number) => {
         const facts = write(passed);
-        if (facts !== undefined) await world.leases.replace({ ...live(), ...facts });
+        if (facts !== undefined) await sim.leases.replace({ ...live(), ...facts });
       };
       assert.equal((await clear({ meanwhile })).isAlone, isAlone);
       assert.match(live().holder, holder);
@@ -359,11 +359,11 @@ describe("the lease of a dead run on a cluster on which nothing is pending", () 
   }
 
   it("stays when the run is asked to stop, which fails nothing", async () => {
-    await seizeLease(world, { durationMs: minute });
-    const stopping = createStopping({ clock: { now: () => world.now } });
+    await seizeLease(sim, { durationMs: minute });
+    const stopping = createStopping({ clock: { now: () => sim.now } });
     stopping.ask({ cause: "cancelled", reason: "test asks" });
     assert.deepEqual(await clear({ stopping }), { passed: 0, isAlone: false });
     assert.match(live().holder, /^bob/);
-    assert.match(world.told.join("\n"), /info: Cannot clean up after an earlier run/);
+    assert.match(sim.told.join("\n"), /info: Cannot clean up after an earlier run/);
   });
 });

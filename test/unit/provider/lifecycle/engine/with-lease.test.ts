@@ -5,116 +5,118 @@ import { withLease } from "../../../../../provider/lifecycle/engine/with-lease";
 import { createLifecycle } from "../../../../../provider/lifecycle/engine/create-lifecycle";
 import { upgrade } from "../../../../../provider/lifecycle/engine/upgrade";
 import { UpgradeError } from "../../../../../provider/errors/upgrade-error";
-import type { Joints, LastWords } from "../../../../../provider/lifecycle/dependencies";
+import type { Dependencies, ShutdownHandler } from "../../../../../provider/lifecycle/dependencies";
 import { recordMark, withStopRequest } from "../../../../../provider/lease/lease";
 import { parseRecord, recordText } from "../../../../../provider/lease/lease-record";
 import { newRecord, type UpgradeRun } from "../../../../../provider/run/run-state";
 import { createStopping } from "../../../../../provider/run/stopping";
 import { buildRequest } from "../../../../support/request-builder";
-import { startWorld } from "../../../simulator/in-process/start-world";
+import { startCluster } from "../../../simulator/in-process/start-world";
 import { buildSnapshot } from "../../../../support/snapshot-builder";
 import { nextImage } from "../../plan/fallbacks/fallbacks-builder";
 import { buildMarkedNode, buildRecord, freeLease } from "../../lease/build-record";
-import { fakeWorld, type FakeWorld, resultOf, seizeLease } from "../support/fake-joints";
+import { fakeSimulated, type FakeSimulated, resultOf, seizeLease } from "../support/fake-joints";
 
 const mine = "alice@laptop, stack dev, process 1, run 1";
 const key = { namespace: "kube-system", name: "pulumi-talos-upgrade" };
 
-let world: FakeWorld;
+let sim: FakeSimulated;
 beforeEach(async () => {
-  world = await fakeWorld();
+  sim = await fakeSimulated();
 });
 afterEach(() => {
-  world.remove();
+  sim.remove();
 });
-const pending = () => ({ ...world.inputs, talosVersion: "1.13.0", kubernetesVersion: "1.35.1" });
-const up = (inputs: Record<string, unknown> = pending(), joints: Joints = world.joints) =>
-  upgrade({ inputs, stored: undefined, id: undefined }, joints);
+const pending = () => ({ ...sim.inputs, talosVersion: "1.13.0", kubernetesVersion: "1.35.1" });
+const up = (
+  inputs: Record<string, unknown> = pending(),
+  dependencies: Dependencies = sim.dependencies,
+) => upgrade({ inputs, stored: undefined, id: undefined }, dependencies);
 
 /** Another run takes the lease from the one that has it. */
 async function steal(): Promise<void> {
-  const [held] = world.leases.all.values();
+  const [held] = sim.leases.all.values();
   assert.ok(held !== undefined);
-  await world.leases.replace({ ...held, holder: "thief" });
+  await sim.leases.replace({ ...held, holder: "thief" });
 }
 
 describe("the lease of a run", () => {
-  const holders = () => [...world.leases.all.values()].map(({ holder }) => holder);
+  const holders = () => [...sim.leases.all.values()].map(({ holder }) => holder);
 
   it("is held while the run works, and given back", async () => {
-    const { run } = world;
-    world.run = (given) => {
+    const { run } = sim;
+    sim.run = (given) => {
       assert.deepEqual(holders(), [mine]);
       return run(given);
     };
     await up();
-    assert.equal(world.leases.writes[0], `create ${mine}`);
+    assert.equal(sim.leases.writes[0], `create ${mine}`);
     assert.deepEqual(holders(), [""]);
   });
 
   it("is given back by a run that fails and one that breaks", async () => {
-    world.run = () => Promise.reject(new Error("it broke"));
+    sim.run = () => Promise.reject(new Error("it broke"));
     await assert.rejects(up(), /it broke/);
     assert.deepEqual(holders(), [""]);
   });
 
   it("lies where the request says", async () => {
     await up({ ...pending(), lease: { name: "ours", namespace: "upgrades" } });
-    assert.deepEqual([...world.leases.all.keys()], ["upgrades/ours"]);
+    assert.deepEqual([...sim.leases.all.keys()], ["upgrades/ours"]);
   });
 
   it("is not written by an up without pending steps, nor by preview, diff, refresh and destroy", async () => {
-    await up(world.inputs);
-    const lifecycle = createLifecycle(world.joints);
+    await up(sim.inputs);
+    const lifecycle = createLifecycle(sim.dependencies);
     const checked = await lifecycle.check({}, pending());
     assert.deepEqual(checked.failures, []);
-    const { outs, id } = await lifecycle.create(world.inputs);
+    const { outs, id } = await lifecycle.create(sim.inputs);
     await lifecycle.diff(id, outs, pending());
     await lifecycle.read(id, outs);
     await lifecycle.delete(id, outs);
-    assert.deepEqual(world.leases.writes, []);
+    assert.deepEqual(sim.leases.writes, []);
   });
 
   it("is proven ours before a change that follows a suspension of this machine", async () => {
     let suspendedMs = 0;
-    const { clock } = world.joints;
+    const { clock } = sim.dependencies;
     const leaseClock = { ...clock, now: () => clock.now() + suspendedMs };
     const pod = { namespace: "default", name: "web-1", uid: "uid-web-1" };
-    world.run = async (given) => {
+    sim.run = async (given) => {
       suspendedMs = 3_600_000;
       await steal();
       await given.ports.kubernetes.evict(pod);
       return assert.fail("another run has the lease");
     };
-    const upgraded = up(pending(), { ...world.joints, leaseClock });
+    const upgraded = up(pending(), { ...sim.dependencies, leaseClock });
     await assert.rejects(upgraded, { code: "LEASE_LOST" });
   });
 
   it("lets no second run begin", async () => {
-    await seizeLease(world, { holder: "bob" });
+    await seizeLease(sim, { holder: "bob" });
     await assert.rejects(up(), { code: "LEASE_HELD" });
-    assert.equal(world.calls.ran, 0);
-    assert.deepEqual(world.leases.writes, ["create bob"]);
+    assert.equal(sim.calls.ran, 0);
+    assert.deepEqual(sim.leases.writes, ["create bob"]);
   });
 
   it("is given back with the last words of a process that is ended, and no change is begun then", async () => {
-    let lastWords: LastWords | undefined;
-    const joints: Joints = {
-      ...world.joints,
+    let lastWords: ShutdownHandler | undefined;
+    const dependencies: Dependencies = {
+      ...sim.dependencies,
       beforeEnd: (given) => {
         lastWords = given;
         return () => (lastWords = undefined);
       },
     };
-    world.run = async ({ stopping }) => {
+    sim.run = async ({ stopping }) => {
       assert.match((await lastWords?.("SIGTERM")) ?? "", /^The lease \S+ is released\.$/);
       assert.deepEqual(holders(), [""]);
       assert.equal(stopping.reason()?.reason, "this process was ended by SIGTERM");
       throw new Error("it ended");
     };
-    await assert.rejects(up(pending(), joints), /it ended/);
+    await assert.rejects(up(pending(), dependencies), /it ended/);
     assert.equal(lastWords, undefined);
-    assert.equal(world.leases.writes.at(-1), "replace ");
+    assert.equal(sim.leases.writes.at(-1), "replace ");
   });
 
   for (const [change, cause, reason] of [
@@ -122,16 +124,16 @@ describe("the lease of a run", () => {
     [undefined, "stop-requested", /^bob asked for it at 1970-01-01T00:00:00\.005Z/],
   ] as const) {
     it(`stops its run: ${cause}`, async () => {
-      const { ports, settle, clock } = startWorld({ workloads: [] });
+      const { ports, settle, clock } = startCluster({ workloads: [] });
       const stopping = createStopping({ clock: ports.clock });
       const { leases, journals, files } = ports;
-      const joints = { clock: ports.clock, newHolder: world.joints.newHolder, files };
+      const dependencies = { clock: ports.clock, newHolder: sim.dependencies.newHolder, files };
       const observe = () => Promise.reject(new Error("unasked"));
       const cluster = { leases, journals, observe };
       const given = { request: buildRequest(), snapshot: buildSnapshot() };
       const run = { ...given, cluster, progress: ports.reporter, stopping };
       const held = settle(
-        withLease(run, joints, async () => {
+        withLease(run, dependencies, async () => {
           const found = await leases.read(key);
           assert.ok(found !== undefined);
           const asked = withStopRequest(found, { by: "bob", at: 5 });
@@ -154,19 +156,19 @@ const backup = { path: "/backups/demo.snapshot", size: 10, sha256: "ab", etcdRev
 
 describe("the record of a run", () => {
   const textOnLease = () =>
-    world.leases.all.get(`${key.namespace}/${key.name}`)?.annotations[recordMark];
+    sim.leases.all.get(`${key.namespace}/${key.name}`)?.annotations[recordMark];
   const onLease = () => parseRecord(textOnLease());
   const step = (run: UpgradeRun, name: string, path = backup.path): void =>
     run.onStep?.(name, { ...newRecord(), backup: { ...backup, path } });
   const failing = async (run: UpgradeRun, path?: string) => {
     step(run, "upgrade-workers", path);
     const error = new UpgradeError("CLUSTER_EMPTY", { values: { reasons: "x" } });
-    return { ...(await resultOf(world, run, world.snapshot)), kind: "failed" as const, error };
+    return { ...(await resultOf(sim, run, sim.snapshot)), kind: "failed" as const, error };
   };
 
   it("begins with the backup, stands there before a hook, and goes when the run ended well", async () => {
-    const { run } = world;
-    world.run = async (given) => {
+    const { run } = sim;
+    sim.run = async (given) => {
       given.onStep?.("check-health", newRecord());
       step(given, "begin-hooks");
       assert.equal(onLease(), undefined);
@@ -174,7 +176,7 @@ describe("the record of a run", () => {
       const told = onLease();
       assert.deepEqual([told?.step?.name, told?.backup], ["begin-hooks", backup.path]);
       assert.deepEqual([told?.run.runId, told?.areHooksOpen], ["1", true]);
-      assert.equal(told?.clusterUid, world.snapshot.clusterUid);
+      assert.equal(told?.clusterUid, sim.snapshot.clusterUid);
       return run(given);
     };
     await up();
@@ -182,22 +184,22 @@ describe("the record of a run", () => {
   });
 
   it("stays after a failure, and is told by the next run", async () => {
-    world.run = (given) => failing(given);
+    sim.run = (given) => failing(given);
     await assert.rejects(up());
     assert.equal(onLease()?.backup, backup.path);
-    world.told.length = 0;
-    world.run = (given) => resultOf(world, given, buildSnapshot({}));
+    sim.told.length = 0;
+    sim.run = (given) => resultOf(sim, given, buildSnapshot({}));
     await up();
-    const lines = world.told.filter((line) => line.includes("did not finish"));
+    const lines = sim.told.filter((line) => line.includes("did not finish"));
     assert.equal(lines.length, 1);
     assert.match(lines[0] ?? "", /^info: .*upgrade-workers.* \/backups\/demo\.snapshot on laptop/);
     assert.equal(textOnLease(), undefined);
   });
 
   it("is that of the run before for as long as a run has no backup", async () => {
-    await world.leases.create(freeLease(buildRecord({ clusterUid: world.snapshot.clusterUid })));
+    await sim.leases.create(freeLease(buildRecord({ clusterUid: sim.snapshot.clusterUid })));
     const before = textOnLease();
-    world.run = () => Promise.reject(new Error("it broke"));
+    sim.run = () => Promise.reject(new Error("it broke"));
     await assert.rejects(up(), /it broke/);
     assert.equal(textOnLease(), before);
   });
@@ -205,7 +207,7 @@ describe("the record of a run", () => {
   it("tells of the backups of all runs that have failed since one ended well", async () => {
     const needed: (readonly string[])[] = [];
     for (const number of [1, 2, 3]) {
-      world.run = async (given) => {
+      sim.run = async (given) => {
         needed.push(await given.neededBackups());
         return failing(given, `/backups/demo-${number}.snapshot`);
       };
@@ -215,15 +217,15 @@ describe("the record of a run", () => {
   });
 
   it("says that one of an earlier release was left unread, until a run ends well", async () => {
-    const read = world.journals.read.bind(world.journals);
+    const read = sim.journals.read.bind(sim.journals);
     const needed: string[] = [];
     const unlessSilent = [read, () => Promise.reject(new Error("503")), read, read];
     for (const [index, journal] of unlessSilent.entries()) {
-      world.journals.read = journal;
-      world.run = async (given) => {
+      sim.journals.read = journal;
+      sim.run = async (given) => {
         const told = given.neededBackups().then((names) => names.join());
         needed.push(await told.catch((error: unknown) => String(error)));
-        return index === 2 ? resultOf(world, given, buildSnapshot({})) : failing(given);
+        return index === 2 ? resultOf(sim, given, buildSnapshot({})) : failing(given);
       };
       await up().catch(() => undefined);
     }
@@ -233,7 +235,7 @@ describe("the record of a run", () => {
   });
 
   it("of a run that has lost its lease is not written any more", async () => {
-    world.run = async (given) => {
+    sim.run = async (given) => {
       await steal();
       return failing(given);
     };
@@ -242,39 +244,39 @@ describe("the record of a run", () => {
   });
 
   it("has an up without pending steps verify what its run left, and is taken away then", async () => {
-    const { create } = createLifecycle(world.joints);
-    await create(world.inputs);
-    assert.equal(world.calls.ran, 0);
-    await world.leases.create(freeLease(buildRecord({ clusterUid: world.snapshot.clusterUid })));
-    const { run } = world;
+    const { create } = createLifecycle(sim.dependencies);
+    await create(sim.inputs);
+    assert.equal(sim.calls.ran, 0);
+    await sim.leases.create(freeLease(buildRecord({ clusterUid: sim.snapshot.clusterUid })));
+    const { run } = sim;
     let isUnverified: boolean | undefined;
-    world.run = (given) => {
+    sim.run = (given) => {
       isUnverified = given.isUnverified;
       return failing(given);
     };
-    await assert.rejects(create(world.inputs));
+    await assert.rejects(create(sim.inputs));
     assert.equal(isUnverified, true);
     assert.notEqual(onLease(), undefined, "nobody has verified it yet");
-    world.run = run;
-    await create(world.inputs);
+    sim.run = run;
+    await create(sim.inputs);
     assert.equal(textOnLease(), undefined);
   });
 
   it("keeps a node back whose annotation is gone, in preview and up, until it is named", async () => {
     const fallback = JSON.stringify({ kind: "old-slot", image: nextImage, bootId: "b" });
     const nodes = [buildMarkedNode({ node: "demo-worker-1", fallback })];
-    const { clusterUid } = world.snapshot;
-    await world.leases.create(freeLease(buildRecord({ clusterUid, nodes })));
-    const { check } = createLifecycle(world.joints);
+    const { clusterUid } = sim.snapshot;
+    await sim.leases.create(freeLease(buildRecord({ clusterUid, nodes })));
+    const { check } = createLifecycle(sim.dependencies);
     const refused = await check({}, pending());
     assert.match(
       refused.failures.map(({ reason }) => reason).join(),
       /retry-fallback:demo-worker-1/,
     );
     await assert.rejects(up(), { code: "PLAN_REFUSED", message: /NODE_FELL_BACK_BEFORE/ });
-    assert.equal(world.calls.ran, 0);
-    world.run = async (given) => {
-      const { plan, kind } = await given.plan(world.snapshot);
+    assert.equal(sim.calls.ran, 0);
+    sim.run = async (given) => {
+      const { plan, kind } = await given.plan(sim.snapshot);
       assert.equal(kind, "plan");
       assert.ok(plan.changes.length > 0);
       return failing(given);
@@ -282,40 +284,40 @@ describe("the record of a run", () => {
     const allowed = { ...pending(), allow: ["retry-fallback:demo-worker-1"] };
     await assert.rejects(up(allowed));
     assert.equal(onLease()?.nodes[0]?.fallback, fallback, "carried into the next record");
-    assert.ok(!world.told.some((line) => line.includes("did not fall back")));
+    assert.ok(!sim.told.some((line) => line.includes("did not fall back")));
   });
 
   it("leaves those of earlier releases there while the lease cannot be written", async () => {
-    const text = recordText(buildRecord({ clusterUid: world.snapshot.clusterUid }));
-    world.journals.all.set(`${key.namespace}/${key.name}-journal`, text);
-    const { run } = world;
-    world.run = async (given) => {
+    const text = recordText(buildRecord({ clusterUid: sim.snapshot.clusterUid }));
+    sim.journals.all.set(`${key.namespace}/${key.name}-journal`, text);
+    const { run } = sim;
+    sim.run = async (given) => {
       const result = await run(given);
-      world.leases.replace = () => {
-        world.now += 60_000;
+      sim.leases.replace = () => {
+        sim.now += 60_000;
         return Promise.reject(new Error("503"));
       };
       return result;
     };
     await up();
-    assert.equal(world.journals.all.size, 1);
+    assert.equal(sim.journals.all.size, 1);
   });
 
   it("takes the place of those of earlier releases, which go with a good end", async () => {
-    const { clusterUid } = world.snapshot;
-    const backups = join(world.folder, "backups");
+    const { clusterUid } = sim.snapshot;
+    const backups = join(sim.folder, "backups");
     mkdirSync(backups);
     const text = recordText(buildRecord({ clusterUid }));
     writeFileSync(join(backups, `journal-${clusterUid}.json`), text);
-    world.journals.all.set(`${key.namespace}/${key.name}-journal`, text);
-    const { run } = world;
-    world.run = (given) => failing(given);
+    sim.journals.all.set(`${key.namespace}/${key.name}-journal`, text);
+    const { run } = sim;
+    sim.run = (given) => failing(given);
     await assert.rejects(up());
     assert.deepEqual(onLease()?.neededBackups, ["demo"]);
     const journals = () => readdirSync(backups).filter((name) => name.startsWith("journal-"));
-    assert.deepEqual([world.journals.all.size, journals().length], [1, 1]);
-    world.run = run;
+    assert.deepEqual([sim.journals.all.size, journals().length], [1, 1]);
+    sim.run = run;
     await up();
-    assert.deepEqual([world.journals.all.size, journals()], [0, []]);
+    assert.deepEqual([sim.journals.all.size, journals()], [0, []]);
   });
 });

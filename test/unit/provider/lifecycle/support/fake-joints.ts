@@ -4,7 +4,7 @@ import { setImmediate } from "node:timers/promises";
 import { join } from "node:path";
 import { UpgradeError } from "../../../../../provider/errors/upgrade-error";
 import { assertCanHoldBackups } from "../../../../../provider/backup/directory/backup-directory";
-import type { Joints } from "../../../../../provider/lifecycle/dependencies";
+import type { Dependencies } from "../../../../../provider/lifecycle/dependencies";
 import { placeOf } from "../../../../../provider/lifecycle/connect/profile-file";
 import { openStopping } from "../../../../../provider/lifecycle/connect/provider-process";
 import type { Finding } from "../../../../../provider/model/plan";
@@ -20,8 +20,8 @@ import { memoryLeases, type MemoryLeases } from "./memory-leases";
 import { talosconfigText } from "./talosconfig-text";
 
 /** A world for the lifecycle: what stands here decides what it sees, and records what it does. */
-export interface FakeWorld {
-  readonly joints: Joints;
+export interface FakeSimulated {
+  readonly dependencies: Dependencies;
   readonly folder: string;
   /** Inputs that are right, with the snapshot's own versions as the request. */
   readonly inputs: Record<string, unknown>;
@@ -54,13 +54,13 @@ const untouched = (): never =>
     },
   ) as never;
 
-export async function fakeWorld(): Promise<FakeWorld> {
+export async function fakeSimulated(): Promise<FakeSimulated> {
   const folder = realpathSync(mkdtempSync(join(tmpdir(), "lifecycle-test-")));
   const told: string[] = [];
   const calls = { opened: 0, closed: 0, ran: 0, lent: 0 };
   const tell = (kind: string) => (line: string) => void told.push(`${kind}: ${line}`);
-  const clock = { now: () => world.now, sleep: () => setImmediate() };
-  const joints: Joints = {
+  const clock = { now: () => sim.now, sleep: () => setImmediate() };
+  const dependencies: Dependencies = {
     clock,
     files: systemFiles,
     inputContext: () => ({
@@ -78,17 +78,17 @@ export async function fakeWorld(): Promise<FakeWorld> {
     openStopping: (request, reporter) => openStopping(request, { clock, reporter }),
     openCluster: () => {
       calls.opened += 1;
-      if (world.openingError !== undefined) return Promise.reject(world.openingError);
+      if (sim.openingError !== undefined) return Promise.reject(sim.openingError);
       return Promise.resolve({
         name: "demo",
         talos: Object.create(untouched(), {
           nodeId: { value: () => Promise.resolve("") },
         }) as never,
         kubernetes: untouched(),
-        leases: world.leases,
-        journals: world.journals,
+        leases: sim.leases,
+        journals: sim.journals,
         inspection: { talos: untouched(), kubernetes: untouched() },
-        observe: () => Promise.resolve(world.snapshot),
+        observe: () => Promise.resolve(sim.snapshot),
         close: () => {
           calls.closed += 1;
         },
@@ -107,17 +107,17 @@ export async function fakeWorld(): Promise<FakeWorld> {
     placeOf,
     missingMount: () => Promise.resolve(undefined),
     publishSchematic: ({ request }) => {
-      world.published.push(request.schematic?.id ?? "none");
+      sim.published.push(request.schematic?.id ?? "none");
       return Promise.resolve();
     },
-    rehearse: () => Promise.resolve(world.findings),
+    rehearse: () => Promise.resolve(sim.findings),
     run: (run) => {
       calls.ran += 1;
-      return world.run(run);
+      return sim.run(run);
     },
   };
-  const world: FakeWorld = {
-    joints,
+  const sim: FakeSimulated = {
+    dependencies,
     folder,
     inputs: {
       __provider: "the shell",
@@ -133,7 +133,7 @@ export async function fakeWorld(): Promise<FakeWorld> {
     published: [],
     leases: memoryLeases(),
     journals: memoryJournals(),
-    run: async (run) => resultOf(world, run, buildSnapshot(wishIn(run))),
+    run: async (run) => resultOf(sim, run, buildSnapshot(wishIn(run))),
     now: Date.parse("2026-11-23T10:00:00Z"),
     told,
     calls,
@@ -141,12 +141,12 @@ export async function fakeWorld(): Promise<FakeWorld> {
       rmSync(folder, { recursive: true, force: true });
     },
   };
-  return world;
+  return sim;
 }
 
 /** Another run has the lease from now on. */
 export function seizeLease(
-  { leases, now }: FakeWorld,
+  { leases, now }: FakeSimulated,
   facts: Partial<LeaseContent> = {},
 ): Promise<LeaseFacts> {
   return leases.create({
@@ -159,15 +159,15 @@ export function seizeLease(
 
 /** A clock on which time passes with each pause; then something happens, given the time that has passed. */
 export function passingClock(
-  world: FakeWorld,
+  sim: FakeSimulated,
   meanwhile: (passedMs: number) => Promise<unknown> = () => Promise.resolve(),
 ): Clock {
-  const begun = world.now;
+  const begun = sim.now;
   return {
-    now: () => world.now,
+    now: () => sim.now,
     sleep: async (ms) => {
-      world.now += ms;
-      await meanwhile(world.now - begun);
+      sim.now += ms;
+      await meanwhile(sim.now - begun);
     },
   };
 }
@@ -180,12 +180,12 @@ export function unreachable(): UpgradeError {
 
 /** A run that ended well with the given cluster. */
 export async function resultOf(
-  world: FakeWorld,
+  sim: FakeSimulated,
   run: UpgradeRun,
   after: ClusterSnapshot,
 ): Promise<RunResult & { kind: "done" }> {
-  const before = world.snapshot;
-  world.snapshot = after;
+  const before = sim.snapshot;
+  sim.snapshot = after;
   return {
     kind: "done",
     before,
@@ -194,10 +194,10 @@ export async function resultOf(
     changed: ["demo-control-plane-1 runs Talos 1.13.0"],
     backup: { path: "/backups/demo.snapshot", size: 10, sha256: "ab", etcdRevision: 7 },
     talosctl: { path: "/bin/talosctl", version: "1.13.0", advice: "" },
-    started: world.now,
-    finished: world.now + 60_000,
+    started: sim.now,
+    finished: sim.now + 60_000,
     fallbacks: [],
-    lifted: [],
+    cleared: [],
     durations: {},
     checks: [],
   };

@@ -4,7 +4,11 @@ import type { NodeTrait } from "../../../../../provider/model/releases";
 import { extendMatrix } from "../../../../../provider/releases/matrix";
 import { fixedMatrix } from "../../../../support/releases";
 import { findPath, unknownRefusals } from "../../../../../provider/plan/path/find-path";
-import type { PathHop, PathNode, PathRequest } from "../../../../../provider/plan/path/search-space";
+import type {
+  PathHop,
+  PathNode,
+  PathRequest,
+} from "../../../../../provider/plan/path/search-space";
 import { compareVersions, type Version } from "../../../../../provider/model/version";
 import { rowsOf } from "../../../../support/rows-of";
 import {

@@ -7,8 +7,8 @@ import { rowsOf } from "../../../../support/rows-of";
 import { buildNode, buildNodes, buildRequest, readRequest, settingOf } from "./path-builder";
 
 function hops(request: PathRequest) {
-  const { ground, start } = settingOf(request);
-  return hopsOf(search(start, ground) ?? [], ground);
+  const { space, start } = settingOf(request);
+  return hopsOf(search(start, space) ?? [], space);
 }
 
 const clusters: Readonly<Record<string, readonly PathNode[]>> = {

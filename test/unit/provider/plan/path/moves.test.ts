@@ -62,8 +62,8 @@ for (const [kind, movesOf, rows] of [
   describe(kind, () => {
     for (const [title = "", runs = "", to = "", allow = "", expected = ""] of rows) {
       it(`${title}: ${runs} → ${to}`, () => {
-        const { ground, start } = settingOf(readRequest(clusters[runs] ?? runs, to, allow));
-        const moves = movesOf(start, ground);
+        const { space, start } = settingOf(readRequest(clusters[runs] ?? runs, to, allow));
+        const moves = movesOf(start, space);
         const found = moves.map((move) => [move.to.version, ...move.hazards].join(" "));
         assert.equal(found.join(", "), expected);
       });
@@ -78,8 +78,8 @@ describe("a move of Talos", () => {
       buildNode({ talos: "1.13.3", waitsForImage: true }),
       buildNode({ talos: "1.12.0", isRequested: false }),
     ];
-    const { ground, start } = settingOf(readRequest(nodes, "1.13.3/-"));
-    const last = talosMoves(start, ground).find(({ to }) => to.version === "1.13.3");
+    const { space, start } = settingOf(readRequest(nodes, "1.13.3/-"));
+    const last = talosMoves(start, space).find(({ to }) => to.version === "1.13.3");
     assert.equal(last?.cost.reboots, 6);
     assert.deepEqual(
       last.after.groups.map((group) => [
@@ -98,8 +98,8 @@ describe("a move of Talos", () => {
 
   it("leaves nodes that have come as far as its minor where they are, on the way", () => {
     const nodes = [buildNode({ talos: "1.11.6" }), buildNode({ talos: "1.12.0" })];
-    const { ground, start } = settingOf(readRequest(nodes, "1.13.3/-"));
-    const [first] = talosMoves(start, ground).filter(({ to }) => to.version === "1.12.11");
+    const { space, start } = settingOf(readRequest(nodes, "1.13.3/-"));
+    const [first] = talosMoves(start, space).filter(({ to }) => to.version === "1.12.11");
     assert.deepEqual(
       first?.moving.map(({ talos }) => talos.version),
       ["1.11.6"],

@@ -2,7 +2,7 @@ import type { Hazard } from "../../../../../provider/model/request";
 import type { Version } from "../../../../../provider/model/version";
 import { fixedMatrix } from "../../../../support/releases";
 import {
-  layGround,
+  buildSearchSpace,
   type Path,
   type PathHop,
   type PathNode,
@@ -71,8 +71,8 @@ export function summarize(path: Path): string {
 
 /** A request with what the planner reads of it before it seeks a way. */
 export function settingOf(request: PathRequest): RequestSetting {
-  const ground = layGround(request, fixedMatrix);
-  return { request, matrix: fixedMatrix, ground, start: stateOf(request.nodes, ground) };
+  const space = buildSearchSpace(request, fixedMatrix);
+  return { request, matrix: fixedMatrix, space, start: stateOf(request.nodes, space) };
 }
 
 /** A request from cells of a table: `1.12.0/1.34.1` or nodes, `1.13.0/-`, and hazards with spaces between. */

@@ -4,7 +4,7 @@ import {
   accepts,
   acceptsOwn,
   bootsOn,
-  layGround,
+  buildSearchSpace,
   stateOf,
   takesConfiguration,
   violationOf,
@@ -14,38 +14,38 @@ import {
 import { buildNode, buildNodes, buildRequest, settingOf } from "./path-builder";
 
 describe("layGround", () => {
-  const ground = layGround(
+  const space = buildSearchSpace(
     buildRequest(buildNodes("1.12.20", "1.34.1"), "1.13.4/1.36.1"),
     fixedMatrix,
   );
 
   it("stops at the requested version in its minor, else at the newest patch, and at no pre-release", () => {
     assert.deepEqual(
-      ground.talosStops.map(({ version }) => version),
+      space.talosStops.map(({ version }) => version),
       ["1.8.4", "1.9.6", "1.10.9", "1.11.6", "1.12.11", "1.13.4", "1.14.4"],
     );
-    assert.equal(ground.kubernetesStops.get(36), ground.requestedKubernetes);
-    assert.equal(ground.kubernetesStops.get(38), undefined);
+    assert.equal(space.kubernetesStops.get(36), space.requestedKubernetes);
+    assert.equal(space.kubernetesStops.get(38), undefined);
   });
 
   it("ranks what runs, is requested, or is stopped at by version", () => {
-    const rank = (version: string) => ground.talos.get(version)?.rank ?? NaN;
+    const rank = (version: string) => space.talos.get(version)?.rank ?? NaN;
     assert.ok(rank("1.12.11") < rank("1.12.20"));
     assert.ok(rank("1.12.20") < rank("1.13.4"));
-    assert.equal(ground.talos.get("1.12.20")?.minor, 12);
+    assert.equal(space.talos.get("1.12.20")?.minor, 12);
   });
 
   it("tells which edges a node goes", () => {
-    const [kubernetes] = [...ground.kubernetes.values()].filter(
+    const [kubernetes] = [...space.kubernetes.values()].filter(
       ({ version }) => version === "1.34.1",
     );
     const edge = fixedMatrix.badReleases.find(({ code }) => code === "etcd-members-return");
     const [from, fixed, to] = ["1.9.6", "1.10.9", "1.11.6"].map((version) =>
-      ground.talos.get(version),
+      space.talos.get(version),
     );
     assert.ok(kubernetes && edge && from && fixed && to);
     const goes = (talos: typeof from) =>
-      ground.goesEdge(edge, { talos, kubernetes: [kubernetes] }, to);
+      space.goesEdge(edge, { talos, kubernetes: [kubernetes] }, to);
     assert.deepEqual([goes(from), goes(fixed), goes(from)], [true, false, true]);
   });
 });
@@ -60,7 +60,7 @@ describe("the state of a cluster", () => {
       waitsForImage: true,
     }),
   ];
-  const { ground, start } = settingOf(buildRequest(nodes, "1.13.0/1.34.2"));
+  const { space, start } = settingOf(buildRequest(nodes, "1.13.0/1.34.2"));
 
   it("puts nodes together that are alike and lists what runs in ascending order", () => {
     assert.deepEqual(
@@ -82,13 +82,13 @@ describe("the state of a cluster", () => {
   });
 
   it("has the same key however the nodes are listed, and another with another number of nodes", () => {
-    assert.equal(stateOf([...nodes].reverse(), ground).key, start.key);
-    assert.notEqual(stateOf(nodes.slice(1), ground).key, start.key);
+    assert.equal(stateOf([...nodes].reverse(), space).key, start.key);
+    assert.notEqual(stateOf(nodes.slice(1), space).key, start.key);
   });
 
   it("merges groups that become alike", () => {
-    const to = ground.talos.get("1.13.0");
-    const kubernetes = ground.kubernetes.get("1.34.2");
+    const to = space.talos.get("1.13.0");
+    const kubernetes = space.kubernetes.get("1.34.2");
     assert.ok(to && kubernetes);
     const after = withKubernetes(withTalos(start, new Set(start.groups), to), kubernetes);
     assert.deepEqual(
@@ -103,15 +103,15 @@ describe("the state of a cluster", () => {
 });
 
 function read(nodes: Parameters<typeof buildRequest>[0]) {
-  const { ground, start } = settingOf(buildRequest(nodes, "-/-"));
+  const { space, start } = settingOf(buildRequest(nodes, "-/-"));
   const [group] = start.groups;
   assert.ok(group);
-  return { ground, start, group };
+  return { space, start, group };
 }
 
 function stop(minor: number) {
-  const { ground } = read(buildNodes("1.12.0", "1.34.1"));
-  const found = ground.talosStops.find((point) => point.minor === minor);
+  const { space } = read(buildNodes("1.12.0", "1.34.1"));
+  const found = space.talosStops.find((point) => point.minor === minor);
   assert.ok(found);
   return found;
 }

@@ -3,8 +3,8 @@ import { search } from "../../../../../provider/plan/path/search";
 import { buildNode, buildNodes, buildRequest, settingOf } from "./path-builder";
 
 function stagesOf(...request: Parameters<typeof buildRequest>) {
-  const { ground, start } = settingOf(buildRequest(...request));
-  return search(start, ground)?.map(({ move }) => `${move.kind} ${move.to.version}`);
+  const { space, start } = settingOf(buildRequest(...request));
+  return search(start, space)?.map(({ move }) => `${move.kind} ${move.to.version}`);
 }
 
 describe("search", () => {

@@ -7,14 +7,14 @@ import {
   restoreCordon,
   withCordon,
 } from "../../../../../provider/run/drain/cordon";
-import type { World } from "../../../../../simulator/cluster/types";
+import type { SimulatedCluster } from "../../../../../simulator/cluster/types";
 import { cordonByHuman } from "../../../../simulation/node-objects";
 import { simulate } from "../../../../simulation/simulate";
 
 const node = "demo-worker-1";
 
-function stateOf(world: World): { unschedulable: boolean; mark: string | undefined } {
-  const object = world.kubernetes.get("Node", undefined, node);
+function stateOf(sim: SimulatedCluster): { unschedulable: boolean; mark: string | undefined } {
+  const object = sim.kubernetes.get("Node", undefined, node);
   const spec = object?.spec as { unschedulable?: boolean };
   return {
     unschedulable: spec.unschedulable === true,
@@ -22,47 +22,47 @@ function stateOf(world: World): { unschedulable: boolean; mark: string | undefin
   };
 }
 
-function uncordonByHuman(world: World): void {
-  const object = world.kubernetes.get("Node", undefined, node);
+function uncordonByHuman(sim: SimulatedCluster): void {
+  const object = sim.kubernetes.get("Node", undefined, node);
   assert.ok(object !== undefined);
   const spec = { ...(object.spec as Record<string, unknown>), unschedulable: false };
-  world.kubernetes.update({ ...object, spec });
+  sim.kubernetes.update({ ...object, spec });
 }
 
-function setMark(world: World, mark: string | undefined): void {
-  const object = world.kubernetes.get("Node", undefined, node);
+function setMark(sim: SimulatedCluster, mark: string | undefined): void {
+  const object = sim.kubernetes.get("Node", undefined, node);
   assert.ok(object !== undefined);
   const { [cordonMark]: _own, ...others } = object.metadata.annotations ?? {};
   object.metadata.annotations = mark === undefined ? others : { ...others, [cordonMark]: mark };
-  world.kubernetes.update(object);
+  sim.kubernetes.update(object);
 }
 
 describe("withCordon", () => {
   it("cordons with a mark for as long as the body runs", async () => {
-    const { world, settle, start } = simulate();
+    const { sim, settle, start } = simulate();
     let during: ReturnType<typeof stateOf> | undefined;
     await settle(
       withCordon(start().ports, node, () => {
-        during = stateOf(world);
+        during = stateOf(sim);
         return Promise.resolve();
       }),
     );
     assert.deepEqual(during, { unschedulable: true, mark: "false" });
-    assert.deepEqual(stateOf(world), { unschedulable: false, mark: undefined });
+    assert.deepEqual(stateOf(sim), { unschedulable: false, mark: undefined });
   });
 
   it("restores the cordon when the body fails, and throws its error", async () => {
-    const { world, settle, start } = simulate();
+    const { sim, settle, start } = simulate();
     const error = new Error("the node fell back");
     await assert.rejects(
       settle(withCordon(start().ports, node, () => Promise.reject(error))),
       error,
     );
-    assert.deepEqual(stateOf(world), { unschedulable: false, mark: undefined });
+    assert.deepEqual(stateOf(sim), { unschedulable: false, mark: undefined });
   });
 
   it("sends its patch again to a server that has too much to do", async () => {
-    const { world, settle, start } = simulate();
+    const { sim, settle, start } = simulate();
     const { ports } = start();
     let refusals = 0;
     const kubernetes: typeof ports.kubernetes = {
@@ -76,7 +76,7 @@ describe("withCordon", () => {
     let during: ReturnType<typeof stateOf> | undefined;
     await settle(
       withCordon({ ...ports, kubernetes }, node, () => {
-        during = stateOf(world);
+        during = stateOf(sim);
         return Promise.resolve();
       }),
     );
@@ -85,7 +85,7 @@ describe("withCordon", () => {
   });
 
   it("takes back a cordon whose answer never came", async () => {
-    const { world, settle, start } = simulate();
+    const { sim, settle, start } = simulate();
     const { ports } = start();
     const kubernetes: typeof ports.kubernetes = {
       ...ports.kubernetes,
@@ -97,46 +97,46 @@ describe("withCordon", () => {
     };
     const cordoned = withCordon({ ...ports, kubernetes }, node, () => Promise.resolve());
     await assert.rejects(settle(cordoned), { code: "CLUSTER_CALL_FAILED" });
-    assert.deepEqual(stateOf(world), { unschedulable: false, mark: undefined });
+    assert.deepEqual(stateOf(sim), { unschedulable: false, mark: undefined });
   });
 
   it("leaves a node cordoned that a human had cordoned", async () => {
-    const { world, settle, start } = simulate();
-    cordonByHuman(world, node);
+    const { sim, settle, start } = simulate();
+    cordonByHuman(sim, node);
     await settle(withCordon(start().ports, node, () => Promise.resolve()));
-    assert.deepEqual(stateOf(world), { unschedulable: true, mark: undefined });
+    assert.deepEqual(stateOf(sim), { unschedulable: true, mark: undefined });
   });
 
   it("does not take back what a human uncordoned meanwhile", async () => {
-    const { world, settle, start } = simulate();
-    cordonByHuman(world, node);
+    const { sim, settle, start } = simulate();
+    cordonByHuman(sim, node);
     await settle(
       withCordon(start().ports, node, () => {
-        uncordonByHuman(world);
+        uncordonByHuman(sim);
         return Promise.resolve();
       }),
     );
-    assert.deepEqual(stateOf(world), { unschedulable: false, mark: undefined });
+    assert.deepEqual(stateOf(sim), { unschedulable: false, mark: undefined });
   });
 
   it("leaves a node cordoned whose mark a human set or took away meanwhile", async () => {
     for (const mark of ["true", undefined]) {
-      const { world, settle, start } = simulate();
+      const { sim, settle, start } = simulate();
       await settle(
         withCordon(start().ports, node, () => {
-          setMark(world, mark);
+          setMark(sim, mark);
           return Promise.resolve();
         }),
       );
-      assert.deepEqual(stateOf(world), { unschedulable: true, mark: undefined });
+      assert.deepEqual(stateOf(sim), { unschedulable: true, mark: undefined });
     }
   });
 
   it("has nothing to restore on a Node that was removed", async () => {
-    const { world, settle, start, clock } = simulate();
+    const { sim, settle, start, clock } = simulate();
     const error = new Error("the node never came back");
     const body = () => {
-      world.kubernetes.delete("Node", undefined, node);
+      sim.kubernetes.delete("Node", undefined, node);
       return Promise.reject(error);
     };
     await assert.rejects(settle(withCordon(start().ports, node, body)), error);
@@ -144,30 +144,30 @@ describe("withCordon", () => {
   });
 
   it("keeps the memory of a killed run's mark", async () => {
-    const { world, settle, start } = simulate();
+    const { sim, settle, start } = simulate();
     const killed = start();
     const body = new Promise<void>(() => undefined);
     void withCordon(killed.ports, node, () => body);
     await settle(killed.ports.clock.sleep(1_000));
     killed.ports.kill();
-    assert.deepEqual(stateOf(world), { unschedulable: true, mark: "false" });
+    assert.deepEqual(stateOf(sim), { unschedulable: true, mark: "false" });
     await settle(withCordon(start().ports, node, () => Promise.resolve()));
-    assert.deepEqual(stateOf(world), { unschedulable: false, mark: undefined });
+    assert.deepEqual(stateOf(sim), { unschedulable: false, mark: undefined });
   });
 });
 
 describe("restoreCordon", () => {
   it("leaves a node without our mark alone", async () => {
-    const { world, settle, start } = simulate();
-    cordonByHuman(world, node);
+    const { sim, settle, start } = simulate();
+    cordonByHuman(sim, node);
     await settle(restoreCordon(start().ports, node));
-    assert.deepEqual(stateOf(world), { unschedulable: true, mark: undefined });
-    assert.deepEqual(world.log, []);
+    assert.deepEqual(stateOf(sim), { unschedulable: true, mark: undefined });
+    assert.deepEqual(sim.log, []);
   });
 
   it("says so when Kubernetes does not take it for minutes", async () => {
-    const { world, settle, start } = simulate();
-    for (const member of world.etcd.members.slice(0, 2)) member.isStarted = false;
+    const { sim, settle, start } = simulate();
+    for (const member of sim.etcd.members.slice(0, 2)) member.isStarted = false;
     await assert.rejects(
       settle(restoreCordon(start().ports, node)),
       /kubectl uncordon demo-worker-1[^]*Code: CORDON_NOT_RESTORED$/,

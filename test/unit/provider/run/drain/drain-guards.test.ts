@@ -52,8 +52,8 @@ describe("requireNoGuardedPod", () => {
   }
 
   it("stops for a node that was uncordoned since its drain", async () => {
-    const { ports, settle, world } = stageOf({ pods: () => [] });
-    armFault(world, { kind: "operator-uncordons", node });
+    const { ports, settle, sim } = stageOf({ pods: () => [] });
+    armFault(sim, { kind: "operator-uncordons", node });
     const confirmed = settle(requireNoGuardedPod(ports, { node, replaced }));
     await assert.rejects(confirmed, { code: "DRAIN_OVERRULED" });
   });
@@ -68,16 +68,16 @@ describe("requireNoGuardedPod", () => {
 describe("requireDrainAllowed", () => {
   it("allows a single node whatever its PDBs say, since it is not drained", async () => {
     const web = { namespace: "default", name: "web", replicas: 2, minAvailable: 2 };
-    const { start, settle, world } = simulate({
-      world: { controlPlanes: 1, workers: 0, workloads: [web] },
+    const { start, settle, sim } = simulate({
+      sim: { controlPlanes: 1, workers: 0, workloads: [web] },
     });
     await settle(requireDrainAllowed(start().ports, newTask({ node: "demo-control-plane-1" })));
-    assert.deepEqual(world.log, []);
+    assert.deepEqual(sim.log, []);
   });
 
   it("refuses a budget without another place, unless another node of ours will be back", async () => {
-    const { ports, settle, world } = stageOf();
-    cordonOthers(world);
+    const { ports, settle, sim } = stageOf();
+    cordonOthers(sim);
     const ask = (...inFlight: readonly string[]) =>
       settle(requireDrainAllowed(ports, newTask({ inFlight: new Set(inFlight) })));
     await assert.rejects(ask(node), { code: "DRAIN_HAS_NO_PLACE" });

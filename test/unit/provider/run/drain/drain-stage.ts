@@ -1,6 +1,6 @@
 import type { BudgetFacts, EvictionResult, PodFacts, Ports } from "../../../../../provider/ports";
 import type { DrainTask } from "../../../../../provider/run/drain/drain";
-import type { World, WorkloadOptions } from "../../../../../simulator/cluster/types";
+import type { SimulatedCluster, WorkloadOptions } from "../../../../../simulator/cluster/types";
 import { cordonByHuman } from "../../../../simulation/node-objects";
 import { simulate, type Simulation } from "../../../../simulation/simulate";
 import { buildBudgetFacts, buildPodFacts } from "../pods";
@@ -15,7 +15,7 @@ export const node = "demo-worker-1";
 
 export function simulateWorkload(workload: Partial<WorkloadOptions>, workers = 2): Simulation {
   const web = { namespace: "default", name: "web", replicas: 4, minAvailable: 3, ...workload };
-  return simulate({ world: { workers, workloads: [web] } });
+  return simulate({ sim: { workers, workloads: [web] } });
 }
 
 export function newTask(task: Partial<DrainTask> = {}): DrainTask {
@@ -24,8 +24,8 @@ export function newTask(task: Partial<DrainTask> = {}): DrainTask {
 }
 
 /** What happened on a stage so far. */
-interface Story {
-  readonly world: World;
+interface Scenario {
+  readonly sim: SimulatedCluster;
   /** The pods that were to be evicted, and when. */
   readonly asked: { readonly name: string; readonly at: number }[];
   /** Uids of the pods that were deleted. */
@@ -34,38 +34,38 @@ interface Story {
 
 /** What Kubernetes tells of the first worker: by default one pod, which its budget never lets go. */
 interface Told {
-  readonly pods?: (story: Story) => readonly PodFacts[];
+  readonly pods?: (scenario: Scenario) => readonly PodFacts[];
   readonly budgets?: readonly BudgetFacts[];
-  readonly evict?: (story: Story) => EvictionResult;
+  readonly evict?: (scenario: Scenario) => EvictionResult;
 }
 
-interface Stage extends Story, Pick<Simulation, "clock" | "settle"> {
+interface Stage extends Scenario, Pick<Simulation, "clock" | "settle"> {
   readonly ports: Ports;
 }
 
 /** A cluster whose first worker is cordoned, as for every drain. */
 export function stageOf(told: Told = {}): Stage {
   const simulation = simulateWorkload({});
-  const { world, clock, settle } = simulation;
-  cordonByHuman(world, node);
+  const { sim, clock, settle } = simulation;
+  cordonByHuman(sim, node);
   const { ports } = simulation.start();
-  const story: Story = { world, asked: [], deleted: [] };
+  const scenario: Scenario = { sim, asked: [], deleted: [] };
   const kubernetes: Ports["kubernetes"] = {
     ...ports.kubernetes,
-    podsOnNode: () => Promise.resolve(told.pods?.(story) ?? [buildPodFacts()]),
+    podsOnNode: () => Promise.resolve(told.pods?.(scenario) ?? [buildPodFacts()]),
     budgets: () => Promise.resolve(told.budgets ?? [buildBudgetFacts()]),
     evict: async ({ name }) => {
-      story.asked.push({ name, at: clock.now() });
+      scenario.asked.push({ name, at: clock.now() });
       await Promise.resolve();
-      return told.evict?.(story) ?? { kind: "refused", reason: "its budget" };
+      return told.evict?.(scenario) ?? { kind: "refused", reason: "its budget" };
     },
-    deletePod: ({ uid }) => Promise.resolve(void story.deleted.push(uid)),
+    deletePod: ({ uid }) => Promise.resolve(void scenario.deleted.push(uid)),
   };
-  return { ...story, clock, settle, ports: { ...ports, kubernetes } };
+  return { ...scenario, clock, settle, ports: { ...ports, kubernetes } };
 }
 
 /** Leaves the pods of the first worker no other place. */
-export function cordonOthers(world: World): void {
-  for (const { metadata } of world.kubernetes.list("Node"))
-    if (metadata.name !== node) cordonByHuman(world, metadata.name);
+export function cordonOthers(sim: SimulatedCluster): void {
+  for (const { metadata } of sim.kubernetes.list("Node"))
+    if (metadata.name !== node) cordonByHuman(sim, metadata.name);
 }

@@ -8,7 +8,7 @@ import { drain, forceDrain } from "../../../../../provider/run/drain/drain";
 import { requireDrainAllowed } from "../../../../../provider/run/drain/drain-guards";
 import { evictablePods } from "../../../../../provider/run/drain/pods";
 import { armFault } from "../../../../../simulator/cluster/faults";
-import type { World } from "../../../../../simulator/cluster/types";
+import type { SimulatedCluster } from "../../../../../simulator/cluster/types";
 import { rowsOf } from "../../../../support/rows-of";
 import { cordonedNodes } from "../../../../simulation/node-objects";
 import { simulate, type Simulation } from "../../../../simulation/simulate";
@@ -25,20 +25,20 @@ async function drainWorker({ start, settle }: Simulation, task = newTask()) {
   return { ports, left: await settle(drained) };
 }
 
-function lock(world: World, reason: string): void {
-  const found = world.kubernetes.get("Node", undefined, node);
+function lock(sim: SimulatedCluster, reason: string): void {
+  const found = sim.kubernetes.get("Node", undefined, node);
   assert.ok(found !== undefined);
   found.metadata.annotations = { ...found.metadata.annotations, [lockMark]: reason };
-  world.kubernetes.update(found);
+  sim.kubernetes.update(found);
 }
 
 describe("drain", () => {
   it("empties the node and never takes more than the budget gives", async () => {
     const simulation = simulateWorkload({ replicas: 6, minAvailable: 5 });
-    const { world } = simulation;
+    const { sim } = simulation;
     let fewest = Infinity;
-    world.listeners.add(() => {
-      const budget = world.kubernetes.get("PodDisruptionBudget", "default", "web");
+    sim.listeners.add(() => {
+      const budget = sim.kubernetes.get("PodDisruptionBudget", "default", "web");
       const { currentHealthy } = budget?.status as { currentHealthy: number };
       fewest = Math.min(fewest, currentHealthy);
     });
@@ -62,7 +62,7 @@ describe("drain", () => {
     it(`${code === undefined ? "waits for" : "gives up on"} ${title}`, async () => {
       const { ports, settle } = stageOf({
         budgets,
-        pods: ({ world }) => (world.clock.now() < leavesAfterMinutes * 60_000 ? [pod] : []),
+        pods: ({ sim }) => (sim.clock.now() < leavesAfterMinutes * 60_000 ? [pod] : []),
       });
       const error = await settle(drain(ports, newTask())).catch((reason: unknown) => reason);
       assert.equal((error as UpgradeError | undefined)?.code, code);
@@ -75,11 +75,11 @@ describe("drain", () => {
       let evictedAt = Infinity;
       const { ports, settle } = stageOf({
         budgets: [buildBudgetFacts({ disruptionsAllowed: 1 })],
-        pods: ({ world: { clock } }) => {
+        pods: ({ sim: { clock } }) => {
           if (clock.now() > evictedAt + 25_000) return [];
           return [evictedAt === Infinity ? buildPodFacts() : stopping(30)];
         },
-        evict: ({ world: { clock } }) => {
+        evict: ({ sim: { clock } }) => {
           if (clock.now() < opensAtMs) return { kind: "refused", reason: "its PDB" };
           evictedAt = clock.now();
           return { kind: "accepted" };
@@ -105,7 +105,7 @@ describe("drain", () => {
   ] as const) {
     it(`tells at once what holds the pods, and at its end what to do: ${title}`, async () => {
       const simulation = simulateWorkload({ replicas: 4, minAvailable });
-      if (minAvailable === 1) armFault(simulation.world, { kind: "eviction-refused", node });
+      if (minAvailable === 1) armFault(simulation.sim, { kind: "eviction-refused", node });
       const { ports } = simulation.start();
       const drained = withCordon(ports, node, () => drain(ports, newTask()));
       await assert.rejects(simulation.settle(drained), error);
@@ -181,9 +181,9 @@ describe("drain", () => {
     it(title, async () => {
       let looks = 0;
       const { ports, settle } = stageOf({
-        pods: ({ world }) => {
-          if (world.clock.now() >= settings.timeoutMs) looks += 1;
-          if (looks === 1 && isUncordoned) armFault(world, { kind: "operator-uncordons", node });
+        pods: ({ sim }) => {
+          if (sim.clock.now() >= settings.timeoutMs) looks += 1;
+          if (looks === 1 && isUncordoned) armFault(sim, { kind: "operator-uncordons", node });
           return looks > 1 ? [] : [buildPodFacts({ terminating: true })];
         },
       });
@@ -209,7 +209,7 @@ describe("drain", () => {
       const stage = stageOf({ pods: () => [buildPodFacts({ toleratesCordon })] });
       const others = away.split(" ").filter((number) => number !== "");
       const inFlight = new Set([node, ...others.map((number) => `demo-worker-${number}`)]);
-      if (facts.includes("no place")) cordonOthers(stage.world);
+      if (facts.includes("no place")) cordonOthers(stage.sim);
       if (facts.includes("back"))
         stage.clock.after(60_000, () => {
           inFlight.clear();
@@ -227,7 +227,7 @@ describe("drain, of pods that tolerate the cordon", () => {
     const alone = node;
     const tolerations = [{ key: "node.kubernetes.io/unschedulable", operator: "Exists" }];
     const web = { namespace: "default", name: "web", replicas: 2, minAvailable: 0, tolerations };
-    const simulation = simulate({ world: { controlPlanes: 1, workers: 1, workloads: [web] } });
+    const simulation = simulate({ sim: { controlPlanes: 1, workers: 1, workloads: [web] } });
     const { ports } = simulation.start();
     // A run that was killed has left those that came back; they are evicted once more.
     for (let run = 1; run <= 2; run += 1) {
@@ -237,7 +237,7 @@ describe("drain, of pods that tolerate the cordon", () => {
       const own = left.filter(({ labels }) => labels["app"] === "web");
       assert.equal(own.length, 2);
       assert.ok(own.every(({ uid }) => !task.evicted.has(uid)));
-      const evictions = simulation.world.log.filter(
+      const evictions = simulation.sim.log.filter(
         ({ action, detail }) => action === "evict" && detail.includes("/web-"),
       );
       assert.equal(evictions.length, 2 * run);
@@ -270,7 +270,7 @@ describe("drain, of pods that tolerate the cordon", () => {
 describe("drain, while others change the cluster", () => {
   function withSecondBudget(): Simulation {
     const simulation = simulateWorkload({ replicas: 3, minAvailable: 1 });
-    const { kubernetes } = simulation.world;
+    const { kubernetes } = simulation.sim;
     const web = kubernetes.get("PodDisruptionBudget", "default", "web");
     assert.ok(web !== undefined);
     kubernetes.create({ ...web, metadata: { name: "all", namespace: "default" } });
@@ -281,12 +281,12 @@ describe("drain, while others change the cluster", () => {
     const simulation = withSecondBudget();
     await assert.rejects(drainWorker(simulation), { code: "DRAIN_HAS_MANY_BUDGETS" });
     assert.ok(simulation.clock.now() < 90_000);
-    assert.deepEqual(cordonedNodes(simulation.world), []);
+    assert.deepEqual(cordonedNodes(simulation.sim), []);
   });
 
   it("goes on where one budget takes the place of another, with both there for a while", async () => {
     const simulation = withSecondBudget();
-    const { kubernetes } = simulation.world;
+    const { kubernetes } = simulation.sim;
     simulation.clock.after(20_000, () =>
       kubernetes.delete("PodDisruptionBudget", "default", "web"),
     );
@@ -296,27 +296,27 @@ describe("drain, while others change the cluster", () => {
   for (const [title, act, error] of [
     [
       "uncordoned",
-      (world: World) => void armFault(world, { kind: "operator-uncordons", node }),
+      (sim: SimulatedCluster) => void armFault(sim, { kind: "operator-uncordons", node }),
       /someone uncordoned it while its pods were leaving[^]*Code: DRAIN_OVERRULED$/,
     ],
     [
       "locked",
-      (world: World) => {
-        lock(world, "keep it");
+      (sim: SimulatedCluster) => {
+        lock(sim, "keep it");
       },
       /locked it: keep it[^]*Code: DRAIN_OVERRULED$/,
     ],
   ] as const) {
     it(`evicts nothing more once the node was ${title} by hand, and leaves it schedulable`, async () => {
       const simulation = simulateWorkload({ replicas: 6, minAvailable: 5 });
-      const { world, clock } = simulation;
+      const { sim, clock } = simulation;
       clock.after(2_500, () => {
-        act(world);
+        act(sim);
       });
       await assert.rejects(drainWorker(simulation), error);
-      const evictions = world.log.filter(({ action }) => action === "evict");
+      const evictions = sim.log.filter(({ action }) => action === "evict");
       assert.ok(evictions.every(({ at }) => at <= 3_500) && clock.now() < 10_000);
-      assert.deepEqual(cordonedNodes(world), []);
+      assert.deepEqual(cordonedNodes(sim), []);
     });
   }
 });
@@ -328,7 +328,7 @@ describe("forceDrain", () => {
     const simulation = simulateWorkload({ replicas: 4, minAvailable: 4 });
     const task = newTask({ allow });
     const { ports } = await drainWorker(simulation, task);
-    const deletions = simulation.world.log.filter(({ action }) => action === "kubernetes-delete");
+    const deletions = simulation.sim.log.filter(({ action }) => action === "kubernetes-delete");
     assert.ok(task.deleted.size > 0);
     assert.deepEqual(
       deletions.map(({ detail }) => detail).toSorted(),
@@ -388,8 +388,8 @@ describe("forceDrain", () => {
       const { ports, settle, deleted } = stageOf({
         // Its controller starts another one each time.
         pods: ({ deleted: { length } }) => [buildPodFacts({ uid: `uid-${length}` })],
-        evict: ({ world }) => {
-          if (code === "DRAIN_OVERRULED") lock(world, "mine");
+        evict: ({ sim }) => {
+          if (code === "DRAIN_OVERRULED") lock(sim, "mine");
           return { kind: "refused", reason: "its budget" };
         },
       });
@@ -403,7 +403,7 @@ describe("forceDrain", () => {
 
   it("does not wait for a replacement that the only worker leaves no node for", async () => {
     const web = { namespace: "default", name: "web", replicas: 2, minAvailable: 1 };
-    const simulation = simulate({ world: { controlPlanes: 1, workers: 1, workloads: [web] } });
+    const simulation = simulate({ sim: { controlPlanes: 1, workers: 1, workloads: [web] } });
     const only = newTask({ allow });
     const { ports } = simulation.start();
     await simulation.settle(requireDrainAllowed(ports, only));

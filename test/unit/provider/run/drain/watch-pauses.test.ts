@@ -9,7 +9,7 @@ describe("watchPauses", () => {
       { namespace: "shop", name: "checkout", replicas: 1, minAvailable: undefined },
       { namespace: "shop", name: "web", replicas: 3, minAvailable: 2 },
     ];
-    const simulation = simulate({ world: { kubernetesVersion: "1.35.1", workloads } });
+    const simulation = simulate({ sim: { kubernetesVersion: "1.35.1", workloads } });
     const { ports, upgrade } = simulation.start();
     const told: (Beginning & { readonly at: number })[] = [];
     const begins = (beginning: Beginning) => {
@@ -32,7 +32,7 @@ describe("watchPauses", () => {
     const workloads = [{ namespace: "shop", name: "web", replicas: 3, minAvailable: 2 }];
     const versions = { talosVersion: "1.13.0", kubernetesVersion: "1.35.1" };
     const simulation = simulate({
-      world: { ...versions, controlPlanes: 1, workers: 0, workloads },
+      sim: { ...versions, controlPlanes: 1, workers: 0, workloads },
       request: { talosVersion: "1.13.4", allow: ["control-plane-downtime", "unproven-backup"] },
     });
     const { ports, upgrade } = simulation.start();

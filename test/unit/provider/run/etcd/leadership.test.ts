@@ -18,7 +18,7 @@ describe("leadership", () => {
 
   async function handOff(simulation: Simulation, change: Partial<Ports["talosctl"]> = {}) {
     const run = await simulation.start().begin();
-    const { etcd } = simulation.world;
+    const { etcd } = simulation.sim;
     const leader = etcd.members.find(({ id }) => id === etcd.leader)?.node ?? "";
     const controlPlane = run.snapshot.nodes.filter(({ role }) => role === "controlplane");
     const node = controlPlane.find(({ name }) => name === leader);
@@ -105,8 +105,8 @@ describe("leadership", () => {
     });
   });
 
-  function leaderOf({ world }: Simulation): string | undefined {
-    return world.etcd.members.find(({ id }) => id === world.etcd.leader)?.node;
+  function leaderOf({ sim }: Simulation): string | undefined {
+    return sim.etcd.members.find(({ id }) => id === sim.etcd.leader)?.node;
   }
 
   describe("leads", () => {
@@ -123,8 +123,8 @@ describe("leadership", () => {
 });
 
 describe("chooseControlPlaneNode", () => {
-  function leaderOf({ world }: Simulation): string {
-    return world.etcd.members.find(({ id }) => id === world.etcd.leader)?.node ?? "";
+  function leaderOf({ sim }: Simulation): string {
+    return sim.etcd.members.find(({ id }) => id === sim.etcd.leader)?.node ?? "";
   }
 
   async function choose(
@@ -140,7 +140,7 @@ describe("chooseControlPlaneNode", () => {
 
   it("takes the leader last, whoever leads", async () => {
     for (const seed of [1, 2, 3, 4, 5, 6]) {
-      const simulation = simulate({ world: { seed, kubernetesVersion: "1.35.1" } });
+      const simulation = simulate({ sim: { seed, kubernetesVersion: "1.35.1" } });
       const run = await simulation.start().begin();
       let pending = pendingNodes(run, "upgrade-control-plane-node");
       const order: string[] = [];
@@ -155,17 +155,17 @@ describe("chooseControlPlaneNode", () => {
   });
 
   it("reads the leader at the moment of the choice", async () => {
-    const simulation = simulate({ world: { kubernetesVersion: "1.35.1" } });
+    const simulation = simulate({ sim: { kubernetesVersion: "1.35.1" } });
     const run = await simulation.start().begin();
     const pending = pendingNodes(run, "upgrade-control-plane-node");
     const first = await choose(simulation, run, pending);
-    const { etcd } = simulation.world;
+    const { etcd } = simulation.sim;
     etcd.leader = etcd.members.find(({ node }) => node === first)?.id;
     assert.notEqual(await choose(simulation, run, pending), first);
   });
 
   it("takes a member that does not answer for one that does not lead, and hides no mistake", async () => {
-    const simulation = simulate({ world: { kubernetesVersion: "1.35.1" } });
+    const simulation = simulate({ sim: { kubernetesVersion: "1.35.1" } });
     const run = await simulation.start().begin();
     const [first, ...others] = pendingNodes(run, "upgrade-control-plane-node");
     assert.ok(first !== undefined);
@@ -182,22 +182,22 @@ describe("chooseControlPlaneNode", () => {
 
 describe("readEtcd", () => {
   it("gives the view of every node's own member", async () => {
-    const { world, settle, start } = simulate();
+    const { sim, settle, start } = simulate();
     const run = await start().begin();
     const nodes = run.snapshot.nodes.filter(({ role }) => role === "controlplane");
     const views = await settle(readEtcd(run.ports.talos, nodes));
     assert.deepEqual(
       views.map(({ node, memberId }) => `${node} ${memberId}`),
-      world.etcd.members.map(({ node, id }) => `${node} ${id.toString(16).padStart(16, "0")}`),
+      sim.etcd.members.map(({ node, id }) => `${node} ${id.toString(16).padStart(16, "0")}`),
     );
     assert.equal(new Set(views.map(({ leaderId }) => leaderId)).size, 1);
   });
 
   it("has of a learner, which refuses all else, its own status", async () => {
-    const { world, settle, start } = simulate();
+    const { sim, settle, start } = simulate();
     const run = await start().begin();
     const nodes = run.snapshot.nodes.filter(({ role }) => role === "controlplane");
-    const member = world.etcd.members.find(({ id }) => id !== world.etcd.leader);
+    const member = sim.etcd.members.find(({ id }) => id !== sim.etcd.leader);
     assert.ok(member !== undefined);
     member.isLearner = true;
     const views = await settle(readEtcd(run.ports.talos, nodes));
@@ -209,9 +209,9 @@ describe("readEtcd", () => {
   });
 
   it("is no view at all when one member is away", async () => {
-    const { world, settle, start } = simulate();
+    const { sim, settle, start } = simulate();
     const run = await start().begin();
-    const member = world.etcd.members[1];
+    const member = sim.etcd.members[1];
     assert.ok(member !== undefined);
     member.isStarted = false;
     const nodes = run.snapshot.nodes.filter(({ role }) => role === "controlplane");

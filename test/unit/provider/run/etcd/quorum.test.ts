@@ -10,7 +10,7 @@ import {
 } from "../../../../../provider/run/etcd/quorum";
 import type { RunState } from "../../../../../provider/run/run-state";
 import { armFault } from "../../../../../simulator/cluster/faults";
-import type { World } from "../../../../../simulator/cluster/types";
+import type { SimulatedCluster } from "../../../../../simulator/cluster/types";
 import { simulate, type Simulation } from "../../../../simulation/simulate";
 
 async function guard(simulation: Simulation, run: RunState): Promise<void> {
@@ -19,8 +19,8 @@ async function guard(simulation: Simulation, run: RunState): Promise<void> {
   await simulation.settle(guardQuorum(run, node));
 }
 
-function stop(world: World, index: number): { readonly start: () => void } {
-  const member = world.etcd.members[index];
+function stop(sim: SimulatedCluster, index: number): { readonly start: () => void } {
+  const member = sim.etcd.members[index];
   assert.ok(member !== undefined);
   member.isStarted = false;
   return { start: () => void (member.isStarted = true) };
@@ -38,7 +38,7 @@ describe("guardQuorum", () => {
   it("waits for a member that comes back", async () => {
     const simulation = simulate();
     const run = await simulation.start().begin();
-    const member = stop(simulation.world, 2);
+    const member = stop(simulation.sim, 2);
     simulation.clock.after(30_000, () => {
       member.start();
     });
@@ -50,14 +50,14 @@ describe("guardQuorum", () => {
     const simulation = simulate();
     const run = await simulation.start().begin();
     const node = "demo-control-plane-3";
-    const lift = armFault(simulation.world, { kind: "etcd-lagging", node, entries: 40 });
-    simulation.clock.after(30_000, lift);
+    const clear = armFault(simulation.sim, { kind: "etcd-lagging", node, entries: 40 });
+    simulation.clock.after(30_000, clear);
     await guard(simulation, run);
     assert.ok(simulation.clock.now() >= 30_000);
   });
 
   it("lets a node go where clients write all the time and every member keeps up", async () => {
-    const simulation = simulate({ world: { etcdWritesBetweenLooks: 2_000 } });
+    const simulation = simulate({ sim: { etcdWritesBetweenLooks: 2_000 } });
     const run = await simulation.start().begin();
     await guard(simulation, run);
     assert.ok(simulation.clock.now() < 10_000);
@@ -67,7 +67,7 @@ describe("guardQuorum", () => {
     const simulation = simulate();
     const run = await simulation.start().begin();
     const node = "demo-control-plane-3";
-    armFault(simulation.world, { kind: "endpoint-moves", node, address: "10.5.200.9" });
+    armFault(simulation.sim, { kind: "endpoint-moves", node, address: "10.5.200.9" });
     await guard(simulation, run);
     assert.ok(simulation.clock.now() < 60_000);
   });
@@ -84,7 +84,7 @@ describe("guardQuorum", () => {
   it("refuses when a member stays away, and says so", async () => {
     const simulation = simulate();
     const run = await simulation.start().begin();
-    stop(simulation.world, 2);
+    stop(simulation.sim, 2);
     await assert.rejects(
       guard(simulation, run),
       /etcd on demo-control-plane-3 does not answer[^]*Code: QUORUM_AT_RISK$/,
@@ -94,7 +94,7 @@ describe("guardQuorum", () => {
   it("has the leader hand off first, and lets it go only when another leads", async () => {
     const simulation = simulate();
     const run = await simulation.start().begin();
-    const { etcd } = simulation.world;
+    const { etcd } = simulation.sim;
     const leader = etcd.members.find(({ id }) => id === etcd.leader)?.node;
     const node = run.snapshot.nodes.find(({ name }) => name === leader);
     assert.ok(node !== undefined);
@@ -107,14 +107,14 @@ describe("guardQuorum", () => {
   it("has the leader hand off where another member's address has changed", async () => {
     const simulation = simulate();
     const run = await simulation.start().begin();
-    const { etcd } = simulation.world;
+    const { etcd } = simulation.sim;
     const leader = etcd.members.find(({ id }) => id === etcd.leader)?.node;
     const controlPlane = run.snapshot.nodes.filter(({ role }) => role === "controlplane");
     const node = controlPlane.find(({ name }) => name === leader);
     const other = controlPlane.find(({ name }) => name !== leader);
     assert.ok(node !== undefined && other !== undefined);
     const address = "10.5.200.9";
-    armFault(simulation.world, { kind: "endpoint-moves", node: other.name, address });
+    armFault(simulation.sim, { kind: "endpoint-moves", node: other.name, address });
     await simulation.settle(guardQuorum(run, node));
     assert.equal(await simulation.settle(isSafeNow(run, node)), true);
     assert.deepEqual(await simulation.settle(obstacleReader(run, node.name)()), []);
@@ -123,8 +123,8 @@ describe("guardQuorum", () => {
   it("minds that another member is behind while a node installs, and not that its own is", async () => {
     const simulation = simulate();
     const run = await simulation.start().begin();
-    const [node = "", other = ""] = [...simulation.world.nodes.keys()];
-    armFault(simulation.world, { kind: "etcd-lagging", node, entries: 100_000 });
+    const [node = "", other = ""] = [...simulation.sim.nodes.keys()];
+    armFault(simulation.sim, { kind: "etcd-lagging", node, entries: 100_000 });
     assert.deepEqual(await simulation.settle(obstacleReader(run, node)()), []);
     const [obstacle] = await simulation.settle(obstacleReader(run, other)());
     assert.match(obstacle?.what ?? "", new RegExp(`^etcd on ${node} still has to apply`));
@@ -133,7 +133,7 @@ describe("guardQuorum", () => {
   it("gives up on a leader that is elected again and again", async () => {
     const simulation = simulate();
     const run = await simulation.start().begin();
-    const { etcd } = simulation.world;
+    const { etcd } = simulation.sim;
     const { leader } = etcd;
     const name = etcd.members.find(({ id }) => id === leader)?.node;
     const node = run.snapshot.nodes.find((each) => each.name === name);
@@ -154,7 +154,7 @@ describe("guardQuorum", () => {
   it("does not count two looks under different leaders or terms as two in a row", async () => {
     const simulation = simulate();
     const run = await simulation.start().begin();
-    const { etcd } = simulation.world;
+    const { etcd } = simulation.sim;
     let isFlapping = true;
     const flap = (): void => {
       if (!isFlapping) return;
@@ -168,14 +168,14 @@ describe("guardQuorum", () => {
   });
 
   it("refuses a single member unless the downtime is allowed by name", async () => {
-    const world = { controlPlanes: 1, workers: 1 };
-    const strict = simulate({ world });
+    const sim = { controlPlanes: 1, workers: 1 };
+    const strict = simulate({ sim });
     const run = await strict.start().begin();
     await assert.rejects(
       guard(strict, run),
       /etcd has no quorum without it: 1 of 1 voting members/,
     );
-    const allowing = simulate({ world, request: { allow: ["control-plane-downtime"] } });
+    const allowing = simulate({ sim, request: { allow: ["control-plane-downtime"] } });
     await guard(allowing, await allowing.start().begin());
   });
 });
@@ -219,18 +219,18 @@ describe("guardEtcd", () => {
     ] as const) {
       const simulation = simulate();
       const run = await simulation.start().begin();
-      armFault(simulation.world, { kind, node });
+      armFault(simulation.sim, { kind, node });
       await assert.rejects(simulation.settle(guardEtcd(run)), words);
     }
   });
 
   it("lets components restart on a single whole member, and not while one is away", async () => {
-    const single = simulate({ world: { controlPlanes: 1, workers: 1 } });
+    const single = simulate({ sim: { controlPlanes: 1, workers: 1 } });
     await single.settle(guardEtcd(await single.start().begin()));
     assert.ok(single.clock.now() >= 2_000);
     const simulation = simulate();
     const run = await simulation.start().begin();
-    stop(simulation.world, 1);
+    stop(simulation.sim, 1);
     await assert.rejects(simulation.settle(guardEtcd(run)), /Code: QUORUM_AT_RISK$/);
   });
 });
@@ -242,7 +242,7 @@ describe("controlPlaneNow", () => {
     const simulation = simulate();
     const run = await simulation.start().begin();
     const { nodes } = run.snapshot;
-    armFault(simulation.world, { kind: "endpoint-moves", node: name, address: "10.5.200.9" });
+    armFault(simulation.sim, { kind: "endpoint-moves", node: name, address: "10.5.200.9" });
     const now = await simulation.settle(controlPlaneNow(run, nodes));
     const expected = nodes.map((node) =>
       node.name === name ? { ...node, address: "10.5.200.9" } : node,
@@ -255,7 +255,7 @@ describe("controlPlaneNow", () => {
     const run = await simulation.start().begin();
     const [one, two, three] = run.snapshot.nodes.filter(({ role }) => role === "controlplane");
     assert.ok(one !== undefined && two !== undefined && three !== undefined);
-    const node = simulation.world.nodes.get(one.name);
+    const node = simulation.sim.nodes.get(one.name);
     assert.ok(node !== undefined);
     node.isUp = false;
     const replaced = { ...two, address: "10.5.0.99", systemUuid: "another" };

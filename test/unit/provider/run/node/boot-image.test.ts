@@ -22,7 +22,7 @@ const onlyTalos = { kubernetesVersion: "1.35.1" };
 /** How talosctl misbehaves on one node of a cluster; gives how often it was asked, and the run. */
 async function bootWith(
   kind: "upgrade-control-plane-node" | "upgrade-worker",
-  misbehave: (story: {
+  misbehave: (scenario: {
     readonly simulation: Simulation;
     readonly talosctl: Talosctl;
     readonly node: string;
@@ -30,7 +30,7 @@ async function bootWith(
   }) => Talosctl["upgrade"],
   options: SimulationOptions = {},
 ): Promise<{ asked: readonly UpgradeCommand[]; run: RunState; simulation: Simulation }> {
-  const simulation = simulate({ world: onlyTalos, ...options });
+  const simulation = simulate({ sim: onlyTalos, ...options });
   const begun = await simulation.start().begin();
   const [change] = pendingNodes(begun, kind);
   const node = begun.snapshot.nodes.find(({ name }) => name === change?.node);
@@ -39,8 +39,8 @@ async function bootWith(
   const { talosctl } = begun.ports;
   const upgrade: Talosctl["upgrade"] = (...given) => {
     asked.push(given[0]);
-    const story = { simulation, talosctl, node: node.name, tries: asked.length };
-    return misbehave(story)(...given);
+    const scenario = { simulation, talosctl, node: node.name, tries: asked.length };
+    return misbehave(scenario)(...given);
   };
   const run = { ...begun, ports: { ...begun.ports, talosctl: { ...talosctl, upgrade } } };
   const { request, ports } = begun;
@@ -78,15 +78,15 @@ function installWhileAnotherGoes({
   readonly simulation: Simulation;
   readonly node: string;
 }): Talosctl["upgrade"] {
-  const { world } = simulation;
-  const name = world.etcd.members.find((member) => member.node !== node)?.node ?? "";
-  const other = world.nodes.get(name);
+  const { sim } = simulation;
+  const name = sim.etcd.members.find((member) => member.node !== node)?.node ?? "";
+  const other = sim.nodes.get(name);
   assert.ok(other !== undefined);
   return (_command, { signal }) => {
-    stopMember(world, other);
+    stopMember(sim, other);
     return new Promise((resolve) => {
       signal?.addEventListener("abort", () => {
-        startMember(world, other);
+        startMember(sim, other);
         resolve(killed);
       });
     });
@@ -100,9 +100,9 @@ describe("bootImage", () => {
     const { run, simulation } = await bootWith("upgrade-worker", upgradeWell);
     const [name] = run.record.upgraded.keys();
     assert.ok(name !== undefined);
-    assert.equal(simulation.world.nodes.get(name)?.running.talosVersion, "1.13.0");
+    assert.equal(simulation.sim.nodes.get(name)?.running.talosVersion, "1.13.0");
     const leftBoot = run.record.leftBoots.get(name);
-    assert.ok(leftBoot !== undefined && leftBoot !== simulation.world.nodes.get(name)?.bootId);
+    assert.ok(leftBoot !== undefined && leftBoot !== simulation.sim.nodes.get(name)?.bootId);
   });
 
   // reference: talosctl exits by what its own stream tells (v1.9 to v1.14 cmd/talosctl/pkg/talos/action/tracker.go).
@@ -141,7 +141,7 @@ describe("bootImage", () => {
 
   it("does not ask again for a node that somebody has made schedulable meanwhile", async () => {
     const uncordon = ({ simulation, node }: { simulation: Simulation; node: string }) => {
-      armFault(simulation.world, { kind: "operator-uncordons", node });
+      armFault(simulation.sim, { kind: "operator-uncordons", node });
       return refused;
     };
     await assert.rejects(bootWith("upgrade-worker", uncordon), /Code: DRAIN_OVERRULED$/);
@@ -159,7 +159,7 @@ describe("bootImage", () => {
     const address = "10.5.200.7";
     const { asked } = await bootWith("upgrade-worker", ({ simulation, node, tries, talosctl }) => {
       if (tries > 1) return upgradeWell({ talosctl });
-      armFault(simulation.world, { kind: "endpoint-moves", node, address });
+      armFault(simulation.sim, { kind: "endpoint-moves", node, address });
       return refused;
     });
     assert.deepEqual(
@@ -191,7 +191,7 @@ describe("bootImage", () => {
   it("does not ask again while another node is down for somebody else", async () => {
     await assert.rejects(
       bootWith("upgrade-worker", ({ simulation, tries, talosctl }) => {
-        const other = simulation.world.nodes.get("demo-worker-2");
+        const other = simulation.sim.nodes.get("demo-worker-2");
         assert.ok(other !== undefined);
         other.isUp = false;
         return tries === 1 ? refused : upgradeWell({ talosctl });
@@ -201,12 +201,12 @@ describe("bootImage", () => {
   });
 
   it("has a node hand off that has become the leader since the guard", async () => {
-    const simulation = simulate({ world: onlyTalos });
+    const simulation = simulate({ sim: onlyTalos });
     const run = await simulation.start().begin();
     const [change] = pendingNodes(run, "upgrade-control-plane-node");
     const node = run.snapshot.nodes.find(({ name }) => name === change?.node);
     assert.ok(change !== undefined && node !== undefined);
-    const { etcd } = simulation.world;
+    const { etcd } = simulation.sim;
     etcd.leader = etcd.members.find((member) => member.node === node.name)?.id;
     let leaderWhenAsked: string | undefined;
     const { talosctl } = run.ports;
@@ -230,7 +230,7 @@ describe("bootImage", () => {
 
 describe("installAndReboot", () => {
   // Kubernetes is there already: the first hop of the plan is that of Talos.
-  const onlyTalos = { world: { kubernetesVersion: "1.35.1" } };
+  const onlyTalos = { sim: { kubernetesVersion: "1.35.1" } };
 
   const obstacles = (): Promise<readonly []> => Promise.resolve([]);
   const expected = { extensions: [], schematic: undefined, extensionsMayGo: false };
@@ -244,7 +244,7 @@ describe("installAndReboot", () => {
   } as const;
 
   it("brings one node to its image, through endpoints beside it", async () => {
-    const { world, settle, start } = simulate(onlyTalos);
+    const { sim, settle, start } = simulate(onlyTalos);
     const run = await start().begin();
     const [change] = pendingNodes(run, "upgrade-control-plane-node");
     assert.ok(change !== undefined);
@@ -262,8 +262,8 @@ describe("installAndReboot", () => {
     };
     const { reboot, leftBoot } = await settle(installAndReboot(ports, { ...request, change }));
     assert.ok(reboot.kind === "booted");
-    assert.notEqual(leftBoot, world.nodes.get(change.node)?.bootId);
-    assert.equal(world.nodes.get(change.node)?.running.talosVersion, "1.13.0");
+    assert.notEqual(leftBoot, sim.nodes.get(change.node)?.bootId);
+    assert.equal(sim.nodes.get(change.node)?.running.talosVersion, "1.13.0");
     assert.deepEqual(asked, [
       {
         node: change.address,

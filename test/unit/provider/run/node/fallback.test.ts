@@ -7,8 +7,8 @@ import { PortError } from "../../../../../provider/ports";
 import {
   annotate,
   fallbackOf,
-  liftAfterUpgrade,
-  liftFallback,
+  clearAfterUpgrade,
+  clearFallback,
   recordFallback,
   recordingFallback,
   withAttempt,
@@ -31,12 +31,12 @@ const change: UpgradeNode = {
 };
 const expected = { extensions: ["gvisor"], schematic: "ab", extensionsMayGo: false };
 
-async function attempt({ world, settle, start }: Simulation, name: string, error?: Error) {
+async function attempt({ sim, settle, start }: Simulation, name: string, error?: Error) {
   const run = await start().begin();
   const address = run.snapshot.nodes.find((each) => each.name === node)?.address ?? "";
   const during: (string | undefined)[] = [];
   const body = (): Promise<void> => {
-    during.push(nodeAnnotations(world, node)[attemptMark]);
+    during.push(nodeAnnotations(sim, node)[attemptMark]);
     return error === undefined ? Promise.resolve() : Promise.reject(error);
   };
   const promise = settle(
@@ -47,7 +47,7 @@ async function attempt({ world, settle, start }: Simulation, name: string, error
     (thrown: unknown) => thrown,
   );
   const bootId = run.snapshot.nodes.find((each) => each.name === node)?.bootId;
-  return { during, failure, bootId, annotations: nodeAnnotations(world, node) };
+  return { during, failure, bootId, annotations: nodeAnnotations(sim, node) };
 }
 
 describe("withAttempt", () => {
@@ -96,7 +96,7 @@ describe("withAttempt", () => {
 
   it("does not begin where the mark cannot be set", async () => {
     const simulation = simulate();
-    armFault(simulation.world, { kind: "patch-conflicts", node });
+    armFault(simulation.sim, { kind: "patch-conflicts", node });
     const { during, failure } = await attempt(simulation, node);
     assert.deepEqual(during, []);
     assert.ok(failure instanceof UpgradeError && failure.code === "CLUSTER_CALL_FAILED");
@@ -129,17 +129,17 @@ describe("fallbackOf", () => {
 
 describe("annotate", () => {
   it("sets and removes, and needs no second try for it", async () => {
-    const { world, settle, start } = simulate();
+    const { sim, settle, start } = simulate();
     const { ports } = start();
     assert.equal(await settle(annotate(ports, node, { a: "1", b: "2" })), undefined);
     assert.equal(await settle(annotate(ports, node, { a: null })), undefined);
-    assert.equal(nodeAnnotations(world, node)["a"], undefined);
-    assert.equal(nodeAnnotations(world, node)["b"], "2");
-    assert.ok(world.clock.now() < 1_000);
+    assert.equal(nodeAnnotations(sim, node)["a"], undefined);
+    assert.equal(nodeAnnotations(sim, node)["b"], "2");
+    assert.ok(sim.clock.now() < 1_000);
   });
 
   it("tries until Kubernetes answers again", async () => {
-    const { world, settle, start } = simulate();
+    const { sim, settle, start } = simulate();
     const { kubernetes, ...others } = start().ports;
     let left = 5;
     const annotateNode: typeof kubernetes.annotateNode = (name, annotations) => {
@@ -149,54 +149,54 @@ describe("annotate", () => {
     };
     const ports = { ...others, kubernetes: { ...kubernetes, annotateNode } };
     assert.equal(await settle(annotate(ports, node, { a: "1" })), undefined);
-    assert.equal(nodeAnnotations(world, node)["a"], "1");
+    assert.equal(nodeAnnotations(sim, node)["a"], "1");
   });
 
   it("gives up after two minutes, and says why", async () => {
-    const { world, settle, start } = simulate();
-    armFault(world, { kind: "patch-conflicts", node });
+    const { sim, settle, start } = simulate();
+    armFault(sim, { kind: "patch-conflicts", node });
     const reason = await settle(annotate(start().ports, node, { a: "1" }));
     assert.match(reason ?? "", /demo-worker-1/);
-    assert.ok(world.clock.now() >= 120_000 && world.clock.now() < 130_000);
+    assert.ok(sim.clock.now() >= 120_000 && sim.clock.now() < 130_000);
   });
 
   it("does not wait for a Node that was deleted, and has nothing to remove from it", async () => {
-    const { world, settle, start } = simulate();
+    const { sim, settle, start } = simulate();
     assert.match((await settle(annotate(start().ports, "nobody", { a: "1" }))) ?? "", /nobody/);
     assert.equal(await settle(annotate(start().ports, "nobody", { a: null })), undefined);
-    assert.ok(world.clock.now() < 1_000);
+    assert.ok(sim.clock.now() < 1_000);
   });
 });
 
 describe("liftFallback", () => {
   it("takes both marks off and leaves every other annotation", async () => {
-    const { world, settle, start } = simulate();
+    const { sim, settle, start } = simulate();
     const run = await start().begin();
     const marks = { [attemptMark]: "{}", [fallbackMark]: "{}", other: "1" };
     await settle(run.ports.kubernetes.annotateNode(node, marks));
-    assert.equal(await settle(liftFallback(run, node)), undefined);
-    const annotations = nodeAnnotations(world, node);
+    assert.equal(await settle(clearFallback(run, node)), undefined);
+    const annotations = nodeAnnotations(sim, node);
     assert.deepEqual(
       Object.keys(marks).map((name) => annotations[name]),
       [undefined, undefined, "1"],
     );
-    assert.deepEqual([...run.record.lifted], [node]);
+    assert.deepEqual([...run.record.cleared], [node]);
   });
 
   it("gives the reason where Kubernetes does not take it", async () => {
-    const { world, settle, start } = simulate();
+    const { sim, settle, start } = simulate();
     const run = await start().begin();
-    armFault(world, { kind: "patch-conflicts", node });
-    assert.match((await settle(liftFallback(run, node))) ?? "", /demo-worker-1/);
+    armFault(sim, { kind: "patch-conflicts", node });
+    assert.match((await settle(clearFallback(run, node))) ?? "", /demo-worker-1/);
   });
 });
 
 describe("liftAfterUpgrade", () => {
   it("warns where the mark stays, and goes on", async () => {
-    const { world, settle, start } = simulate();
+    const { sim, settle, start } = simulate();
     const engine = start();
-    armFault(world, { kind: "patch-conflicts", node });
-    await settle(liftAfterUpgrade(await engine.begin(), node));
+    armFault(sim, { kind: "patch-conflicts", node });
+    await settle(clearAfterUpgrade(await engine.begin(), node));
     const { lines } = engine.ports.reporter;
     assert.ok(
       lines.some(({ text }) => /worker-1: cannot remove the mark of its upgrade/.test(text)),
@@ -209,25 +209,25 @@ const error = new UpgradeError("NODE_NOT_BACK", { values: { ...fallback, to: "1.
 
 describe("recordingFallback", () => {
   it("keeps what the error tells on the Node and in the record, and throws it", async () => {
-    const { world, settle, start } = simulate();
+    const { sim, settle, start } = simulate();
     const run = await start().begin();
     await settle(run.ports.kubernetes.annotateNode(node, { [attemptMark]: "{}" }));
-    run.record.lifted.add(node);
+    run.record.cleared.add(node);
     await assert.rejects(settle(recordingFallback(run, () => Promise.reject(error))), error);
-    const annotations = nodeAnnotations(world, node);
+    const annotations = nodeAnnotations(sim, node);
     assert.deepEqual(readFallback(node, annotations[fallbackMark]), fallback);
     assert.equal(annotations[attemptMark], undefined);
     assert.deepEqual([...run.record.fallbacks.values()], [fallback]);
-    assert.equal(run.record.lifted.size, 0);
+    assert.equal(run.record.cleared.size, 0);
   });
 
   it("keeps nothing of any other failure, nor of none", async () => {
-    const { world, settle, start } = simulate();
+    const { sim, settle, start } = simulate();
     const run = await start().begin();
     const other = new UpgradeError("NODE_NOT_UPGRADED", { values: { node } });
     await assert.rejects(settle(recordingFallback(run, () => Promise.reject(other))), other);
     assert.equal(await settle(recordingFallback(run, () => Promise.resolve(7))), 7);
-    assert.equal(nodeAnnotations(world, node)[fallbackMark], undefined);
+    assert.equal(nodeAnnotations(sim, node)[fallbackMark], undefined);
     assert.equal(run.record.fallbacks.size, 0);
   });
 });

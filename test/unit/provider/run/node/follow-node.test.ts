@@ -17,7 +17,7 @@ import { buildNode, vanillaSchematicId } from "../../../../support/snapshot-buil
 const elsewhere = "10.5.200.9";
 
 async function begin(): Promise<{ simulation: Simulation; change: UpgradeNode }> {
-  const simulation = simulate({ world: { kubernetesVersion: "1.35.1" } });
+  const simulation = simulate({ sim: { kubernetesVersion: "1.35.1" } });
   const [change] = pendingNodes(await simulation.start().begin(), "upgrade-worker");
   assert.ok(change !== undefined);
   return { simulation, change };
@@ -26,7 +26,7 @@ async function begin(): Promise<{ simulation: Simulation; change: UpgradeNode }>
 describe("followNode", () => {
   it("finds a node where Kubernetes tells that it is now", async () => {
     const { simulation, change } = await begin();
-    armFault(simulation.world, { kind: "endpoint-moves", node: change.node, address: elsewhere });
+    armFault(simulation.sim, { kind: "endpoint-moves", node: change.node, address: elsewhere });
     const { ports } = simulation.start();
     const followed = await simulation.settle(followNode(ports, change));
     assert.deepEqual(followed, { ...change, address: elsewhere });
@@ -41,24 +41,24 @@ describe("followNode", () => {
 
   it("leaves it where it was while nobody tells another address, or somebody else answers there", async () => {
     const { simulation, change } = await begin();
-    const { ports, world } = { ...simulation.start(), world: simulation.world };
-    const node = world.nodes.get(change.node);
+    const { ports, sim } = { ...simulation.start(), sim: simulation.sim };
+    const node = sim.nodes.get(change.node);
     assert.ok(node !== undefined);
     node.isUp = false;
     assert.equal(await simulation.settle(followNode(ports, change)), change);
-    const other = world.nodes.get("demo-worker-2")?.address ?? "";
+    const other = sim.nodes.get("demo-worker-2")?.address ?? "";
     const nodes = async () =>
       (await ports.kubernetes.nodes()).map((facts) => ({ ...facts, addresses: [other] }));
     const kubernetes = { ...ports.kubernetes, nodes };
     assert.equal(await simulation.settle(followNode({ ...ports, kubernetes }, change)), change);
-    armFault(world, { kind: "kubernetes-api-away" });
+    armFault(sim, { kind: "kubernetes-api-away" });
     assert.equal(await simulation.settle(followNode(ports, change)), change);
   });
 });
 
 const other = "b".repeat(64);
 
-interface Story {
+interface Scenario {
   readonly runs?: string;
   readonly stage?: MachineStage;
   readonly schematic?: string;
@@ -69,12 +69,12 @@ interface Story {
 }
 
 /** The code and kind of a node's return, `passed`, or the reason for which it is waited for. */
-async function judge(story: Story): Promise<string> {
+async function judge(scenario: Scenario): Promise<string> {
   const named = (name: string, version = "1.0.0") => ({ name, version, author: "" });
-  const extensions = (story.extensions ?? ["gvisor"]).map((name) => named(name));
-  const schematic = named("schematic", story.schematic ?? vanillaSchematicId);
-  const facts = { talosVersion: story.runs ?? "1.13.0", platform: "metal", mode: "metal" };
-  const status = { stage: story.stage ?? "running", ready: false, unmetConditions: [] };
+  const extensions = (scenario.extensions ?? ["gvisor"]).map((name) => named(name));
+  const schematic = named("schematic", scenario.schematic ?? vanillaSchematicId);
+  const facts = { talosVersion: scenario.runs ?? "1.13.0", platform: "metal", mode: "metal" };
+  const status = { stage: scenario.stage ?? "running", ready: false, unmetConditions: [] };
   const look = await judgeBoot(
     {
       machineStatus: () => Promise.resolve(status),
@@ -90,12 +90,12 @@ async function judge(story: Story): Promise<string> {
         to: "1.13.0",
         image: `factory.talos.dev/metal-installer/${vanillaSchematicId}:v1.13.0`,
         legacy: false,
-        ...story.change,
+        ...scenario.change,
       },
       expected: {
-        extensions: story.ranBefore ?? ["gvisor"],
+        extensions: scenario.ranBefore ?? ["gvisor"],
         schematic: vanillaSchematicId,
-        extensionsMayGo: story.extensionsMayGo ?? false,
+        extensionsMayGo: scenario.extensionsMayGo ?? false,
       },
       bootId: "b",
     },

@@ -15,7 +15,7 @@ async function beginRoll(): Promise<{
   run: RunState;
   change: UpgradeNode;
 }> {
-  const simulation = simulate({ world: { kubernetesVersion: "1.35.1" } });
+  const simulation = simulate({ sim: { kubernetesVersion: "1.35.1" } });
   const run = await simulation.start().begin();
   const [change] = pendingNodes(run, "upgrade-worker");
   assert.ok(change !== undefined);
@@ -31,13 +31,13 @@ function withoutList(run: RunState): RunState {
 
 describe("pullImage", () => {
   it("looks whether the image is there, whatever talosctl says", async () => {
-    const stories = [
+    const scenarios = [
       { kind: "talosctl-exits-without-doing", outcome: /does not have the image$/ },
       { kind: "talosctl-fails-after-success", outcome: undefined },
     ] as const;
-    for (const { kind, outcome } of stories) {
+    for (const { kind, outcome } of scenarios) {
       const { simulation, run, change } = await beginRoll();
-      armFault(simulation.world, { kind, command: "image-pull" });
+      armFault(simulation.sim, { kind, command: "image-pull" });
       const given = await simulation.settle(pullImage(run, change, deadlineMs));
       if (outcome === undefined) assert.equal(given, undefined);
       else assert.match(given ?? "", outcome);
@@ -73,7 +73,7 @@ describe("requireImage", () => {
     const { simulation, run, change } = await beginRoll();
     for (const expected of [1, 1]) {
       await simulation.settle(requireImage(run, change, deadlineMs));
-      const lines = mutations(simulation.world);
+      const lines = mutations(simulation.sim);
       assert.equal(lines.length, expected);
       assert.match(lines[0] ?? "", /^demo-worker-1 pull-image system /);
     }
@@ -82,12 +82,12 @@ describe("requireImage", () => {
   it("has it fetched as well where the node does not tell its images", async () => {
     const { simulation, run, change } = await beginRoll();
     await simulation.settle(requireImage(withoutList(run), change, deadlineMs));
-    assert.equal(mutations(simulation.world).length, 1);
+    assert.equal(mutations(simulation.sim).length, 1);
   });
 
   it("refuses a node that does not get it", async () => {
     const { simulation, run, change } = await beginRoll();
-    armFault(simulation.world, { kind: "image-missing", reference: change.image });
+    armFault(simulation.sim, { kind: "image-missing", reference: change.image });
     await assert.rejects(
       simulation.settle(requireImage(run, change, deadlineMs)),
       /demo-worker-1 did not get [^]*Code: IMAGE_NOT_PULLED$/,
@@ -96,7 +96,7 @@ describe("requireImage", () => {
 
   it("says so of a node that has left", async () => {
     const { simulation, run, change } = await beginRoll();
-    armFault(simulation.world, { kind: "operator-removes-worker", node: change.node });
+    armFault(simulation.sim, { kind: "operator-removes-worker", node: change.node });
     await assert.rejects(
       simulation.settle(requireImage(run, change, deadlineMs)),
       /demo-worker-1[^]*Code: NODE_LEFT_KUBERNETES$/,
@@ -111,7 +111,7 @@ describe("requireImage", () => {
       early.simulation.settle(requireImage(early.run, early.change, deadlineMs)),
       /before demo-worker-1 got its image[^]*Code: RUN_STOPPED$/,
     );
-    assert.deepEqual(mutations(early.simulation.world), []);
+    assert.deepEqual(mutations(early.simulation.sim), []);
 
     const { simulation, run, change } = await beginRoll();
     simulation.clock.after(100, () => {

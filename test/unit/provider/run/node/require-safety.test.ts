@@ -9,7 +9,7 @@ async function requireFor(name: string, change: Parameters<typeof armFault>[1] |
   const run = await simulation.start().begin();
   const node = run.snapshot.nodes.find((each) => each.name === name);
   assert.ok(node !== undefined);
-  if (change !== undefined) armFault(simulation.world, change);
+  if (change !== undefined) armFault(simulation.sim, change);
   await simulation.settle(requireSafety(run, node));
   return simulation.clock.now();
 }
@@ -44,7 +44,7 @@ const change: UpgradeNode = {
 async function begin() {
   const simulation = simulate();
   const begun = await simulation.start().begin();
-  const node = simulation.world.nodes.get(change.node);
+  const node = simulation.sim.nodes.get(change.node);
   assert.ok(node !== undefined);
   let observed = 0;
   const run = {

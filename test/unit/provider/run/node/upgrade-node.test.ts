@@ -15,8 +15,8 @@ const solo = { namespace: "default", name: "solo", replicas: 1, minAvailable: un
 
 describe("upgradeInTurn", () => {
   it("warns of the last replica before, and waits until it serves again after", async () => {
-    const { world, start, settle } = simulate({
-      world: { workers: 1, kubernetesVersion: "1.35.1", workloads: [solo] },
+    const { sim, start, settle } = simulate({
+      sim: { workers: 1, kubernetesVersion: "1.35.1", workloads: [solo] },
       request: { nodes: ["demo-worker-1"] },
     });
     const engine = start();
@@ -30,19 +30,19 @@ describe("upgradeInTurn", () => {
       warnings.map(({ text }) => text).join(),
       /^demo-worker-1: runs the last ready replica of Deployment default\/solo, which pauses/,
     );
-    const [deployment] = world.kubernetes.list("Deployment", "default");
+    const [deployment] = sim.kubernetes.list("Deployment", "default");
     assert.equal((deployment?.status as { readyReplicas: number }).readyReplicas, 1);
   });
 
   it("warns of nothing where a disruption budget keeps one replica ready all the while", async () => {
     const web = { namespace: "default", name: "web", replicas: 3, minAvailable: 2 };
-    const { world, start, settle } = simulate({
-      world: { workers: 2, kubernetesVersion: "1.35.1", workloads: [web] },
+    const { sim, start, settle } = simulate({
+      sim: { workers: 2, kubernetesVersion: "1.35.1", workloads: [web] },
       request: { nodes: ["demo-worker-1"] },
     });
     // All three have gathered on the node, as after the upgrade of the other one.
-    for (const pod of world.kubernetes.list("Pod", "default"))
-      world.kubernetes.update({
+    for (const pod of sim.kubernetes.list("Pod", "default"))
+      sim.kubernetes.update({
         ...pod,
         spec: { ...(pod.spec as object), nodeName: "demo-worker-1" },
       });
@@ -58,7 +58,7 @@ describe("upgradeInTurn", () => {
 
   it("warns of nothing where every workload is ready elsewhere too", async () => {
     const { start, settle } = simulate({
-      world: { workers: 2, kubernetesVersion: "1.35.1", workloads: [] },
+      sim: { workers: 2, kubernetesVersion: "1.35.1", workloads: [] },
       request: { nodes: ["demo-worker-1"] },
     });
     const engine = start();
@@ -79,7 +79,7 @@ type Kind = "upgrade-control-plane-node" | "upgrade-worker";
 /** Upgrades a node that has fetched its image, as an earlier step of the same run would have left it. */
 async function upgradeFirst(simulation: Simulation, run: RunState, kind: Kind): Promise<void> {
   const [change] = pendingNodes(run, kind);
-  const images = simulation.world.nodes.get(change?.node ?? "")?.images;
+  const images = simulation.sim.nodes.get(change?.node ?? "")?.images;
   images?.system.add(withoutDigest(change?.image ?? ""));
   await upgradeUnprepared(simulation, run, kind);
 }
@@ -96,10 +96,10 @@ const onlyTalos = { kubernetesVersion: "1.35.1" };
 
 describe("upgradeNode", () => {
   it("cordons and evicts before the upgrade, and ends only when the cluster is whole", async () => {
-    const simulation = simulate({ world: { ...onlyTalos, seed: 4 } });
+    const simulation = simulate({ sim: { ...onlyTalos, seed: 4 } });
     const run = await simulation.start().begin();
     await upgradeFirst(simulation, run, "upgrade-worker");
-    const actions = simulation.world.log
+    const actions = simulation.sim.log
       .filter(({ node, isMutation }) => isMutation && node === "demo-worker-1")
       .map(({ action }) => action);
     assert.equal(actions[0], "cordon");
@@ -111,43 +111,43 @@ describe("upgradeNode", () => {
     assert.ok(
       observed.nodes.every(({ machineReady, kubernetesReady }) => machineReady && kubernetesReady),
     );
-    assert.deepEqual(cordonedNodes(simulation.world), []);
+    assert.deepEqual(cordonedNodes(simulation.sim), []);
   });
 
   for (const kind of ["upgrade-worker", "upgrade-control-plane-node"] as const) {
     it(`follows a node to the address with which it comes back (${kind})`, async () => {
-      const simulation = simulate({ world: onlyTalos });
-      const { world, clock } = simulation;
+      const simulation = simulate({ sim: onlyTalos });
+      const { sim, clock } = simulation;
       const run = await simulation.start().begin();
       const node = pendingNodes(run, kind)[0]?.node ?? "";
       const hasGone = (): boolean =>
-        world.log.some((entry) => entry.node === node && entry.action === "down");
+        sim.log.some((entry) => entry.node === node && entry.action === "down");
       const move = (): void => {
         if (!hasGone()) void clock.after(1_000, move);
-        else armFault(world, { kind: "endpoint-moves", node, address: "10.5.200.9" });
+        else armFault(sim, { kind: "endpoint-moves", node, address: "10.5.200.9" });
       };
       move();
       await upgradeFirst(simulation, run, kind);
       assert.equal(run.record.upgraded.get(node), "1.13.0");
-      assert.deepEqual(cordonedNodes(world), []);
+      assert.deepEqual(cordonedNodes(sim), []);
     });
   }
 
   it("has a node that lacks its image fetch it first, and does not drain one that does not get it", async () => {
-    const simulation = simulate({ world: onlyTalos });
-    const { world } = simulation;
+    const simulation = simulate({ sim: onlyTalos });
+    const { sim } = simulation;
     const run = await simulation.start().begin();
     const [change] = pendingNodes(run, "upgrade-worker");
     const missing = { kind: "image-missing", reference: change?.image ?? "" } as const;
-    const lift = armFault(world, missing);
+    const clear = armFault(sim, missing);
     await assert.rejects(
       upgradeUnprepared(simulation, run, "upgrade-worker"),
       /Code: IMAGE_NOT_PULLED$/,
     );
-    assert.deepEqual(mutations(world), []);
-    lift();
+    assert.deepEqual(mutations(sim), []);
+    clear();
     await upgradeUnprepared(simulation, run, "upgrade-worker");
-    const [first, second] = mutations(world);
+    const [first, second] = mutations(sim);
     assert.match(first ?? "", /^demo-worker-1 pull-image /);
     assert.match(second ?? "", /^demo-worker-1 cordon /);
   });
@@ -155,22 +155,22 @@ describe("upgradeNode", () => {
   it("has a node fetch its image again where it was removed before the drain", async () => {
     const hook = { kind: "command", command: ["long"], timeoutMs: 60_000 } as const;
     const hooks = { beforeRun: [], beforeNode: [hook], afterNode: [], afterRun: [] };
-    const simulation = simulate({ world: onlyTalos, request: { hooks } });
-    const { world } = simulation;
+    const simulation = simulate({ sim: onlyTalos, request: { hooks } });
+    const { sim } = simulation;
     const run = (): { exitCode: number; outcome: string } => {
-      world.nodes.get("demo-worker-1")?.images.system.clear();
+      sim.nodes.get("demo-worker-1")?.images.system.clear();
       return { exitCode: 0, outcome: "" };
     };
     const begun = await simulation.start({ outside: { run } }).begin();
     await upgradeFirst(simulation, begun, "upgrade-worker");
     assert.match(
-      mutations(world).join("\n"),
+      mutations(sim).join("\n"),
       /^demo-worker-1 pull-image [^\n]*\ndemo-worker-1 cordon /,
     );
   });
 
   it("does not touch a node that has left the cluster since it was planned", async () => {
-    const simulation = simulate({ world: onlyTalos });
+    const simulation = simulate({ sim: onlyTalos });
     const run = await simulation.start().begin();
     const nodes = run.snapshot.nodes.filter(({ name }) => name !== "demo-worker-1");
     const left = { ...run, snapshot: { ...run.snapshot, nodes } };
@@ -178,47 +178,47 @@ describe("upgradeNode", () => {
       upgradeFirst(simulation, left, "upgrade-worker"),
       /demo-worker-1[^]*Code: NODE_LEFT_KUBERNETES$/,
     );
-    assert.deepEqual(mutations(simulation.world), []);
+    assert.deepEqual(mutations(simulation.sim), []);
   });
 
   it("does not touch a node while another is unhealthy", async () => {
-    const simulation = simulate({ world: onlyTalos });
+    const simulation = simulate({ sim: onlyTalos });
     const run = await simulation.start().begin();
-    armFault(simulation.world, { kind: "kubelet-not-ready", node: "demo-worker-2" });
+    armFault(simulation.sim, { kind: "kubelet-not-ready", node: "demo-worker-2" });
     await assert.rejects(
       upgradeFirst(simulation, run, "upgrade-worker"),
       /demo-worker-2 is not Ready[^]*Code: CHECKS_FAILED$/,
     );
-    assert.deepEqual(mutations(simulation.world), []);
+    assert.deepEqual(mutations(simulation.sim), []);
   });
 
   it("does not touch a control-plane node while etcd has an alarm", async () => {
-    const simulation = simulate({ world: onlyTalos });
+    const simulation = simulate({ sim: onlyTalos });
     const run = await simulation.start().begin();
-    armFault(simulation.world, { kind: "etcd-alarm", node: "demo-control-plane-3" });
+    armFault(simulation.sim, { kind: "etcd-alarm", node: "demo-control-plane-3" });
     await assert.rejects(
       upgradeFirst(simulation, run, "upgrade-control-plane-node"),
       /etcd is out of space[^]*Code: CHECKS_FAILED$/,
     );
-    assert.deepEqual(mutations(simulation.world), []);
+    assert.deepEqual(mutations(simulation.sim), []);
   });
 
   it("does not touch a node where the run is to stop", async () => {
-    const simulation = simulate({ world: onlyTalos });
+    const simulation = simulate({ sim: onlyTalos });
     const run = await simulation.start().begin();
     run.stopping.ask(stop);
     await assert.rejects(
       upgradeFirst(simulation, run, "upgrade-worker"),
       /before demo-worker-1 went down[^]*Code: RUN_STOPPED$/,
     );
-    assert.deepEqual(mutations(simulation.world), []);
+    assert.deepEqual(mutations(simulation.sim), []);
   });
 
   it("does not tell a drained node to go down where the run is to stop in the last moment", async () => {
-    const simulation = simulate({ world: { ...onlyTalos, workloads: [] } });
+    const simulation = simulate({ sim: { ...onlyTalos, workloads: [] } });
     const run = await simulation.start().begin();
     const isDrained = async () =>
-      simulation.world.log.some(({ action }) => action === "cordon") &&
+      simulation.sim.log.some(({ action }) => action === "cordon") &&
       (await evictablePods(run.ports.kubernetes, "demo-worker-1")).length === 0;
     let asked = 0;
     // The last question before the node goes is that for the budgets of what is left on it.
@@ -233,14 +233,14 @@ describe("upgradeNode", () => {
       /before demo-worker-1 went down[^]*Code: RUN_STOPPED$/,
     );
     assert.ok(asked > 0);
-    const wasMarked = simulation.world.log.some(({ action }) => /upgrade|annotate/.test(action));
+    const wasMarked = simulation.sim.log.some(({ action }) => /upgrade|annotate/.test(action));
     assert.ok(!wasMarked);
-    assert.deepEqual(cordonedNodes(simulation.world), []);
+    assert.deepEqual(cordonedNodes(simulation.sim), []);
   });
 
   it("does not touch a node whose pods the settings keep", async () => {
     const simulation = simulate({
-      world: onlyTalos,
+      sim: onlyTalos,
       request: {
         drain: { timeoutMs: 300_000, waitMs: 3_600_000, barePods: "refuse", localData: "evict" },
       },
@@ -252,16 +252,16 @@ describe("upgradeNode", () => {
       upgradeFirst(simulation, { ...run, ports: { ...run.ports, kubernetes } }, "upgrade-worker"),
       /drain\.barePods[^]*Code: DRAIN_REFUSED$/,
     );
-    assert.deepEqual(mutations(simulation.world), []);
+    assert.deepEqual(mutations(simulation.sim), []);
   });
 
   it("stops before the reboot when the pods do not go, and restores the cordon", async () => {
     const web = { namespace: "default", name: "web", replicas: 4, minAvailable: 4 };
-    const simulation = simulate({ world: { ...onlyTalos, workloads: [web] } });
+    const simulation = simulate({ sim: { ...onlyTalos, workloads: [web] } });
     const run = await simulation.start().begin();
     await assert.rejects(upgradeFirst(simulation, run, "upgrade-worker"), /DRAIN_BLOCKED/);
-    assert.deepEqual(cordonedNodes(simulation.world), []);
-    assert.ok(!simulation.world.log.some(({ action }) => /upgrade|reboot|down/.test(action)));
+    assert.deepEqual(cordonedNodes(simulation.sim), []);
+    assert.ok(!simulation.sim.log.some(({ action }) => /upgrade|reboot|down/.test(action)));
     assert.equal(run.record.inFlight.size, 0);
     assert.deepEqual(run.record.timings, []);
   });
@@ -269,7 +269,7 @@ describe("upgradeNode", () => {
   it("deletes what a budget guards where that is allowed, and notes the names", async () => {
     const web = { namespace: "default", name: "web", replicas: 4, minAvailable: 4 };
     const simulation = simulate({
-      world: { ...onlyTalos, workloads: [web] },
+      sim: { ...onlyTalos, workloads: [web] },
       request: { allow: ["force-drain"], nodes: ["demo-worker-1"] },
     });
     const run = await simulation.start().begin();
@@ -286,7 +286,7 @@ describe("upgradeNode", () => {
   it("remembers another schematic as given on purpose", async () => {
     const id = "376567988ad370138ad8b2698212367b8edcb69b5fd68c80be1f2ec7d603b4ba";
     const simulation = simulate({
-      world: onlyTalos,
+      sim: onlyTalos,
       request: { schematicId: id, allow: ["generic-image"], nodes: ["demo-worker-1"] },
     });
     const run = await simulation.start().begin();

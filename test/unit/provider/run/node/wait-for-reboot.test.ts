@@ -7,7 +7,7 @@ import type { ExpectedSystem } from "../../../../../provider/run/node/follow-nod
 import { type Reboot, waitForReboot } from "../../../../../provider/run/node/wait-for-reboot";
 import { startCommand } from "../../../../../provider/run/talosctl-command";
 import { armFault } from "../../../../../simulator/cluster/faults";
-import type { World, WorldNode } from "../../../../../simulator/cluster/types";
+import type { SimulatedCluster, SimulatedNode } from "../../../../../simulator/cluster/types";
 import { buildCommandResult } from "../../../../support/command-result-builder";
 import { vanillaSchematicId } from "../../../../support/snapshot-builder";
 import { simulate } from "../../../../simulation/simulate";
@@ -15,7 +15,11 @@ import { simulate } from "../../../../simulation/simulate";
 const worker = "demo-worker-1";
 
 /** What happens to the worker while it is awaited. */
-type Story = (node: WorldNode, after: (ms: number, then: () => void) => void, world: World) => void;
+type Scenario = (
+  node: SimulatedNode,
+  after: (ms: number, then: () => void) => void,
+  sim: SimulatedCluster,
+) => void;
 
 interface Given extends Partial<UpgradeNode> {
   /** How talosctl ends; it hangs until it is killed where this is left out. */
@@ -33,11 +37,11 @@ interface Awaited {
   readonly tookMs: number;
 }
 
-async function waitDuring(story: Story, given: Given = {}): Promise<Awaited> {
+async function waitDuring(scenario: Scenario, given: Given = {}): Promise<Awaited> {
   const { command, expected, talos, obstacles, deadlineMs = 1_800_000, ...changed } = given;
-  const { world, clock, settle, start } = simulate();
+  const { sim, clock, settle, start } = simulate();
   const { ports } = start();
-  const node = world.nodes.get(worker);
+  const node = sim.nodes.get(worker);
   assert.ok(node !== undefined);
   const { bootId, name, address, uuid } = node;
   const change: UpgradeNode = {
@@ -45,7 +49,7 @@ async function waitDuring(story: Story, given: Given = {}): Promise<Awaited> {
     image: "ghcr.io/siderolabs/installer:v1.13.0",
     ...changed,
   };
-  story(node, (ms, then) => void clock.after(ms, then), world);
+  scenario(node, (ms, then) => void clock.after(ms, then), sim);
   let endCommand = (): void => undefined;
   const killed = new Promise<CommandResult>((resolve) => {
     endCommand = () => {
@@ -53,7 +57,7 @@ async function waitDuring(story: Story, given: Given = {}): Promise<Awaited> {
     };
   });
   const awaited = {
-    ...{ change, bootId, systemUuid: uuid, names: [...world.nodes.keys()], deadlineMs, endCommand },
+    ...{ change, bootId, systemUuid: uuid, names: [...sim.nodes.keys()], deadlineMs, endCommand },
     expected: { extensions: [], schematic: undefined, extensionsMayGo: false, ...expected },
     command: startCommand(command === undefined ? killed : Promise.race([command(), killed])),
     obstacles: () =>
@@ -75,7 +79,7 @@ const exit =
   () =>
     Promise.resolve(ended({ exitCode, stderr }));
 
-function boot(node: WorldNode, talosVersion = "1.13.0"): void {
+function boot(node: SimulatedNode, talosVersion = "1.13.0"): void {
   node.isUp = true;
   node.bootId = "another-boot";
   node.running = { ...node.running, talosVersion };
@@ -83,33 +87,33 @@ function boot(node: WorldNode, talosVersion = "1.13.0"): void {
 
 /** The node boots at a time; then this is true of it. */
 const bootsAt =
-  (ms: number, talosVersion?: string, facts: Partial<WorldNode> = {}): Story =>
+  (ms: number, talosVersion?: string, facts: Partial<SimulatedNode> = {}): Scenario =>
   (node, after) => {
     after(ms, () => {
       boot(node, talosVersion);
       Object.assign(node, facts);
     });
   };
-const stays: Story = () => undefined;
-const goesDown: Story = (node) => void (node.isUp = false);
+const stays: Scenario = () => undefined;
+const goesDown: Scenario = (node) => void (node.isUp = false);
 const seconds = 1_000;
 const factoryImage = (version: string) =>
   `factory.talos.dev/metal-installer/${vanillaSchematicId}:${version}`;
 
 describe("waitForReboot", () => {
   it("needs a new boot and the wanted version", async () => {
-    const { reboot } = await waitDuring((node, after, world) => {
+    const { reboot } = await waitDuring((node, after, sim) => {
       after(10 * seconds, () => void (node.isUp = false));
-      bootsAt(70 * seconds)(node, after, world);
+      bootsAt(70 * seconds)(node, after, sim);
     });
     assert.ok(reboot?.kind === "booted");
   });
 
-  const runningSchematic = simulate().world.nodes.get(worker)?.running.schematicId;
+  const runningSchematic = simulate().sim.nodes.get(worker)?.running.schematicId;
   const lockedMutex = "rpc error: code = Unknown desc = failed to acquire upgrade mutex: locked";
 
   // What happens, how talosctl ends or what else is given, what comes of it, and between which seconds.
-  type Case = readonly [string, Story, Given, string | RegExp, number?, number?];
+  type Case = readonly [string, Scenario, Given, string | RegExp, number?, number?];
   const cases: readonly Case[] = [
     [
       "does not believe an exit code 1 of an upgrade that was good",
@@ -127,9 +131,9 @@ describe("waitForReboot", () => {
     ],
     [
       "waits for a node that still upgrades after its talosctl has died",
-      (node, after, world) => {
+      (node, after, sim) => {
         node.stage = "upgrading";
-        bootsAt(300 * seconds)(node, after, world);
+        bootsAt(300 * seconds)(node, after, sim);
       },
       { command: exit(1) },
       "booted",
@@ -167,9 +171,9 @@ describe("waitForReboot", () => {
     ],
     [
       "does the same where the node got another address without a reboot",
-      ({ name }, after, world) => {
+      ({ name }, after, sim) => {
         const moves = { kind: "endpoint-moves", node: name, address: "10.5.200.7" } as const;
-        after(60 * seconds, () => void armFault(world, moves));
+        after(60 * seconds, () => void armFault(sim, moves));
       },
       {},
       /killed by SIGKILL[^]*Code: NODE_NOT_UPGRADED$/,
@@ -186,9 +190,9 @@ describe("waitForReboot", () => {
     ],
     [
       "kills nothing for an election, or when the node moves already",
-      (node, after, world) => {
+      (node, after, sim) => {
         after(60 * seconds, () => void (node.stage = "rebooting"));
-        bootsAt(80 * seconds, "1.13.0", { stage: "running" })(node, after, world);
+        bootsAt(80 * seconds, "1.13.0", { stage: "running" })(node, after, sim);
       },
       {
         obstacles: (now) =>
@@ -213,9 +217,9 @@ describe("waitForReboot", () => {
       return [`ends at once where talosctl never began: ${code}`, goesDown, given, code, 0, 10];
     }),
   ];
-  for (const [title, story, given, expected, from = 0, to = Infinity] of cases) {
+  for (const [title, scenario, given, expected, from = 0, to = Infinity] of cases) {
     it(title, async () => {
-      const { reboot, error, tookMs } = await waitDuring(story, given);
+      const { reboot, error, tookMs } = await waitDuring(scenario, given);
       const obstacle = reboot?.kind === "held-back" ? `: ${reboot.obstacle.what}` : "";
       const told = error instanceof Error ? error.message : `${reboot?.kind}${obstacle}`;
       if (typeof expected === "string") assert.ok(told.endsWith(expected), told);
@@ -227,20 +231,20 @@ describe("waitForReboot", () => {
   it("sees at once that talosctl has ended", async () => {
     let end: (result: CommandResult) => void = () => undefined;
     const command = new Promise<CommandResult>((resolve) => (end = resolve));
-    const story: Story = (node, after) => {
+    const scenario: Scenario = (node, after) => {
       after(81_111, () => {
         boot(node);
         end(ended({}));
       });
     };
-    const { tookMs } = await waitDuring(story, { command: () => command });
+    const { tookMs } = await waitDuring(scenario, { command: () => command });
     assert.ok(tookMs - 81_111 < 100, `${tookMs} ms`);
   });
 
   const image = factoryImage("v1.13.0");
   const lost = { extensions: ["gvisor-debug"] };
   const strange = new PortError({ kind: "unreachable", message: "x509: unknown authority" });
-  const fallbacks: readonly (readonly [string | undefined, string, Story, Given])[] = [
+  const fallbacks: readonly (readonly [string | undefined, string, Scenario, Given])[] = [
     ["old-slot", "another-boot", bootsAt(5 * seconds, "1.12.0"), {}],
     ["other-schematic", "another-boot", bootsAt(5 * seconds), { image }],
     ["lost-extensions", "another-boot", bootsAt(5 * seconds), { expected: lost }],
@@ -249,10 +253,10 @@ describe("waitForReboot", () => {
     ["maintenance", "", stays, { talos: { bootId: () => Promise.reject(strange) } }],
     ["not-back", "the boot before", goesDown, {}],
   ];
-  for (const [kind, bootId, story, given] of fallbacks) {
+  for (const [kind, bootId, scenario, given] of fallbacks) {
     it(`tells in a way that can be kept how a node came back: ${String(kind)}, ${bootId}`, async () => {
-      const { error, tookMs } = await waitDuring(story, { deadlineMs: 60 * seconds, ...given });
-      const before = simulate().world.nodes.get(worker)?.bootId;
+      const { error, tookMs } = await waitDuring(scenario, { deadlineMs: 60 * seconds, ...given });
+      const before = simulate().sim.nodes.get(worker)?.bootId;
       const fallback = fallbackOf(error);
       const expected = kind && [worker, kind, bootId === "the boot before" ? before : bootId];
       assert.deepEqual(fallback && [fallback.node, fallback.kind, fallback.bootId], expected);
@@ -266,15 +270,14 @@ describe("waitForReboot", () => {
   ] as const) {
     it(`names a node that has booted under another name, at ${address ?? "its old address"}`, async () => {
       const name = "talos-u4e-prh";
-      const { error, tookMs } = await waitDuring((node, after, world) => {
+      const { error, tookMs } = await waitDuring((node, after, sim) => {
         node.isUp = false;
         after(60 * seconds, () => {
-          world.nodes.delete(node.name);
+          sim.nodes.delete(node.name);
           Object.assign(node, { name });
-          world.nodes.set(name, node);
+          sim.nodes.set(name, node);
           boot(node);
-          if (address !== undefined)
-            armFault(world, { kind: "endpoint-moves", node: name, address });
+          if (address !== undefined) armFault(sim, { kind: "endpoint-moves", node: name, address });
         });
       });
       assert.match(
@@ -288,7 +291,7 @@ describe("waitForReboot", () => {
   for (const talosVersion of ["1.12.0", "1.13.0"]) {
     it(`takes no verdict from another node at its address, which runs ${talosVersion}`, async () => {
       let name = "demo-worker-2";
-      const story: Story = (node, after) => {
+      const scenario: Scenario = (node, after) => {
         boot(node, talosVersion);
         after(200 * seconds, () => {
           boot(node);
@@ -296,7 +299,7 @@ describe("waitForReboot", () => {
         });
       };
       const talos = { nodename: () => Promise.resolve(name) };
-      const { reboot, tookMs } = await waitDuring(story, { talos });
+      const { reboot, tookMs } = await waitDuring(scenario, { talos });
       assert.equal(reboot?.kind, "booted");
       assert.ok(tookMs >= 200 * seconds);
     });

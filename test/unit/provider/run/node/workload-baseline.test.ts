@@ -1,10 +1,13 @@
 import assert from "node:assert/strict";
-import { belongingsMark } from "../../../../../provider/model/fallback";
+import { baselineAnnotation } from "../../../../../provider/model/fallback";
 import { type Fields, fieldsOf } from "../../../../../provider/model/fields";
 import type { Request } from "../../../../../provider/model/request";
 import type { UpgradeError } from "../../../../../provider/errors/upgrade-error";
 import { type KubernetesApi, PortError } from "../../../../../provider/ports";
-import { noteBelongings, requireBelongings } from "../../../../../provider/run/node/workload-baseline";
+import {
+  recordBaseline,
+  requireRecovery,
+} from "../../../../../provider/run/node/workload-baseline";
 import type { Defect } from "../../../../../simulator/cluster/defects/defect";
 import { plantDefect } from "../../../../../simulator/cluster/defects/plant-defect";
 import { simulate } from "../../../../simulation/simulate";
@@ -27,10 +30,10 @@ describe("a node that comes back with less", () => {
   ];
   for (const [defect, told, title] of defects) {
     it(`keeps the next one up, also in the run after: ${title}`, async () => {
-      const simulation = simulate({ world: small });
-      const { world } = simulation;
-      plantDefect(world, defect);
-      const upgraded = () => world.log.filter(({ action }) => action === "upgrade").length;
+      const simulation = simulate({ sim: small });
+      const { sim } = simulation;
+      plantDefect(sim, defect);
+      const upgraded = () => sim.log.filter(({ action }) => action === "upgrade").length;
       const first = await simulation.start().run();
       assert.match(first.kind === "failed" ? first.error.message : "done", told);
       const soFar = upgraded();
@@ -43,10 +46,10 @@ describe("a node that comes back with less", () => {
 
   it("goes on where its pods are known to be broken", async () => {
     const simulation = simulate({
-      world: small,
+      sim: small,
       request: { brokenPods: { matchLabels: { app: "network-plugin" } } },
     });
-    plantDefect(simulation.world, { kind: "plugin-crashes", talosVersion: "1.13.0" });
+    plantDefect(simulation.sim, { kind: "plugin-crashes", talosVersion: "1.13.0" });
     const result = await simulation.start().run();
     assert.equal(result.kind, "done", result.kind === "failed" ? result.error.message : "");
   });
@@ -54,15 +57,15 @@ describe("a node that comes back with less", () => {
 
 describe("noteBelongings", () => {
   it("misses what an earlier upgrade took away, of a node that fell back only with its next one", async () => {
-    const { start, settle } = simulate({ world: small });
+    const { start, settle } = simulate({ sim: small });
     const run = await start().begin();
     const mark = JSON.stringify({ ready: {}, resources: { "nvidia.com/gpu": 2 } });
-    await settle(run.ports.kubernetes.annotateNode(node, { [belongingsMark]: mark }));
+    await settle(run.ports.kubernetes.annotateNode(node, { [baselineAnnotation]: mark }));
     const fallback = { node, kind: "lost-extensions", image: "", bootId: "" } as const;
     const nodes = run.snapshot.nodes.map((each) => ({ ...each, fallback }));
     const fallen = { ...run, snapshot: { ...run.snapshot, nodes } };
     const gpus = async (of: typeof run, isRetry = false) => {
-      await settle(noteBelongings(of, [node], { isRetry }));
+      await settle(recordBaseline(of, [node], { isRetry }));
       return run.record.belongings.get(node)?.resources["nvidia.com/gpu"];
     };
     assert.deepEqual(
@@ -112,9 +115,9 @@ describe("requireBelongings", () => {
       workload: () => Promise.resolve(seen.workload),
     };
     const changed = { ...run, ports: { ...run.ports, kubernetes } };
-    await settle(noteBelongings(changed, [node], { withReplicas: true }));
+    await settle(recordBaseline(changed, [node], { withReplicas: true }));
     seen = after;
-    return settle(requireBelongings(changed, [node])).then(
+    return settle(requireRecovery(changed, [node])).then(
       () => undefined,
       (error: Error) => /Still missing: demo-worker-1: (.*)\.$/m.exec(error.message)?.[1],
     );
@@ -263,7 +266,7 @@ describe("workloads across rollouts and operators", () => {
   const manager = "InstanceManager im longhorn.io/v1beta2";
   const never = { restartPolicy: "Never" };
   const stored = (ready: Fields): Fields =>
-    nodeWith({}, { [belongingsMark]: JSON.stringify({ ready, resources: {} }) });
+    nodeWith({}, { [baselineAnnotation]: JSON.stringify({ ready, resources: {} }) });
 
   interface Options {
     readonly request?: Partial<Request>;
@@ -291,9 +294,9 @@ describe("workloads across rollouts and operators", () => {
       },
     };
     const changed = { ...run, ports: { ...run.ports, kubernetes } };
-    await settle(noteBelongings(changed, [node], { withReplicas: true }));
+    await settle(recordBaseline(changed, [node], { withReplicas: true }));
     live = after;
-    return settle(requireBelongings(changed, options.nodes ?? [node])).then(
+    return settle(requireRecovery(changed, options.nodes ?? [node])).then(
       () => undefined,
       (error: UpgradeError) => error.code,
     );

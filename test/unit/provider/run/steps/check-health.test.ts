@@ -24,7 +24,7 @@ async function beginWith(answer: (stopping: RunState["stopping"]) => Promise<Com
 describe("step check-health", () => {
   it("is due only where the cluster is to be changed", async () => {
     assert.equal(checkHealth.isDue(await simulate().start().begin()), true);
-    const done = simulate({ world: { talosVersion: "1.13.0", kubernetesVersion: "1.35.1" } });
+    const done = simulate({ sim: { talosVersion: "1.13.0", kubernetesVersion: "1.35.1" } });
     assert.equal(checkHealth.isDue(await done.start().begin()), false);
   });
 
@@ -32,13 +32,13 @@ describe("step check-health", () => {
     const simulation = simulate();
     const engine = simulation.start();
     await perform(simulation, await engine.begin(), checkHealth);
-    assert.deepEqual(simulation.world.log, []);
+    assert.deepEqual(simulation.sim.log, []);
     assert.ok(engine.ports.reporter.lines.every(({ kind }) => kind === "status"));
   });
 
   it("passes soon although a human has cordoned a node, and says so", async () => {
     const simulation = simulate();
-    cordonByHuman(simulation.world, "demo-worker-1");
+    cordonByHuman(simulation.sim, "demo-worker-1");
     const engine = simulation.start();
     await perform(simulation, await engine.begin(), checkHealth);
     assert.ok(simulation.clock.now() <= 90_000, `took ${simulation.clock.now()} ms`);
@@ -48,7 +48,7 @@ describe("step check-health", () => {
 
   it("does not wait for a worker that is gone and that Talos discovery still remembers", async () => {
     const simulation = simulate();
-    armFault(simulation.world, { kind: "operator-removes-worker", node: "demo-worker-2" });
+    armFault(simulation.sim, { kind: "operator-removes-worker", node: "demo-worker-2" });
     const engine = simulation.start();
     await perform(simulation, await engine.begin(), checkHealth);
     const said = engine.ports.reporter.lines.map(({ text }) => text);
@@ -70,7 +70,7 @@ describe("step check-health", () => {
     };
     await perform(simulation, apart, checkHealth);
     assert.match(told.at(-1) ?? "", /cannot judge [^]*fd00::2/);
-    const [node] = simulation.world.nodes.values();
+    const [node] = simulation.sim.nodes.values();
     node?.diagnostics.push({ message: "an address is taken", details: [] });
     await assert.rejects(perform(simulation, apart, checkHealth), /address is taken/);
   });
@@ -98,7 +98,7 @@ describe("step check-health", () => {
   it("names what ended talosctl where the check has said nothing yet", async () => {
     const simulation = simulate();
     const run = await simulation.start().begin();
-    armFault(simulation.world, { kind: "kubernetes-api-away" });
+    armFault(simulation.sim, { kind: "kubernetes-api-away" });
     await assert.rejects(
       perform(simulation, run, checkHealth),
       /all k8s nodes to report: [^]*the Kubernetes API does not answer[^]*Code: HEALTH_CHECK_FAILED$/,
@@ -108,9 +108,9 @@ describe("step check-health", () => {
   it("names the check of talosctl that fails, cordon or not", async () => {
     for (const cordoned of [false, true]) {
       const simulation = simulate();
-      if (cordoned) cordonByHuman(simulation.world, "demo-worker-1");
+      if (cordoned) cordonByHuman(simulation.sim, "demo-worker-1");
       const run = await simulation.start().begin();
-      armFault(simulation.world, { kind: "kubelet-not-ready", node: "demo-worker-2" });
+      armFault(simulation.sim, { kind: "kubelet-not-ready", node: "demo-worker-2" });
       simulation.clock.advance(1_000);
       await assert.rejects(
         perform(simulation, run, checkHealth),
@@ -141,7 +141,7 @@ describe("step check-health", () => {
   it("does not take the word of talosctl for it", async () => {
     const simulation = simulate();
     const run = await simulation.start().begin();
-    armFault(simulation.world, { kind: "etcd-alarm", node: "demo-control-plane-1" });
+    armFault(simulation.sim, { kind: "etcd-alarm", node: "demo-control-plane-1" });
     await assert.rejects(
       perform(simulation, run, checkHealth),
       /etcd-alarms: etcd is out of space[^]*talosctl etcd defrag[^]*Code: CHECKS_FAILED$/,

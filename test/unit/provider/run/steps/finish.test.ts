@@ -9,11 +9,11 @@ import type { RunState } from "../../../../../provider/run/run-state";
 import { simulate, type Simulation } from "../../../../simulation/simulate";
 import { backup, perform } from "./perform";
 
-const world = { talosVersion: "1.13.0", kubernetesVersion: "1.35.1" };
+const sim = { talosVersion: "1.13.0", kubernetesVersion: "1.35.1" };
 
 describe("step verify-cluster", () => {
   it("is due only in a run that had something to change, or after one that did not end well", async () => {
-    const run = await simulate({ world }).start().begin();
+    const run = await simulate({ sim }).start().begin();
     assert.equal(verifyCluster.isDue(run), false);
     assert.equal(verifyCluster.isDue({ ...run, isUnverified: true }), true);
     run.record.backup = backup;
@@ -21,7 +21,7 @@ describe("step verify-cluster", () => {
   });
 
   it("passes on a cluster that is whole", async () => {
-    const simulation = simulate({ world });
+    const simulation = simulate({ sim });
     await perform(simulation, await simulation.start().begin(), verifyCluster);
   });
 
@@ -42,9 +42,9 @@ describe("step verify-cluster", () => {
   });
 
   it("does not pass while a machine reports a problem", async () => {
-    const simulation = simulate({ world });
+    const simulation = simulate({ sim });
     const run = await simulation.start().begin();
-    const node = simulation.world.nodes.get("demo-worker-1");
+    const node = simulation.sim.nodes.get("demo-worker-1");
     node?.diagnostics.push({ message: "address is in use twice", details: [] });
     await assert.rejects(
       perform(simulation, run, verifyCluster),
@@ -64,7 +64,7 @@ describe("step verify-kubernetes", () => {
   });
 
   it("passes where everything runs the request and names what does not", async () => {
-    const reached = simulate({ world: { kubernetesVersion: "1.35.1" } });
+    const reached = simulate({ sim: { kubernetesVersion: "1.35.1" } });
     const good = await reached.start().begin();
     good.record.backup = backup;
     await perform(reached, good, verifyKubernetes);
@@ -123,7 +123,7 @@ async function beginWith(
 
 describe("step update-profile", () => {
   it("changes the two versions and keeps everything else", async () => {
-    const simulation = simulate({ world, request: { profile } });
+    const simulation = simulate({ sim, request: { profile } });
     const text = 'talos: # pinned\n  kubernetes_version: "v1.34.1"\n  version: 1.12.0\nother: 1\n';
     const { run, read } = await beginWith(simulation, text);
     assert.equal(updateProfile.isDue(run), true);
@@ -137,7 +137,7 @@ describe("step update-profile", () => {
 
   it("writes no Talos that nodes left out of the request do not run", async () => {
     const request = { profile, talosVersion: "1.13.4", nodes: [] };
-    const simulation = simulate({ world, request });
+    const simulation = simulate({ sim, request });
     const text = "talos:\n  version: v1.13.0\n  kubernetes_version: v1.34.1\n";
     const { run, read } = await beginWith(simulation, text);
     await perform(simulation, run, updateProfile);
@@ -153,7 +153,7 @@ describe("step update-profile", () => {
   });
 
   it("notices that nothing was written", async () => {
-    const simulation = simulate({ world, request: { profile } });
+    const simulation = simulate({ sim, request: { profile } });
     const text = "talos:\n  version: v1.12.0\n  kubernetes_version: v1.34.1\n";
     const { run } = await beginWith(simulation, text);
     const idle = { ...run, updateProfile: () => Promise.resolve() };
@@ -161,6 +161,6 @@ describe("step update-profile", () => {
   });
 
   it("is not due without a profile", async () => {
-    assert.equal(updateProfile.isDue(await simulate({ world }).start().begin()), false);
+    assert.equal(updateProfile.isDue(await simulate({ sim }).start().begin()), false);
   });
 });

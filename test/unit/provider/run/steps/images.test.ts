@@ -13,7 +13,7 @@ import { buildCommandResult } from "../../../../support/command-result-builder";
 import { settle, virtualClock } from "../../../../../simulator/cluster/clocks";
 import type { UpgradeNode } from "../../../../../provider/model/plan";
 
-const reached = { world: { kubernetesVersion: "1.35.1" } };
+const reached = { sim: { kubernetesVersion: "1.35.1" } };
 
 describe("step pull-installer-images", () => {
   it("leaves the image of the hop on every node that waits for it", async () => {
@@ -21,7 +21,7 @@ describe("step pull-installer-images", () => {
     const run = await simulation.start().begin();
     run.record.backup = backup;
     await perform(simulation, run, pullInstallerImages);
-    for (const node of simulation.world.nodes.values()) {
+    for (const node of simulation.sim.nodes.values()) {
       const pulled = [...node.images.system].filter((image) => image.includes("-installer/"));
       assert.equal(pulled.length, 1, node.name);
       assert.match(pulled[0] ?? "", /:v1\.13\.0/);
@@ -42,14 +42,14 @@ describe("step pull-installer-images", () => {
       change.kind === "upgrade-worker" ? [change.image] : [],
     )[0];
     assert.ok(image);
-    armFault(simulation.world, { kind: "image-missing", reference: image });
+    armFault(simulation.sim, { kind: "image-missing", reference: image });
     const error: unknown = await perform(simulation, run, pullInstallerImages).catch(
       (thrown: unknown) => thrown,
     );
     assert.match(String(error), /cannot pull its installer image[^]*Code: IMAGE_NOT_PULLED$/);
     // Several nodes have failed, and the command is for one.
     assert.match(String(error), /, demo-[^]*Try: talosctl image pull \S+ system \S+ -n [\d.]+\. /);
-    const touched = mutations(simulation.world).filter((line) => !line.startsWith("image-pull"));
+    const touched = mutations(simulation.sim).filter((line) => !line.startsWith("image-pull"));
     assert.deepEqual(touched, []);
   });
 
@@ -67,7 +67,7 @@ describe("step pull-installer-images", () => {
     const pulling = perform(simulation, { ...run, ports }, pullInstallerImages);
     await assert.rejects(pulling, /Code: RUN_STOPPED$/);
     assert.deepEqual(asked, []);
-    assert.deepEqual(mutations(simulation.world), []);
+    assert.deepEqual(mutations(simulation.sim), []);
   });
 
   it("ends the pulls that are under way when the run is to stop, and says so", async () => {
@@ -94,8 +94,8 @@ describe("step pull-installer-images", () => {
   });
 
   it("asks no more nodes, and at most 16, after one did not get its image", async () => {
-    const world = { ...reached.world, workers: 17 };
-    const simulation = simulate({ world });
+    const sim = { ...reached.sim, workers: 17 };
+    const simulation = simulate({ sim });
     const run = await simulation.start().begin();
     run.record.backup = backup;
     const asked: string[] = [];
@@ -183,7 +183,7 @@ async function prepareWith(
   // Kubernetes is there already: the first hop of the plan is that of Talos.
   const simulation = simulate({
     ...options,
-    world: { ...options.world, kubernetesVersion: "1.35.1" },
+    sim: { ...options.sim, kubernetesVersion: "1.35.1" },
   });
   const engine = simulation.start();
   const run = await engine.begin();
@@ -227,7 +227,7 @@ describe("step prepare-installer-images", () => {
     const image = `factory.talos.dev/metal-installer/${id}:v1.13.0`;
     const schematic = { id: "a".repeat(64), factory: "factory.talos.dev", extensions: [] };
     const lines = await prepareWith(() => image, {
-      world: { schematic },
+      sim: { schematic },
       request: { schematicId: id },
     });
     assert.ok(lines.some((line) => line.endsWith(`demo-worker-2: will install ${image}`)));

@@ -13,7 +13,7 @@ import { buildCommandResult } from "../../../../support/command-result-builder";
 import { perform } from "./perform";
 
 async function adviceOf(talosctlVersion: string, talosVersion: string): Promise<string> {
-  const simulation = simulate({ talosctlVersion, world: { talosVersion } });
+  const simulation = simulate({ talosctlVersion, sim: { talosVersion } });
   const run = await simulation.start().begin();
   await perform(simulation, run, checkTalosctl);
   return run.record.talosctl?.advice ?? "missing";
@@ -80,7 +80,7 @@ describe("step back-up-etcd", () => {
     const { backup } = run.record;
     assert.ok(backup !== undefined);
     assert.equal(engine.ports.files.contents.get(backup.path)?.length, backup.size);
-    assert.equal(backup.etcdRevision, simulation.world.etcd.revision);
+    assert.equal(backup.etcdRevision, simulation.sim.etcd.revision);
   });
 
   it("stops the run when what was written is no good", async () => {

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { cordonMark } from "../../../../../provider/model/node";
-import { liftFallbacks, restoreCordons } from "../../../../../provider/run/steps/restore";
+import { clearFallbacks, restoreCordons } from "../../../../../provider/run/steps/restore";
 import { fallbackMark } from "../../../../../provider/model/fallback";
 import { PortError } from "../../../../../provider/ports";
 import { cordonedNodes, nodeAnnotations } from "../../../../simulation/node-objects";
@@ -23,7 +23,7 @@ describe("step restore-cordons", () => {
     await assert.rejects(perform(simulation, run, restoreCordons), /BACKUP_MISSING/);
     run.record.backup = backup;
     await perform(simulation, run, restoreCordons);
-    assert.deepEqual(cordonedNodes(simulation.world), []);
+    assert.deepEqual(cordonedNodes(simulation.sim), []);
   });
 
   it("is not due without a mark", async () => {
@@ -31,12 +31,12 @@ describe("step restore-cordons", () => {
   });
 
   it("waits until pods that had no place are there again", async () => {
-    const simulation = simulate({ world: { controlPlanes: 1, workers: 0, workloads: [] } });
-    const { world, clock, settle } = simulation;
+    const simulation = simulate({ sim: { controlPlanes: 1, workers: 0, workloads: [] } });
+    const { sim, clock, settle } = simulation;
     await leaveCordon(simulation, "demo-control-plane-1");
-    for (const pod of world.kubernetes.list("Pod", "kube-system")) {
+    for (const pod of sim.kubernetes.list("Pod", "kube-system")) {
       if (pod.metadata.labels?.["k8s-app"] !== "kube-dns") continue;
-      world.kubernetes.delete("Pod", "kube-system", pod.metadata.name);
+      sim.kubernetes.delete("Pod", "kube-system", pod.metadata.name);
     }
     clock.advance(60_000);
     const run = await simulation.start().begin();
@@ -52,26 +52,26 @@ const runs = { talosVersion: "1.13.0", kubernetesVersion: "1.35.1" };
 
 describe("step lift-fallbacks", () => {
   it("is due for a fallback that allow names and that nothing is pending for, after the backup", async () => {
-    const simulation = simulate({ world: runs, request: { retryFallback: [node] } });
-    const { world, settle, start } = simulation;
+    const simulation = simulate({ sim: runs, request: { retryFallback: [node] } });
+    const { sim, settle, start } = simulation;
     await settle(start().ports.kubernetes.annotateNode(node, { [fallbackMark]: "{}" }));
     const run = await start().begin();
-    assert.equal(liftFallbacks.isDue(run), true);
-    await assert.rejects(perform(simulation, run, liftFallbacks), /BACKUP_MISSING/);
+    assert.equal(clearFallbacks.isDue(run), true);
+    await assert.rejects(perform(simulation, run, clearFallbacks), /BACKUP_MISSING/);
     run.record.backup = backup;
-    await perform(simulation, run, liftFallbacks);
-    assert.equal(nodeAnnotations(world, node)[fallbackMark], undefined);
+    await perform(simulation, run, clearFallbacks);
+    assert.equal(nodeAnnotations(sim, node)[fallbackMark], undefined);
     assert.deepEqual(run.record.notes, [`removed the mark of an earlier upgrade from ${node}`]);
   });
 
   it("is not due for a fallback that nothing lifts", async () => {
-    const { settle, start } = simulate({ world: runs });
+    const { settle, start } = simulate({ sim: runs });
     await settle(start().ports.kubernetes.annotateNode(node, { [fallbackMark]: "{}" }));
-    assert.equal(liftFallbacks.isDue(await start().begin()), false);
+    assert.equal(clearFallbacks.isDue(await start().begin()), false);
   });
 
   it("fails where Kubernetes does not take it", async () => {
-    const simulation = simulate({ world: runs });
+    const simulation = simulate({ sim: runs });
     const { kubernetes } = simulation.start().ports;
     await simulation.settle(
       kubernetes.annotateNode(node, {
@@ -84,7 +84,7 @@ describe("step lift-fallbacks", () => {
     const silent = { ...run.ports.kubernetes, annotateNode: () => Promise.reject(away) };
     const deaf = { ...run, ports: { ...run.ports, kubernetes: silent } };
     await assert.rejects(
-      perform(simulation, deaf, liftFallbacks),
+      perform(simulation, deaf, clearFallbacks),
       /no route to it[^]*CLUSTER_CALL_FAILED/,
     );
   });

@@ -61,7 +61,7 @@ describe("step upgrade-kubernetes", () => {
     const simulation = simulate();
     const { error, lines } = await performWith(simulation);
     assert.equal(error, "");
-    assertRuns(simulation.world, { talosVersion: "1.12.0", kubernetesVersion: "1.35.1" });
+    assertRuns(simulation.sim, { talosVersion: "1.12.0", kubernetesVersion: "1.35.1" });
     assert.ok(lines.some(({ text }) => text === "Kubernetes: upgrading kube-scheduler"));
     assert.ok(!lines.some(({ text }) => text.startsWith("waiting for")));
   });
@@ -94,10 +94,10 @@ describe("step upgrade-kubernetes", () => {
 
   it("asks one control-plane node, for the version, the user's own images and no pruning", async () => {
     const simulation = simulate();
-    const { world } = simulation;
+    const { sim } = simulation;
     const image = (yaml: string) =>
       withField(yaml, ["machine", "kubelet", "image"], "harbor.lan/k8s/kubelet:v1.34.1");
-    plantConfiguration(world, [...world.nodes.values()], image);
+    plantConfiguration(sim, [...sim.nodes.values()], image);
     const asked: unknown[] = [];
     await performWith(simulation, () => (command) => {
       asked.push(command);
@@ -112,8 +112,7 @@ describe("step upgrade-kubernetes", () => {
     ["the backup of this run", (run) => (run.record.backup = undefined), /BACKUP_MISSING/],
     [
       "a whole etcd",
-      (_run, { world }) =>
-        void armFault(world, { kind: "etcd-learner", node: "demo-control-plane-2" }),
+      (_run, { sim }) => void armFault(sim, { kind: "etcd-learner", node: "demo-control-plane-2" }),
       /Code: QUORUM_AT_RISK$/,
     ],
     [
@@ -129,7 +128,7 @@ describe("step upgrade-kubernetes", () => {
       const told = await performWith(simulation, undefined, (run) => before(run, simulation));
       assert.match(told.error, error);
       assert.equal(told.tries, 0);
-      assert.deepEqual(mutations(simulation.world), []);
+      assert.deepEqual(mutations(simulation.sim), []);
     });
   }
 
@@ -204,7 +203,7 @@ describe("step upgrade-kubernetes", () => {
   }
 
   it("lets a talosctl that works for long come to its end", async () => {
-    const simulation = simulate({ world: { controlPlanes: 3, workers: 12 } });
+    const simulation = simulate({ sim: { controlPlanes: 3, workers: 12 } });
     const told: unknown[] = [];
     await performWith(simulation, (upgrade) => async (command, options) => {
       const result = await upgrade(command, options);
@@ -233,12 +232,12 @@ describe("step upgrade-kubernetes", () => {
     it(title, async () => {
       const simulation = simulate();
       const { lines } = await performWith(simulation, (upgrade, run) => async (...given) => {
-        const lift = armFault(simulation.world, {
+        const clear = armFault(simulation.sim, {
           kind: "kubelet-not-ready",
           node: "demo-worker-1",
         });
         await run.ports.clock.sleep(downMs);
-        lift();
+        clear();
         return upgrade(...given);
       });
       const advice = /demo-worker-1 is not Ready.* talosctl logs kubelet -n 10\.5\.0\.5$/;
@@ -280,7 +279,7 @@ describe("waitForKubernetes", () => {
   });
 
   it("waits for as long as something more comes to the version, however many nodes there are", async () => {
-    const { settle, start, clock } = simulate({ world: { controlPlanes: 3, workers: 12 } });
+    const { settle, start, clock } = simulate({ sim: { controlPlanes: 3, workers: 12 } });
     const run = await start().begin();
     const node = run.snapshot.nodes[0]?.address ?? "";
     const command = run.ports.talosctl.upgradeKubernetes(
@@ -315,7 +314,7 @@ describe("waitForKubernetes", () => {
       }),
     };
     for (const [part, lag] of Object.entries(parts)) {
-      const { settle, start, clock } = simulate({ world: { kubernetesVersion: "1.35.1" } });
+      const { settle, start, clock } = simulate({ sim: { kubernetesVersion: "1.35.1" } });
       const run = await start().begin();
       const began = clock.now();
       const observe = async () =>

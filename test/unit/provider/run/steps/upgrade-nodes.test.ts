@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { planAnew } from "../../../../../provider/run/replan";
+import { replan } from "../../../../../provider/run/replan";
 import {
   upgradeControlPlaneNodes,
   upgradeWorkers,
@@ -10,24 +10,24 @@ import { backup, perform } from "./perform";
 
 describe("step upgrade-control-plane-nodes", () => {
   it("upgrades one node a time, the leader of that moment last, until none is due", async () => {
-    const simulation = simulate({ world: { seed: 9, kubernetesVersion: "1.35.1" } });
-    const { world, settle } = simulation;
+    const simulation = simulate({ sim: { seed: 9, kubernetesVersion: "1.35.1" } });
+    const { sim, settle } = simulation;
     const run = await simulation.start().begin();
     run.record.backup = backup;
-    const leader = world.etcd.members.find(({ id }) => id === world.etcd.leader)?.node;
+    const leader = sim.etcd.members.find(({ id }) => id === sim.etcd.leader)?.node;
     const order: string[] = [];
     while (upgradeControlPlaneNodes.isDue(run)) {
       await perform(simulation, run, upgradeControlPlaneNodes);
       order.push([...run.record.upgraded.keys()].at(-1) ?? "");
-      await settle(planAnew(run));
+      await settle(replan(run));
     }
     assert.equal(new Set(order).size, 3);
     assert.equal(order.at(-1), leader);
   });
 
   it("leaves the leader alone while another is pending, although it is the first of the plan", async () => {
-    const simulation = simulate({ world: { kubernetesVersion: "1.35.1" } });
-    const { etcd } = simulation.world;
+    const simulation = simulate({ sim: { kubernetesVersion: "1.35.1" } });
+    const { etcd } = simulation.sim;
     const run = await simulation.start().begin();
     run.record.backup = backup;
     const [first] = run.planned.plan.changes.flatMap((change) =>
@@ -45,7 +45,7 @@ describe("step upgrade-control-plane-nodes", () => {
 
   it("has nothing to do with workers", async () => {
     const run = await simulate({
-      world: { kubernetesVersion: "1.35.1" },
+      sim: { kubernetesVersion: "1.35.1" },
       request: { nodes: ["demo-worker-1"] },
     })
       .start()
@@ -60,16 +60,16 @@ const workers = [1, 2, 3, 4].map((number) => `demo-worker-${number}`);
 
 function simulateWorkers(parallel: number): Simulation {
   return simulate({
-    world: { ...onlyTalos, workers: 4, workloads: [] },
+    sim: { ...onlyTalos, workers: 4, workloads: [] },
     request: { nodes: workers, workersParallel: { kind: "count", count: parallel } },
   });
 }
 
 async function mostDown(simulation: Simulation): Promise<number> {
-  const { world } = simulation;
+  const { sim } = simulation;
   let most = 0;
-  world.listeners.add(() => {
-    const down = [...world.nodes.values()].filter(({ role, isUp }) => role === "worker" && !isUp);
+  sim.listeners.add(() => {
+    const down = [...sim.nodes.values()].filter(({ role, isUp }) => role === "worker" && !isUp);
     most = Math.max(most, down.length);
   });
   const run = await simulation.start().begin();
@@ -81,7 +81,7 @@ async function mostDown(simulation: Simulation): Promise<number> {
 
 describe("step upgrade-workers", () => {
   it("is due only when no control-plane node of the hop is left", async () => {
-    const both = await simulate({ world: onlyTalos }).start().begin();
+    const both = await simulate({ sim: onlyTalos }).start().begin();
     assert.equal(upgradeWorkers.isDue(both), false);
     const rest = await simulateWorkers(1).start().begin();
     assert.equal(upgradeWorkers.isDue(rest), true);
@@ -94,7 +94,7 @@ describe("step upgrade-workers", () => {
 
   it("starts no other worker after one has failed, and lets the running one finish", async () => {
     const simulation = simulate({
-      world: { ...onlyTalos, workers: 4, workloads: [], talosVersion: "1.13.0" },
+      sim: { ...onlyTalos, workers: 4, workloads: [], talosVersion: "1.13.0" },
       request: {
         nodes: workers,
         talosVersion: "1.13.9",
@@ -102,12 +102,12 @@ describe("step upgrade-workers", () => {
       },
     });
     // Known before the other one is back: the node does not even reboot.
-    armFault(simulation.world, { kind: "installer-fails", node: "demo-worker-2" });
+    armFault(simulation.sim, { kind: "installer-fails", node: "demo-worker-2" });
     const run = await simulation.start().begin();
     run.record.backup = backup;
     await assert.rejects(perform(simulation, run, upgradeWorkers), /Code: NODE_NOT_UPGRADED$/);
     assert.deepEqual([...run.record.upgraded.keys()], ["demo-worker-1", "demo-worker-3"]);
-    assert.equal(simulation.world.nodes.get("demo-worker-4")?.bootCount, 1);
+    assert.equal(simulation.sim.nodes.get("demo-worker-4")?.bootCount, 1);
   });
 
   it("tells of the stop alone where the run is to stop", async () => {
@@ -123,8 +123,8 @@ describe("step upgrade-workers", () => {
 
   it("tells of every worker that failed", async () => {
     const simulation = simulateWorkers(2);
-    armFault(simulation.world, { kind: "boot-fallback", node: "demo-worker-2" });
-    armFault(simulation.world, { kind: "boot-fallback", node: "demo-worker-3" });
+    armFault(simulation.sim, { kind: "boot-fallback", node: "demo-worker-2" });
+    armFault(simulation.sim, { kind: "boot-fallback", node: "demo-worker-3" });
     const run = await simulation.start().begin();
     run.record.backup = backup;
     await assert.rejects(

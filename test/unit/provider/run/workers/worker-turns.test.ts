@@ -197,7 +197,7 @@ async function ask(simulation: Simulation, running: readonly string[]) {
 describe("askForTurn", () => {
   it("lets a node go that is alone, and tells which workloads pause", async () => {
     const solo = { namespace: "default", name: "solo", replicas: 1, minAvailable: undefined };
-    const simulation = simulate({ world: { workers: 1, workloads: [solo] } });
+    const simulation = simulate({ sim: { workers: 1, workloads: [solo] } });
     const turn = await ask(simulation, []);
     assert.equal(turn.kind, "go");
     assert.match(turn.last.map(({ name }) => name).join(), /^solo$/);
@@ -205,15 +205,15 @@ describe("askForTurn", () => {
 
   it("lets a node wait whose pods a budget does not let go beside another", async () => {
     const web = { namespace: "default", name: "web", replicas: 4, minAvailable: 4 };
-    const simulation = simulate({ world: { workers: 3, workloads: [web] } });
+    const simulation = simulate({ sim: { workers: 3, workloads: [web] } });
     const turn = await ask(simulation, [second]);
     assert.ok(turn.kind === "wait" && /budget default\/web/.test(turn.reason));
     assert.equal((await ask(simulation, [])).kind, "go");
   });
 
   it("lets a node wait that has the other copy of a volume", async () => {
-    const simulation = simulate({ world: { workers: 3, workloads: [] } });
-    installLonghorn(simulation.world, { rebuildMs: 0 });
+    const simulation = simulate({ sim: { workers: 3, workloads: [] } });
+    installLonghorn(simulation.sim, { rebuildMs: 0 });
     const turn = await ask(simulation, [second]);
     assert.ok(
       turn.kind === "wait" && /Longhorn volume pvc-1 has its last good copy/.test(turn.reason),
@@ -222,7 +222,7 @@ describe("askForTurn", () => {
   });
 
   it("lets nodes go one by one whose volumes nobody may read", async () => {
-    const simulation = simulate({ world: { workers: 3, workloads: [] } });
+    const simulation = simulate({ sim: { workers: 3, workloads: [] } });
     const run = await simulation.start().begin();
     const objects = () =>
       Promise.reject(new PortError({ kind: "not-permitted", message: "forbidden" }));
@@ -236,7 +236,7 @@ describe("askForTurn", () => {
 
   it("lets a node wait that would take down the last replica together with another", async () => {
     const web = { namespace: "default", name: "web", replicas: 2, minAvailable: undefined };
-    const simulation = simulate({ world: { workers: 2, controlPlanes: 1, workloads: [web] } });
+    const simulation = simulate({ sim: { workers: 2, controlPlanes: 1, workloads: [web] } });
     const turn = await ask(simulation, [second]);
     assert.ok(
       turn.kind === "wait" && /last ready replica of Deployment default\/web/.test(turn.reason),
@@ -245,7 +245,7 @@ describe("askForTurn", () => {
   });
 
   it("lets nodes go together that have nothing to do with each other", async () => {
-    const simulation = simulate({ world: { workers: 3, workloads: [] } });
+    const simulation = simulate({ sim: { workers: 3, workloads: [] } });
     assert.equal((await ask(simulation, [second])).kind, "go");
   });
 });

@@ -7,25 +7,25 @@ import {
 import { installLonghorn } from "../../../../../simulator/cluster/add-ons/longhorn";
 import { volumesOf } from "../../../../../simulator/cluster/add-ons/longhorn-volumes";
 import { harmOf } from "../../../../../simulator/cluster/add-ons/stateful-operators";
-import { objectOf, type SmallWorld, smallWorld } from "../fixtures/small-world";
+import { objectOf, type SmallSimulated, smallSimulated } from "../fixtures/small-world";
 import { drain, pdbsIn, restart } from "./operator-fixture";
 
-function cluster(workers: number, options: CloudNativePgOptions = {}): SmallWorld {
-  const small = smallWorld({ controlPlanes: 1, workers, workloads: [] });
-  if (options.storage === "longhorn") installLonghorn(small.world, { volumes: 0 });
-  installCloudNativePg(small.world, options);
+function cluster(workers: number, options: CloudNativePgOptions = {}): SmallSimulated {
+  const small = smallSimulated({ controlPlanes: 1, workers, workloads: [] });
+  if (options.storage === "longhorn") installLonghorn(small.sim, { volumes: 0 });
+  installCloudNativePg(small.sim, options);
   return small;
 }
 
-const statusOf = ({ world }: SmallWorld) =>
-  objectOf(world, "Cluster", "postgres", "database").status as Record<string, unknown>;
+const statusOf = ({ sim }: SmallSimulated) =>
+  objectOf(sim, "Cluster", "postgres", "database").status as Record<string, unknown>;
 
 describe("simulated CloudNativePG", () => {
   for (const storage of ["local", "network", "longhorn"] as const)
     it(`switches over before each drain, with ${storage} storage`, () => {
       const small = cluster(3, { storage });
       assert.deepEqual(pdbsIn(small, "database"), ["postgres", "postgres-primary"]);
-      assert.equal(volumesOf(small.world).length, storage === "longhorn" ? 3 : 0);
+      assert.equal(volumesOf(small.sim).length, storage === "longhorn" ? 3 : 0);
       for (const number of [1, 2, 3]) {
         assert.deepEqual(drain(small, small.worker(number), 120), []);
         if (number === 1) assert.equal(statusOf(small)["currentPrimary"], "postgres-2");
@@ -33,15 +33,15 @@ describe("simulated CloudNativePG", () => {
         small.rest();
       }
       assert.equal(statusOf(small)["phase"], "Cluster in healthy state");
-      assert.deepEqual(harmOf(small.world), []);
+      assert.deepEqual(harmOf(small.sim), []);
     });
 
   it("fails over and reports harm when the primary is deleted", () => {
     const small = cluster(3);
-    small.world.kubernetes.delete("Pod", "database", "postgres-1");
+    small.sim.kubernetes.delete("Pod", "database", "postgres-1");
     small.rest();
     assert.notEqual(statusOf(small)["currentPrimary"], "postgres-1");
-    assert.equal(harmOf(small.world).length, 1);
+    assert.equal(harmOf(small.sim).length, 1);
   });
 
   it("never releases the second of two local instances on one node", () => {
@@ -51,9 +51,9 @@ describe("simulated CloudNativePG", () => {
 
   it("overwrites an edited PDB", () => {
     const small = cluster(2);
-    const pdb = () => objectOf(small.world, "PodDisruptionBudget", "postgres-primary", "database");
+    const pdb = () => objectOf(small.sim, "PodDisruptionBudget", "postgres-primary", "database");
     const { spec } = pdb();
-    small.world.kubernetes.update({ ...pdb(), spec: { ...(spec as object), minAvailable: 0 } });
+    small.sim.kubernetes.update({ ...pdb(), spec: { ...(spec as object), minAvailable: 0 } });
     small.rest();
     assert.deepEqual(pdb().spec, spec);
   });
@@ -66,8 +66,8 @@ describe("simulated CloudNativePG", () => {
     it(`leaves ${remaining.length} of a single instance after ${JSON.stringify(patch)}`, () => {
       const small = cluster(2, { instances: 1, storage: "network" });
       assert.deepEqual(drain(small, small.worker(1)), ["postgres-1"]);
-      patchPostgresCluster(small.world, patch);
+      patchPostgresCluster(small.sim, patch);
       assert.deepEqual(drain(small, small.worker(1)), remaining);
-      assert.deepEqual(harmOf(small.world), []);
+      assert.deepEqual(harmOf(small.sim), []);
     });
 });

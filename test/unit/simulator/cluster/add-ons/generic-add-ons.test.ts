@@ -18,45 +18,45 @@ import {
   nodeNameOf,
   phaseOf,
 } from "../../../../../simulator/cluster/kubernetes/read-objects";
-import type { World } from "../../../../../simulator/cluster/types";
-import { cordon, objectOf, smallWorld } from "../fixtures/small-world";
+import type { SimulatedCluster } from "../../../../../simulator/cluster/types";
+import { cordon, objectOf, smallSimulated } from "../fixtures/small-world";
 import { drain, pass, restart } from "./operator-fixture";
 
-function readyIn(world: World, namespace: string): number {
-  return world.kubernetes.list("Pod", namespace).filter(isPodReady).length;
+function readyIn(sim: SimulatedCluster, namespace: string): number {
+  return sim.kubernetes.list("Pod", namespace).filter(isPodReady).length;
 }
 
 describe("simulated add-ons", () => {
   it("keep a pod Pending, under one uid, while the node of its local volume is cordoned", () => {
-    const small = smallWorld();
-    installLocalPath(small.world);
+    const small = smallSimulated();
+    installLocalPath(small.sim);
     drain(small, small.worker(1));
-    const pending = objectOf(small.world, "Pod", "notes-0", "notes");
+    const pending = objectOf(small.sim, "Pod", "notes-0", "notes");
     assert.match(JSON.stringify(pending.status), /Unschedulable.*volume node affinity conflict/);
     restart(small, small.worker(1));
-    const running = objectOf(small.world, "Pod", "notes-0", "notes");
+    const running = objectOf(small.sim, "Pod", "notes-0", "notes");
     assert.deepEqual([running.metadata.uid, isPodReady(running)], [pending.metadata.uid, true]);
   });
 
   it("come back after a single node reboots without a drain, and leave failed pods behind", () => {
-    const small = smallWorld({ controlPlanes: 1, workers: 0 });
-    installKubePrometheusStack(small.world);
-    assert.equal(readyIn(small.world, "monitoring"), 6);
+    const small = smallSimulated({ controlPlanes: 1, workers: 0 });
+    installKubePrometheusStack(small.sim);
+    assert.equal(readyIn(small.sim, "monitoring"), 6);
     restart(small, small.controlPlane(1));
-    assert.equal(readyIn(small.world, "monitoring"), 6);
-    const phases = small.world.kubernetes.list("Pod", "monitoring").map(phaseOf);
+    assert.equal(readyIn(small.sim, "monitoring"), 6);
+    const phases = small.sim.kubernetes.list("Pod", "monitoring").map(phaseOf);
     assert.equal(phases.filter((phase) => phase === "Failed").length, 3);
   });
 
   it("start a moved pod only after its CSI volume was detached", () => {
-    const small = smallWorld();
-    installCsiDriver(small.world, { replicas: 1, detachSeconds: 100 });
-    const attachedTo = () => small.world.kubernetes.list("VolumeAttachment").map(nodeNameOf);
+    const small = smallSimulated();
+    installCsiDriver(small.sim, { replicas: 1, detachSeconds: 100 });
+    const attachedTo = () => small.sim.kubernetes.list("VolumeAttachment").map(nodeNameOf);
     drain(small, small.worker(1));
     pass(small, 60);
-    assert.deepEqual([attachedTo(), readyIn(small.world, "queue")], [["demo-worker-1"], 0]);
+    assert.deepEqual([attachedTo(), readyIn(small.sim, "queue")], [["demo-worker-1"], 0]);
     small.rest();
-    assert.deepEqual([attachedTo(), readyIn(small.world, "queue")], [["demo-worker-2"], 1]);
+    assert.deepEqual([attachedTo(), readyIn(small.sim, "queue")], [["demo-worker-2"], 1]);
   });
 
   for (const [isStuck, replicas] of [
@@ -64,10 +64,10 @@ describe("simulated add-ons", () => {
     [true, [3, 1]],
   ] as const)
     it(`end a ${isStuck ? "stuck" : "slow"} rollout with ReplicaSets of ${replicas.join(" and ")}`, () => {
-      const { world, rest } = smallWorld();
-      installRollout(world, { isStuck });
+      const { sim, rest } = smallSimulated();
+      installRollout(sim, { isStuck });
       rest();
-      const sets = world.kubernetes.list("ReplicaSet", "shop");
+      const sets = sim.kubernetes.list("ReplicaSet", "shop");
       assert.deepEqual(
         sets.map(({ spec }) => (spec as { replicas: number }).replicas),
         replicas,
@@ -75,12 +75,12 @@ describe("simulated add-ons", () => {
     });
 
   it("start the Job of a CronJob with the first change after it is due", () => {
-    const small = smallWorld();
-    const phases = () => small.world.kubernetes.list("Pod", "batch").map(phaseOf);
-    installCronJobs(small.world, { count: 1 });
+    const small = smallSimulated();
+    const phases = () => small.sim.kubernetes.list("Pod", "batch").map(phaseOf);
+    installCronJobs(small.sim, { count: 1 });
     pass(small, 400);
     assert.deepEqual(phases(), ["Succeeded"]);
-    cordon(small.world, "demo-worker-1");
+    cordon(small.sim, "demo-worker-1");
     pass(small, 10);
     assert.deepEqual(phases(), ["Succeeded", "Running"]);
   });
@@ -88,16 +88,16 @@ describe("simulated add-ons", () => {
   for (const kind of ["gitlab", "arc"] as const)
     for (const hasPdb of [false, true])
       it(`${hasPdb ? "protect" : "lose"} a running ${kind} job in a drain`, () => {
-        const small = smallWorld();
-        const { interrupted } = installCiRunners(small.world, { kind, hasPdb });
+        const small = smallSimulated();
+        const { interrupted } = installCiRunners(small.sim, { kind, hasPdb });
         assert.deepEqual(drain(small, small.worker(1), 300), []);
         assert.equal(interrupted.length, hasPdb ? 0 : 1);
       });
 
   for (const movesLeader of [true, false])
     it(`${movesLeader ? "move" : "keep"} the Postgres leader of a cordoned node`, () => {
-      const small = smallWorld();
-      installPostgresOperator(small.world, { movesLeader });
+      const small = smallSimulated();
+      installPostgresOperator(small.sim, { movesLeader });
       assert.deepEqual(
         drain(small, small.worker(1)),
         movesLeader ? [] : ["acid-minimal-cluster-0"],
@@ -114,11 +114,11 @@ describe("simulated add-ons", () => {
   ] as const;
   for (const [install, actor, annotation] of autoscalers)
     it(`let ${actor} remove a drained worker that has not opted out, and add one when pods lack room`, () => {
-      const small = smallWorld({ workers: 4 });
-      const { world } = small;
-      install(world);
-      const kept = objectOf(world, "Node", "demo-worker-1");
-      world.kubernetes.update({
+      const small = smallSimulated({ workers: 4 });
+      const { sim } = small;
+      install(sim);
+      const kept = objectOf(sim, "Node", "demo-worker-1");
+      sim.kubernetes.update({
         ...kept,
         metadata: { ...kept.metadata, annotations: { [annotation]: "true" } },
       });
@@ -126,7 +126,7 @@ describe("simulated add-ons", () => {
         drain(small, small.worker(number));
         small.rest();
       }
-      const changes = world.log.filter(({ by }) => by === actor);
+      const changes = sim.log.filter(({ by }) => by === actor);
       assert.deepEqual(
         changes.slice(0, 2).map(({ action, node }) => [action, node]),
         [
@@ -134,16 +134,16 @@ describe("simulated add-ons", () => {
           ["joined", "demo-scaled-1"],
         ],
       );
-      assert.equal(readyIn(world, "api"), 4);
+      assert.equal(readyIn(sim, "api"), 4);
     });
 });
 
 describe("the conditions of a simulated Node", () => {
   it("begin with a stale NetworkUnavailable, while Ready follows the clock", () => {
-    const small = smallWorld();
+    const small = smallSimulated();
     pass(small, 3_700);
     const calendar = (at: number) => new Date(beginning + at);
-    const node = readableObjects({ world: small.world, calendar }).get(
+    const node = readableObjects({ sim: small.sim, calendar }).get(
       "Node",
       undefined,
       "demo-worker-1",

@@ -11,17 +11,17 @@ import {
 } from "../../../../../simulator/cluster/add-ons/longhorn-volumes";
 import { harmOf } from "../../../../../simulator/cluster/add-ons/stateful-operators";
 import { rowsOf } from "../../../../support/rows-of";
-import { cordon, type SmallWorld, smallWorld } from "../fixtures/small-world";
+import { cordon, type SmallSimulated, smallSimulated } from "../fixtures/small-world";
 import { drain, pdbsIn, restart } from "./operator-fixture";
 
-function cluster(workers: number, options: LonghornOptions): SmallWorld {
-  const small = smallWorld({ controlPlanes: 1, workers, workloads: [] });
-  installLonghorn(small.world, options);
+function cluster(workers: number, options: LonghornOptions): SmallSimulated {
+  const small = smallSimulated({ controlPlanes: 1, workers, workloads: [] });
+  installLonghorn(small.sim, options);
   return small;
 }
 
-const states = ({ world }: SmallWorld) =>
-  volumesOf(world).map(({ status }) => `${status.state} ${status.robustness}`);
+const states = ({ sim }: SmallSimulated) =>
+  volumesOf(sim).map(({ status }) => `${status.state} ${status.robustness}`);
 
 describe("simulated Longhorn", () => {
   it("protects the last healthy replica until the rebuild has finished", () => {
@@ -35,20 +35,20 @@ describe("simulated Longhorn", () => {
     restart(small, small.worker(2));
     small.rest();
     assert.deepEqual(states(small), ["attached healthy", "attached healthy"]);
-    assert.deepEqual(harmOf(small.world), []);
+    assert.deepEqual(harmOf(small.sim), []);
   });
 
   it("reports the loss of the last healthy replica", () => {
     const small = cluster(2, { volumes: 1, rebuildMs: 600_000 });
     restart(small, small.worker(2));
-    assert.deepEqual(harmOf(small.world), []);
+    assert.deepEqual(harmOf(small.sim), []);
     restart(small, small.worker(1));
-    assert.equal(harmOf(small.world).length, 1);
+    assert.equal(harmOf(small.sim).length, 1);
   });
 
   it("keeps the PDB while an engine runs on the node, under any policy", () => {
     const small = cluster(2, { volumes: 1, drainPolicy: "always-allow" });
-    for (const number of [1, 2]) cordon(small.world, small.worker(number).name);
+    for (const number of [1, 2]) cordon(small.sim, small.worker(number).name);
     small.rest();
     assert.deepEqual(pdbsIn(small, "longhorn-system"), [
       "csi-attacher",
@@ -76,12 +76,12 @@ describe("simulated Longhorn", () => {
       const node = small.worker(1);
       if (use === "elsewhere") {
         drain(small, node);
-        cordon(small.world, node.name, false);
+        cordon(small.sim, node.name, false);
         small.rest();
       }
-      setDrainPolicy(small.world, policy as DrainPolicy);
+      setDrainPolicy(small.sim, policy as DrainPolicy);
       const isBlocked = drain(small, node, 200).length > 0;
-      const isHere = replicasOf(small.world).some(({ spec }) => spec.nodeID === node.name);
+      const isHere = replicasOf(small.sim).some(({ spec }) => spec.nodeID === node.name);
       assert.equal(isBlocked ? "blocked" : isHere ? "drained" : "moved", outcome);
     });
   }
@@ -91,10 +91,10 @@ describe("simulated Longhorn", () => {
     const node = small.controlPlane(1);
     const own = (pods: readonly string[]) => pods.filter((name) => !name.startsWith("coredns"));
     assert.deepEqual(own(drain(small, node)), ["instance-manager-demo-control-plane-1"]);
-    setDrainPolicy(small.world, "allow-if-replica-is-stopped");
+    setDrainPolicy(small.sim, "allow-if-replica-is-stopped");
     assert.deepEqual(own(drain(small, node)), []);
     restart(small, node);
     assert.deepEqual(states(small), ["attached healthy"]);
-    assert.deepEqual(harmOf(small.world), []);
+    assert.deepEqual(harmOf(small.sim), []);
   });
 });

@@ -1,21 +1,22 @@
 import assert from "node:assert/strict";
 import { installRook, type RookOptions } from "../../../../../simulator/cluster/add-ons/rook";
 import { harmOf } from "../../../../../simulator/cluster/add-ons/stateful-operators";
-import { cordon, objectOf, type SmallWorld, smallWorld } from "../fixtures/small-world";
+import { cordon, objectOf, type SmallSimulated, smallSimulated } from "../fixtures/small-world";
 import { drain, pass, pdbsIn, restart } from "./operator-fixture";
 
-function cluster(options: RookOptions = {}): SmallWorld {
-  const small = smallWorld({ controlPlanes: 1, workers: 3, workloads: [] });
-  installRook(small.world, { recoveryMs: 600_000, ...options });
+function cluster(options: RookOptions = {}): SmallSimulated {
+  const small = smallSimulated({ controlPlanes: 1, workers: 3, workloads: [] });
+  installRook(small.sim, { recoveryMs: 600_000, ...options });
   return small;
 }
 
-function statusOf({ world }: SmallWorld) {
-  const { status } = objectOf(world, "CephCluster", "rook-ceph", "rook-ceph");
+function statusOf({ sim }: SmallSimulated) {
+  const { status } = objectOf(sim, "CephCluster", "rook-ceph", "rook-ceph");
   return (status as { ceph: { health: string; lastChecked: string; details?: object } }).ceph;
 }
 
-const osdPdbs = (small: SmallWorld) => pdbsIn(small, "rook-ceph").filter((pdb) => /osd/.test(pdb));
+const osdPdbs = (small: SmallSimulated) =>
+  pdbsIn(small, "rook-ceph").filter((pdb) => /osd/.test(pdb));
 
 describe("simulated Rook", () => {
   for (const osdsPerNode of [1, 2])
@@ -38,13 +39,12 @@ describe("simulated Rook", () => {
       small.rest();
       assert.equal(statusOf(small).health, "HEALTH_OK");
       assert.deepEqual(osdPdbs(small), ["rook-ceph-osd"]);
-      assert.deepEqual(harmOf(small.world), []);
+      assert.deepEqual(harmOf(small.sim), []);
     });
 
   it("closes the monitors' PDB while one is out of quorum", () => {
     const small = cluster();
-    const pdb = () =>
-      objectOf(small.world, "PodDisruptionBudget", "rook-ceph-mon-pdb", "rook-ceph");
+    const pdb = () => objectOf(small.sim, "PodDisruptionBudget", "rook-ceph-mon-pdb", "rook-ceph");
     const allowed = () => (pdb().spec as { maxUnavailable: number }).maxUnavailable;
     drain(small, small.worker(1));
     small.rest();
@@ -57,9 +57,9 @@ describe("simulated Rook", () => {
   it("reports a second failure domain that goes down", () => {
     const small = cluster();
     restart(small, small.worker(1));
-    assert.deepEqual(harmOf(small.world), []);
+    assert.deepEqual(harmOf(small.sim), []);
     restart(small, small.worker(2));
-    assert.equal(harmOf(small.world).length, 1);
+    assert.equal(harmOf(small.sim).length, 1);
   });
 
   it("has no timer while idle, and refreshes its status with the next activity", () => {
@@ -67,7 +67,7 @@ describe("simulated Rook", () => {
     small.rest();
     assert.equal(small.clock.now(), 0);
     pass(small, 3_630);
-    cordon(small.world, small.controlPlane(1).name);
+    cordon(small.sim, small.controlPlane(1).name);
     small.rest();
     assert.deepEqual(statusOf(small), { health: "HEALTH_OK", lastChecked: "2026-01-01T01:00:00Z" });
   });

@@ -4,26 +4,26 @@ import { bootstrapManifests } from "../../../../../simulator/cluster/kubernetes/
 import { isCordoned } from "../../../../../simulator/cluster/kubernetes/read-objects";
 import { withAccessDefect } from "../../../../../simulator/cluster/defects/cluster-defects";
 import { configurationOf } from "../../../../../simulator/cluster/machine-configuration/read";
-import { objectOf, smallWorld } from "../fixtures/small-world";
+import { objectOf, smallSimulated } from "../fixtures/small-world";
 import { openTwoViews, type TwoViews } from "./two-views";
 
 const inventory = "talos-bootstrap-manifests-inventory";
 
 describe("cluster defects", () => {
   it("leave a cordon that Talos does not take for its own", () => {
-    const { world, worker, rest } = smallWorld();
+    const { sim, worker, rest } = smallSimulated();
     const node = worker(1).name;
-    plantDefect(world, { kind: "human-cordon", node });
+    plantDefect(sim, { kind: "human-cordon", node });
     rest();
-    const object = objectOf(world, "Node", node);
+    const object = objectOf(sim, "Node", node);
     assert.equal(isCordoned(object), true);
     assert.deepEqual(object.metadata.annotations, {});
   });
 
   it("change what runs where the change says so", () => {
-    const { world } = smallWorld();
-    plantDefect(world, { kind: "changed-object", object: "coredns" });
-    const pods = world.kubernetes
+    const { sim } = smallSimulated();
+    plantDefect(sim, { kind: "changed-object", object: "coredns" });
+    const pods = sim.kubernetes
       .list("Pod", "kube-system")
       .filter(({ metadata }) => metadata.labels?.["k8s-app"] === "kube-dns");
     assert.equal(pods.length, 3);
@@ -31,21 +31,21 @@ describe("cluster defects", () => {
 
   it("list a stale object in the inventory, and make one where Talos is too old to have it", () => {
     for (const talosVersion of ["1.12.0", "1.13.0"]) {
-      const { world } = smallWorld({ talosVersion });
+      const { sim } = smallSimulated({ talosVersion });
       const keys = () =>
-        Object.keys(world.kubernetes.get("ConfigMap", "kube-system", inventory)?.data ?? {});
+        Object.keys(sim.kubernetes.get("ConfigMap", "kube-system", inventory)?.data ?? {});
       const before = keys();
-      const wanted = bootstrapManifests(world).length;
-      const lift = plantDefect(world, { kind: "stale-inventory-object", name: "old" });
+      const wanted = bootstrapManifests(sim).length;
+      const clear = plantDefect(sim, { kind: "stale-inventory-object", name: "old" });
       assert.equal(keys().length, wanted + 1);
       assert.ok(keys().includes("kube-system_old__ConfigMap"));
       assert.equal(
-        objectOf(world, "ConfigMap", "old", "kube-system").metadata.annotations?.[
+        objectOf(sim, "ConfigMap", "old", "kube-system").metadata.annotations?.[
           "config.k8s.io/owning-inventory"
         ],
         inventory,
       );
-      lift();
+      clear();
       assert.deepEqual(keys(), before);
     }
   });
@@ -92,7 +92,7 @@ describe("withAccessDefect", () => {
     views = await openTwoViews(withAccessDefect({}, { kind: "reader-only" }));
     const roles = await views.same((view) => Promise.resolve(view.talosInspection.access().roles));
     assert.deepEqual(roles, ["os:reader"]);
-    const node = [...views.worlds[0].nodes.values()][0];
+    const node = [...views.clusters[0].nodes.values()][0];
     assert.ok(node);
     const volumes = await views.same((view) => view.talosInspection.volumes(node.address));
     assert.ok(volumes.length > 0);
@@ -109,34 +109,34 @@ describe("withAccessDefect", () => {
 
 describe("manager defects", () => {
   it("leave Omni's documents on every node, behind a configuration that can still be read", () => {
-    const { world } = smallWorld();
-    plantDefect(world, { kind: "managed-elsewhere", by: "omni" });
-    for (const node of world.nodes.values()) {
+    const { sim } = smallSimulated();
+    plantDefect(sim, { kind: "managed-elsewhere", by: "omni" });
+    for (const node of sim.nodes.values()) {
       assert.match(node.machineConfig, /^kind: SideroLinkConfig$/m);
       assert.equal(configurationOf(node).type, node.role);
     }
   });
 
   it("let tuppr's controller run beside its definitions", () => {
-    const { world } = smallWorld();
-    const lift = plantDefect(world, { kind: "managed-elsewhere", by: "tuppr" });
-    const pods = world.kubernetes.list("Pod", "default");
+    const { sim } = smallSimulated();
+    const clear = plantDefect(sim, { kind: "managed-elsewhere", by: "tuppr" });
+    const pods = sim.kubernetes.list("Pod", "default");
     assert.equal(pods.filter(({ metadata }) => metadata.labels?.app === "tuppr").length, 1);
-    lift();
-    assert.deepEqual(world.kubernetes.list("CustomResourceDefinition"), []);
+    clear();
+    assert.deepEqual(sim.kubernetes.list("CustomResourceDefinition"), []);
   });
 
   it("mark every Node for Cluster API and take only these marks back", () => {
-    const { world, controlPlane, worker } = smallWorld();
-    const node = objectOf(world, "Node", worker(1).name);
+    const { sim, controlPlane, worker } = smallSimulated();
+    const node = objectOf(sim, "Node", worker(1).name);
     node.metadata.annotations = { own: "mark" };
-    world.kubernetes.update(node);
-    const lift = plantDefect(world, { kind: "managed-elsewhere", by: "cluster-api" });
+    sim.kubernetes.update(node);
+    const clear = plantDefect(sim, { kind: "managed-elsewhere", by: "cluster-api" });
     const kindOf = (name: string) =>
-      objectOf(world, "Node", name).metadata.annotations?.["cluster.x-k8s.io/owner-kind"];
+      objectOf(sim, "Node", name).metadata.annotations?.["cluster.x-k8s.io/owner-kind"];
     assert.equal(kindOf(controlPlane(1).name), "TalosControlPlane");
     assert.equal(kindOf(worker(1).name), "MachineSet");
-    lift();
-    assert.deepEqual(objectOf(world, "Node", worker(1).name).metadata.annotations, { own: "mark" });
+    clear();
+    assert.deepEqual(objectOf(sim, "Node", worker(1).name).metadata.annotations, { own: "mark" });
   });
 });

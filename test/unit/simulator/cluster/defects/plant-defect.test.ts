@@ -4,7 +4,7 @@ import type { PlacedPodFacts } from "../../../../../provider/ports/inspection";
 import type { Defect } from "../../../../../simulator/cluster/defects/defect";
 import { defectKinds, plantDefect } from "../../../../../simulator/cluster/defects/plant-defect";
 import { inventoryKey } from "../../../../../simulator/cluster/kubernetes/bootstrap-manifests";
-import { smallWorld, worldError } from "../fixtures/small-world";
+import { smallSimulated, simulatedError } from "../fixtures/small-world";
 import { openTwoViews, type TwoViews, type View } from "./two-views";
 
 const node = "demo-worker-1";
@@ -336,11 +336,11 @@ describe("plantDefect", () => {
     const see = sights[defect.kind];
     it(`shows ${Object.values(defect).join(" ")} in memory and over the wire until it is lifted`, async () => {
       assert.deepEqual(await views.same(see), healthy);
-      const lift = views.plant(defect);
+      const clear = views.plant(defect);
       try {
         assert.deepEqual(await views.same(see), planted);
       } finally {
-        lift();
+        clear();
       }
       assert.deepEqual(await views.same(see), healthy);
     });
@@ -354,13 +354,13 @@ describe("plantDefect", () => {
           Object.fromEntries(leases.map((lease) => [lease.node, lease.renewedAt - view.now()])),
         );
     for (const skewMs of [90_000, -90_000]) {
-      const lift = views.plant({ kind: "clock-skew", node, skewMs });
+      const clear = views.plant({ kind: "clock-skew", node, skewMs });
       for (const found of await views.both(ages)) {
         // A kubelet renews every 10 s of the world, which are less in the sandbox's real time.
         assert.ok(Math.abs((found[node] ?? 0) - skewMs) <= 10_500, JSON.stringify(found));
         assert.ok(Math.abs(found[other] ?? Infinity) <= 10_500, JSON.stringify(found));
       }
-      lift();
+      clear();
     }
     for (const found of await views.both(ages))
       for (const age of Object.values(found)) assert.ok(Math.abs(age) <= 10_500);
@@ -375,27 +375,30 @@ describe("plantDefect", () => {
   });
 
   it("refuses nodes and members that do not exist", () => {
-    const { world } = smallWorld();
-    const plant = (defect: Defect) => () => plantDefect(world, defect);
-    assert.throws(plant({ kind: "bare-pod", node: "stranger" }), worldError("not-found"));
+    const { sim } = smallSimulated();
+    const plant = (defect: Defect) => () => plantDefect(sim, defect);
+    assert.throws(plant({ kind: "bare-pod", node: "stranger" }), simulatedError("not-found"));
     assert.throws(
       plant({ kind: "clock-skew", node: "stranger", skewMs: 1 }),
-      worldError("not-found"),
+      simulatedError("not-found"),
     );
-    assert.throws(plant({ kind: "etcd-learner", node }), worldError("not-found", /no etcd member/));
-    assert.equal(world.defects.size, 0);
+    assert.throws(
+      plant({ kind: "etcd-learner", node }),
+      simulatedError("not-found", /no etcd member/),
+    );
+    assert.equal(sim.defects.size, 0);
   });
 
   it("says nothing in the log and lets no defect be lifted twice", () => {
-    const { world, rest } = smallWorld();
+    const { sim, rest } = smallSimulated();
     for (const [defect] of sightings) {
-      const lift = plantDefect(world, { ...defect });
-      assert.equal(world.defects.size, 1);
-      lift();
-      lift();
-      assert.equal(world.defects.size, 0);
+      const clear = plantDefect(sim, { ...defect });
+      assert.equal(sim.defects.size, 1);
+      clear();
+      clear();
+      assert.equal(sim.defects.size, 0);
     }
     rest();
-    assert.deepEqual(world.log, []);
+    assert.deepEqual(sim.log, []);
   });
 });

@@ -5,16 +5,22 @@ import { join } from "node:path";
 import { kubernetesApi } from "../../../../../provider/adapters/kubernetes/kubernetes-api";
 import { kubernetesInspection } from "../../../../../provider/adapters/kubernetes/kubernetes-inspection";
 import type { KubernetesApi, TalosApi } from "../../../../../provider/ports";
-import type { KubernetesInspection, TalosInspection } from "../../../../../provider/ports/inspection";
+import type {
+  KubernetesInspection,
+  TalosInspection,
+} from "../../../../../provider/ports/inspection";
 import { systemClock } from "../../../../../provider/adapters/system/clock";
 import { talosApi, talosInspection } from "../../../../../provider/adapters/talos/talos-api";
 import { parseTalosconfig } from "../../../../../provider/adapters/talos/talosconfig";
 import { inProcessPorts } from "../../../../../simulator/in-process";
-import { startSandbox } from "../../../../../simulator/start-simulator";
-import { createWorld, type CreateWorldOptions } from "../../../../../simulator/cluster/create-cluster";
+import { startSimulator } from "../../../../../simulator/start-simulator";
+import {
+  createCluster,
+  type CreateClusterOptions,
+} from "../../../../../simulator/cluster/create-cluster";
 import type { Defect } from "../../../../../simulator/cluster/defects/defect";
 import { plantDefect } from "../../../../../simulator/cluster/defects/plant-defect";
-import type { World } from "../../../../../simulator/cluster/types";
+import type { SimulatedCluster } from "../../../../../simulator/cluster/types";
 import { virtualClock, settle } from "../../../../../simulator/cluster/clocks";
 
 /** The reads of a cluster, whichever way they go. */
@@ -35,18 +41,18 @@ export interface TwoViews {
   both<T>(read: (view: View) => Promise<T>): Promise<readonly [T, T]>;
   /** Plants in both worlds; the returned function lifts in both. */
   plant(defect: Defect): () => void;
-  readonly worlds: readonly [World, World];
+  readonly clusters: readonly [SimulatedCluster, SimulatedCluster];
   close(): Promise<void>;
 }
 
 /** Opens both views of clusters with these options. */
-export async function openTwoViews(options: CreateWorldOptions = {}): Promise<TwoViews> {
+export async function openTwoViews(options: CreateClusterOptions = {}): Promise<TwoViews> {
   const clock = virtualClock();
-  const inMemory = createWorld(options, clock);
+  const inMemory = createCluster(options, clock);
   const ports = inProcessPorts(inMemory, { talosctlVersion: "1.13.0" });
   const directory = await mkdtemp(join(tmpdir(), "two-views-"));
-  const sandbox = await startSandbox({ world: options, directory: join(directory, "sandbox") });
-  const overWire = wireView(sandbox);
+  const simulator = await startSimulator({ sim: options, directory: join(directory, "sandbox") });
+  const overWire = wireView(simulator);
   const readInMemory = <T>(read: (view: View) => Promise<T>): Promise<T> =>
     settle(clock, read({ ...ports, now: () => ports.clock.now() }));
   const both = async <T>(read: (view: View) => Promise<T>): Promise<readonly [T, T]> => [
@@ -54,7 +60,7 @@ export async function openTwoViews(options: CreateWorldOptions = {}): Promise<Tw
     await read(overWire),
   ];
   return {
-    worlds: [inMemory, sandbox.world],
+    clusters: [inMemory, simulator.sim],
     both,
     same: async (read) => {
       const [first, second] = await both(read);
@@ -62,14 +68,14 @@ export async function openTwoViews(options: CreateWorldOptions = {}): Promise<Tw
       return first;
     },
     plant: (defect) => {
-      const lifts = [inMemory, sandbox.world].map((world) => plantDefect(world, { ...defect }));
+      const clears = [inMemory, simulator.sim].map((sim) => plantDefect(sim, { ...defect }));
       return () => {
-        for (const lift of lifts) lift();
+        for (const clear of clears) clear();
       };
     },
     close: async () => {
       overWire.close();
-      sandbox.stop();
+      simulator.stop();
       await rm(directory, { recursive: true });
     },
   };

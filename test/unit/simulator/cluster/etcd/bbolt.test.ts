@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import fc from "fast-check";
 import { readDatabase, writeDatabase } from "../../../../../simulator/cluster/etcd/bbolt";
-import { WorldError } from "../../../../../simulator/cluster/cluster-error";
-import { worldError } from "../fixtures/small-world";
+import { ClusterError } from "../../../../../simulator/cluster/cluster-error";
+import { simulatedError } from "../fixtures/small-world";
 
 describe("readDatabase", () => {
   const entries = Array.from({ length: 200 }, (_, index) => ({
@@ -17,9 +17,12 @@ describe("readDatabase", () => {
   });
 
   it("refuses a file of which something is missing, and one that is none", () => {
-    assert.throws(() => readDatabase(file.subarray(0, -4096)), worldError("internal", /missing/));
-    assert.throws(() => readDatabase(Buffer.alloc(0)), worldError("internal"));
-    assert.throws(() => readDatabase(Buffer.alloc(16_384)), worldError("internal", /magic/));
+    assert.throws(
+      () => readDatabase(file.subarray(0, -4096)),
+      simulatedError("internal", /missing/),
+    );
+    assert.throws(() => readDatabase(Buffer.alloc(0)), simulatedError("internal"));
+    assert.throws(() => readDatabase(Buffer.alloc(16_384)), simulatedError("internal", /magic/));
   });
 
   it("ends with a WorldError or with entries, whatever byte is another", () => {
@@ -30,7 +33,7 @@ describe("readDatabase", () => {
         try {
           assert.ok(readDatabase(broken).size <= 1);
         } catch (error) {
-          assert.ok(error instanceof WorldError, String(error));
+          assert.ok(error instanceof ClusterError, String(error));
         }
       }),
       { numRuns: 500 },

@@ -11,8 +11,8 @@ import {
   registryKey,
   restoreSnapshot,
 } from "../../../../../simulator/cluster/etcd/snapshot";
-import type { World } from "../../../../../simulator/cluster/types";
-import { smallWorld, worldError } from "../fixtures/small-world";
+import type { SimulatedCluster } from "../../../../../simulator/cluster/types";
+import { smallSimulated, simulatedError } from "../fixtures/small-world";
 
 describe("keyValue", () => {
   it("writes the fields of mvccpb.KeyValue (etcd v3.6.0 api/mvccpb/kv.proto)", () => {
@@ -51,8 +51,8 @@ describe("readKeyValue", () => {
 
 const prefixes = ["/registry/minions/", "/registry/pods/", "/registry/services/specs/"];
 
-function contentOf(world: World) {
-  const database = writeDatabase(etcdBuckets(world));
+function contentOf(sim: SimulatedCluster) {
+  const database = writeDatabase(etcdBuckets(sim));
   return readContent(
     (offset, length) => Promise.resolve(database.subarray(offset, offset + length)),
     prefixes,
@@ -61,40 +61,40 @@ function contentOf(world: World) {
 
 describe("etcdBuckets", () => {
   it("hold the objects of Kubernetes, the members, and the revision that etcd has", async () => {
-    const { world } = smallWorld();
-    const { revision, counts, memberIds } = await contentOf(world);
-    assert.equal(revision, world.etcd.revision);
-    assert.deepEqual(memberIds, world.etcd.members.map(({ id }) => id.toString(16)).sort());
+    const { sim } = smallSimulated();
+    const { revision, counts, memberIds } = await contentOf(sim);
+    assert.equal(revision, sim.etcd.revision);
+    assert.deepEqual(memberIds, sim.etcd.members.map(({ id }) => id.toString(16)).sort());
     assert.deepEqual(
       counts,
       Object.fromEntries(
         ["Node", "Pod", "Service"].map((kind, index) => [
           prefixes[index],
-          world.kubernetes.list(kind).length,
+          sim.kubernetes.list(kind).length,
         ]),
       ),
     );
   });
 
   it("have the revision also where the last write was no object, or took one away", async () => {
-    const { world } = smallWorld();
-    commitWrite(world.etcd);
-    assert.equal((await contentOf(world)).revision, world.etcd.revision);
-    const pod = world.kubernetes.list("Pod")[0];
+    const { sim } = smallSimulated();
+    commitWrite(sim.etcd);
+    assert.equal((await contentOf(sim)).revision, sim.etcd.revision);
+    const pod = sim.kubernetes.list("Pod")[0];
     assert.ok(pod !== undefined);
-    world.kubernetes.delete("Pod", pod.metadata.namespace, pod.metadata.name);
-    const { revision, counts } = await contentOf(world);
-    assert.equal(revision, world.etcd.revision);
-    assert.equal(counts["/registry/pods/"], world.kubernetes.list("Pod").length);
+    sim.kubernetes.delete("Pod", pod.metadata.namespace, pod.metadata.name);
+    const { revision, counts } = await contentOf(sim);
+    assert.equal(revision, sim.etcd.revision);
+    assert.equal(counts["/registry/pods/"], sim.kubernetes.list("Pod").length);
   });
 
   it("keep each object as the API server serves it", () => {
-    const { world } = smallWorld();
-    const values = etcdBuckets(world)
+    const { sim } = smallSimulated();
+    const values = etcdBuckets(sim)
       .find(({ name }) => name === "key")
       ?.entries.map(({ value }) => readKeyValue(value));
     const node = values?.find(({ key }) => key === "/registry/minions/demo-worker-1");
-    const object = world.kubernetes.get("Node", undefined, "demo-worker-1");
+    const object = sim.kubernetes.get("Node", undefined, "demo-worker-1");
     assert.deepEqual(JSON.parse(node?.value ?? ""), object);
     assert.equal(String(node?.modRevision), object?.metadata.resourceVersion);
   });
@@ -154,7 +154,7 @@ function pod(name: string, resourceVersion: string): { key: string; value: strin
 
 describe("restoreSnapshot", () => {
   it("keeps the last write of every key, and none that was deleted", () => {
-    const { world, controlPlane } = smallWorld();
+    const { sim, controlPlane } = smallSimulated();
     const file = snapshotOf([
       pod("one", "1"),
       pod("two", "2"),
@@ -162,27 +162,27 @@ describe("restoreSnapshot", () => {
       { key: "/registry/pods/default/two" },
       { key: "compact_rev_key", value: "{}" },
     ]);
-    restoreSnapshot(world, controlPlane(1), { file, skipHashCheck: false });
-    assert.equal(world.etcd.revision, 5);
+    restoreSnapshot(sim, controlPlane(1), { file, skipHashCheck: false });
+    assert.equal(sim.etcd.revision, 5);
     assert.deepEqual(
-      world.kubernetes.list("Pod").map(({ metadata }) => [metadata.name, metadata.resourceVersion]),
+      sim.kubernetes.list("Pod").map(({ metadata }) => [metadata.name, metadata.resourceVersion]),
       [["one", "3"]],
     );
-    assert.deepEqual(world.kubernetes.list("Node"), []);
+    assert.deepEqual(sim.kubernetes.list("Node"), []);
     assert.deepEqual(
-      world.etcd.members.map(({ node, id }) => [node, id === world.etcd.leader]),
+      sim.etcd.members.map(({ node, id }) => [node, id === sim.etcd.leader]),
       [[controlPlane(1).name, true]],
     );
   });
 
   it("refuses what the API server of a real cluster wrote", () => {
-    const { world, controlPlane } = smallWorld();
+    const { sim, controlPlane } = smallSimulated();
     const file = snapshotOf([{ key: "/registry/pods/default/one", value: "k8s\0binary" }]);
-    const { members } = world.etcd;
+    const { members } = sim.etcd;
     const before = [...members];
     assert.throws(
-      () => restoreSnapshot(world, controlPlane(1), { file, skipHashCheck: false }),
-      worldError("internal", /no object of a sandbox/),
+      () => restoreSnapshot(sim, controlPlane(1), { file, skipHashCheck: false }),
+      simulatedError("internal", /no object of a sandbox/),
     );
     assert.deepEqual(members, before);
   });

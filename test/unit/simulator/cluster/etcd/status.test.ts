@@ -8,37 +8,37 @@ import {
   statusErrors,
   validateForUpgrade,
 } from "../../../../../simulator/cluster/etcd/status";
-import type { WorldEtcdMember } from "../../../../../simulator/cluster/types";
-import { testWorld } from "../../talos-api/fixtures/test-call";
-import { smallWorld, worldError } from "../fixtures/small-world";
+import type { SimulatedEtcdMember } from "../../../../../simulator/cluster/types";
+import { testSimulated } from "../../talos-api/fixtures/test-call";
+import { smallSimulated, simulatedError } from "../fixtures/small-world";
 
 describe("localMember", () => {
   it("is the started member of the node", () => {
-    const { world, controlPlane } = smallWorld();
-    assert.equal(localMember(world, controlPlane(2), "etcd status").node, controlPlane(2).name);
+    const { sim, controlPlane } = smallSimulated();
+    assert.equal(localMember(sim, controlPlane(2), "etcd status").node, controlPlane(2).name);
   });
 
   it("does not exist on workers, in Talos' words (talos.md §1.6)", () => {
-    const { world, worker } = smallWorld();
+    const { sim, worker } = smallSimulated();
     assert.throws(
-      () => localMember(world, worker(1), "etcd snapshot"),
-      worldError("unimplemented", /etcd snapshot is only available on control plane nodes/),
+      () => localMember(sim, worker(1), "etcd snapshot"),
+      simulatedError("unimplemented", /etcd snapshot is only available on control plane nodes/),
     );
   });
 
   it("does not answer while it is stopped", () => {
-    const { world, controlPlane } = smallWorld();
-    stopMember(world, controlPlane(2));
+    const { sim, controlPlane } = smallSimulated();
+    stopMember(sim, controlPlane(2));
     assert.throws(
-      () => localMember(world, controlPlane(2), "etcd status"),
-      worldError("unavailable"),
+      () => localMember(sim, controlPlane(2), "etcd status"),
+      simulatedError("unavailable"),
     );
   });
 });
 
 describe("refuseAsLearner", () => {
   const member = (isLearner: boolean) => {
-    const [first] = testWorld().world.etcd.members;
+    const [first] = testSimulated().sim.etcd.members;
     assert.ok(first !== undefined);
     return { ...first, isLearner };
   };
@@ -60,16 +60,16 @@ describe("refuseAsLearner", () => {
 
 describe("statusErrors", () => {
   it("name the alarms of every member, in the words of etcd, and a leader that is missing", () => {
-    const { world } = testWorld();
-    const [first, second] = world.etcd.members;
+    const { sim } = testSimulated();
+    const [first, second] = sim.etcd.members;
     assert.ok(first && second);
-    assert.deepEqual(statusErrors(world, first), []);
+    assert.deepEqual(statusErrors(sim, first), []);
     second.alarms = ["NOSPACE"];
     const alarm = `memberID:${String(second.id)} alarm:NOSPACE `;
-    assert.deepEqual(statusErrors(world, first), [alarm]);
-    world.etcd.leader = undefined;
+    assert.deepEqual(statusErrors(sim, first), [alarm]);
+    sim.etcd.leader = undefined;
     first.errors = ["etcdserver: corrupt"];
-    const told = statusErrors(world, first);
+    const told = statusErrors(sim, first);
     assert.deepEqual(told, ["etcdserver: corrupt", "etcdserver: no leader", alarm]);
     assert.deepEqual(ownErrors([...told, "alarm:CORRUPT "]), ["etcdserver: corrupt"]);
   });
@@ -79,16 +79,16 @@ describe("statusErrors", () => {
 describe("validateForUpgrade", () => {
   for (const controlPlanes of [1, 3, 5])
     it(`lets ${String(controlPlanes)} healthy members pass`, () => {
-      assert.equal(validateForUpgrade(smallWorld({ controlPlanes }).world.etcd), undefined);
+      assert.equal(validateForUpgrade(smallSimulated({ controlPlanes }).sim.etcd), undefined);
     });
 
   it("refuses exactly two members", () => {
-    const { world } = smallWorld({ controlPlanes: 2 });
-    assert.match(validateForUpgrade(world.etcd) ?? "", /count\(2\) is insufficient/);
+    const { sim } = smallSimulated({ controlPlanes: 2 });
+    assert.match(validateForUpgrade(sim.etcd) ?? "", /count\(2\) is insufficient/);
   });
 
   const refusals: Readonly<
-    Record<string, readonly [(member: WorldEtcdMember) => unknown, RegExp]>
+    Record<string, readonly [(member: SimulatedEtcdMember) => unknown, RegExp]>
   > = {
     "a member that does not run": [
       (member) => (member.isStarted = false),
@@ -102,7 +102,7 @@ describe("validateForUpgrade", () => {
   };
   for (const [name, [change, message]] of Object.entries(refusals))
     it(`refuses ${name}`, () => {
-      const { etcd } = smallWorld().world;
+      const { etcd } = smallSimulated().sim;
       const member = etcd.members.find(({ id }) => id !== etcd.leader);
       assert.ok(member);
       Object.assign(member, { id: 0xabn });
@@ -111,8 +111,8 @@ describe("validateForUpgrade", () => {
     });
 
   it("waits in vain without quorum", () => {
-    const { world, controlPlane } = smallWorld();
-    for (const number of [2, 3]) stopMember(world, controlPlane(number));
-    assert.match(validateForUpgrade(world.etcd) ?? "", /deadline exceeded/);
+    const { sim, controlPlane } = smallSimulated();
+    for (const number of [2, 3]) stopMember(sim, controlPlane(number));
+    assert.match(validateForUpgrade(sim.etcd) ?? "", /deadline exceeded/);
   });
 });

@@ -9,15 +9,15 @@ import {
 } from "../../../../../simulator/cluster/factory/registry";
 import { talosReleases } from "../../../../../simulator/cluster/factory/releases";
 import { armFault } from "../../../../../simulator/cluster/faults";
-import { imageOf, smallWorld } from "../fixtures/small-world";
+import { imageOf, smallSimulated } from "../fixtures/small-world";
 
 describe("isPublished", () => {
   const repository = `metal-installer/${emptySchematic}`;
 
   it("tells by registry, or by any where none is named", () => {
-    const { world } = smallWorld();
+    const { sim } = smallSimulated();
     const ask = (registry: string | undefined, name: string, tag: string): boolean =>
-      isPublished(world, { registry, repository: name, tag });
+      isPublished(sim, { registry, repository: name, tag });
     assert.equal(ask("factory.talos.dev", repository, "v1.13.0"), true);
     assert.equal(ask("factory.example.org", repository, "v1.13.0"), false);
     assert.equal(ask(undefined, repository, "v1.13.0"), true);
@@ -28,15 +28,15 @@ describe("isPublished", () => {
   });
 
   it("hides a missing image under every host of the factory", () => {
-    const { world } = smallWorld();
-    const lift = armFault(world, {
+    const { sim } = smallSimulated();
+    const clear = armFault(sim, {
       kind: "image-missing",
       reference: `factory.talos.dev/${repository}:v1.13.0`,
     });
     const question = { registry: undefined, repository, tag: "v1.13.0" };
-    assert.equal(isPublished(world, question), false);
-    lift();
-    assert.equal(isPublished(world, question), true);
+    assert.equal(isPublished(sim, question), false);
+    clear();
+    assert.equal(isPublished(sim, question), true);
   });
 });
 
@@ -55,25 +55,25 @@ describe("isFactoryRepository", () => {
 });
 
 describe("findImage", () => {
-  const { world } = smallWorld();
-  const schematic = world.options.schematic?.id ?? "";
+  const { sim } = smallSimulated();
+  const schematic = sim.options.schematic?.id ?? "";
 
   it("finds an installer with the extensions of its schematic", () => {
-    const found = findImage(world, imageOf(world, "1.13.0"));
+    const found = findImage(sim, imageOf(sim, "1.13.0"));
     assert.ok(found?.kind === "installer");
     assert.equal(found.system.talosVersion, "1.13.0");
-    assert.deepEqual(found.system.extensions, world.options.schematic?.extensions);
+    assert.deepEqual(found.system.extensions, sim.options.schematic?.extensions);
   });
 
   it("finds the empty schematic, without extensions", () => {
-    const found = findImage(world, `factory.talos.dev/metal-installer/${emptySchematic}:v1.13.0`);
+    const found = findImage(sim, `factory.talos.dev/metal-installer/${emptySchematic}:v1.13.0`);
     assert.ok(found?.kind === "installer");
     assert.deepEqual(found.system.extensions, []);
   });
 
   it("tells Secure Boot images by their name, and takes a digest", () => {
     const name = `factory.talos.dev/metal-installer-secureboot/${schematic}:v1.13.0`;
-    const found = findImage(world, `${name}@sha256:${"a".repeat(64)}`);
+    const found = findImage(sim, `${name}@sha256:${"a".repeat(64)}`);
     assert.ok(found?.kind === "installer");
     assert.equal(found.secureBoot, true);
     assert.equal(found.system.image, name);
@@ -85,7 +85,7 @@ describe("findImage", () => {
   ];
   for (const [reference, component] of kubernetes)
     it(`finds ${reference}`, () => {
-      assert.deepEqual(findImage(world, reference), {
+      assert.deepEqual(findImage(sim, reference), {
         kind: "kubernetes",
         component,
         version: "1.35.1",
@@ -93,8 +93,8 @@ describe("findImage", () => {
     });
 
   it("finds the plain installer up to 1.13 only (v1.14.0-rc.1 hack/release.toml)", () => {
-    assert.equal(findImage(world, "ghcr.io/siderolabs/installer:v1.13.9")?.kind, "installer");
-    assert.equal(findImage(world, "ghcr.io/siderolabs/installer:v1.14.0"), undefined);
+    assert.equal(findImage(sim, "ghcr.io/siderolabs/installer:v1.13.9")?.kind, "installer");
+    assert.equal(findImage(sim, "ghcr.io/siderolabs/installer:v1.14.0"), undefined);
   });
 
   const missing = [
@@ -108,15 +108,15 @@ describe("findImage", () => {
   ];
   for (const [what, reference] of missing)
     it(`does not find ${what ?? ""}`, () => {
-      assert.equal(findImage(world, reference ?? ""), undefined);
+      assert.equal(findImage(sim, reference ?? ""), undefined);
     });
 
   it("does not find what a fault hides, until it is lifted", () => {
-    const image = imageOf(world, "1.12.1");
-    const lift = armFault(world, { kind: "image-missing", reference: image });
-    assert.equal(findImage(world, image), undefined);
-    lift();
-    assert.ok(findImage(world, image));
+    const image = imageOf(sim, "1.12.1");
+    const clear = armFault(sim, { kind: "image-missing", reference: image });
+    assert.equal(findImage(sim, image), undefined);
+    clear();
+    assert.ok(findImage(sim, image));
   });
 });
 
@@ -131,11 +131,11 @@ describe("pinned", () => {
 
 describe("talosReleases", () => {
   it("are those whose images are found", () => {
-    const { world } = smallWorld();
+    const { sim } = smallSimulated();
     const releases = talosReleases();
     assert.equal(new Set(releases).size, releases.length);
     for (const version of releases)
-      assert.equal(findImage(world, imageOf(world, version))?.kind, "installer", version);
+      assert.equal(findImage(sim, imageOf(sim, version))?.kind, "installer", version);
     assert.ok(!releases.includes("1.13.99"));
   });
 });

@@ -17,13 +17,13 @@ import {
 import { pullImage } from "../../../../../simulator/cluster/node/install";
 import { reboot } from "../../../../../simulator/cluster/operations/power";
 import { upgradeLifecycle } from "../../../../../simulator/cluster/operations/upgrade";
-import { smallWorld, worldError } from "../fixtures/small-world";
+import { smallSimulated, simulatedError } from "../fixtures/small-world";
 
 describe("officialExtensions", () => {
   it("come and go with Talos' minors, sorted by name", () => {
-    const { world } = smallWorld();
+    const { sim } = smallSimulated();
     const names = (version: string): string[] =>
-      officialExtensions(world, version).map(({ name }) => name);
+      officialExtensions(sim, version).map(({ name }) => name);
     assert.ok(names("1.12.0").includes("siderolabs/xdma-driver"));
     assert.ok(!names("1.13.0").includes("siderolabs/xdma-driver"));
     assert.ok(!names("1.10.0").includes("siderolabs/netbird"));
@@ -33,9 +33,9 @@ describe("officialExtensions", () => {
   it("hold what the world began with, and nothing that was only asked for", () => {
     const extensions = [{ name: "own-driver", version: "1" }];
     const schematic = { id: "ab".repeat(32), factory: "factory.local", extensions };
-    const { world } = smallWorld({ schematic });
-    createSchematic(world, "customization: {systemExtensions: {officialExtensions: [me/no]}}");
-    const found = officialExtensions(world, "1.13.0");
+    const { sim } = smallSimulated({ schematic });
+    createSchematic(sim, "customization: {systemExtensions: {officialExtensions: [me/no]}}");
+    const found = officialExtensions(sim, "1.13.0");
     assert.ok(found.some(({ name }) => name === "siderolabs/own-driver"));
     assert.ok(!found.some(({ name }) => name === "me/no"));
   });
@@ -43,21 +43,18 @@ describe("officialExtensions", () => {
 
 describe("builtExtensions", () => {
   it("are named as a node reports them, in the schematic's order, other names followed", () => {
-    const { world } = smallWorld();
-    assert.deepEqual(
-      builtExtensions(world, ["siderolabs/zfs", "siderolabs/i915-ucode"], "1.13.0"),
-      [
-        { name: "zfs", version: "2.3.3" },
-        { name: "i915", version: "20250917" },
-      ],
-    );
+    const { sim } = smallSimulated();
+    assert.deepEqual(builtExtensions(sim, ["siderolabs/zfs", "siderolabs/i915-ucode"], "1.13.0"), [
+      { name: "zfs", version: "2.3.3" },
+      { name: "i915", version: "20250917" },
+    ]);
   });
 
   it("are none where one is missing", () => {
-    const { world } = smallWorld();
+    const { sim } = smallSimulated();
     const wanted = ["siderolabs/zfs", "siderolabs/xdma-driver"];
-    assert.equal(builtExtensions(world, wanted, "1.12.0")?.length, 2);
-    assert.equal(builtExtensions(world, wanted, "1.13.0"), undefined);
+    assert.equal(builtExtensions(sim, wanted, "1.12.0")?.length, 2);
+    assert.equal(builtExtensions(sim, wanted, "1.13.0"), undefined);
   });
 });
 
@@ -80,38 +77,36 @@ const withZfs = "customization: {systemExtensions: {officialExtensions: [siderol
 
 describe("schematics of the world's factory", () => {
   it("are those that it began with, and whose text has their id", () => {
-    const { world } = smallWorld();
-    for (const id of [emptySchematic, world.options.schematic?.id ?? ""]) {
-      const text = schematicText(world, id) ?? "";
+    const { sim } = smallSimulated();
+    for (const id of [emptySchematic, sim.options.schematic?.id ?? ""]) {
+      const text = schematicText(sim, id) ?? "";
       assert.equal(createHash("sha256").update(text).digest("hex"), id);
     }
-    assert.equal(schematicText(world, "0".repeat(64)), undefined);
+    assert.equal(schematicText(sim, "0".repeat(64)), undefined);
   });
 
   it("become known when they are posted, which changes no cluster", () => {
-    const { world } = smallWorld();
-    const { id, yaml } = createSchematic(world, withZfs);
-    assert.equal(schematicText(world, id), yaml);
-    assert.deepEqual(createSchematic(world, yaml), { id, yaml });
+    const { sim } = smallSimulated();
+    const { id, yaml } = createSchematic(sim, withZfs);
+    assert.equal(schematicText(sim, id), yaml);
+    assert.deepEqual(createSchematic(sim, yaml), { id, yaml });
     assert.deepEqual(
-      world.log.map(({ action, isMutation }) => [action, isMutation]),
+      sim.log.map(({ action, isMutation }) => [action, isMutation]),
       [["schematic-created", false]],
     );
   });
 
   it("run on a node after an upgrade to their image", async () => {
-    const { world, worker, play, rest } = smallWorld({ talosVersion: "1.13.0" });
-    const { id } = createSchematic(world, withZfs);
+    const { sim, worker, play, rest } = smallSimulated({ talosVersion: "1.13.0" });
+    const { id } = createSchematic(sim, withZfs);
     const node = worker(1);
     const request = {
       namespace: "system",
       image: `factory.talos.dev/metal-installer/${id}:v1.13.9`,
     } as const;
-    const { name } = await play(pullImage(world, node, request, () => undefined));
-    await play(
-      upgradeLifecycle(world, node, { namespace: "system", image: name }, () => undefined),
-    );
-    reboot(world, node, "default");
+    const { name } = await play(pullImage(sim, node, request, () => undefined));
+    await play(upgradeLifecycle(sim, node, { namespace: "system", image: name }, () => undefined));
+    reboot(sim, node, "default");
     rest();
     assert.equal(node.running.schematicId, id);
     assert.deepEqual(node.running.extensions, [{ name: "zfs", version: "2.3.3" }]);
@@ -157,9 +152,9 @@ describe("canonicalSchematic", () => {
     };
     const provider = parseSchematic(schematic);
     assert.ok(typeof provider !== "string");
-    const world = canonicalSchematic(JSON.stringify(schematic));
-    assert.equal(world.yaml, provider.canonicalYaml);
-    assert.deepEqual(world.extensions, ["siderolabs/zfs"]);
+    const sim = canonicalSchematic(JSON.stringify(schematic));
+    assert.equal(sim.yaml, provider.canonicalYaml);
+    assert.deepEqual(sim.extensions, ["siderolabs/zfs"]);
   });
 
   it("refuses what is no schematic", () => {
@@ -172,23 +167,27 @@ describe("canonicalSchematic", () => {
       ["customization: {embeddedMachineConfiguration: |\n  a\n  b\n}", /invalid schematic/],
       ['customization: {embeddedMachineConfiguration: "a\\nb"}', /several lines/],
     ] as const)
-      assert.throws(() => canonicalSchematic(text), worldError("invalid-argument", message), text);
+      assert.throws(
+        () => canonicalSchematic(text),
+        simulatedError("invalid-argument", message),
+        text,
+      );
   });
 });
 
 describe("a world's factory", () => {
   it("is known under the public host, its own, and those that are added for a while", () => {
     const schematic = { id: "ab".repeat(32), factory: "factory.local", extensions: [] };
-    const { world } = smallWorld({ schematic });
-    assert.deepEqual([...factoryHosts(world)], ["factory.talos.dev", "factory.local"]);
-    const forget = addFactoryHost(world, "127.0.0.1:1");
-    assert.ok(factoryHosts(world).has("127.0.0.1:1"));
+    const { sim } = smallSimulated({ schematic });
+    assert.deepEqual([...factoryHosts(sim)], ["factory.talos.dev", "factory.local"]);
+    const forget = addFactoryHost(sim, "127.0.0.1:1");
+    assert.ok(factoryHosts(sim).has("127.0.0.1:1"));
     forget();
-    assert.ok(!factoryHosts(world).has("127.0.0.1:1"));
+    assert.ok(!factoryHosts(sim).has("127.0.0.1:1"));
   });
 
   it("is each world's own", () => {
-    const [first, second] = [smallWorld().world, smallWorld().world];
+    const [first, second] = [smallSimulated().sim, smallSimulated().sim];
     storedSchematics(first).set("x", { yaml: "", extensions: [] });
     assert.equal(storedSchematics(first).size, 1);
     assert.equal(storedSchematics(second).size, 0);

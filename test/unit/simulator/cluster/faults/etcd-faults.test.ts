@@ -7,8 +7,8 @@ import {
   moveLeaderAtWorst,
   noteEtcdSeen,
 } from "../../../../../simulator/cluster/faults/etcd-faults";
-import { startWorld } from "../../in-process/start-world";
-import { smallWorld } from "../fixtures/small-world";
+import { startCluster } from "../../in-process/start-world";
+import { smallSimulated } from "../fixtures/small-world";
 import { controlPlane, faulty, nodeOf, rebootAndRest, upgrade, worker } from "./fixture";
 
 describe("etcd-alarm and etcd-corrupt", () => {
@@ -18,52 +18,52 @@ describe("etcd-alarm and etcd-corrupt", () => {
   ] as const)
     it(`raises ${alarm} of its member, counts when it is seen, and is taken back`, () => {
       const at = faulty({ kind, node: controlPlane });
-      assert.deepEqual(memberOf(at.world, controlPlane)?.alarms, [alarm]);
+      assert.deepEqual(memberOf(at.sim, controlPlane)?.alarms, [alarm]);
       assert.equal(at.fired(), 0);
-      noteEtcdSeen(at.world);
+      noteEtcdSeen(at.sim);
       assert.equal(at.fired(), 1);
-      at.lift();
-      assert.deepEqual(memberOf(at.world, controlPlane)?.alarms, []);
+      at.clear();
+      assert.deepEqual(memberOf(at.sim, controlPlane)?.alarms, []);
     });
 
   it("takes back only what it raised", () => {
-    const at = smallWorld();
-    const member = memberOf(at.world, controlPlane);
+    const at = smallSimulated();
+    const member = memberOf(at.sim, controlPlane);
     assert.ok(member);
-    const first = armAlarm(at.world, controlPlane, "NOSPACE");
-    armAlarm(at.world, controlPlane, "CORRUPT");
+    const first = armAlarm(at.sim, controlPlane, "NOSPACE");
+    armAlarm(at.sim, controlPlane, "CORRUPT");
     first();
     first();
     assert.deepEqual(member.alarms, ["CORRUPT"]);
   });
 
   it("has nothing to raise on a worker", () => {
-    const at = smallWorld();
-    armAlarm(at.world, worker, "NOSPACE");
-    assert.ok(at.world.etcd.members.every(({ alarms }) => alarms.length === 0));
+    const at = smallSimulated();
+    armAlarm(at.sim, worker, "NOSPACE");
+    assert.ok(at.sim.etcd.members.every(({ alarms }) => alarms.length === 0));
   });
 });
 
 describe("etcd-lagging", () => {
   it("keeps the applied index behind, also while entries come, until it is lifted", () => {
     const at = faulty({ kind: "etcd-lagging", node: controlPlane, entries: 500 });
-    const member = memberOf(at.world, controlPlane);
+    const member = memberOf(at.sim, controlPlane);
     assert.ok(member);
     assert.equal(member.raftIndex - member.raftAppliedIndex, 500);
-    commitWrite(at.world.etcd);
+    commitWrite(at.sim.etcd);
     assert.equal(member.raftIndex - member.raftAppliedIndex, 501);
     assert.equal(at.fired(), 0);
-    noteEtcdSeen(at.world);
+    noteEtcdSeen(at.sim);
     assert.equal(at.fired(), 1);
-    at.lift();
+    at.clear();
     assert.equal(member.raftIndex, member.raftAppliedIndex);
   });
 
   it("lags behind with what was written: the index is unsigned on the wire, however far behind it is", () => {
     const at = faulty({ kind: "etcd-lagging", node: controlPlane, entries: 10_000_000 });
-    const member = memberOf(at.world, controlPlane);
+    const member = memberOf(at.sim, controlPlane);
     assert.ok(member);
-    commitWrite(at.world.etcd);
+    commitWrite(at.sim.etcd);
     assert.ok(member.raftAppliedIndex > 0);
     assert.equal(member.raftIndex - member.raftAppliedIndex, 10_000_001);
   });
@@ -73,22 +73,22 @@ describe("etcd-leader-moves", () => {
   it("gives leadership to the node that is being upgraded", async () => {
     for (const node of ["demo-control-plane-1", controlPlane, "demo-control-plane-3"]) {
       const at = faulty({ kind: "etcd-leader-moves", node });
-      const { leader } = at.world.etcd;
-      const member = memberOf(at.world, node);
-      moveLeaderAtWorst(at.world, nodeOf(at.world, node));
-      assert.equal(at.world.etcd.leader, member?.id);
+      const { leader } = at.sim.etcd;
+      const member = memberOf(at.sim, node);
+      moveLeaderAtWorst(at.sim, nodeOf(at.sim, node));
+      assert.equal(at.sim.etcd.leader, member?.id);
       assert.equal(at.fired(), leader === member?.id ? 0 : 1);
       await upgrade(at, node);
-      assert.notEqual(at.world.etcd.leader, member?.id);
+      assert.notEqual(at.sim.etcd.leader, member?.id);
     }
   });
 
   it("happens within the upgrade", async () => {
     const at = faulty(
       { kind: "etcd-leader-moves", node: controlPlane },
-      smallWorld({ seed: 3, talosVersion: "1.12.0" }),
+      smallSimulated({ seed: 3, talosVersion: "1.12.0" }),
     );
-    const wasLeader = at.world.etcd.leader === memberOf(at.world, controlPlane)?.id;
+    const wasLeader = at.sim.etcd.leader === memberOf(at.sim, controlPlane)?.id;
     await upgrade(at, controlPlane);
     assert.equal(at.fired(), wasLeader ? 0 : 1);
   });
@@ -96,26 +96,26 @@ describe("etcd-leader-moves", () => {
 
 describe("etcd-learner", () => {
   it("takes a vote away, leadership too, and gives it back", () => {
-    const before = smallWorld();
-    const leader = before.world.etcd.members.find(({ id }) => id === before.world.etcd.leader);
+    const before = smallSimulated();
+    const leader = before.sim.etcd.members.find(({ id }) => id === before.sim.etcd.leader);
     assert.ok(leader);
     const at = faulty({ kind: "etcd-learner", node: leader.node }, before);
     assert.equal(leader.isLearner, true);
-    assert.notEqual(at.world.etcd.leader, leader.id);
-    assert.equal(hasQuorum(at.world.etcd), true);
-    noteEtcdSeen(at.world);
+    assert.notEqual(at.sim.etcd.leader, leader.id);
+    assert.equal(hasQuorum(at.sim.etcd), true);
+    noteEtcdSeen(at.sim);
     assert.equal(at.fired(), 1);
-    at.lift();
+    at.clear();
     assert.equal(leader.isLearner, false);
   });
 
   it("does nothing to the only voter", () => {
     const at = faulty(
       { kind: "etcd-learner", node: "demo-control-plane-1" },
-      smallWorld({ controlPlanes: 1 }),
+      smallSimulated({ controlPlanes: 1 }),
     );
     assert.deepEqual(
-      at.world.etcd.members.map(({ isLearner }) => isLearner),
+      at.sim.etcd.members.map(({ isLearner }) => isLearner),
       [false],
     );
   });
@@ -124,31 +124,31 @@ describe("etcd-learner", () => {
 describe("etcd-lists-differ", () => {
   it("hides a member from the list of one node only", () => {
     const at = faulty({ kind: "etcd-lists-differ", node: controlPlane });
-    const { members } = at.world.etcd;
-    assert.equal(listToldBy(at.world, nodeOf(at.world, "demo-control-plane-1"), members).length, 3);
+    const { members } = at.sim.etcd;
+    assert.equal(listToldBy(at.sim, nodeOf(at.sim, "demo-control-plane-1"), members).length, 3);
     assert.equal(at.fired(), 0);
-    assert.equal(listToldBy(at.world, nodeOf(at.world, controlPlane), members).length, 2);
+    assert.equal(listToldBy(at.sim, nodeOf(at.sim, controlPlane), members).length, 2);
     assert.equal(at.fired(), 1);
-    at.lift();
-    assert.equal(listToldBy(at.world, nodeOf(at.world, controlPlane), members).length, 3);
+    at.clear();
+    assert.equal(listToldBy(at.sim, nodeOf(at.sim, controlPlane), members).length, 3);
   });
 });
 
 describe("noteEtcdSeen", () => {
   it("counts a state once for each time that it is armed", async () => {
-    const { world, ports, settle } = startWorld();
+    const { sim, ports, settle } = startCluster();
     const fault = { kind: "etcd-alarm", node: "demo-control-plane-1" } as const;
-    armFault(world, fault)();
-    noteEtcdSeen(world);
-    assert.equal(world.fired.get("etcd-alarm"), undefined);
-    const lift = armFault(world, fault);
+    armFault(sim, fault)();
+    noteEtcdSeen(sim);
+    assert.equal(sim.fired.get("etcd-alarm"), undefined);
+    const clear = armFault(sim, fault);
     await settle(ports.talos.etcdAlarms(controlPlane));
     await settle(ports.talos.etcdStatus(controlPlane));
-    assert.equal(world.fired.get("etcd-alarm"), 1);
-    lift();
-    armFault(world, fault);
-    noteEtcdSeen(world);
-    assert.equal(world.fired.get("etcd-alarm"), 2);
+    assert.equal(sim.fired.get("etcd-alarm"), 1);
+    clear();
+    armFault(sim, fault);
+    noteEtcdSeen(sim);
+    assert.equal(sim.fired.get("etcd-alarm"), 2);
   });
 });
 
@@ -157,11 +157,11 @@ describe("etcd-stays-down", () => {
     const at = faulty({ kind: "etcd-stays-down", node: controlPlane });
     const node = rebootAndRest(at, controlPlane);
     assert.deepEqual([node.isUp, node.ready], [true, false]);
-    assert.equal(memberOf(at.world, controlPlane)?.isStarted, false);
+    assert.equal(memberOf(at.sim, controlPlane)?.isStarted, false);
     assert.equal(at.fired(), 1);
-    at.lift();
+    at.clear();
     at.rest();
-    assert.equal(memberOf(at.world, controlPlane)?.isStarted, true);
+    assert.equal(memberOf(at.sim, controlPlane)?.isStarted, true);
     assert.equal(node.ready, true);
   });
 });

@@ -1,13 +1,16 @@
 import { armFault } from "../../../../../simulator/cluster/faults";
 import type { Fault } from "../../../../../simulator/cluster/fault";
 import { pullImage } from "../../../../../simulator/cluster/node/install";
-import { upgradeLegacy, upgradeLifecycle } from "../../../../../simulator/cluster/operations/upgrade";
+import {
+  upgradeLegacy,
+  upgradeLifecycle,
+} from "../../../../../simulator/cluster/operations/upgrade";
 import { reboot } from "../../../../../simulator/cluster/operations/power";
-import type { World, WorldNode } from "../../../../../simulator/cluster/types";
-import { imageOf, smallWorld, type SmallWorld } from "../fixtures/small-world";
+import type { SimulatedCluster, SimulatedNode } from "../../../../../simulator/cluster/types";
+import { imageOf, smallSimulated, type SmallSimulated } from "../fixtures/small-world";
 
-export interface FaultyWorld extends SmallWorld {
-  readonly lift: () => void;
+export interface FaultySimulated extends SmallSimulated {
+  readonly clear: () => void;
   /** How often the fault has fired. */
   readonly fired: () => number;
 }
@@ -15,47 +18,51 @@ export interface FaultyWorld extends SmallWorld {
 /** A small world in which one fault is armed. */
 export function faulty(
   fault: Fault,
-  at: SmallWorld = smallWorld({ talosVersion: "1.12.0" }),
-): FaultyWorld {
-  const lift = armFault(at.world, fault);
-  return { ...at, lift, fired: () => at.world.fired.get(fault.kind) ?? 0 };
+  at: SmallSimulated = smallSimulated({ talosVersion: "1.12.0" }),
+): FaultySimulated {
+  const clear = armFault(at.sim, fault);
+  return { ...at, clear, fired: () => at.sim.fired.get(fault.kind) ?? 0 };
 }
 
 export const worker = "demo-worker-1";
 export const controlPlane = "demo-control-plane-2";
 
-export function nodeOf(world: World, name: string): WorldNode {
-  const node = world.nodes.get(name);
+export function nodeOf(sim: SimulatedCluster, name: string): SimulatedNode {
+  const node = sim.nodes.get(name);
   if (node === undefined) throw new Error(`no node ${name}`);
   return node;
 }
 
 /** Upgrades by the legacy API and lets everything come of it. */
 export async function upgrade(
-  at: SmallWorld,
+  at: SmallSimulated,
   name: string,
   version = "1.13.0",
-): Promise<WorldNode> {
-  const node = nodeOf(at.world, name);
-  const image = imageOf(at.world, version);
+): Promise<SimulatedNode> {
+  const node = nodeOf(at.sim, name);
+  const image = imageOf(at.sim, version);
   const request = { image, preserve: false, stage: false, force: false, powercycle: false };
-  await at.play(upgradeLegacy(at.world, node, request));
+  await at.play(upgradeLegacy(at.sim, node, request));
   at.rest();
   return node;
 }
 
 /** Pulls and installs by the lifecycle API, as talosctl from 1.13 on does it before it reboots. */
-export async function install(at: SmallWorld, name: string, version = "1.13.9"): Promise<number> {
-  const node = nodeOf(at.world, name);
-  const request = { namespace: "system", image: imageOf(at.world, version) } as const;
-  await at.play(pullImage(at.world, node, request, () => undefined));
-  const { exitCode } = await at.play(upgradeLifecycle(at.world, node, request, () => undefined));
+export async function install(
+  at: SmallSimulated,
+  name: string,
+  version = "1.13.9",
+): Promise<number> {
+  const node = nodeOf(at.sim, name);
+  const request = { namespace: "system", image: imageOf(at.sim, version) } as const;
+  await at.play(pullImage(at.sim, node, request, () => undefined));
+  const { exitCode } = await at.play(upgradeLifecycle(at.sim, node, request, () => undefined));
   return exitCode;
 }
 
-export function rebootAndRest(at: SmallWorld, name: string): WorldNode {
-  const node = nodeOf(at.world, name);
-  reboot(at.world, node, "default");
+export function rebootAndRest(at: SmallSimulated, name: string): SimulatedNode {
+  const node = nodeOf(at.sim, name);
+  reboot(at.sim, node, "default");
   at.rest();
   return node;
 }

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { defaultWorldOptions } from "../../../../../simulator/cluster/create-cluster";
+import { defaultSimulatedOptions } from "../../../../../simulator/cluster/create-cluster";
 import { emptySchematic } from "../../../../../simulator/cluster/factory/registry";
 import type { Fault } from "../../../../../simulator/cluster/fault";
 import {
@@ -10,21 +10,26 @@ import {
   strangeCertificateOf,
 } from "../../../../../simulator/cluster/faults/install-faults";
 import { pullImage } from "../../../../../simulator/cluster/node/install";
-import type { WorldNode } from "../../../../../simulator/cluster/types";
-import { imageOf, type SmallWorld, smallWorld, worldError } from "../fixtures/small-world";
+import type { SimulatedNode } from "../../../../../simulator/cluster/types";
+import {
+  imageOf,
+  type SmallSimulated,
+  smallSimulated,
+  simulatedError,
+} from "../fixtures/small-world";
 import { controlPlane, faulty, install, nodeOf, rebootAndRest, upgrade, worker } from "./fixture";
 
 /** A node under a fault, and once more when that is lifted. */
 interface Case {
   readonly fault: Fault;
-  readonly act?: (at: SmallWorld, name: string) => WorldNode | Promise<WorldNode>;
-  readonly see: (node: WorldNode) => unknown;
+  readonly act?: (at: SmallSimulated, name: string) => SimulatedNode | Promise<SimulatedNode>;
+  readonly see: (node: SimulatedNode) => unknown;
   readonly during: unknown;
   readonly after: unknown;
 }
 
-const versionOf = ({ running, ready }: WorldNode) => [running.talosVersion, ready];
-const { schematic } = defaultWorldOptions;
+const versionOf = ({ running, ready }: SimulatedNode) => [running.talosVersion, ready];
+const { schematic } = defaultSimulatedOptions;
 
 const cases: readonly Case[] = [
   {
@@ -79,7 +84,7 @@ describe("faults of an upgrade and a boot", () => {
       const at = faulty(fault);
       assert.deepEqual(see(await act(at, worker)), during);
       assert.equal(at.fired(), 1);
-      at.lift();
+      at.clear();
       assert.deepEqual(see(await act(at, worker)), after);
       assert.equal(at.fired(), 1);
     });
@@ -91,15 +96,15 @@ describe("faults of an upgrade and a boot", () => {
   });
 
   it("boot-slow delays only its own node", () => {
-    const { world } = faulty({ kind: "boot-slow", node: worker, ms: 5 });
-    assert.equal(bootDelayOf(world, controlPlane), 0);
+    const { sim } = faulty({ kind: "boot-slow", node: worker, ms: 5 });
+    assert.equal(bootDelayOf(sim, controlPlane), 0);
   });
 
   // v1.13.0 internal/app/lifecycle/lifecycle.go: nothing reverts what a failed installer left.
   it("installer-fails-late leaves the new slot to boot on the lifecycle path", async () => {
     const at = faulty(
       { kind: "installer-fails-late", node: worker },
-      smallWorld({ talosVersion: "1.13.0" }),
+      smallSimulated({ talosVersion: "1.13.0" }),
     );
     assert.equal(await install(at, worker), 1);
     assert.equal(rebootAndRest(at, worker).running.talosVersion, "1.13.9");
@@ -118,7 +123,7 @@ describe("faults that hold a machine", () => {
       assert.deepEqual([node.isUp, node.stage], [false, stage]);
       assert.match(strangeCertificateOf(node) ?? "", certificate ?? /^$/);
       assert.equal(at.fired(), 1);
-      at.lift();
+      at.clear();
       at.rest();
       assert.deepEqual([node.isUp, node.stage, node.ready], [true, "running", true]);
       assert.equal(strangeCertificateOf(node), undefined);
@@ -126,32 +131,29 @@ describe("faults that hold a machine", () => {
 });
 
 describe("faults of images", () => {
-  const pull = (at: SmallWorld, name: string) => {
-    const request = { namespace: "system", image: imageOf(at.world, "1.12.1") } as const;
-    return pullImage(at.world, nodeOf(at.world, name), request, () => undefined);
+  const pull = (at: SmallSimulated, name: string) => {
+    const request = { namespace: "system", image: imageOf(at.sim, "1.12.1") } as const;
+    return pullImage(at.sim, nodeOf(at.sim, name), request, () => undefined);
   };
 
   it("factory-unreachable and image-missing count each time that they are met", () => {
     const away = faulty({ kind: "factory-unreachable" });
     const missing = faulty({ kind: "image-missing", reference: "a/b:v1.0.0" });
-    assert.equal(isImageMissing(missing.world, "a/b:v1.0.1"), false);
+    assert.equal(isImageMissing(missing.sim, "a/b:v1.0.1"), false);
     assert.deepEqual([away.fired(), missing.fired()], [0, 0]);
-    const ask = () => [
-      isFactoryUnreachable(away.world),
-      isImageMissing(missing.world, "a/b:v1.0.0"),
-    ];
+    const ask = () => [isFactoryUnreachable(away.sim), isImageMissing(missing.sim, "a/b:v1.0.0")];
     assert.deepEqual(ask(), [true, true]);
-    away.lift();
-    missing.lift();
+    away.clear();
+    missing.clear();
     assert.deepEqual(ask(), [false, false]);
     assert.deepEqual([away.fired(), missing.fired()], [1, 1]);
   });
 
   it("pull-fails on its node until it is lifted", async () => {
     const at = faulty({ kind: "pull-fails", node: worker });
-    await assert.rejects(at.play(pull(at, worker)), worldError("unknown", /503/));
+    await assert.rejects(at.play(pull(at, worker)), simulatedError("unknown", /503/));
     await at.play(pull(at, controlPlane));
-    at.lift();
+    at.clear();
     await at.play(pull(at, worker));
     assert.equal(at.fired(), 1);
   });
@@ -161,15 +163,15 @@ describe("faults of images", () => {
     const pulled = pull(at, worker);
     at.clock.advance(pullTimeout / 2);
     assert.equal(at.fired(), 1);
-    assert.equal(nodeOf(at.world, worker).images.system.size, 0);
-    at.lift();
+    assert.equal(nodeOf(at.sim, worker).images.system.size, 0);
+    at.clear();
     await at.play(pulled);
-    assert.equal(nodeOf(at.world, worker).images.system.size, 1);
+    assert.equal(nodeOf(at.sim, worker).images.system.size, 1);
   });
 
   it("pull-stalls is given up after Talos' own time", async () => {
     const at = faulty({ kind: "pull-stalls", node: worker });
-    await assert.rejects(at.play(pull(at, worker)), worldError("unknown", /deadline/));
-    assert.ok(at.world.clock.now() >= pullTimeout);
+    await assert.rejects(at.play(pull(at, worker)), simulatedError("unknown", /deadline/));
+    assert.ok(at.sim.clock.now() >= pullTimeout);
   });
 });

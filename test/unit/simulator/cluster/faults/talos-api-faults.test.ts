@@ -7,61 +7,61 @@ import {
   isUsableEndpoint,
   noteFormerAddress,
 } from "../../../../../simulator/cluster/faults/talos-api-faults";
-import { startWorld } from "../../in-process/start-world";
-import { objectOf, smallWorld, worldError } from "../fixtures/small-world";
+import { startCluster } from "../../in-process/start-world";
+import { objectOf, smallSimulated, simulatedError } from "../fixtures/small-world";
 import { controlPlane, faulty, install, nodeOf, upgrade, worker } from "./fixture";
 
 describe("upgrade-mutex-held", () => {
   it("has the legacy upgrade of a control-plane node refused, until it is lifted", async () => {
     const at = faulty({ kind: "upgrade-mutex-held" });
-    await assert.rejects(upgrade(at, controlPlane), worldError("unknown", /another session/));
+    await assert.rejects(upgrade(at, controlPlane), simulatedError("unknown", /another session/));
     assert.equal(at.fired(), 1);
-    at.lift();
+    at.clear();
     assert.equal((await upgrade(at, controlPlane)).running.talosVersion, "1.13.0");
   });
 });
 
 describe("apid-answers-for-another", () => {
   it("lets another node speak, until it is lifted", async () => {
-    const { world, ports, settle } = startWorld();
+    const { sim, ports, settle } = startCluster();
     const fault = {
       kind: "apid-answers-for-another",
       node: worker,
       instead: controlPlane,
     } as const;
-    const lift = armFault(world, fault);
+    const clear = armFault(sim, fault);
     assert.equal(await settle(ports.talos.nodename(worker)), controlPlane);
-    assert.equal(world.fired.get("apid-answers-for-another"), 1);
-    assert.equal(answererFor(world, nodeOf(world, controlPlane)).name, controlPlane);
-    lift();
+    assert.equal(sim.fired.get("apid-answers-for-another"), 1);
+    assert.equal(answererFor(sim, nodeOf(sim, controlPlane)).name, controlPlane);
+    clear();
     assert.equal(await settle(ports.talos.nodename(worker)), worker);
   });
 });
 
 describe("apid-answers-late", () => {
   it("makes reads of its node take longer", async () => {
-    const { world, ports, settle, clock } = startWorld();
-    const lift = armFault(world, { kind: "apid-answers-late", node: worker, ms: 3_000 });
+    const { sim, ports, settle, clock } = startCluster();
+    const clear = armFault(sim, { kind: "apid-answers-late", node: worker, ms: 3_000 });
     await settle(ports.talos.bootId("demo-worker-2"));
     assert.ok(clock.now() < 3_000);
     await settle(ports.talos.bootId(worker));
     assert.ok(clock.now() >= 3_000);
-    assert.equal(world.fired.get("apid-answers-late"), 1);
-    lift();
+    assert.equal(sim.fired.get("apid-answers-late"), 1);
+    clear();
     const before = clock.now();
     await settle(ports.talos.bootId(worker));
     assert.ok(clock.now() - before < 3_000);
   });
 
   it("brings no answer at all when it takes longer than a call may", async () => {
-    const { world, ports, settle } = startWorld();
-    armFault(world, { kind: "apid-answers-late", node: worker, ms: 30_000 });
+    const { sim, ports, settle } = startCluster();
+    armFault(sim, { kind: "apid-answers-late", node: worker, ms: 30_000 });
     await assert.rejects(settle(ports.talos.bootId(worker)), /gave no answer in time/);
   });
 
   it("is asked by name", () => {
     const at = faulty({ kind: "apid-answers-late", node: worker, ms: 5 });
-    assert.deepEqual([apidDelayOf(at.world, worker), apidDelayOf(at.world, "x")], [5, 0]);
+    assert.deepEqual([apidDelayOf(at.sim, worker), apidDelayOf(at.sim, "x")], [5, 0]);
   });
 });
 
@@ -70,58 +70,58 @@ describe("apid-stream-dies", () => {
   it("breaks the caller's stream while the installer goes on", async () => {
     const at = faulty(
       { kind: "apid-stream-dies", node: worker },
-      smallWorld({ talosVersion: "1.13.0" }),
+      smallSimulated({ talosVersion: "1.13.0" }),
     );
-    await assert.rejects(install(at, worker), worldError("unavailable", /EOF/));
+    await assert.rejects(install(at, worker), simulatedError("unavailable", /EOF/));
     assert.equal(at.fired(), 1);
-    assert.equal(nodeOf(at.world, worker).isInstalling, true);
+    assert.equal(nodeOf(at.sim, worker).isInstalling, true);
     at.rest();
-    assert.equal(nodeOf(at.world, worker).bootTarget.talosVersion, "1.13.9");
-    at.lift();
+    assert.equal(nodeOf(at.sim, worker).bootTarget.talosVersion, "1.13.9");
+    at.clear();
     assert.equal(await install(at, worker, "1.13.8"), 0);
   });
 });
 
 describe("endpoint-dead", () => {
   it("leaves the node reachable through others only", () => {
-    const { world, fired, lift } = faulty({ kind: "endpoint-dead", node: controlPlane });
-    assert.equal(isUsableEndpoint(world, nodeOf(world, "demo-control-plane-1")), true);
+    const { sim, fired, clear } = faulty({ kind: "endpoint-dead", node: controlPlane });
+    assert.equal(isUsableEndpoint(sim, nodeOf(sim, "demo-control-plane-1")), true);
     assert.equal(fired(), 0);
-    assert.equal(isUsableEndpoint(world, nodeOf(world, controlPlane)), false);
+    assert.equal(isUsableEndpoint(sim, nodeOf(sim, controlPlane)), false);
     assert.equal(fired(), 1);
-    assert.equal(reachNode(world, controlPlane).name, controlPlane);
-    lift();
-    assert.equal(isUsableEndpoint(world, nodeOf(world, controlPlane)), true);
+    assert.equal(reachNode(sim, controlPlane).name, controlPlane);
+    clear();
+    assert.equal(isUsableEndpoint(sim, nodeOf(sim, controlPlane)), true);
   });
 
   it("is no endpoint anyway when it is a worker or down", () => {
-    const { world } = faulty({ kind: "endpoint-dead", node: controlPlane });
-    assert.equal(isUsableEndpoint(world, nodeOf(world, worker)), false);
+    const { sim } = faulty({ kind: "endpoint-dead", node: controlPlane });
+    assert.equal(isUsableEndpoint(sim, nodeOf(sim, worker)), false);
   });
 
   it("cuts off a cluster whose only endpoint is dead", () => {
-    const at = smallWorld({ controlPlanes: 1 });
+    const at = smallSimulated({ controlPlanes: 1 });
     faulty({ kind: "endpoint-dead", node: "demo-control-plane-1" }, at);
-    assert.throws(() => reachNode(at.world, worker), /no endpoint answers/);
+    assert.throws(() => reachNode(at.sim, worker), /no endpoint answers/);
   });
 });
 
 describe("endpoint-moves", () => {
   it("changes the address everywhere, and counts calls to the old one", () => {
-    const before = smallWorld();
-    const former = nodeOf(before.world, worker).address;
+    const before = smallSimulated();
+    const former = nodeOf(before.sim, worker).address;
     const at = faulty({ kind: "endpoint-moves", node: worker, address: "10.5.200.7" }, before);
     at.rest();
-    assert.match(JSON.stringify(objectOf(at.world, "Node", worker).status), /10\.5\.200\.7/);
-    assert.equal(reachNode(at.world, "10.5.200.7").name, worker);
+    assert.match(JSON.stringify(objectOf(at.sim, "Node", worker).status), /10\.5\.200\.7/);
+    assert.equal(reachNode(at.sim, "10.5.200.7").name, worker);
     assert.equal(at.fired(), 0);
-    assert.throws(() => reachNode(at.world, former), /no route/);
+    assert.throws(() => reachNode(at.sim, former), /no route/);
     assert.equal(at.fired(), 1);
-    noteFormerAddress(at.world, "10.9.9.9");
+    noteFormerAddress(at.sim, "10.9.9.9");
     assert.equal(at.fired(), 1);
-    at.lift();
-    assert.equal(reachNode(at.world, former).name, worker);
-    assert.throws(() => reachNode(at.world, "10.5.200.7"), /no route/);
+    at.clear();
+    assert.equal(reachNode(at.sim, former).name, worker);
+    assert.throws(() => reachNode(at.sim, "10.5.200.7"), /no route/);
     assert.equal(at.fired(), 2, "a call to the address in between counts too");
   });
 });

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import type { CommandResult } from "../../../../../provider/ports";
-import { worldClockPort } from "../../../../../simulator/in-process";
+import { simulatedClockPort } from "../../../../../simulator/in-process";
 import { createLifeline } from "../../../../../simulator/in-process/lifeline";
 import type { Fault } from "../../../../../simulator/cluster/fault";
 import { armFault } from "../../../../../simulator/cluster/faults";
@@ -9,55 +9,55 @@ import {
   isDiskFull,
   talosctlFault,
 } from "../../../../../simulator/cluster/faults/upgrader-faults";
-import { startWorld, upgradeWorker } from "../../in-process/start-world";
+import { startCluster, upgradeWorker } from "../../in-process/start-world";
 import { faulty } from "./fixture";
 
 describe("disk-full", () => {
   it("counts each write that meets it", () => {
-    const { world, fired, lift } = faulty({ kind: "disk-full" });
+    const { sim, fired, clear } = faulty({ kind: "disk-full" });
     assert.equal(fired(), 0);
-    assert.equal(isDiskFull(world), true);
+    assert.equal(isDiskFull(sim), true);
     assert.equal(fired(), 1);
-    lift();
-    assert.equal(isDiskFull(world), false);
+    clear();
+    assert.equal(isDiskFull(sim), false);
     assert.equal(fired(), 1);
   });
 });
 
 describe("clock-jumps", () => {
   it("moves the clock of an engine that begins now, not the world's, nor that of one that goes on", () => {
-    const { world, ports } = startWorld();
+    const { sim, ports } = startCluster();
     const before = ports.clock.now();
-    const lift = armFault(world, { kind: "clock-jumps", ms: -60_000 });
+    const clear = armFault(sim, { kind: "clock-jumps", ms: -60_000 });
     assert.equal(ports.clock.now(), before);
-    const later = worldClockPort(world, createLifeline(world));
+    const later = simulatedClockPort(sim, createLifeline(sim));
     assert.equal(later.now(), before - 60_000);
-    assert.equal(world.fired.get("clock-jumps"), 1);
-    assert.equal(world.clock.now(), 0);
-    lift();
+    assert.equal(sim.fired.get("clock-jumps"), 1);
+    assert.equal(sim.clock.now(), 0);
+    clear();
     assert.equal(later.now(), before - 60_000);
-    assert.equal(worldClockPort(world, createLifeline(world)).now(), before);
+    assert.equal(simulatedClockPort(sim, createLifeline(sim)).now(), before);
   });
 
   it("adds up", () => {
     const at = faulty({ kind: "clock-jumps", ms: 5 });
-    armFault(at.world, { kind: "clock-jumps", ms: 7 });
-    assert.equal(clockOffset(at.world), 12);
+    armFault(at.sim, { kind: "clock-jumps", ms: 7 });
+    assert.equal(clockOffset(at.sim), 12);
   });
 });
 
 describe("talosctlFault", () => {
   it("strikes its own command only", () => {
-    const { world } = faulty({ kind: "talosctl-killed", command: "upgrade", afterMs: 1 });
-    assert.equal(talosctlFault(world, "talosctl-killed", "upgrade")?.afterMs, 1);
-    assert.equal(talosctlFault(world, "talosctl-killed", "health"), undefined);
+    const { sim } = faulty({ kind: "talosctl-killed", command: "upgrade", afterMs: 1 });
+    assert.equal(talosctlFault(sim, "talosctl-killed", "upgrade")?.afterMs, 1);
+    assert.equal(talosctlFault(sim, "talosctl-killed", "health"), undefined);
   });
 });
 
 describe("talosctl-damages-file", () => {
   it("writes a file whose sum is wrong, and says nothing", async () => {
-    const { world, ports, settle } = startWorld();
-    armFault(world, { kind: "talosctl-damages-file" });
+    const { sim, ports, settle } = startCluster();
+    armFault(sim, { kind: "talosctl-damages-file" });
     const result = await settle(
       ports.talosctl.etcdSnapshot("demo-control-plane-1", "/a", { deadlineMs: 60_000 }),
     );
@@ -66,7 +66,7 @@ describe("talosctl-damages-file", () => {
     assert.ok(bytes);
     const sum = await ports.files.sha256("/a", bytes.length - 32);
     assert.notEqual(sum, Buffer.from(bytes.subarray(-32)).toString("hex"));
-    assert.equal(world.fired.get("talosctl-damages-file"), 1);
+    assert.equal(sim.fired.get("talosctl-damages-file"), 1);
   });
 });
 
@@ -112,25 +112,25 @@ describe("what talosctl says wrongly of an upgrade", () => {
   ];
   for (const { fault, talosVersion = "1.13.0", says, error = /(?:)/, runs } of cases)
     it(fault.kind, async () => {
-      const started = startWorld({ talosVersion });
-      const { world, clock } = started;
-      const running = () => world.nodes.get("demo-worker-1")?.running.talosVersion;
-      const lift = armFault(world, fault);
+      const started = startCluster({ talosVersion });
+      const { sim, clock } = started;
+      const running = () => sim.nodes.get("demo-worker-1")?.running.talosVersion;
+      const clear = armFault(sim, fault);
       const result = await upgradeWorker(started);
       assert.deepEqual({ ...result, ...says }, result);
       assert.match(result.stderr, error);
       const atOnce = running();
       while (clock.advanceToNext());
       assert.deepEqual([atOnce, running()], runs);
-      assert.equal(world.fired.get(fault.kind), 1);
-      lift();
+      assert.equal(sim.fired.get(fault.kind), 1);
+      clear();
       assert.equal((await upgradeWorker(started)).exitCode, 0);
     });
 
   it("leaves other commands alone", async () => {
-    const started = startWorld({ talosVersion: "1.13.0" });
+    const started = startCluster({ talosVersion: "1.13.0" });
     const kind = "talosctl-fails-after-success";
-    armFault(started.world, { kind, command: "image-pull" });
+    armFault(started.sim, { kind, command: "image-pull" });
     assert.equal((await upgradeWorker(started)).exitCode, 0);
   });
 });

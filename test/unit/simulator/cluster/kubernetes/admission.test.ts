@@ -7,30 +7,30 @@ import {
 import { evictPod } from "../../../../../simulator/cluster/kubernetes/budgets";
 import { terminatePod } from "../../../../../simulator/cluster/kubernetes/pods";
 import { isActive, isPodReady } from "../../../../../simulator/cluster/kubernetes/read-objects";
-import type { World } from "../../../../../simulator/cluster/types";
-import { cordon, smallWorld, worldError } from "../fixtures/small-world";
+import type { SimulatedCluster } from "../../../../../simulator/cluster/types";
+import { cordon, smallSimulated, simulatedError } from "../fixtures/small-world";
 
-function firstPod(world: World, namespace: string) {
-  const [pod] = world.kubernetes.list("Pod", namespace);
+function firstPod(sim: SimulatedCluster, namespace: string) {
+  const [pod] = sim.kubernetes.list("Pod", namespace);
   assert.ok(pod);
   return pod;
 }
 
 /** A cluster whose only webhook pod is being deleted. */
 function withoutWebhookPod(options: AdmissionWebhookOptions) {
-  const small = smallWorld();
-  installAdmissionWebhook(small.world, options);
+  const small = smallSimulated();
+  installAdmissionWebhook(small.sim, options);
   const namespace = options.kind === "capsule" ? "capsule-system" : "kyverno";
-  terminatePod(small.world, firstPod(small.world, namespace));
+  terminatePod(small.sim, firstPod(small.sim, namespace));
   return small;
 }
 
 const calls = {
-  cordon: (world: World) => cordon(world, "demo-worker-2"),
-  evict: (world: World) =>
-    evictPod(world, { namespace: "default", name: firstPod(world, "default").metadata.name }),
-  lease: (world: World) =>
-    world.kubernetes.create({
+  cordon: (sim: SimulatedCluster) => cordon(sim, "demo-worker-2"),
+  evict: (sim: SimulatedCluster) =>
+    evictPod(sim, { namespace: "default", name: firstPod(sim, "default").metadata.name }),
+  lease: (sim: SimulatedCluster) =>
+    sim.kubernetes.create({
       apiVersion: "coordination.k8s.io/v1",
       kind: "Lease",
       metadata: { namespace: "kube-system", name: "lock" },
@@ -49,25 +49,25 @@ describe("an admission webhook without a ready pod", () => {
   ];
   for (const [options, failing] of cases)
     it(`fails [${failing.join(", ")}] with ${JSON.stringify(options)}`, () => {
-      const { world } = withoutWebhookPod(options);
+      const { sim } = withoutWebhookPod(options);
       for (const [name, call] of Object.entries(calls)) {
-        if (!failing.includes(name)) call(world);
-        else assert.throws(() => call(world), worldError("internal", /failed calling webhook "/));
+        if (!failing.includes(name)) call(sim);
+        else assert.throws(() => call(sim), simulatedError("internal", /failed calling webhook "/));
       }
     });
 
   it("delays the pods of controllers until it is back", () => {
-    const { world, clock, rest } = withoutWebhookPod({});
-    terminatePod(world, firstPod(world, "default"));
+    const { sim, clock, rest } = withoutWebhookPod({});
+    terminatePod(sim, firstPod(sim, "default"));
     clock.advance(1_000);
-    assert.equal(world.kubernetes.list("Pod", "default").filter(isActive).length, 2);
+    assert.equal(sim.kubernetes.list("Pod", "default").filter(isActive).length, 2);
     rest();
-    assert.equal(world.kubernetes.list("Pod", "default").filter(isPodReady).length, 3);
+    assert.equal(sim.kubernetes.list("Pod", "default").filter(isPodReady).length, 3);
   });
 
   it("never comes back if it intercepts its own pods", () => {
-    const { world, rest } = withoutWebhookPod({ namespaceSelector: {} });
+    const { sim, rest } = withoutWebhookPod({ namespaceSelector: {} });
     rest();
-    assert.deepEqual(world.kubernetes.list("Pod", "kyverno"), []);
+    assert.deepEqual(sim.kubernetes.list("Pod", "kyverno"), []);
   });
 });

@@ -4,14 +4,14 @@ import {
   inventoryKey,
   inventoryOf,
 } from "../../../../../simulator/cluster/kubernetes/bootstrap-manifests";
-import { smallWorld } from "../fixtures/small-world";
+import { smallSimulated } from "../fixtures/small-world";
 
 const name = "talos-bootstrap-manifests-inventory";
 
 describe("bootstrapManifests", () => {
   it("render kube-proxy from the configuration, so an upgrade of it shows", () => {
-    const { world, controlPlane } = smallWorld({ kubernetesVersion: "1.34.1" });
-    const proxy = () => JSON.stringify(bootstrapManifests(world));
+    const { sim, controlPlane } = smallSimulated({ kubernetesVersion: "1.34.1" });
+    const proxy = () => JSON.stringify(bootstrapManifests(sim));
     assert.match(proxy(), /registry\.k8s\.io\/kube-proxy:v1\.34\.1/);
     controlPlane(1).machineConfig = controlPlane(1).machineConfig.replace(
       "kube-proxy:v1.34.1",
@@ -21,12 +21,12 @@ describe("bootstrapManifests", () => {
   });
 
   it("leave kube-proxy out where the configuration names none", () => {
-    const { world, worker } = smallWorld();
-    assert.doesNotMatch(JSON.stringify(bootstrapManifests(world, worker(1))), /kube-proxy/);
+    const { sim, worker } = smallSimulated();
+    assert.doesNotMatch(JSON.stringify(bootstrapManifests(sim, worker(1))), /kube-proxy/);
   });
 
   it("select their own pods", () => {
-    const specs = bootstrapManifests(smallWorld().world).flatMap(({ spec }) => spec ?? []);
+    const specs = bootstrapManifests(smallSimulated().sim).flatMap(({ spec }) => spec ?? []);
     assert.equal(specs.length, 3);
     for (const spec of specs) {
       const { selector, template } = spec as {
@@ -56,7 +56,7 @@ describe("inventory", () => {
 
   it("is there from Talos 1.13 on (v1.13.0 …/controllers/k8s/manifest_apply.go)", () => {
     const inventoryIn = (talosVersion: string) =>
-      smallWorld({ talosVersion }).world.kubernetes.get("ConfigMap", "kube-system", name);
+      smallSimulated({ talosVersion }).sim.kubernetes.get("ConfigMap", "kube-system", name);
     assert.equal(inventoryIn("1.12.0"), undefined);
     assert.equal(Object.keys(inventoryIn("1.13.0")?.data as object).length, 11);
   });

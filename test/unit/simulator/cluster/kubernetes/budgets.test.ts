@@ -10,7 +10,12 @@ import {
 import { isTerminating } from "../../../../../simulator/cluster/kubernetes/read-objects";
 import { terminatePod } from "../../../../../simulator/cluster/kubernetes/pods";
 import type { KubernetesObject } from "../../../../../simulator/cluster/object-store";
-import { objectOf, type SmallWorld, smallWorld, worldError } from "../fixtures/small-world";
+import {
+  objectOf,
+  type SmallSimulated,
+  smallSimulated,
+  simulatedError,
+} from "../fixtures/small-world";
 
 function budget(spec: object): KubernetesObject {
   return {
@@ -21,8 +26,8 @@ function budget(spec: object): KubernetesObject {
   };
 }
 
-function webPod({ world }: SmallWorld): KubernetesObject {
-  const pod = world.kubernetes
+function webPod({ sim }: SmallSimulated): KubernetesObject {
+  const pod = sim.kubernetes
     .list("Pod", "default")
     .find(({ metadata }) => metadata.labels?.app === "web");
   assert.ok(pod);
@@ -41,14 +46,14 @@ describe("budgetNumbers", () => {
   ];
   for (const [spec, allowed] of cases)
     it(`${JSON.stringify(spec)} of 3 healthy pods allows ${String(allowed)}`, () => {
-      const { world } = smallWorld();
-      assert.equal(budgetNumbers(world, budget(spec)).disruptionsAllowed, allowed);
+      const { sim } = smallSimulated();
+      assert.equal(budgetNumbers(sim, budget(spec)).disruptionsAllowed, allowed);
     });
 
   it("counts the pods that are wanted, so a terminating one is missed", () => {
-    const at = smallWorld();
-    terminatePod(at.world, webPod(at));
-    const numbers = budgetNumbers(at.world, budget({ minAvailable: "100%" }));
+    const at = smallSimulated();
+    terminatePod(at.sim, webPod(at));
+    const numbers = budgetNumbers(at.sim, budget({ minAvailable: "100%" }));
     assert.deepEqual(
       [numbers.expectedPods, numbers.currentHealthy, numbers.disruptionsAllowed],
       [3, 2, 0],
@@ -61,8 +66,8 @@ describe("budgetNumbers", () => {
         const workloads = [
           { namespace: "default", name: "web", replicas, minAvailable: undefined },
         ];
-        const { world } = smallWorld({ controlPlanes: 1, workers: 1, workloads });
-        const { disruptionsAllowed } = budgetNumbers(world, budget({ minAvailable }));
+        const { sim } = smallSimulated({ controlPlanes: 1, workers: 1, workloads });
+        const { disruptionsAllowed } = budgetNumbers(sim, budget({ minAvailable }));
         assert.equal(disruptionsAllowed, Math.max(0, replicas - minAvailable));
       }),
       { numRuns: 30 },
@@ -72,23 +77,23 @@ describe("budgetNumbers", () => {
 
 describe("budgetThatForbids", () => {
   it("names the budget that has nothing to spare, for a ready pod", () => {
-    const at = smallWorld();
-    assert.equal(budgetThatForbids(at.world, webPod(at)), undefined);
-    terminatePod(at.world, webPod(at));
-    const other = at.world.kubernetes.list("Pod", "default").find((pod) => !isTerminating(pod));
+    const at = smallSimulated();
+    assert.equal(budgetThatForbids(at.sim, webPod(at)), undefined);
+    terminatePod(at.sim, webPod(at));
+    const other = at.sim.kubernetes.list("Pod", "default").find((pod) => !isTerminating(pod));
     assert.ok(other);
-    assert.equal(budgetThatForbids(at.world, other)?.metadata.name, "web");
+    assert.equal(budgetThatForbids(at.sim, other)?.metadata.name, "web");
     const pending = { ...other, status: { phase: "Pending" } };
-    assert.equal(budgetThatForbids(at.world, pending), undefined);
+    assert.equal(budgetThatForbids(at.sim, pending), undefined);
   });
 
   it("lets go of a pod that runs unready only where enough others are, or where the budget says so", () => {
-    const sick = (at: SmallWorld) => ({ ...webPod(at), status: { phase: "Running" } });
+    const sick = (at: SmallSimulated) => ({ ...webPod(at), status: { phase: "Running" } });
     const forbids = (spec: object): boolean => {
-      const at = smallWorld();
-      at.world.kubernetes.delete("PodDisruptionBudget", "default", "web");
-      at.world.kubernetes.create(budget(spec));
-      return budgetThatForbids(at.world, sick(at)) !== undefined;
+      const at = smallSimulated();
+      at.sim.kubernetes.delete("PodDisruptionBudget", "default", "web");
+      at.sim.kubernetes.create(budget(spec));
+      return budgetThatForbids(at.sim, sick(at)) !== undefined;
     };
     assert.equal(forbids({ minAvailable: 3 }), false);
     assert.equal(forbids({ minAvailable: 4 }), true);
@@ -99,14 +104,14 @@ describe("budgetThatForbids", () => {
 
 describe("reconcileBudgets", () => {
   it("keeps status.disruptionsAllowed current", () => {
-    const at = smallWorld();
+    const at = smallSimulated();
     const allowed = () => {
-      const { status } = objectOf(at.world, "PodDisruptionBudget", "web", "default");
+      const { status } = objectOf(at.sim, "PodDisruptionBudget", "web", "default");
       return (status as { disruptionsAllowed: number }).disruptionsAllowed;
     };
     assert.equal(allowed(), 1);
-    terminatePod(at.world, webPod(at));
-    reconcileBudgets(at.world);
+    terminatePod(at.sim, webPod(at));
+    reconcileBudgets(at.sim);
     assert.equal(allowed(), 0);
     at.rest();
     assert.equal(allowed(), 1);
@@ -115,36 +120,36 @@ describe("reconcileBudgets", () => {
 
 describe("evictPod", () => {
   const setUp = () => {
-    const at = smallWorld();
-    const names = at.world.kubernetes.list("Pod", "default").map(({ metadata }) => metadata.name);
-    const evict = (name = "gone") => evictPod(at.world, { namespace: "default", name });
+    const at = smallSimulated();
+    const names = at.sim.kubernetes.list("Pod", "default").map(({ metadata }) => metadata.name);
+    const evict = (name = "gone") => evictPod(at.sim, { namespace: "default", name });
     return { ...at, names, evict };
   };
 
   it("lets a pod go where its budget has one to spare, then refuses naming the budget", () => {
-    const { world, rest, names, evict } = setUp();
+    const { sim, rest, names, evict } = setUp();
     evict(names[0]);
     const refusal = /disruption budget web needs 2 healthy pods and has 2 currently/;
-    assert.throws(() => evict(names[1]), worldError("too-many-requests", refusal));
+    assert.throws(() => evict(names[1]), simulatedError("too-many-requests", refusal));
     rest();
     evict(names[1]);
-    const actions = world.log.map(({ action }) => action);
+    const actions = sim.log.map(({ action }) => action);
     assert.deepEqual(actions, ["evict", "evict"]);
   });
 
   // Kubernetes: pkg/registry/core/pod/storage/eviction.go.
   it("answers with an internal error where more than one budget guards the pod", () => {
-    const { world, names, evict } = setUp();
-    const web = objectOf(world, "PodDisruptionBudget", "web", "default");
-    world.kubernetes.create({ ...web, metadata: { name: "second", namespace: "default" } });
-    const refusal = worldError("internal", /more than one PodDisruptionBudget/);
+    const { sim, names, evict } = setUp();
+    const web = objectOf(sim, "PodDisruptionBudget", "web", "default");
+    sim.kubernetes.create({ ...web, metadata: { name: "second", namespace: "default" } });
+    const refusal = simulatedError("internal", /more than one PodDisruptionBudget/);
     assert.throws(() => evict(names[0]), refusal);
   });
 
   it("does not know pods that are gone, and does not answer without quorum", () => {
-    const { world, controlPlane, evict } = setUp();
-    assert.throws(() => evict(), worldError("not-found"));
-    for (const number of [1, 2]) stopMember(world, controlPlane(number));
-    assert.throws(() => evict(), worldError("unavailable"));
+    const { sim, controlPlane, evict } = setUp();
+    assert.throws(() => evict(), simulatedError("not-found"));
+    for (const number of [1, 2]) stopMember(sim, controlPlane(number));
+    assert.throws(() => evict(), simulatedError("unavailable"));
   });
 });

@@ -3,13 +3,13 @@ import { terminatePod } from "../../../../../simulator/cluster/kubernetes/pods";
 import { isPodReady } from "../../../../../simulator/cluster/kubernetes/read-objects";
 import type { KubernetesObject } from "../../../../../simulator/cluster/object-store";
 import { ownedBy, unlessSettled } from "../../../../../simulator/cluster/kubernetes/deployments";
-import { createWorld } from "../../../../../simulator/cluster/create-cluster";
+import { createCluster } from "../../../../../simulator/cluster/create-cluster";
 import { internalsOf } from "../../../../../simulator/cluster/internals";
 import { virtualClock } from "../../../../../simulator/cluster/clocks";
-import { cordon, objectOf, smallWorld, type SmallWorld } from "../fixtures/small-world";
+import { cordon, objectOf, smallSimulated, type SmallSimulated } from "../fixtures/small-world";
 
-function webPods({ world }: SmallWorld): KubernetesObject[] {
-  return world.kubernetes
+function webPods({ sim }: SmallSimulated): KubernetesObject[] {
+  return sim.kubernetes
     .list("Pod", "default")
     .filter(({ metadata }) => metadata.labels?.app === "web");
 }
@@ -18,19 +18,19 @@ function nodesOf(pods: KubernetesObject[]): (string | undefined)[] {
   return pods.map(({ spec }) => (spec as { nodeName?: string }).nodeName);
 }
 
-function updateSpec({ world }: SmallWorld, change: object): void {
-  const web = objectOf(world, "Deployment", "web", "default");
-  world.kubernetes.update({ ...web, spec: { ...(web.spec as object), ...change } });
+function updateSpec({ sim }: SmallSimulated, change: object): void {
+  const web = objectOf(sim, "Deployment", "web", "default");
+  sim.kubernetes.update({ ...web, spec: { ...(web.spec as object), ...change } });
 }
 
 describe("reconcileDeployments", () => {
   it("replaces a pod that goes, on another schedulable node, after termination and start", () => {
-    const at = smallWorld();
-    cordon(at.world, at.worker(1).name);
+    const at = smallSimulated();
+    cordon(at.sim, at.worker(1).name);
     const victim = webPods(at).find((pod) => nodesOf([pod])[0] === at.worker(1).name);
     assert.ok(victim);
-    terminatePod(at.world, victim);
-    at.clock.advance(at.world.options.durations.podStart - 1);
+    terminatePod(at.sim, victim);
+    at.clock.advance(at.sim.options.durations.podStart - 1);
     assert.equal(webPods(at).filter(isPodReady).length, 2);
     at.rest();
     const ready = webPods(at).filter(isPodReady);
@@ -39,28 +39,28 @@ describe("reconcileDeployments", () => {
   });
 
   it("owns its pods through a ReplicaSet", () => {
-    const at = smallWorld();
+    const at = smallSimulated();
     const owner = webPods(at)[0]?.metadata.ownerReferences?.[0];
     assert.equal(owner?.kind, "ReplicaSet");
-    const set = objectOf(at.world, "ReplicaSet", owner.name, "default");
+    const set = objectOf(at.sim, "ReplicaSet", owner.name, "default");
     assert.equal(set.metadata.ownerReferences?.[0]?.name, "web");
     assert.deepEqual(set.status, { replicas: 3, readyReplicas: 3 });
   });
 
   it("leaves a pod pending while no node has room, and binds it when one has", () => {
-    const at = smallWorld();
-    for (const number of [1, 2]) cordon(at.world, at.worker(number).name);
+    const at = smallSimulated();
+    for (const number of [1, 2]) cordon(at.sim, at.worker(number).name);
     const [victim] = webPods(at);
-    if (victim !== undefined) terminatePod(at.world, victim);
+    if (victim !== undefined) terminatePod(at.sim, victim);
     at.rest();
     assert.equal(nodesOf(webPods(at)).includes(undefined), true);
-    cordon(at.world, at.worker(1).name, false);
+    cordon(at.sim, at.worker(1).name, false);
     at.rest();
     assert.equal(webPods(at).filter(isPodReady).length, 3);
   });
 
   it("rolls a new template with no fewer ready pods than wanted", () => {
-    const at = smallWorld();
+    const at = smallSimulated();
     const template = {
       metadata: { labels: { app: "web" } },
       spec: { containers: [{ name: "web", image: "new" }] },
@@ -78,38 +78,38 @@ describe("reconcileDeployments", () => {
   });
 
   it("follows the number of replicas, both ways, and says so in its status", () => {
-    const at = smallWorld();
+    const at = smallSimulated();
     for (const replicas of [5, 1]) {
       updateSpec(at, { replicas });
       at.rest();
       assert.equal(webPods(at).length, replicas);
-      const status = objectOf(at.world, "Deployment", "web", "default").status as Record<
+      const status = objectOf(at.sim, "Deployment", "web", "default").status as Record<
         string,
         unknown
       >;
       assert.equal(status.readyReplicas, replicas);
     }
-    const { metadata, status } = objectOf(at.world, "Deployment", "web", "default");
+    const { metadata, status } = objectOf(at.sim, "Deployment", "web", "default");
     assert.equal((status as Record<string, unknown>).observedGeneration, metadata.generation);
   });
 });
 
 describe("reconcileOrphans", () => {
   it("takes away what a deleted workload owned, and nothing else", () => {
-    const { world, rest } = smallWorld();
-    const others = world.kubernetes.list("Pod", "kube-system").length;
-    world.kubernetes.delete("Deployment", "default", "web");
+    const { sim, rest } = smallSimulated();
+    const others = sim.kubernetes.list("Pod", "kube-system").length;
+    sim.kubernetes.delete("Deployment", "default", "web");
     rest();
-    assert.deepEqual(world.kubernetes.list("Pod", "default"), []);
-    assert.deepEqual(world.kubernetes.list("ReplicaSet", "default"), []);
-    assert.equal(world.kubernetes.list("Pod", "kube-system").length, others);
+    assert.deepEqual(sim.kubernetes.list("Pod", "default"), []);
+    assert.deepEqual(sim.kubernetes.list("ReplicaSet", "default"), []);
+    assert.equal(sim.kubernetes.list("Pod", "kube-system").length, others);
   });
 
   it("takes the pods of a deleted DaemonSet too", () => {
-    const { world, rest } = smallWorld();
-    world.kubernetes.delete("DaemonSet", "kube-system", "kube-flannel");
+    const { sim, rest } = smallSimulated();
+    sim.kubernetes.delete("DaemonSet", "kube-system", "kube-flannel");
     rest();
-    const left = world.kubernetes
+    const left = sim.kubernetes
       .list("Pod")
       .filter(({ metadata }) => metadata.name.startsWith("kube-flannel"));
     assert.deepEqual(left, []);
@@ -149,14 +149,14 @@ describe("ownedBy", () => {
 });
 
 describe("unlessSettled", () => {
-  const world = createWorld({}, virtualClock());
-  const { store } = internalsOf(world);
+  const sim = createCluster({}, virtualClock());
+  const { store } = internalsOf(sim);
 
   it("does not repeat work that wrote nothing, until one of its objects is another", () => {
     const [object, pod] = [{}, {}];
     let looks = 0;
     const look = (seen: readonly object[]): void =>
-      unlessSettled(world, { object, seen }, () => void (looks += 1));
+      unlessSettled(sim, { object, seen }, () => void (looks += 1));
     look([pod]);
     look([pod]);
     assert.equal(looks, 1);
@@ -172,8 +172,8 @@ describe("unlessSettled", () => {
       store.create({ apiVersion: "v1", kind: "ConfigMap", metadata });
     };
     const before = store.resourceVersion;
-    unlessSettled(world, { object, seen: [] }, work);
-    unlessSettled(world, { object, seen: [] }, work);
+    unlessSettled(sim, { object, seen: [] }, work);
+    unlessSettled(sim, { object, seen: [] }, work);
     assert.equal(store.resourceVersion, before + 2);
   });
 });

@@ -9,39 +9,39 @@ import {
 } from "../../../../../simulator/cluster/kubernetes/node-objects";
 import { isCordoned } from "../../../../../simulator/cluster/kubernetes/read-objects";
 import { setStage } from "../../../../../simulator/cluster/node/services";
-import { objectOf, smallWorld, type SmallWorld } from "../fixtures/small-world";
+import { objectOf, smallSimulated, type SmallSimulated } from "../fixtures/small-world";
 
 // v1.12.0 internal/app/machined/pkg/controllers/k8s/node_apply.go ApplyCordoned.
 describe("Talos' own cordon", () => {
   it("is set with its annotation while the machine upgrades, and taken back when it runs", () => {
-    const { world, worker } = smallWorld();
-    const node = () => objectOf(world, "Node", worker(1).name);
-    setStage(world, worker(1), "upgrading");
-    reconcileCordons(world);
+    const { sim, worker } = smallSimulated();
+    const node = () => objectOf(sim, "Node", worker(1).name);
+    setStage(sim, worker(1), "upgrading");
+    reconcileCordons(sim);
     assert.equal(isCordoned(node()), true);
     assert.equal(node().metadata.annotations?.["talos.dev/cordoned"], "true");
-    setStage(world, worker(1), "rebooting");
-    reconcileCordons(world);
+    setStage(sim, worker(1), "rebooting");
+    reconcileCordons(sim);
     assert.equal(isCordoned(node()), true);
-    setStage(world, worker(1), "running");
-    reconcileCordons(world);
+    setStage(sim, worker(1), "running");
+    reconcileCordons(sim);
     assert.equal(isCordoned(node()), false);
     assert.equal(node().metadata.annotations?.["talos.dev/cordoned"], undefined);
     assert.equal(
-      world.log.some(({ isMutation }) => isMutation),
+      sim.log.some(({ isMutation }) => isMutation),
       false,
     );
   });
 
   it("leaves the cordon of others alone", () => {
-    const { world, worker } = smallWorld();
-    const node = objectOf(world, "Node", worker(1).name);
-    world.kubernetes.update({ ...node, spec: { unschedulable: true } });
-    setStage(world, worker(1), "upgrading");
-    reconcileCordons(world);
-    setStage(world, worker(1), "running");
-    reconcileCordons(world);
-    assert.equal(isCordoned(objectOf(world, "Node", worker(1).name)), true);
+    const { sim, worker } = smallSimulated();
+    const node = objectOf(sim, "Node", worker(1).name);
+    sim.kubernetes.update({ ...node, spec: { unschedulable: true } });
+    setStage(sim, worker(1), "upgrading");
+    reconcileCordons(sim);
+    setStage(sim, worker(1), "running");
+    reconcileCordons(sim);
+    assert.equal(isCordoned(objectOf(sim, "Node", worker(1).name)), true);
   });
 });
 
@@ -51,13 +51,13 @@ interface NodeStatus {
   readonly addresses: readonly { readonly type: string; readonly address: string }[];
 }
 
-function statusOf({ world, worker }: SmallWorld): NodeStatus {
-  return objectOf(world, "Node", worker(1).name).status as NodeStatus;
+function statusOf({ sim, worker }: SmallSimulated): NodeStatus {
+  return objectOf(sim, "Node", worker(1).name).status as NodeStatus;
 }
 
 describe("reconcileNodes", () => {
   it("shows what talosctl and our adapter read of a Node", () => {
-    const at = smallWorld({ kubernetesVersion: "1.34.1" });
+    const at = smallSimulated({ kubernetesVersion: "1.34.1" });
     const { nodeInfo, addresses } = statusOf(at);
     assert.equal(nodeInfo.kubeletVersion, "v1.34.1");
     assert.equal(nodeInfo.systemUUID, at.worker(1).uuid);
@@ -68,14 +68,14 @@ describe("reconcileNodes", () => {
     assert.equal(nodeInfo.kernelVersion, "6.18.1-talos");
     assert.equal(nodeInfo.containerRuntimeVersion, "containerd://2.1.6");
     assert.deepEqual(addresses[0], { type: "InternalIP", address: at.worker(1).address });
-    const { metadata } = objectOf(at.world, "Node", at.controlPlane(1).name);
+    const { metadata } = objectOf(at.sim, "Node", at.controlPlane(1).name);
     assert.equal(metadata.labels?.["node-role.kubernetes.io/control-plane"], "");
   });
 
   it("keeps Ready while the silence is unnoticed, then says Unknown", () => {
-    const at = smallWorld({ durations: { nodeMonitorGrace: 40_000 } });
+    const at = smallSimulated({ durations: { nodeMonitorGrace: 40_000 } });
     const ready = () => statusOf(at).conditions.find(({ type }) => type === "Ready")?.status;
-    silenceKubelet(at.world, at.worker(1));
+    silenceKubelet(at.sim, at.worker(1));
     at.clock.advance(39_000);
     assert.equal(ready(), "True");
     at.clock.advance(2_000);
@@ -83,13 +83,13 @@ describe("reconcileNodes", () => {
   });
 
   it("keeps what others wrote on the Node", () => {
-    const { world, worker } = smallWorld();
-    const node = objectOf(world, "Node", worker(1).name);
+    const { sim, worker } = smallSimulated();
+    const node = objectOf(sim, "Node", worker(1).name);
     node.metadata.annotations = { mine: "yes" };
     node.spec = { unschedulable: true };
-    world.kubernetes.update(node);
-    reconcileNodes(world);
-    const after = objectOf(world, "Node", worker(1).name);
+    sim.kubernetes.update(node);
+    reconcileNodes(sim);
+    const after = objectOf(sim, "Node", worker(1).name);
     assert.deepEqual(
       [after.metadata.annotations, after.spec],
       [{ mine: "yes" }, { unschedulable: true }],
@@ -97,15 +97,15 @@ describe("reconcileNodes", () => {
   });
 
   it("registers a Node anew that was deleted", () => {
-    const { world, worker } = smallWorld();
-    internalsOf(world).store.delete("Node", undefined, worker(1).name);
-    reconcileNodes(world);
-    assert.ok(world.kubernetes.get("Node", undefined, worker(1).name));
+    const { sim, worker } = smallSimulated();
+    internalsOf(sim).store.delete("Node", undefined, worker(1).name);
+    reconcileNodes(sim);
+    assert.ok(sim.kubernetes.get("Node", undefined, worker(1).name));
   });
 
   it("tells each fact anew when it changes, and mends what others made of it", () => {
-    const at = smallWorld();
-    const { world, worker } = at;
+    const at = smallSimulated();
+    const { sim, worker } = at;
     const node = worker(1);
     const changes: readonly (() => void)[] = [
       () => (node.bootId = "another"),
@@ -115,14 +115,14 @@ describe("reconcileNodes", () => {
       () => (node.memoryKiB *= 2),
     ];
     for (const change of changes) {
-      const before = internalsOf(world).store.peek("Node", undefined, node.name);
+      const before = internalsOf(sim).store.peek("Node", undefined, node.name);
       change();
-      reconcileNodes(world);
-      assert.notEqual(internalsOf(world).store.peek("Node", undefined, node.name), before);
+      reconcileNodes(sim);
+      assert.notEqual(internalsOf(sim).store.peek("Node", undefined, node.name), before);
     }
-    const wrong = objectOf(world, "Node", node.name);
-    world.kubernetes.update({ ...wrong, status: {} });
-    reconcileNodes(world);
+    const wrong = objectOf(sim, "Node", node.name);
+    sim.kubernetes.update({ ...wrong, status: {} });
+    reconcileNodes(sim);
     assert.equal(statusOf(at).nodeInfo.bootID, "another");
     assert.equal(statusOf(at).nodeInfo.kubeletVersion, "v1.34.9");
   });
@@ -130,14 +130,14 @@ describe("reconcileNodes", () => {
 
 describe("the silence of a kubelet", () => {
   it("is noticed after the grace of the node monitor", () => {
-    const { world, clock, worker } = smallWorld({ durations: { nodeMonitorGrace: 40_000 } });
-    assert.equal(silenceOf(world, worker(1)), "reporting");
-    silenceKubelet(world, worker(1));
+    const { sim, clock, worker } = smallSimulated({ durations: { nodeMonitorGrace: 40_000 } });
+    assert.equal(silenceOf(sim, worker(1)), "reporting");
+    silenceKubelet(sim, worker(1));
     clock.advance(39_999);
-    silenceKubelet(world, worker(1));
-    assert.equal(silenceOf(world, worker(1)), "unnoticed");
+    silenceKubelet(sim, worker(1));
+    assert.equal(silenceOf(sim, worker(1)), "unnoticed");
     clock.advance(1);
-    assert.equal(silenceOf(world, worker(1)), "noticed");
-    assert.equal(silentFor(world, worker(1)), 40_000);
+    assert.equal(silenceOf(sim, worker(1)), "noticed");
+    assert.equal(silentFor(sim, worker(1)), 40_000);
   });
 });

@@ -20,22 +20,22 @@ import {
 import { goDown } from "../../../../../simulator/cluster/sequences/shutdown";
 import { armFault } from "../../../../../simulator/cluster/faults";
 import type { KubernetesObject } from "../../../../../simulator/cluster/object-store";
-import { createWorld } from "../../../../../simulator/cluster/create-cluster";
+import { createCluster } from "../../../../../simulator/cluster/create-cluster";
 import { virtualClock } from "../../../../../simulator/cluster/clocks";
-import { objectOf, podsOn, smallWorld, type SmallWorld } from "../fixtures/small-world";
+import { objectOf, podsOn, smallSimulated, type SmallSimulated } from "../fixtures/small-world";
 
-function webPodOn({ world, worker }: SmallWorld, number: number) {
-  const pod = podsOn(world, worker(number)).find(({ metadata }) => metadata.labels?.app === "web");
+function webPodOn({ sim, worker }: SmallSimulated, number: number) {
+  const pod = podsOn(sim, worker(number)).find(({ metadata }) => metadata.labels?.app === "web");
   assert.ok(pod);
   return pod;
 }
 
 describe("pods", () => {
   it("get ready after the time they take to start", () => {
-    const { world, clock, worker } = smallWorld();
-    const set = objectOf(world, "DaemonSet", "kube-proxy", "kube-system");
+    const { sim, clock, worker } = smallSimulated();
+    const set = objectOf(sim, "DaemonSet", "kube-proxy", "kube-system");
     const owner = set.metadata.uid ?? "";
-    startPod(world, {
+    startPod(sim, {
       namespace: "kube-system",
       name: "new",
       labels: { "controller-revision-hash": templateHash(set) },
@@ -43,38 +43,38 @@ describe("pods", () => {
       template: {},
       node: worker(1),
     });
-    const isReady = () => isPodReady(objectOf(world, "Pod", "new", "kube-system"));
-    clock.advance(world.options.durations.podStart - 1);
+    const isReady = () => isPodReady(objectOf(sim, "Pod", "new", "kube-system"));
+    clock.advance(sim.options.durations.podStart - 1);
     assert.equal(isReady(), false);
     clock.advance(1);
     assert.equal(isReady(), true);
   });
 
   it("are marked first and gone after their grace", () => {
-    const at = smallWorld();
+    const at = smallSimulated();
     const { name, namespace } = webPodOn(at, 1).metadata;
-    terminatePod(at.world, webPodOn(at, 1));
-    const marked = at.world.kubernetes.get("Pod", namespace, name);
+    terminatePod(at.sim, webPodOn(at, 1));
+    const marked = at.sim.kubernetes.get("Pod", namespace, name);
     assert.equal(marked?.metadata.deletionTimestamp, "2026-01-01T00:00:30Z");
-    at.clock.advance(at.world.options.durations.podTermination);
-    assert.equal(at.world.kubernetes.get("Pod", namespace, name), undefined);
+    at.clock.advance(at.sim.options.durations.podTermination);
+    assert.equal(at.sim.kubernetes.get("Pod", namespace, name), undefined);
   });
 
   it("that were deleted on a node that is down end when it is back", () => {
-    const at = smallWorld();
+    const at = smallSimulated();
     const { name, namespace } = webPodOn(at, 1).metadata;
-    goDown(at.world, at.worker(1), "test");
-    terminatePod(at.world, webPodOn(at, 1));
-    at.clock.advance(at.world.options.durations.boot);
-    assert.ok(at.world.kubernetes.get("Pod", namespace, name));
+    goDown(at.sim, at.worker(1), "test");
+    terminatePod(at.sim, webPodOn(at, 1));
+    at.clock.advance(at.sim.options.durations.boot);
+    assert.ok(at.sim.kubernetes.get("Pod", namespace, name));
     at.rest();
-    assert.equal(at.world.kubernetes.get("Pod", namespace, name), undefined);
+    assert.equal(at.sim.kubernetes.get("Pod", namespace, name), undefined);
   });
 
   it("come back with a node that was away for a short while", () => {
-    const at = smallWorld();
+    const at = smallSimulated();
     const uid = webPodOn(at, 1).metadata.uid;
-    goDown(at.world, at.worker(1), "test");
+    goDown(at.sim, at.worker(1), "test");
     at.clock.advance(55_000);
     assert.equal(isPodReady(webPodOn(at, 1)), false);
     at.rest();
@@ -83,30 +83,30 @@ describe("pods", () => {
   });
 
   it("move after five minutes on a node that stays away; those of DaemonSets wait", () => {
-    const at = smallWorld();
-    armFault(at.world, { kind: "node-stays-down", node: at.worker(1).name });
-    goDown(at.world, at.worker(1), "test");
+    const at = smallSimulated();
+    armFault(at.sim, { kind: "node-stays-down", node: at.worker(1).name });
+    goDown(at.sim, at.worker(1), "test");
     at.rest();
-    const onDead = podsOn(at.world, at.worker(1)).filter((pod) => !isTerminating(pod));
+    const onDead = podsOn(at.sim, at.worker(1)).filter((pod) => !isTerminating(pod));
     const owners = onDead.map(({ metadata }) => metadata.ownerReferences?.[0]?.kind);
     assert.deepEqual(owners, ["DaemonSet", "DaemonSet"]);
-    const ready = podsOn(at.world, at.worker(2)).filter(isPodReady);
+    const ready = podsOn(at.sim, at.worker(2)).filter(isPodReady);
     assert.equal(ready.filter(({ metadata }) => metadata.labels?.app === "web").length, 3);
   });
 
   it("that are marked without a node go at once", () => {
-    const { world } = smallWorld();
+    const { sim } = smallSimulated();
     const metadata = { name: "lost", namespace: "default" };
-    world.kubernetes.create({ apiVersion: "v1", kind: "Pod", metadata, spec: {} });
-    terminatePod(world, objectOf(world, "Pod", "lost", "default"));
-    reconcilePods(world);
-    assert.equal(world.kubernetes.get("Pod", "default", "lost"), undefined);
+    sim.kubernetes.create({ apiVersion: "v1", kind: "Pod", metadata, spec: {} });
+    terminatePod(sim, objectOf(sim, "Pod", "lost", "default"));
+    reconcilePods(sim);
+    assert.equal(sim.kubernetes.get("Pod", "default", "lost"), undefined);
   });
 
   it("are mirror pods when their kubelet says so", () => {
-    const at = smallWorld();
+    const at = smallSimulated();
     const name = `kube-scheduler-${at.controlPlane(1).name}`;
-    assert.equal(isMirrorPod(objectOf(at.world, "Pod", name, "kube-system")), true);
+    assert.equal(isMirrorPod(objectOf(at.sim, "Pod", name, "kube-system")), true);
     assert.equal(isMirrorPod(webPodOn(at, 1)), false);
   });
 });
@@ -151,45 +151,45 @@ describe("the pod template", () => {
   });
 
   it("gives its pods names of their own", () => {
-    const { world } = smallWorld();
+    const { sim } = smallSimulated();
     const place = { namespace: "default", prefix: "web" };
-    const names = Array.from({ length: 20 }, () => freshPodName(world, place));
+    const names = Array.from({ length: 20 }, () => freshPodName(sim, place));
     assert.equal(new Set(names).size, 20);
     for (const name of names) assert.match(name, /^web-[a-z2-9]{5}$/);
-    const [first] = world.kubernetes.list("Pod", "default");
+    const [first] = sim.kubernetes.list("Pod", "default");
     assert.ok(first !== undefined);
-    world.kubernetes.create({ ...first, metadata: { name: "web-bbbbb", namespace: "default" } });
+    sim.kubernetes.create({ ...first, metadata: { name: "web-bbbbb", namespace: "default" } });
     let asked = 0;
-    Object.assign(world.random, { integer: () => (asked++ < 5 ? 0 : 1) });
-    assert.equal(freshPodName(world, place), "web-ccccc", "another one where it is taken");
+    Object.assign(sim.random, { integer: () => (asked++ < 5 ? 0 : 1) });
+    assert.equal(freshPodName(sim, place), "web-ccccc", "another one where it is taken");
   });
 });
 
 describe("the status of a pod", () => {
   const setUp = () => {
-    const { world, worker } = smallWorld();
-    const [pod] = podsOn(world, worker(1));
+    const { sim, worker } = smallSimulated();
+    const [pod] = podsOn(sim, worker(1));
     assert.ok(pod);
-    return { world, node: worker(1), pod };
+    return { sim, node: worker(1), pod };
   };
 
   it("runs when it is ready, and goes on running when it is not any more", () => {
-    const { world, node, pod } = setUp();
+    const { sim, node, pod } = setUp();
     assert.equal(nodeNameOf(pod), node.name);
-    const sick = withPodReadiness(world, pod, false);
+    const sick = withPodReadiness(sim, pod, false);
     assert.match(JSON.stringify(sick.status), /"phase":"Running".*"ready":false/);
     assert.match(JSON.stringify(pod.status), /"ready":true/);
-    const fresh = withPodReadiness(world, { ...pod, status: {} }, false);
+    const fresh = withPodReadiness(sim, { ...pod, status: {} }, false);
     assert.match(JSON.stringify(fresh.status), /"phase":"Pending"/);
   });
 
   it("is written only where it changes", () => {
-    const { world, pod } = setUp();
-    const before = world.kubernetes.resourceVersion;
-    reportReadiness(world, pod, true);
-    assert.equal(world.kubernetes.resourceVersion, before);
-    reportReadiness(world, pod, false);
-    assert.equal(world.kubernetes.resourceVersion, before + 1);
+    const { sim, pod } = setUp();
+    const before = sim.kubernetes.resourceVersion;
+    reportReadiness(sim, pod, true);
+    assert.equal(sim.kubernetes.resourceVersion, before);
+    reportReadiness(sim, pod, false);
+    assert.equal(sim.kubernetes.resourceVersion, before + 1);
   });
 
   it("is terminating once it is marked", () => {
@@ -202,7 +202,7 @@ describe("the status of a pod", () => {
 
 describe("podToken", () => {
   it("names the pod and its node, and has no signature", () => {
-    const [pod] = createWorld({}, virtualClock()).kubernetes.list("Pod");
+    const [pod] = createCluster({}, virtualClock()).kubernetes.list("Pod");
     assert.ok(pod);
     const [, payload = "", signature] = podToken(pod).split(".");
     const claims = JSON.parse(Buffer.from(payload, "base64url").toString()) as object;

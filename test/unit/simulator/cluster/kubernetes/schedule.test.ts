@@ -16,53 +16,53 @@ import {
   requestsOf,
   toleratesCordon,
 } from "../../../../../simulator/cluster/kubernetes/schedule";
-import { cordon, objectOf, podsOn, smallWorld } from "../fixtures/small-world";
+import { cordon, objectOf, podsOn, smallSimulated } from "../fixtures/small-world";
 
 describe("chooseNode", () => {
   it("takes the node with the fewest pods of the workload, the first among equals", () => {
-    const { world, worker } = smallWorld();
-    const web = objectOf(world, "Deployment", "web", "default");
-    assert.equal(chooseNode(world, web, []), worker(1));
-    const onFirst = podsOn(world, worker(1)).slice(0, 1);
-    assert.equal(chooseNode(world, web, onFirst), worker(2));
+    const { sim, worker } = smallSimulated();
+    const web = objectOf(sim, "Deployment", "web", "default");
+    assert.equal(chooseNode(sim, web, []), worker(1));
+    const onFirst = podsOn(sim, worker(1)).slice(0, 1);
+    assert.equal(chooseNode(sim, web, onFirst), worker(2));
   });
 
   it("follows node selectors", () => {
-    const { world, worker } = smallWorld();
+    const { sim, worker } = smallSimulated();
     const onSecond = { nodeSelector: { "kubernetes.io/hostname": worker(2).name } };
-    assert.equal(chooseNode(world, deployment({ name: "a", pod: onSecond }), []), worker(2));
+    assert.equal(chooseNode(sim, deployment({ name: "a", pod: onSecond }), []), worker(2));
     const nowhere = { nodeSelector: { disk: "ssd" } };
-    assert.equal(chooseNode(world, deployment({ name: "a", pod: nowhere }), []), undefined);
+    assert.equal(chooseNode(sim, deployment({ name: "a", pod: nowhere }), []), undefined);
   });
 
   it("looks for room for what a workload asks for", () => {
-    const { world, worker } = smallWorld();
+    const { sim, worker } = smallSimulated();
     const asking = (cpu: string) => deployment({ name: "a", requests: { cpu } });
-    assert.equal(chooseNode(world, asking("3"), []), worker(1));
-    assert.equal(chooseNode(world, asking("4"), []), undefined);
-    plantDefect(world, { kind: "no-room-elsewhere" });
-    assert.equal(chooseNode(world, asking("3"), []), undefined);
-    assert.equal(chooseNode(world, asking("500m"), []), worker(1));
+    assert.equal(chooseNode(sim, asking("3"), []), worker(1));
+    assert.equal(chooseNode(sim, asking("4"), []), undefined);
+    plantDefect(sim, { kind: "no-room-elsewhere" });
+    assert.equal(chooseNode(sim, asking("3"), []), undefined);
+    assert.equal(chooseNode(sim, asking("500m"), []), worker(1));
   });
 
   it("takes a cordoned node only for what tolerates the cordon", () => {
-    const { world, worker } = smallWorld();
-    cordon(world, worker(1).name);
-    assert.equal(chooseNode(world, deployment({ name: "a" }), []), worker(2));
+    const { sim, worker } = smallSimulated();
+    cordon(sim, worker(1).name);
+    assert.equal(chooseNode(sim, deployment({ name: "a" }), []), worker(2));
     const pod = { tolerations: [{ key: "node.kubernetes.io/unschedulable", operator: "Exists" }] };
-    assert.equal(chooseNode(world, deployment({ name: "a", pod }), []), worker(1));
+    assert.equal(chooseNode(sim, deployment({ name: "a", pod }), []), worker(1));
   });
 
   it("keeps workloads off control planes unless they tolerate it or there are no workers", () => {
-    const { world, worker } = smallWorld();
-    for (const number of [1, 2]) cordon(world, worker(number).name);
-    const web = objectOf(world, "Deployment", "web", "default");
-    assert.equal(chooseNode(world, web, []), undefined);
-    const dns = objectOf(world, "Deployment", "coredns", "kube-system");
-    assert.equal(chooseNode(world, dns, [])?.role, "controlplane");
-    const alone = smallWorld({ workers: 0 });
-    const own = objectOf(alone.world, "Deployment", "web", "default");
-    assert.equal(chooseNode(alone.world, own, [])?.role, "controlplane");
+    const { sim, worker } = smallSimulated();
+    for (const number of [1, 2]) cordon(sim, worker(number).name);
+    const web = objectOf(sim, "Deployment", "web", "default");
+    assert.equal(chooseNode(sim, web, []), undefined);
+    const dns = objectOf(sim, "Deployment", "coredns", "kube-system");
+    assert.equal(chooseNode(sim, dns, [])?.role, "controlplane");
+    const alone = smallSimulated({ workers: 0 });
+    const own = objectOf(alone.sim, "Deployment", "web", "default");
+    assert.equal(chooseNode(alone.sim, own, [])?.role, "controlplane");
   });
 });
 
@@ -70,14 +70,14 @@ const mebibyte = 2 ** 20;
 
 describe("room", () => {
   it("is what a node gives less what its pods ask for", () => {
-    const { world, controlPlane, worker } = smallWorld();
-    const node = objectOf(world, "Node", worker(1).name);
+    const { sim, controlPlane, worker } = smallSimulated();
+    const node = objectOf(sim, "Node", worker(1).name);
     // 8 GiB less 384 and 100 MiB.
     const memoryBytes = (8192 - 484) * mebibyte;
     assert.deepEqual(allocatableOf(node), { cpuMillis: 3950, memoryBytes });
-    const requested = requestedByNode(world);
-    for (const { name } of world.nodes.values()) {
-      const pods = podsOn(world, worker(1).name === name ? worker(1) : controlPlane(1));
+    const requested = requestedByNode(sim);
+    for (const { name } of sim.nodes.values()) {
+      const pods = podsOn(sim, worker(1).name === name ? worker(1) : controlPlane(1));
       assert.ok(pods.length > 0);
       assert.ok((requested.get(name)?.cpuMillis ?? 0) >= 100, name);
     }
@@ -124,11 +124,11 @@ describe("volumes and nodes", () => {
   });
 
   it("lets a claim that is bound to a local volume only be used there", () => {
-    const { world } = smallWorld();
+    const { sim } = smallSimulated();
     for (const object of localVolume("data", "demo-worker-1"))
-      internalsOf(world).store.create(object);
+      internalsOf(sim).store.create(object);
     const reaches = (names: readonly string[], node: string) =>
-      reachesVolumes(world, { namespace: "default", names }, node);
+      reachesVolumes(sim, { namespace: "default", names }, node);
     assert.equal(reaches(["data"], "demo-worker-1"), true);
     assert.equal(reaches(["data"], "demo-worker-2"), false);
     assert.equal(reaches(["unbound"], "demo-worker-2"), true);

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import type { CreateWorldOptions } from "../../../../../simulator/cluster/create-cluster";
+import type { CreateClusterOptions } from "../../../../../simulator/cluster/create-cluster";
 import {
   appliesImmediately,
   configurationOf,
@@ -8,11 +8,11 @@ import {
   parseConfiguration,
   readConfiguration,
 } from "../../../../../simulator/cluster/machine-configuration/read";
-import { smallWorld, worldError } from "../fixtures/small-world";
+import { smallSimulated, simulatedError } from "../fixtures/small-world";
 
 describe("readConfiguration", () => {
   it("reads what the world acts on", () => {
-    const { controlPlane } = smallWorld({
+    const { controlPlane } = smallSimulated({
       extraKernelArgs: ["quiet"],
       kubernetesVersion: "1.34.1",
     });
@@ -39,11 +39,11 @@ describe("readConfiguration", () => {
   });
 
   it("refuses YAML that is none, and documents without v1alpha1", () => {
-    assert.throws(() => readConfiguration("a: [1"), worldError("invalid-argument", /yaml/));
+    assert.throws(() => readConfiguration("a: [1"), simulatedError("invalid-argument", /yaml/));
     for (const yaml of ["", "[]", "kind: HostnameConfig"])
       assert.throws(
         () => readConfiguration(yaml),
-        worldError("invalid-argument", /doesn't contain v1alpha1/),
+        simulatedError("invalid-argument", /doesn't contain v1alpha1/),
       );
   });
 
@@ -60,7 +60,7 @@ describe("readConfiguration", () => {
 
 describe("configurationOf", () => {
   it("knows of a new node what parsing its text would tell", () => {
-    const { controlPlane, worker } = smallWorld({ extraKernelArgs: ["quiet"] });
+    const { controlPlane, worker } = smallSimulated({ extraKernelArgs: ["quiet"] });
     for (const node of [controlPlane(1), worker(1)])
       assert.deepEqual(configurationOf(node), parseConfiguration(node.machineConfig));
   });
@@ -73,7 +73,7 @@ describe("configurationProblems", () => {
   const kubernetesVersion = "1.31.1";
   // v1.12.0 pkg/machinery/config/types/v1alpha1/v1alpha1_validation.go RuntimeValidate.
   const cases: Readonly<
-    Record<string, readonly [CreateWorldOptions, (yaml: string) => string, RegExp]>
+    Record<string, readonly [CreateClusterOptions, (yaml: string) => string, RegExp]>
   > = {
     "are none for the configuration that runs": [{ kubernetesVersion }, (yaml) => yaml, /^$/],
     "name every Kubernetes image outside the range of the running Talos, from 1.11 on": [
@@ -104,7 +104,7 @@ describe("configurationProblems", () => {
   };
   for (const [name, [options, change, expected]] of Object.entries(cases))
     it(name, () => {
-      const node = smallWorld(options).controlPlane(1);
+      const node = smallSimulated(options).controlPlane(1);
       const found = configurationProblems(node, readConfiguration(change(node.machineConfig)));
       assert.match(found.join("\n"), expected);
     });
@@ -112,7 +112,7 @@ describe("configurationProblems", () => {
 
 describe("appliesImmediately", () => {
   it("lets images change without a reboot, and the token not", () => {
-    const { controlPlane } = smallWorld({ kubernetesVersion: "1.31.1" });
+    const { controlPlane } = smallSimulated({ kubernetesVersion: "1.31.1" });
     const node = controlPlane(1);
     const changed = (change: (yaml: string) => string) =>
       appliesImmediately(node, readConfiguration(change(node.machineConfig)));

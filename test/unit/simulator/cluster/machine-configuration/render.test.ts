@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { parse } from "yaml";
-import type { CreateWorldOptions } from "../../../../../simulator/cluster/create-cluster";
+import type { CreateClusterOptions } from "../../../../../simulator/cluster/create-cluster";
 import { createSecrets } from "../../../../../simulator/cluster/machine-configuration/render";
 import { seededRandom } from "../../../../../simulator/cluster/seeded-random";
-import { smallWorld } from "../fixtures/small-world";
+import { smallSimulated } from "../fixtures/small-world";
 
 interface Configuration {
   readonly version: string;
@@ -16,8 +16,11 @@ interface Configuration {
   readonly cluster: Record<string, { readonly image?: string; readonly endpoint?: string }>;
 }
 
-function render(role: "controlplane" | "worker", options: CreateWorldOptions = {}): Configuration {
-  const { controlPlane, worker } = smallWorld(options);
+function render(
+  role: "controlplane" | "worker",
+  options: CreateClusterOptions = {},
+): Configuration {
+  const { controlPlane, worker } = smallSimulated(options);
   const node = role === "controlplane" ? controlPlane(1) : worker(1);
   return parse(node.machineConfig) as Configuration;
 }

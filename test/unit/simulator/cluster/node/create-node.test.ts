@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
-import { smallWorld } from "../fixtures/small-world";
+import { smallSimulated } from "../fixtures/small-world";
 
 describe("createNode", () => {
   it("runs static pods and etcd on control planes only", () => {
-    const { controlPlane, worker } = smallWorld();
+    const { controlPlane, worker } = smallSimulated();
     assert.deepEqual(
       [...controlPlane(1).staticPods.keys()],
       ["kube-apiserver", "kube-controller-manager", "kube-scheduler"],
@@ -14,8 +14,8 @@ describe("createNode", () => {
   });
 
   it("gives each machine its own identity", () => {
-    const { world } = smallWorld();
-    const nodes = [...world.nodes.values()];
+    const { sim } = smallSimulated();
+    const nodes = [...sim.nodes.values()];
     for (const of of ["uuid", "nodeId", "bootId"] as const)
       assert.equal(new Set(nodes.map((node) => node[of])).size, nodes.length);
   });
@@ -28,7 +28,7 @@ describe("createNode", () => {
   ];
   for (const [what, options, pattern] of images)
     it(`is installed from an image named ${what} (talos.md §9.1)`, () => {
-      const { worker } = smallWorld(options);
+      const { worker } = smallSimulated(options);
       assert.match(worker(1).running.image, pattern);
       assert.ok(worker(1).machineConfig.includes(worker(1).running.image));
     });
@@ -36,11 +36,11 @@ describe("createNode", () => {
   it("boots with extra kernel arguments on GRUB; with systemd-boot they are the schematic's", () => {
     const args = { extraKernelArgs: ["quiet"] };
     assert.deepEqual(
-      smallWorld({ ...args, bootloader: "grub" }).worker(1).running.extraKernelArgs,
+      smallSimulated({ ...args, bootloader: "grub" }).worker(1).running.extraKernelArgs,
       ["quiet"],
     );
     assert.deepEqual(
-      smallWorld({ ...args, bootloader: "systemd-boot" }).worker(1).running.extraKernelArgs,
+      smallSimulated({ ...args, bootloader: "systemd-boot" }).worker(1).running.extraKernelArgs,
       [],
     );
   });

@@ -1,15 +1,15 @@
 import assert from "node:assert/strict";
-import type { CreateWorldOptions } from "../../../../../simulator/cluster/create-cluster";
+import type { CreateClusterOptions } from "../../../../../simulator/cluster/create-cluster";
 import { plantDefect } from "../../../../../simulator/cluster/defects/plant-defect";
 import { partitionsOf, platformOf } from "../../../../../simulator/cluster/node/hardware";
-import type { WorldOptions } from "../../../../../simulator/cluster/types";
-import { smallWorld } from "../fixtures/small-world";
+import type { ClusterOptions } from "../../../../../simulator/cluster/types";
+import { smallSimulated } from "../fixtures/small-world";
 
 const mebibyte = 1024 ** 2;
 
-function sizes(options: CreateWorldOptions): Record<string, number> {
-  const { world, worker } = smallWorld(options);
-  const partitions = partitionsOf(world, worker(1));
+function sizes(options: CreateClusterOptions): Record<string, number> {
+  const { sim, worker } = smallSimulated(options);
+  const partitions = partitionsOf(sim, worker(1));
   return Object.fromEntries(partitions.map((each) => [each.label, each.sizeBytes / mebibyte]));
 }
 
@@ -32,8 +32,8 @@ describe("partitionsOf", () => {
   });
 
   it("puts one partition behind the other", () => {
-    const { world, worker } = smallWorld();
-    const partitions = partitionsOf(world, worker(1));
+    const { sim, worker } = smallSimulated();
+    const partitions = partitionsOf(sim, worker(1));
     partitions.forEach((partition, position) => {
       const before = partitions[position - 1];
       const end = before === undefined ? mebibyte : before.offsetBytes + before.sizeBytes;
@@ -42,10 +42,10 @@ describe("partitionsOf", () => {
   });
 
   it("stays as it was made when Talos is upgraded", () => {
-    const { world, worker } = smallWorld({ talosVersion: "1.10.0" });
-    const before = partitionsOf(world, worker(1));
+    const { sim, worker } = smallSimulated({ talosVersion: "1.10.0" });
+    const before = partitionsOf(sim, worker(1));
     worker(1).running = { ...worker(1).running, talosVersion: "1.12.0" };
-    assert.deepEqual(partitionsOf(world, worker(1)), before);
+    assert.deepEqual(partitionsOf(sim, worker(1)), before);
   });
 
   it("shows a planted boot partition, whichever takes the boot assets", () => {
@@ -53,10 +53,10 @@ describe("partitionsOf", () => {
       ["grub", "BOOT"],
       ["systemd-boot", "EFI"],
     ] as const) {
-      const { world, worker } = smallWorld({ bootloader });
-      plantDefect(world, { kind: "small-boot-partition", node: worker(1).name, sizeBytes: 7 });
+      const { sim, worker } = smallSimulated({ bootloader });
+      plantDefect(sim, { kind: "small-boot-partition", node: worker(1).name, sizeBytes: 7 });
       const sizeOn = (number: number) =>
-        partitionsOf(world, worker(number)).find((each) => each.label === label)?.sizeBytes;
+        partitionsOf(sim, worker(number)).find((each) => each.label === label)?.sizeBytes;
       assert.equal(sizeOn(1), 7);
       assert.notEqual(sizeOn(2), 7);
     }
@@ -67,10 +67,10 @@ const factory = "factory.talos.dev";
 
 const schematic = "ab".repeat(32);
 
-function platformWith(image: string | undefined, options: Partial<WorldOptions> = {}): string {
-  const { world, worker } = smallWorld({ platform: "hcloud", schematic: undefined, ...options });
+function platformWith(image: string | undefined, options: Partial<ClusterOptions> = {}): string {
+  const { sim, worker } = smallSimulated({ platform: "hcloud", schematic: undefined, ...options });
   const { running } = worker(1);
-  return platformOf(world, { running: { ...running, image: image ?? running.image } });
+  return platformOf(sim, { running: { ...running, image: image ?? running.image } });
 }
 
 describe("platformOf", () => {

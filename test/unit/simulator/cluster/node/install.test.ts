@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import type { CreateWorldOptions } from "../../../../../simulator/cluster/create-cluster";
+import type { CreateClusterOptions } from "../../../../../simulator/cluster/create-cluster";
 import { emptySchematic } from "../../../../../simulator/cluster/factory/registry";
 import { armFault } from "../../../../../simulator/cluster/faults";
 import {
@@ -11,30 +11,35 @@ import {
 } from "../../../../../simulator/cluster/node/install";
 import { answer } from "../../../../../simulator/cluster/play";
 import { goDown } from "../../../../../simulator/cluster/sequences/shutdown";
-import { imageOf, type SmallWorld, smallWorld, worldError } from "../fixtures/small-world";
+import {
+  imageOf,
+  type SmallSimulated,
+  smallSimulated,
+  simulatedError,
+} from "../fixtures/small-world";
 
 async function install(
-  at: SmallWorld,
+  at: SmallSimulated,
   image: string,
 ): Promise<{ exitCode: number; lines: string[] }> {
-  const { world, worker, play } = at;
+  const { sim, worker, play } = at;
   const lines: string[] = [];
-  const story = runInstaller(world, worker(1), { image, path: "lifecycle" }, (line) =>
+  const procedure = runInstaller(sim, worker(1), { image, path: "lifecycle" }, (line) =>
     lines.push(line),
   );
-  return { exitCode: await play(answer(world, worker(1), story)), lines };
+  return { exitCode: await play(answer(sim, worker(1), procedure)), lines };
 }
 
-function kernelArguments(options: CreateWorldOptions, path: "legacy" | "lifecycle"): unknown {
-  const { world, worker } = smallWorld({ extraKernelArgs: ["quiet"], ...options });
-  const prepared = prepareInstall(world, worker(1), { image: imageOf(world, "1.13.0"), path });
+function kernelArguments(options: CreateClusterOptions, path: "legacy" | "lifecycle"): unknown {
+  const { sim, worker } = smallSimulated({ extraKernelArgs: ["quiet"], ...options });
+  const prepared = prepareInstall(sim, worker(1), { image: imageOf(sim, "1.13.0"), path });
   return prepared.kind === "ready" ? prepared.system.extraKernelArgs : prepared.line;
 }
 
 describe("the installer", () => {
   it("writes the other slot, and the next boot takes it", async () => {
-    const at = smallWorld();
-    const { exitCode, lines } = await install(at, imageOf(at.world, "1.13.0"));
+    const at = smallSimulated();
+    const { exitCode, lines } = await install(at, imageOf(at.sim, "1.13.0"));
     const node = at.worker(1);
     assert.equal(exitCode, 0);
     assert.equal(lines.at(-1), "installation of v1.13.0 complete");
@@ -42,44 +47,44 @@ describe("the installer", () => {
     assert.equal(node.bootTarget.talosVersion, "1.13.0");
     assert.equal(node.fallback, node.running);
     assert.equal(node.upgradeTag, true);
-    assert.equal(at.clock.now(), at.world.options.durations.install);
+    assert.equal(at.clock.now(), at.sim.options.durations.install);
   });
 
   it("refuses a host that is too old, before it writes anything (talos.md §2.6)", async () => {
-    const at = smallWorld({ talosVersion: "1.10.0", kubernetesVersion: "1.33.0" });
-    const { exitCode, lines } = await install(at, imageOf(at.world, "1.13.0"));
+    const at = smallSimulated({ talosVersion: "1.10.0", kubernetesVersion: "1.33.0" });
+    const { exitCode, lines } = await install(at, imageOf(at.sim, "1.13.0"));
     assert.equal(exitCode, 1);
     assert.match(lines.join("\n"), /pre-flight checks failed: host version 1\.10\.0 is too old/);
     assert.equal(at.worker(1).bootTarget, at.worker(1).running);
   });
 
   it("of 1.14 names the kind of error by its exit code (talos.md §2.2)", async () => {
-    const at = smallWorld({ talosVersion: "1.11.0" });
-    assert.equal((await install(at, imageOf(at.world, "1.14.0"))).exitCode, 4);
+    const at = smallSimulated({ talosVersion: "1.11.0" });
+    assert.equal((await install(at, imageOf(at.sim, "1.14.0"))).exitCode, 4);
   });
 
   it("up to 1.10 looks at Kubernetes, from 1.11 on it does not (talos.md §2.5)", async () => {
-    const old = smallWorld({ talosVersion: "1.9.5", kubernetesVersion: "1.27.0" });
-    const { exitCode, lines } = await install(old, imageOf(old.world, "1.10.0"));
+    const old = smallSimulated({ talosVersion: "1.9.5", kubernetesVersion: "1.27.0" });
+    const { exitCode, lines } = await install(old, imageOf(old.sim, "1.10.0"));
     assert.equal(exitCode, 1);
     assert.match(lines.join("\n"), /component kubelet version issue: .*1\.27\.0 is too old/);
-    const young = smallWorld({ talosVersion: "1.10.0", kubernetesVersion: "1.28.0" });
-    assert.equal((await install(young, imageOf(young.world, "1.11.0"))).exitCode, 0);
+    const young = smallSimulated({ talosVersion: "1.10.0", kubernetesVersion: "1.28.0" });
+    assert.equal((await install(young, imageOf(young.sim, "1.11.0"))).exitCode, 0);
   });
 
   it("fails or does nothing when a fault says so", async () => {
-    const at = smallWorld();
-    const image = imageOf(at.world, "1.13.0");
-    const lift = armFault(at.world, { kind: "installer-fails", node: at.worker(1).name });
+    const at = smallSimulated();
+    const image = imageOf(at.sim, "1.13.0");
+    const clear = armFault(at.sim, { kind: "installer-fails", node: at.worker(1).name });
     assert.equal((await install(at, image)).exitCode, 1);
-    lift();
-    armFault(at.world, { kind: "upgrade-exits-without-doing", node: at.worker(1).name });
+    clear();
+    armFault(at.sim, { kind: "upgrade-exits-without-doing", node: at.worker(1).name });
     assert.equal((await install(at, image)).exitCode, 0);
     assert.equal(at.worker(1).bootTarget, at.worker(1).running);
   });
 
   it("installs exactly the extensions of the image", async () => {
-    const at = smallWorld();
+    const at = smallSimulated();
     await install(at, `factory.talos.dev/metal-installer/${emptySchematic}:v1.13.0`);
     assert.deepEqual(at.worker(1).bootTarget.extensions, []);
   });
@@ -94,13 +99,13 @@ describe("the installer", () => {
 
   it("leaves them to the schematic with systemd-boot and with grubUseUKICmdline", () => {
     assert.deepEqual(kernelArguments(old, "legacy"), []);
-    const { world, worker } = smallWorld({ bootloader: "grub" });
+    const { sim, worker } = smallSimulated({ bootloader: "grub" });
     worker(1).machineConfig = worker(1).machineConfig.replace(
       "grubUseUKICmdline: true",
       "grubUseUKICmdline: true\n        extraKernelArgs: [quiet]",
     );
-    const image = imageOf(world, "1.13.0");
-    const prepared = prepareInstall(world, worker(1), { image, path: "legacy" });
+    const image = imageOf(sim, "1.13.0");
+    const prepared = prepareInstall(sim, worker(1), { image, path: "legacy" });
     assert.deepEqual(prepared.kind === "ready" && prepared.system.extraKernelArgs, []);
   });
 });
@@ -109,12 +114,12 @@ describe("pullImage", () => {
   const ignore = () => undefined;
 
   it("takes its time, tells its progress, and keeps the image by its namespace", async () => {
-    const { world, clock, play, worker } = smallWorld({ talosVersion: "1.13.0" });
+    const { sim, clock, play, worker } = smallSimulated({ talosVersion: "1.13.0" });
     const progress: PullProgress[] = [];
-    const request = { namespace: "system", image: imageOf(world, "1.13.1") } as const;
-    const { name } = await play(pullImage(world, worker(1), request, (one) => progress.push(one)));
+    const request = { namespace: "system", image: imageOf(sim, "1.13.1") } as const;
+    const { name } = await play(pullImage(sim, worker(1), request, (one) => progress.push(one)));
     assert.match(name, /^[^:]+@sha256:[0-9a-f]{64}$/);
-    assert.equal(clock.now(), world.options.durations.pullImage);
+    assert.equal(clock.now(), sim.options.durations.pullImage);
     assert.equal(progress.filter(({ isComplete }) => isComplete).length, 2);
     assert.ok(progress.every(({ offset, total }) => offset <= total));
     assert.equal(storedImage(worker(1), { ...request, image: name }), request.image);
@@ -122,37 +127,37 @@ describe("pullImage", () => {
   });
 
   it("has nothing to wait for when the image is there", async () => {
-    const { world, clock, play, worker } = smallWorld();
+    const { sim, clock, play, worker } = smallSimulated();
     const request = { namespace: "cri", image: "registry.k8s.io/kube-apiserver:v1.35.1" } as const;
-    await play(pullImage(world, worker(1), request, ignore));
+    await play(pullImage(sim, worker(1), request, ignore));
     const before = clock.now();
-    await play(pullImage(world, worker(1), request, () => assert.fail("progress")));
+    await play(pullImage(sim, worker(1), request, () => assert.fail("progress")));
     assert.equal(clock.now(), before);
-    assert.equal(world.log.length, 1);
+    assert.equal(sim.log.length, 1);
   });
 
   it("fails soon for an image that does not exist", async () => {
-    const { world, clock, play, worker } = smallWorld();
-    const request = { namespace: "system", image: imageOf(world, "1.13.99") } as const;
-    const pulled = play(pullImage(world, worker(1), request, ignore));
-    await assert.rejects(pulled, worldError("not-found", /1\.13\.99/));
-    assert.ok(clock.now() < world.options.durations.pullImage);
-    assert.deepEqual(world.log, []);
+    const { sim, clock, play, worker } = smallSimulated();
+    const request = { namespace: "system", image: imageOf(sim, "1.13.99") } as const;
+    const pulled = play(pullImage(sim, worker(1), request, ignore));
+    await assert.rejects(pulled, simulatedError("not-found", /1\.13\.99/));
+    assert.ok(clock.now() < sim.options.durations.pullImage);
+    assert.deepEqual(sim.log, []);
   });
 
   it("knows the namespace inmem from 1.13 on (talos.md §1.3)", async () => {
-    const { world, play, worker } = smallWorld();
-    const request = { namespace: "inmem", image: imageOf(world, "1.13.0") } as const;
-    const pulled = play(pullImage(world, worker(1), request, ignore));
-    await assert.rejects(pulled, worldError("invalid-argument"));
+    const { sim, play, worker } = smallSimulated();
+    const request = { namespace: "inmem", image: imageOf(sim, "1.13.0") } as const;
+    const pulled = play(pullImage(sim, worker(1), request, ignore));
+    await assert.rejects(pulled, simulatedError("invalid-argument"));
   });
 
   it("breaks off when the node goes down", async () => {
-    const { world, play, worker } = smallWorld();
-    const request = { namespace: "system", image: imageOf(world, "1.13.0") } as const;
-    const pulled = pullImage(world, worker(1), request, ignore);
-    goDown(world, worker(1), "test");
-    await assert.rejects(play(pulled), worldError("unavailable"));
+    const { sim, play, worker } = smallSimulated();
+    const request = { namespace: "system", image: imageOf(sim, "1.13.0") } as const;
+    const pulled = pullImage(sim, worker(1), request, ignore);
+    goDown(sim, worker(1), "test");
+    await assert.rejects(play(pulled), simulatedError("unavailable"));
     assert.equal(storedImage(worker(1), request), undefined);
   });
 });

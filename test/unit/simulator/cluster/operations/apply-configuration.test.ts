@@ -4,24 +4,24 @@ import {
   changeService,
 } from "../../../../../simulator/cluster/operations/apply-configuration";
 import type { ApplyRequest } from "../../../../../simulator/cluster/operations/apply-configuration";
-import type { WorldNode } from "../../../../../simulator/cluster/types";
+import type { SimulatedNode } from "../../../../../simulator/cluster/types";
 import {
   collectEvents,
   objectOf,
-  smallWorld,
-  type SmallWorld,
-  worldError,
+  smallSimulated,
+  type SmallSimulated,
+  simulatedError,
 } from "../fixtures/small-world";
 
 const from = { kubernetesVersion: "1.34.1" };
 
-function apply(at: SmallWorld, node: WorldNode, request: Partial<ApplyRequest> = {}) {
+function apply(at: SmallSimulated, node: SimulatedNode, request: Partial<ApplyRequest> = {}) {
   const yaml = node.machineConfig.replaceAll(":v1.34.1", ":v1.35.1");
-  return applyConfiguration(at.world, node, { yaml, mode: "no-reboot", dryRun: false, ...request });
+  return applyConfiguration(at.sim, node, { yaml, mode: "no-reboot", dryRun: false, ...request });
 }
 
-function kubeletVersion(at: SmallWorld, node: WorldNode): string {
-  const { nodeInfo } = objectOf(at.world, "Node", node.name).status as {
+function kubeletVersion(at: SmallSimulated, node: SimulatedNode): string {
+  const { nodeInfo } = objectOf(at.sim, "Node", node.name).status as {
     nodeInfo: { kubeletVersion: string };
   };
   return nodeInfo.kubeletVersion;
@@ -29,30 +29,30 @@ function kubeletVersion(at: SmallWorld, node: WorldNode): string {
 
 describe("applyConfiguration", () => {
   it("lets kubelet and static pods follow, each in its own time, and leaves kube-proxy to its manifest", () => {
-    const at = smallWorld(from);
+    const at = smallSimulated(from);
     const node = at.controlPlane(1);
     apply(at, node);
     assert.equal(node.componentVersions["kube-apiserver"], 2);
     assert.equal(kubeletVersion(at, node), "v1.34.1");
     at.rest();
     assert.equal(kubeletVersion(at, node), "v1.35.1");
-    const pod = objectOf(at.world, "Pod", `kube-apiserver-${node.name}`, "kube-system");
+    const pod = objectOf(at.sim, "Pod", `kube-apiserver-${node.name}`, "kube-system");
     assert.equal(pod.metadata.annotations?.["talos.dev/config-version"], "2");
     assert.match(JSON.stringify(pod), /kube-apiserver:v1\.35\.1.*"type":"Ready","status":"True"/);
-    const proxy = objectOf(at.world, "DaemonSet", "kube-proxy", "kube-system");
+    const proxy = objectOf(at.sim, "DaemonSet", "kube-proxy", "kube-system");
     assert.match(JSON.stringify(proxy), /kube-proxy:v1\.34\.1/);
     assert.equal(node.ready, true);
   });
 
   it("shows the Node's new kubelet before the service is healthy (talos.md §12.4)", () => {
-    const at = smallWorld(from);
+    const at = smallSimulated(from);
     const node = at.worker(1);
     const seen: string[] = [];
-    at.world.listeners.add((change) => {
+    at.sim.listeners.add((change) => {
       if (change.kind !== "event" || change.event.kind !== "service") return;
       if (change.event.healthy) seen.push(kubeletVersion(at, node));
     });
-    const events = collectEvents(at.world, node);
+    const events = collectEvents(at.sim, node);
     apply(at, node);
     at.rest();
     assert.deepEqual(seen, ["v1.35.1"]);
@@ -61,38 +61,41 @@ describe("applyConfiguration", () => {
   });
 
   it("refuses Kubernetes that the running Talos does not support, from 1.11 on (talos.md §2.5)", () => {
-    const at = smallWorld(from);
+    const at = smallSimulated(from);
     const yaml = at.worker(1).machineConfig.replaceAll(":v1.34.1", ":v1.36.0");
     assert.throws(
       () => apply(at, at.worker(1), { yaml }),
-      worldError("invalid-argument", /1 error occurred:\n\t\* kubelet image is not valid/),
+      simulatedError("invalid-argument", /1 error occurred:\n\t\* kubelet image is not valid/),
     );
-    assert.deepEqual(at.world.log, []);
+    assert.deepEqual(at.sim.log, []);
   });
 
   it("changes nothing in a dry run", () => {
-    const at = smallWorld(from);
+    const at = smallSimulated(from);
     const before = at.worker(1).machineConfig;
     assert.match(apply(at, at.worker(1), { dryRun: true }).modeDetails, /skipped in dry-run/);
     assert.equal(at.worker(1).machineConfig, before);
-    assert.deepEqual(at.world.log, []);
+    assert.deepEqual(at.sim.log, []);
   });
 
   it("does not call the same configuration a mutation", () => {
-    const at = smallWorld(from);
+    const at = smallSimulated(from);
     const yaml = `# again\n${at.worker(1).machineConfig}`;
     apply(at, at.worker(1), { yaml });
     assert.deepEqual(
-      at.world.log.map(({ detail, isMutation }) => [detail, isMutation]),
+      at.sim.log.map(({ detail, isMutation }) => [detail, isMutation]),
       [["no-reboot, unchanged", false]],
     );
   });
 
-  const retyped = (node: WorldNode) => node.machineConfig.replace(/token: \S+/, "token: other");
+  const retyped = (node: SimulatedNode) => node.machineConfig.replace(/token: \S+/, "token: other");
   it("reboots by itself only in mode auto, and refuses in mode no-reboot", () => {
-    const at = smallWorld(from);
+    const at = smallSimulated(from);
     const node = at.worker(1);
-    assert.throws(() => apply(at, node, { yaml: retyped(node) }), worldError("invalid-argument"));
+    assert.throws(
+      () => apply(at, node, { yaml: retyped(node) }),
+      simulatedError("invalid-argument"),
+    );
     assert.equal(apply(at, node, { yaml: retyped(node), mode: "auto" }).mode, "reboot");
     at.rest();
     assert.equal(node.bootCount, 2);
@@ -101,7 +104,7 @@ describe("applyConfiguration", () => {
   });
 
   it("stages for the next boot", () => {
-    const at = smallWorld(from);
+    const at = smallSimulated(from);
     apply(at, at.worker(1), { mode: "staged" });
     at.rest();
     assert.equal(kubeletVersion(at, at.worker(1)), "v1.34.1");
@@ -109,7 +112,7 @@ describe("applyConfiguration", () => {
   });
 
   it("takes a trial back after a minute", () => {
-    const at = smallWorld(from);
+    const at = smallSimulated(from);
     apply(at, at.worker(1), { mode: "try" });
     at.clock.advance(30_000);
     assert.equal(kubeletVersion(at, at.worker(1)), "v1.35.1");
@@ -118,7 +121,7 @@ describe("applyConfiguration", () => {
   });
 
   it("lets the last of two changes win", () => {
-    const at = smallWorld(from);
+    const at = smallSimulated(from);
     const node = at.controlPlane(1);
     apply(at, node);
     at.clock.advance(6_000);
@@ -137,8 +140,8 @@ describe("applyConfiguration", () => {
 // v1.12.0 internal/app/machined/pkg/system/services: only kubelet may be started and restarted.
 describe("changeService", () => {
   it("restarts kubelet", () => {
-    const { world, rest, worker } = smallWorld();
-    const answer = changeService(world, worker(1), { id: "kubelet", action: "restart" });
+    const { sim, rest, worker } = smallSimulated();
+    const answer = changeService(sim, worker(1), { id: "kubelet", action: "restart" });
     assert.deepEqual(answer, { response: 'Service "kubelet" restarted' });
     assert.equal(worker(1).services.get("kubelet")?.state, "Finished");
     rest();
@@ -147,7 +150,7 @@ describe("changeService", () => {
   });
 
   it("refuses what Talos does not let one do", () => {
-    const { world, controlPlane } = smallWorld();
+    const { sim, controlPlane } = smallSimulated();
     const refused = [
       ["kubelet", "stop", /doesn't support stop operation via API/],
       ["etcd", "restart", /doesn't support restart operation via API/],
@@ -155,15 +158,15 @@ describe("changeService", () => {
     ] as const;
     for (const [id, action, reason] of refused)
       assert.throws(
-        () => changeService(world, controlPlane(1), { id, action }),
-        worldError("unknown", reason),
+        () => changeService(sim, controlPlane(1), { id, action }),
+        simulatedError("unknown", reason),
       );
-    assert.deepEqual(world.log, []);
+    assert.deepEqual(sim.log, []);
   });
 
   it("leaves a kubelet that runs alone when asked to start it", () => {
-    const { world, clock, worker } = smallWorld();
-    changeService(world, worker(1), { id: "kubelet", action: "start" });
+    const { sim, clock, worker } = smallSimulated();
+    changeService(sim, worker(1), { id: "kubelet", action: "start" });
     assert.equal(clock.advanceToNext(), false);
     assert.equal(worker(1).services.get("kubelet")?.healthy, true);
   });

@@ -11,20 +11,20 @@ import {
 import { hasQuorum, memberOf, stopMember } from "../../../../../simulator/cluster/etcd/membership";
 import { readDatabase } from "../../../../../simulator/cluster/etcd/bbolt";
 import { internalsOf, etcdDataOf } from "../../../../../simulator/cluster/internals";
-import type { WorldNode } from "../../../../../simulator/cluster/types";
+import type { SimulatedNode } from "../../../../../simulator/cluster/types";
 import { controlPlanesOf, emptyEveryEtcd, recoverFrom, wipeEphemeral } from "../fixtures/recovery";
-import { smallWorld, worldError } from "../fixtures/small-world";
+import { smallSimulated, simulatedError } from "../fixtures/small-world";
 
 const request = { recoverEtcd: true, recoverSkipHashCheck: false };
 
 /** A world whose etcd is lost and emptied after something was written behind the snapshot. */
 function afterDisaster() {
-  const at = smallWorld();
-  const file = snapshotEtcd(at.world, at.controlPlane(1));
-  const { revision } = at.world.etcd;
-  const nodes = at.world.kubernetes.list("Node").map(({ metadata }) => metadata.uid);
-  at.world.kubernetes.delete("Deployment", "default", "web");
-  at.world.kubernetes.create({
+  const at = smallSimulated();
+  const file = snapshotEtcd(at.sim, at.controlPlane(1));
+  const { revision } = at.sim.etcd;
+  const nodes = at.sim.kubernetes.list("Node").map(({ metadata }) => metadata.uid);
+  at.sim.kubernetes.delete("Deployment", "default", "web");
+  at.sim.kubernetes.create({
     apiVersion: "v1",
     kind: "ConfigMap",
     metadata: { namespace: "default", name: "later" },
@@ -37,35 +37,31 @@ function afterDisaster() {
 describe("bootstrapEtcd", () => {
   it("serves what the snapshot holds, and nothing that came after it", () => {
     const at = afterDisaster();
-    recoverFrom(at.world, at.controlPlane(2), { file: at.file });
+    recoverFrom(at.sim, at.controlPlane(2), { file: at.file });
     at.rest();
-    const { kubernetes } = at.world;
+    const { kubernetes } = at.sim;
     assert.ok(kubernetes.get("Deployment", "default", "web"));
     assert.equal(kubernetes.get("ConfigMap", "default", "later"), undefined);
     assert.deepEqual(
       kubernetes.list("Node").map(({ metadata }) => metadata.uid),
       at.nodes,
     );
-    assert.ok(at.world.etcd.revision >= at.revision);
+    assert.ok(at.sim.etcd.revision >= at.revision);
   });
 
   it("makes one member, which the others join as voters one after another", () => {
     const at = afterDisaster();
-    recoverFrom(at.world, at.controlPlane(2), { file: at.file });
+    recoverFrom(at.sim, at.controlPlane(2), { file: at.file });
     const learners: number[] = [];
-    at.world.listeners.add(() =>
-      learners.push(at.world.etcd.members.filter(({ isLearner }) => isLearner).length),
+    at.sim.listeners.add(() =>
+      learners.push(at.sim.etcd.members.filter(({ isLearner }) => isLearner).length),
     );
     at.rest();
     assert.equal(Math.max(...learners), 1);
-    const members = at.world.etcd.members.map((each) => [
-      each.name,
-      each.isLearner,
-      each.isStarted,
-    ]);
+    const members = at.sim.etcd.members.map((each) => [each.name, each.isLearner, each.isStarted]);
     const expected = [2, 1, 3].map((number) => [at.controlPlane(number).name, false, true]);
     assert.deepEqual(members, expected);
-    for (const node of at.world.nodes.values()) assert.equal(node.ready, true, node.name);
+    for (const node of at.sim.nodes.values()) assert.equal(node.ready, true, node.name);
   });
 
   it("fails where the hash is another or missing, and leaves data that a reset must wipe", () => {
@@ -77,116 +73,113 @@ describe("bootstrapEtcd", () => {
       [wrong, /expected sha256 \[\d+ .*\], got \[/],
       [at.file.subarray(0, -32), /snapshot missing hash but --skip-hash-check=false/],
     ] as const) {
-      recoverFrom(at.world, node, { file });
+      recoverFrom(at.sim, node, { file });
       at.rest();
       assert.equal(node.services.get("etcd")?.state, "Failed");
       assert.match(node.services.get("etcd")?.lastMessage ?? "", why);
-      assert.equal(etcdDataOf(at.world, node), "damaged");
-      const again = (): void => bootstrapEtcd(at.world, node, request);
-      assert.throws(again, worldError("already-exists", /data directory is not empty/));
-      wipeEphemeral(at.world, node);
+      assert.equal(etcdDataOf(at.sim, node), "damaged");
+      const again = (): void => bootstrapEtcd(at.sim, node, request);
+      assert.throws(again, simulatedError("already-exists", /data directory is not empty/));
+      wipeEphemeral(at.sim, node);
       at.rest();
     }
-    recoverFrom(at.world, node, { file: at.file.subarray(0, -32), recoverSkipHashCheck: true });
+    recoverFrom(at.sim, node, { file: at.file.subarray(0, -32), recoverSkipHashCheck: true });
     at.rest();
-    assert.equal(at.world.etcd.members.length, 3);
+    assert.equal(at.sim.etcd.members.length, 3);
   });
 
   it("fails without an upload, and can be asked again", () => {
     const at = afterDisaster();
     const node = at.controlPlane(1);
-    bootstrapEtcd(at.world, node, request);
+    bootstrapEtcd(at.sim, node, request);
     at.rest();
     assert.match(node.services.get("etcd")?.lastMessage ?? "", /no such file/);
-    recoverFrom(at.world, node, { file: at.file });
+    recoverFrom(at.sim, node, { file: at.file });
     at.rest();
-    assert.equal(at.world.etcd.members.length, 3);
+    assert.equal(at.sim.etcd.members.length, 3);
   });
 
   it("is refused where etcd has data, on workers, and without a snapshot to recover", () => {
-    const at = smallWorld();
-    const bootstrap = (node: WorldNode, recoverEtcd: boolean) => () =>
-      bootstrapEtcd(at.world, node, { ...request, recoverEtcd });
-    assert.throws(bootstrap(at.controlPlane(1), true), worldError("already-exists"));
-    assert.throws(bootstrap(at.worker(1), true), worldError("unimplemented"));
+    const at = smallSimulated();
+    const bootstrap = (node: SimulatedNode, recoverEtcd: boolean) => () =>
+      bootstrapEtcd(at.sim, node, { ...request, recoverEtcd });
+    assert.throws(bootstrap(at.controlPlane(1), true), simulatedError("already-exists"));
+    assert.throws(bootstrap(at.worker(1), true), simulatedError("unimplemented"));
     emptyEveryEtcd(at);
-    assert.throws(bootstrap(at.controlPlane(1), false), worldError("unimplemented"));
+    assert.throws(bootstrap(at.controlPlane(1), false), simulatedError("unimplemented"));
   });
 });
 
 describe("forfeitLeadership", () => {
   it("moves the leader away from the node, and is no matter for the others", () => {
-    const { world, controlPlane } = smallWorld();
+    const { sim, controlPlane } = smallSimulated();
     const nodes = [1, 2, 3].map(controlPlane);
-    const leads = ({ name }: { name: string }) => memberOf(world, name)?.id === world.etcd.leader;
+    const leads = ({ name }: { name: string }) => memberOf(sim, name)?.id === sim.etcd.leader;
     const leader = nodes.find(leads);
     assert.ok(leader);
-    const { member } = forfeitLeadership(world, leader);
+    const { member } = forfeitLeadership(sim, leader);
     assert.equal(nodes.find(leads)?.name, member);
     assert.notEqual(member, leader.name);
-    assert.deepEqual(forfeitLeadership(world, leader), { member: "" });
-    assert.equal(world.log.length, 1);
+    assert.deepEqual(forfeitLeadership(sim, leader), { member: "" });
+    assert.equal(sim.log.length, 1);
   });
 
   it("is impossible alone, and on workers", () => {
-    const { world, controlPlane, worker } = smallWorld({ controlPlanes: 1 });
+    const { sim, controlPlane, worker } = smallSimulated({ controlPlanes: 1 });
     assert.throws(
-      () => forfeitLeadership(world, controlPlane(1)),
-      worldError("unknown", /only one member/),
+      () => forfeitLeadership(sim, controlPlane(1)),
+      simulatedError("unknown", /only one member/),
     );
-    assert.throws(() => forfeitLeadership(world, worker(1)), worldError("unimplemented"));
+    assert.throws(() => forfeitLeadership(sim, worker(1)), simulatedError("unimplemented"));
   });
 });
 
 describe("loseEtcd", () => {
   it("ends a member for good: no boot brings it back", () => {
-    const at = smallWorld();
+    const at = smallSimulated();
     const node = at.controlPlane(2);
-    loseEtcd(at.world, node);
+    loseEtcd(at.sim, node);
     assert.equal(node.services.get("etcd")?.state, "Failed");
-    reboot(at.world, node, "default");
+    reboot(at.sim, node, "default");
     at.rest();
     assert.equal(node.services.get("etcd")?.state, "Failed");
-    assert.equal(
-      at.world.etcd.members.find((member) => member.node === node.name)?.isStarted,
-      false,
-    );
-    assert.equal(hasQuorum(at.world.etcd), true);
+    assert.equal(at.sim.etcd.members.find((member) => member.node === node.name)?.isStarted, false);
+    assert.equal(hasQuorum(at.sim.etcd), true);
   });
 
   it("takes Kubernetes away where more than a minority loses theirs", () => {
-    const at = smallWorld();
-    for (const node of controlPlanesOf(at.world)) loseEtcd(at.world, node);
+    const at = smallSimulated();
+    for (const node of controlPlanesOf(at.sim)) loseEtcd(at.sim, node);
     at.rest();
-    assert.equal(hasQuorum(at.world.etcd), false);
-    assert.throws(() => at.world.kubernetes.list("Node"), worldError("unavailable"));
+    assert.equal(hasQuorum(at.sim.etcd), false);
+    assert.throws(() => at.sim.kubernetes.list("Node"), simulatedError("unavailable"));
   });
 
   it("is nothing on a worker", () => {
-    const at = smallWorld();
-    loseEtcd(at.world, at.worker(1));
-    assert.equal(at.world.log.length, 0);
+    const at = smallSimulated();
+    loseEtcd(at.sim, at.worker(1));
+    assert.equal(at.sim.log.length, 0);
   });
 });
 
 describe("snapshotEtcd", () => {
   it("is a database with its SHA-256 behind it (talos.md §5.1)", () => {
-    const { world, controlPlane } = smallWorld();
-    const snapshot = snapshotEtcd(world, controlPlane(1));
+    const { sim, controlPlane } = smallSimulated();
+    const snapshot = snapshotEtcd(sim, controlPlane(1));
     assert.equal(snapshot.length % 512, 32);
     const database = snapshot.subarray(0, -32);
     const hash = createHash("sha256").update(database).digest();
     assert.deepEqual(Buffer.from(snapshot.subarray(-32)), hash);
     const keys = readDatabase(database).get("key") ?? [];
-    assert.equal(keys.at(-1)?.key.readBigUInt64BE(0), BigInt(world.etcd.revision));
+    assert.equal(keys.at(-1)?.key.readBigUInt64BE(0), BigInt(sim.etcd.revision));
   });
 
   it("changes with what is written, and is noted as a backup, not as a mutation", () => {
-    const { world, controlPlane } = smallWorld();
-    const first = snapshotEtcd(world, controlPlane(1));
-    world.kubernetes.delete("Deployment", "default", "web");
-    assert.notDeepEqual(snapshotEtcd(world, controlPlane(2)), first);
-    const backups = world.log.filter(({ action }) => action === "etcd-snapshot");
+    const { sim, controlPlane } = smallSimulated();
+    const first = snapshotEtcd(sim, controlPlane(1));
+    sim.kubernetes.delete("Deployment", "default", "web");
+    assert.notDeepEqual(snapshotEtcd(sim, controlPlane(2)), first);
+    const backups = sim.log.filter(({ action }) => action === "etcd-snapshot");
     assert.deepEqual(
       backups.map(({ isMutation }) => isMutation),
       [false, false],
@@ -194,29 +187,29 @@ describe("snapshotEtcd", () => {
   });
 
   it("is a local read: it needs its member, not quorum", () => {
-    const { world, controlPlane, worker } = smallWorld();
-    stopMember(world, controlPlane(1));
-    stopMember(world, controlPlane(2));
-    assert.ok(snapshotEtcd(world, controlPlane(3)).length > 0);
-    assert.throws(() => snapshotEtcd(world, controlPlane(1)), worldError("unavailable"));
-    assert.throws(() => snapshotEtcd(world, worker(1)), worldError("unimplemented"));
+    const { sim, controlPlane, worker } = smallSimulated();
+    stopMember(sim, controlPlane(1));
+    stopMember(sim, controlPlane(2));
+    assert.ok(snapshotEtcd(sim, controlPlane(3)).length > 0);
+    assert.throws(() => snapshotEtcd(sim, controlPlane(1)), simulatedError("unavailable"));
+    assert.throws(() => snapshotEtcd(sim, worker(1)), simulatedError("unimplemented"));
   });
 });
 
 describe("uploadSnapshot", () => {
   it("keeps the last file on its node, whatever it is", () => {
-    const { world, controlPlane } = smallWorld();
-    uploadSnapshot(world, controlPlane(1), Buffer.from("one"));
-    uploadSnapshot(world, controlPlane(1), Buffer.from("two"));
-    const kept = internalsOf(world).uploadedSnapshots;
+    const { sim, controlPlane } = smallSimulated();
+    uploadSnapshot(sim, controlPlane(1), Buffer.from("one"));
+    uploadSnapshot(sim, controlPlane(1), Buffer.from("two"));
+    const kept = internalsOf(sim).uploadedSnapshots;
     assert.deepEqual([...kept], [[controlPlane(1).name, Buffer.from("two")]]);
   });
 
   it("is for control-plane nodes", () => {
-    const { world, worker } = smallWorld();
+    const { sim, worker } = smallSimulated();
     assert.throws(
-      () => uploadSnapshot(world, worker(1), Buffer.alloc(0)),
-      worldError("unimplemented", /etcd recover is only available on control plane nodes/),
+      () => uploadSnapshot(sim, worker(1), Buffer.alloc(0)),
+      simulatedError("unimplemented", /etcd recover is only available on control plane nodes/),
     );
   });
 });

@@ -5,14 +5,20 @@ import { reboot, resetNode, rollback } from "../../../../../simulator/cluster/op
 import { findNode } from "../../../../../simulator/cluster/nodes";
 import { upgradeLegacy } from "../../../../../simulator/cluster/operations/upgrade";
 import { emptyEveryEtcd, wipeEphemeral } from "../fixtures/recovery";
-import { collectEvents, imageOf, podsOn, smallWorld, worldError } from "../fixtures/small-world";
+import {
+  collectEvents,
+  imageOf,
+  podsOn,
+  smallSimulated,
+  simulatedError,
+} from "../fixtures/small-world";
 
 describe("reboot", () => {
   it("takes the node through down and up to a new boot", () => {
-    const at = smallWorld();
+    const at = smallSimulated();
     const node = at.controlPlane(2);
     const { bootId } = node;
-    reboot(at.world, node, "default");
+    reboot(at.sim, node, "default");
     at.rest();
     assert.notEqual(node.bootId, bootId);
     assert.deepEqual(
@@ -20,16 +26,16 @@ describe("reboot", () => {
       [true, "running", true, 2],
     );
     assert.deepEqual(
-      at.world.log.map(({ action }) => action),
+      at.sim.log.map(({ action }) => action),
       ["reboot", "down", "up", "ready"],
     );
-    assert.equal(memberOf(at.world, node.name)?.isStarted, true);
+    assert.equal(memberOf(at.sim, node.name)?.isStarted, true);
   });
 
   it("takes as long as the durations say", () => {
-    const at = smallWorld();
-    const { stopServices, boot } = at.world.options.durations;
-    reboot(at.world, at.worker(1), "default");
+    const at = smallSimulated();
+    const { stopServices, boot } = at.sim.options.durations;
+    reboot(at.sim, at.worker(1), "default");
     at.clock.advance(stopServices - 1);
     assert.equal(at.worker(1).isUp, true);
     at.clock.advance(1);
@@ -45,33 +51,36 @@ describe("reboot", () => {
   });
 
   it("drains nothing: pods stay and come back", () => {
-    const at = smallWorld();
-    const names = () => podsOn(at.world, at.worker(1)).map(({ metadata }) => metadata.uid);
+    const at = smallSimulated();
+    const names = () => podsOn(at.sim, at.worker(1)).map(({ metadata }) => metadata.uid);
     const before = names();
-    reboot(at.world, at.worker(1), "default");
+    reboot(at.sim, at.worker(1), "default");
     at.rest();
     assert.deepEqual(names(), before);
   });
 
   it("by force skips the orderly stop, from 1.12 on", () => {
-    const at = smallWorld();
-    const events = collectEvents(at.world, at.worker(1));
-    reboot(at.world, at.worker(1), "force");
+    const at = smallSimulated();
+    const events = collectEvents(at.sim, at.worker(1));
+    reboot(at.sim, at.worker(1), "force");
     at.clock.advance(1);
     assert.equal(at.worker(1).isUp, false);
     assert.equal(
       events.some((event) => event.kind === "task" && event.task === "stopAllServices"),
       false,
     );
-    const old = smallWorld({ talosVersion: "1.11.0" });
-    assert.throws(() => reboot(old.world, old.worker(1), "force"), worldError("invalid-argument"));
+    const old = smallSimulated({ talosVersion: "1.11.0" });
+    assert.throws(
+      () => reboot(old.sim, old.worker(1), "force"),
+      simulatedError("invalid-argument"),
+    );
   });
 
   it("is not started beside another sequence, which only an event tells", () => {
-    const at = smallWorld();
-    const events = collectEvents(at.world, at.worker(1));
-    reboot(at.world, at.worker(1), "default");
-    const second = reboot(at.world, at.worker(1), "default");
+    const at = smallSimulated();
+    const events = collectEvents(at.sim, at.worker(1));
+    reboot(at.sim, at.worker(1), "default");
+    const second = reboot(at.sim, at.worker(1), "default");
     const locked = events.find(({ actorId }) => actorId === second.actorId);
     assert.deepEqual(locked?.kind === "sequence" && [locked.action, locked.error], [
       "NOOP",
@@ -82,25 +91,25 @@ describe("reboot", () => {
   });
 
   it("is refused by a node that is down", () => {
-    const at = smallWorld();
-    reboot(at.world, at.worker(1), "force");
+    const at = smallSimulated();
+    reboot(at.sim, at.worker(1), "force");
     at.clock.advance(1);
-    assert.throws(() => reboot(at.world, at.worker(1), "default"), worldError("unavailable"));
+    assert.throws(() => reboot(at.sim, at.worker(1), "default"), simulatedError("unavailable"));
   });
 });
 
 describe("resetNode", () => {
   it("wipes EPHEMERAL and boots with the configuration that the machine had", () => {
-    const at = smallWorld();
+    const at = smallSimulated();
     const node = at.controlPlane(1);
     const { machineConfig, bootId } = node;
-    const member = at.world.etcd.members.find((one) => one.node === node.name);
-    wipeEphemeral(at.world, node);
+    const member = at.sim.etcd.members.find((one) => one.node === node.name);
+    wipeEphemeral(at.sim, node);
     at.rest();
     assert.notEqual(node.bootId, bootId);
     assert.equal(node.machineConfig, machineConfig);
     // The others have quorum, so it joins them again: as another member.
-    const members = at.world.etcd.members.filter((one) => one.node === node.name);
+    const members = at.sim.etcd.members.filter((one) => one.node === node.name);
     assert.equal(members.length, 1);
     assert.notEqual(members[0]?.id, member?.id);
     assert.deepEqual([node.stage, node.ready, members[0]?.isLearner], ["running", true, false]);
@@ -112,24 +121,24 @@ describe("resetNode", () => {
       [true, ["EPHEMERAL", "ETCD"], "empty"],
       [false, ["EPHEMERAL", "ETCD"], "empty"],
     ] as const) {
-      const at = smallWorld({ controlPlanes: 1, talosVersion: "1.14.0", hasEtcdVolume });
+      const at = smallSimulated({ controlPlanes: 1, talosVersion: "1.14.0", hasEtcdVolume });
       const node = at.controlPlane(1);
-      resetNode(at.world, node, { graceful: false, reboot: true, systemPartitions });
+      resetNode(at.sim, node, { graceful: false, reboot: true, systemPartitions });
       at.rest();
-      assert.equal(etcdDataOf(at.world, node), left);
+      assert.equal(etcdDataOf(at.sim, node), left);
     }
-    const older = smallWorld({ talosVersion: "1.13.9" });
+    const older = smallSimulated({ talosVersion: "1.13.9" });
     const request = { graceful: false, reboot: true, systemPartitions: ["EPHEMERAL", "ETCD"] };
     assert.throws(
-      () => resetNode(older.world, older.controlPlane(1), request),
+      () => resetNode(older.sim, older.controlPlane(1), request),
       /volume "ETCD" is not located/,
     );
   });
 
   it("tells the phases of Talos, and leaves etcd where it is asked to be graceful", () => {
-    const at = smallWorld();
-    const events = collectEvents(at.world, at.controlPlane(1));
-    wipeEphemeral(at.world, at.controlPlane(1), true);
+    const at = smallSimulated();
+    const events = collectEvents(at.sim, at.controlPlane(1));
+    wipeEphemeral(at.sim, at.controlPlane(1), true);
     at.rest();
     const phases = events.flatMap((event) =>
       event.kind === "phase" && event.action === "START" ? [event.phase] : [],
@@ -139,26 +148,26 @@ describe("resetNode", () => {
       phases.filter((phase) => ours.includes(phase)),
       ours,
     );
-    assert.equal(at.world.etcd.members.length, 3);
+    assert.equal(at.sim.etcd.members.length, 3);
   });
 
   it("leaves etcd in its preparations where there is no cluster to join", () => {
-    const at = smallWorld();
+    const at = smallSimulated();
     emptyEveryEtcd(at);
     for (const number of [1, 2, 3]) {
       const node = at.controlPlane(number);
       assert.equal(node.services.get("etcd")?.state, "Preparing");
-      assert.equal(etcdDataOf(at.world, node), "empty");
+      assert.equal(etcdDataOf(at.sim, node), "empty");
       assert.equal(node.ready, false);
     }
   });
 
   it("cannot leave an etcd without quorum: the machine boots again as it was", () => {
-    const at = smallWorld();
+    const at = smallSimulated();
     emptyEveryEtcd(at);
     const node = at.controlPlane(1);
-    const events = collectEvents(at.world, node);
-    wipeEphemeral(at.world, node, true);
+    const events = collectEvents(at.sim, node);
+    wipeEphemeral(at.sim, node, true);
     at.rest();
     const errors = events.flatMap((event) => (event.kind === "sequence" ? [event.error] : []));
     assert.match(errors.join(" "), /failed to leave cluster/);
@@ -166,7 +175,7 @@ describe("resetNode", () => {
   });
 
   it("refuses what would leave a machine without configuration, or off", () => {
-    const { world, controlPlane } = smallWorld();
+    const { sim, controlPlane } = smallSimulated();
     const request = { graceful: false, reboot: true, systemPartitions: ["EPHEMERAL"] };
     for (const wrong of [
       { reboot: false },
@@ -174,32 +183,30 @@ describe("resetNode", () => {
       { systemPartitions: ["STATE"] },
     ])
       assert.throws(
-        () => resetNode(world, controlPlane(1), { ...request, ...wrong }),
-        worldError("unimplemented"),
+        () => resetNode(sim, controlPlane(1), { ...request, ...wrong }),
+        simulatedError("unimplemented"),
       );
   });
 });
 
 describe("findNode", () => {
   it("finds by name and by address, and knows strangers", () => {
-    const { world, worker } = smallWorld();
-    assert.equal(findNode(world, "demo-worker-1"), worker(1));
-    assert.equal(findNode(world, worker(1).address), worker(1));
-    assert.equal(findNode(world, "10.5.0.99"), undefined);
+    const { sim, worker } = smallSimulated();
+    assert.equal(findNode(sim, "demo-worker-1"), worker(1));
+    assert.equal(findNode(sim, worker(1).address), worker(1));
+    assert.equal(findNode(sim, "10.5.0.99"), undefined);
   });
 });
 
 describe("rollback", () => {
   it("boots the other slot, once there is one (talos.md §2.4)", async () => {
-    const at = smallWorld();
+    const at = smallSimulated();
     const node = at.worker(1);
-    assert.throws(() => rollback(at.world, node), worldError("unknown"));
+    assert.throws(() => rollback(at.sim, node), simulatedError("unknown"));
     const request = { preserve: false, stage: false, force: false, powercycle: false };
-    await at.play(
-      upgradeLegacy(at.world, node, { image: imageOf(at.world, "1.13.0"), ...request }),
-    );
+    await at.play(upgradeLegacy(at.sim, node, { image: imageOf(at.sim, "1.13.0"), ...request }));
     at.rest();
-    rollback(at.world, node);
+    rollback(at.sim, node);
     at.rest();
     assert.equal(node.running.talosVersion, "1.12.0");
     assert.equal(node.fallback?.talosVersion, "1.13.0");
@@ -207,14 +214,14 @@ describe("rollback", () => {
   });
 
   it("takes over from a sequence that runs: the node goes down once", () => {
-    const at = smallWorld();
+    const at = smallSimulated();
     const node = at.worker(1);
     node.fallback = { ...node.running, talosVersion: "1.11.0" };
-    reboot(at.world, node, "default");
+    reboot(at.sim, node, "default");
     at.clock.advance(7_000);
-    rollback(at.world, node);
+    rollback(at.sim, node);
     at.rest();
     assert.equal(node.running.talosVersion, "1.11.0");
-    assert.equal(at.world.log.filter(({ action }) => action === "down").length, 1);
+    assert.equal(at.sim.log.filter(({ action }) => action === "down").length, 1);
   });
 });

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import fc from "fast-check";
-import { appointReferee, invariants, watchInvariants } from "../../../../../simulator/invariants";
-import type { CreateWorldOptions } from "../../../../../simulator/cluster/create-cluster";
+import { attachChecker, invariants, watchInvariants } from "../../../../../simulator/invariants";
+import type { CreateClusterOptions } from "../../../../../simulator/cluster/create-cluster";
 import type { NodeFaultKind } from "../../../../../simulator/cluster/fault";
 import { stopMember } from "../../../../../simulator/cluster/etcd/membership";
 import { emptySchematic } from "../../../../../simulator/cluster/factory/registry";
@@ -16,23 +16,23 @@ import {
   upgradeOutOfBand,
 } from "../../../../../simulator/cluster/operations/upgrade";
 import { goDown } from "../../../../../simulator/cluster/sequences/shutdown";
-import type { WorldNode } from "../../../../../simulator/cluster/types";
+import type { SimulatedNode } from "../../../../../simulator/cluster/types";
 import {
   collectEvents,
   imageOf,
   objectOf,
-  type SmallWorld,
-  smallWorld,
-  worldError,
+  type SmallSimulated,
+  smallSimulated,
+  simulatedError,
 } from "../fixtures/small-world";
 
 function upgrade(
-  at: SmallWorld,
-  node: WorldNode,
+  at: SmallSimulated,
+  node: SimulatedNode,
   options: Partial<LegacyUpgradeRequest> = {},
 ): Promise<{ actorId: string }> {
-  return upgradeLegacy(at.world, node, {
-    image: imageOf(at.world, "1.13.0"),
+  return upgradeLegacy(at.sim, node, {
+    image: imageOf(at.sim, "1.13.0"),
     preserve: false,
     stage: false,
     force: false,
@@ -43,13 +43,13 @@ function upgrade(
 
 describe("upgradeLegacy", () => {
   it("brings the node to the image, extensions kept, and commits", async () => {
-    const at = smallWorld();
+    const at = smallSimulated();
     const node = at.controlPlane(1);
     const { bootId } = node;
     await at.play(upgrade(at, node));
     at.rest();
     assert.equal(node.running.talosVersion, "1.13.0");
-    assert.deepEqual(node.running.extensions, at.world.options.schematic?.extensions);
+    assert.deepEqual(node.running.extensions, at.sim.options.schematic?.extensions);
     assert.equal(node.fallback?.talosVersion, "1.12.0");
     assert.notEqual(node.bootId, bootId);
     assert.equal(node.upgradeTag, false);
@@ -57,9 +57,9 @@ describe("upgradeLegacy", () => {
   });
 
   it("tells the tracker what it waits for: no ready RUNNING before the reboot (talos.md §7.3)", async () => {
-    const at = smallWorld();
+    const at = smallSimulated();
     const node = at.controlPlane(1);
-    const events = collectEvents(at.world, node);
+    const events = collectEvents(at.sim, node);
     const { actorId } = await at.play(upgrade(at, node));
     at.rest();
     const boot = events.findIndex(
@@ -85,42 +85,42 @@ describe("upgradeLegacy", () => {
   });
 
   it("validates the image before anything else", async () => {
-    const at = smallWorld();
-    for (const image of [imageOf(at.world, "1.13.99"), "registry.k8s.io/pause:3.10"])
+    const at = smallSimulated();
+    for (const image of [imageOf(at.sim, "1.13.99"), "registry.k8s.io/pause:3.10"])
       await assert.rejects(
         at.play(upgrade(at, at.worker(1), { image })),
-        worldError("unknown", /error validating installer image/),
+        simulatedError("unknown", /error validating installer image/),
       );
     assert.equal(
-      at.world.log.some(({ isMutation }) => isMutation),
+      at.sim.log.some(({ isMutation }) => isMutation),
       false,
     );
   });
 
   it("refuses a control-plane node while another member is away, a worker not", async () => {
-    const at = smallWorld();
-    stopMember(at.world, at.controlPlane(2));
+    const at = smallSimulated();
+    stopMember(at.sim, at.controlPlane(2));
     await assert.rejects(
       at.play(upgrade(at, at.controlPlane(1))),
-      worldError("unknown", /error validating etcd for upgrade/),
+      simulatedError("unknown", /error validating etcd for upgrade/),
     );
-    assert.equal(at.world.etcd.upgradeMutex, undefined);
+    assert.equal(at.sim.etcd.upgradeMutex, undefined);
     await at.play(upgrade(at, at.worker(1)));
     await at.play(upgrade(at, at.controlPlane(1), { force: true }));
   });
 
   it("counts the state of etcd for which it refuses as seen", async () => {
-    const at = smallWorld();
-    armFault(at.world, { kind: "etcd-learner", node: at.controlPlane(2).name });
+    const at = smallSimulated();
+    armFault(at.sim, { kind: "etcd-learner", node: at.controlPlane(2).name });
     await assert.rejects(
       at.play(upgrade(at, at.controlPlane(1))),
-      worldError("unknown", /rpc not supported for learner/),
+      simulatedError("unknown", /rpc not supported for learner/),
     );
-    assert.equal(at.world.fired.get("etcd-learner"), 1);
+    assert.equal(at.sim.fired.get("etcd-learner"), 1);
   });
 
   it("refuses a second control-plane node while the mutex is held, not after it (talos.md §2.1)", async () => {
-    const at = smallWorld();
+    const at = smallSimulated();
     const outcomes = Promise.allSettled([
       upgrade(at, at.controlPlane(1)),
       upgrade(at, at.controlPlane(2)),
@@ -128,7 +128,7 @@ describe("upgradeLegacy", () => {
     const states = (await at.play(outcomes)).map(({ status }) => status);
     assert.deepEqual(states, ["fulfilled", "rejected"]);
     assert.match(
-      at.world.log.map(({ detail }) => detail).join("\n"),
+      at.sim.log.map(({ detail }) => detail).join("\n"),
       /failed to acquire upgrade mutex/,
     );
   });
@@ -141,17 +141,17 @@ describe("upgradeLegacy", () => {
   ];
   for (const [talosVersion, skips] of preserve)
     it(`preserve ${skips ? "skips" : "does not skip"} the etcd check on ${talosVersion}`, async () => {
-      const at = smallWorld({ talosVersion });
-      stopMember(at.world, at.controlPlane(2));
+      const at = smallSimulated({ talosVersion });
+      stopMember(at.sim, at.controlPlane(2));
       const accepted = at.play(upgrade(at, at.controlPlane(1), { preserve: true }));
       if (skips) await accepted;
-      if (!skips) await assert.rejects(accepted, worldError("unknown", /etcd/));
+      if (!skips) await assert.rejects(accepted, simulatedError("unknown", /etcd/));
     });
 
   it("costs a drain and a reboot when the installer refuses (talos.md §2.1)", async () => {
-    const at = smallWorld({ talosVersion: "1.10.0", kubernetesVersion: "1.33.0" });
+    const at = smallSimulated({ talosVersion: "1.10.0", kubernetesVersion: "1.33.0" });
     const node = at.worker(1);
-    const events = collectEvents(at.world, node);
+    const events = collectEvents(at.sim, node);
     const { bootId } = node;
     await at.play(upgrade(at, node));
     at.rest();
@@ -163,12 +163,12 @@ describe("upgradeLegacy", () => {
       failure?.kind === "sequence" ? (failure.error ?? "") : "",
       /^sequence failed: error running phase \d+ in upgrade sequence: .*exit code 1$/,
     );
-    assert.ok(at.world.log.some(({ action }) => action === "evict"));
+    assert.ok(at.sim.log.some(({ action }) => action === "evict"));
   });
 
   const outcomes: readonly (readonly [
     string,
-    { world?: CreateWorldOptions; fault?: NodeFaultKind; request?: Partial<LegacyUpgradeRequest> },
+    { sim?: CreateClusterOptions; fault?: NodeFaultKind; request?: Partial<LegacyUpgradeRequest> },
     string,
   ])[] = [
     ["installs a staged image with the next boot", { request: { stage: true } }, "1.13.0"],
@@ -177,18 +177,14 @@ describe("upgradeLegacy", () => {
       { fault: "boot-fallback" },
       "1.12.0",
     ],
-    [
-      "does not boot an unsigned system with Secure Boot",
-      { world: { secureBoot: true } },
-      "1.12.0",
-    ],
+    ["does not boot an unsigned system with Secure Boot", { sim: { secureBoot: true } }, "1.12.0"],
   ];
-  for (const [name, { world, fault, request }, version] of outcomes)
+  for (const [name, { sim, fault, request }, version] of outcomes)
     it(`${name}, and all looks well`, async () => {
-      const at = smallWorld(world);
+      const at = smallSimulated(sim);
       const node = at.worker(1);
       const { bootId } = node;
-      if (fault !== undefined) armFault(at.world, { kind: fault, node: node.name });
+      if (fault !== undefined) armFault(at.sim, { kind: fault, node: node.name });
       await at.play(upgrade(at, node, request));
       at.rest();
       assert.equal(node.running.talosVersion, version);
@@ -201,33 +197,33 @@ describe("upgradeLegacy", () => {
     });
 
   it("really loses the extensions with another schematic, and the referee sees it", async () => {
-    const at = smallWorld();
-    const referee = watchInvariants(at.world);
+    const at = smallSimulated();
+    const checker = watchInvariants(at.sim);
     const image = `factory.talos.dev/metal-installer/${emptySchematic}:v1.13.0`;
     await at.play(upgrade(at, at.worker(1), { image }));
     at.rest();
     assert.deepEqual(at.worker(1).running.extensions, []);
-    assert.ok(referee.finish().some(({ invariant }) => invariant === "no-extension-lost"));
+    assert.ok(checker.finish().some(({ invariant }) => invariant === "no-extension-lost"));
   });
 
   it("keeps every invariant one by one, in any order of the nodes", async () => {
-    const names = [...smallWorld().world.nodes.keys()];
+    const names = [...smallSimulated().sim.nodes.keys()];
     await fc.assert(
       fc.asyncProperty(
         fc.shuffledSubarray(names, { minLength: names.length }),
         fc.nat(),
         async (order, seed) => {
-          const at = smallWorld({ seed });
+          const at = smallSimulated({ seed });
           // No image is pulled beforehand here.
           const watched = invariants.filter(({ name }) => name !== "images-before-first-node");
-          const referee = appointReferee(at.world, watched, {});
-          snapshotEtcd(at.world, at.controlPlane(1));
+          const checker = attachChecker(at.sim, watched, {});
+          snapshotEtcd(at.sim, at.controlPlane(1));
           for (const name of order) {
-            await at.play(upgrade(at, at.world.nodes.get(name) as WorldNode));
+            await at.play(upgrade(at, at.sim.nodes.get(name) as SimulatedNode));
             at.rest();
           }
-          assert.deepEqual(referee.finish(), []);
-          for (const { running } of at.world.nodes.values())
+          assert.deepEqual(checker.finish(), []);
+          for (const { running } of at.sim.nodes.values())
             assert.equal(running.talosVersion, "1.13.0");
         },
       ),
@@ -241,14 +237,14 @@ describe("upgradeLegacy", () => {
         fc.shuffledSubarray([1, 2, 3], { minLength: 2, maxLength: 2 }),
         fc.nat(70_000),
         async ([first = 1, second = 2], between) => {
-          const at = smallWorld();
-          const referee = watchInvariants(at.world);
-          snapshotEtcd(at.world, at.controlPlane(1));
+          const at = smallSimulated();
+          const checker = watchInvariants(at.sim);
+          snapshotEtcd(at.sim, at.controlPlane(1));
           await at.play(upgrade(at, at.controlPlane(first)));
           at.clock.advance(between);
           await at.play(upgrade(at, at.controlPlane(second), { force: true }));
           at.rest();
-          const found = new Set(referee.finish().map(({ invariant }) => invariant));
+          const found = new Set(checker.finish().map(({ invariant }) => invariant));
           assert.ok(found.has("at-most-one-control-plane-node-down"), [...found].join());
         },
       ),
@@ -259,60 +255,60 @@ describe("upgradeLegacy", () => {
 
 const young = { talosVersion: "1.13.0" };
 
-async function pulled({ world, play }: SmallWorld, version: string, node: WorldNode) {
-  const request = { namespace: "system", image: imageOf(world, version) } as const;
-  await play(pullImage(world, node, request, () => undefined));
+async function pulled({ sim, play }: SmallSimulated, version: string, node: SimulatedNode) {
+  const request = { namespace: "system", image: imageOf(sim, version) } as const;
+  await play(pullImage(sim, node, request, () => undefined));
   return request;
 }
 
 // v1.13.0 internal/app/lifecycle/lifecycle.go; talos.md §2.2.
 describe("upgradeLifecycle", () => {
   /** A worker that has pulled an image, and its installation. */
-  async function setUp({ world = young as CreateWorldOptions, version = "1.13.2" } = {}) {
-    const at = smallWorld(world);
+  async function setUp({ sim = young as CreateClusterOptions, version = "1.13.2" } = {}) {
+    const at = smallSimulated(sim);
     const node = at.worker(1);
     const request = await pulled(at, version, node);
     const lines: string[] = [];
     const install = (changed: Partial<PullRequest> = {}) =>
-      upgradeLifecycle(at.world, node, { ...request, ...changed }, (line) => lines.push(line));
+      upgradeLifecycle(at.sim, node, { ...request, ...changed }, (line) => lines.push(line));
     return { ...at, node, install, lines };
   }
 
   it("installs on the live node and leaves the reboot to the caller", async () => {
-    const { world, node, play, rest, install } = await setUp();
+    const { sim, node, play, rest, install } = await setUp();
     const { bootId } = node;
     assert.deepEqual(await play(install()), { exitCode: 0 });
     const { ready, running } = node;
     assert.deepEqual([ready, node.bootId, running.talosVersion], [true, bootId, "1.13.0"]);
-    reboot(world, node, "default");
+    reboot(sim, node, "default");
     rest();
     assert.deepEqual([node.running.talosVersion, node.upgradeTag], ["1.13.2", false]);
   });
 
   it("does not ask about etcd", async () => {
-    const at = smallWorld(young);
-    for (const number of [1, 2]) stopMember(at.world, at.controlPlane(number));
+    const at = smallSimulated(young);
+    for (const number of [1, 2]) stopMember(at.sim, at.controlPlane(number));
     const node = at.controlPlane(3);
     const request = await pulled(at, "1.13.2", node);
-    const installing = upgradeLifecycle(at.world, node, request, () => undefined);
+    const installing = upgradeLifecycle(at.sim, node, request, () => undefined);
     assert.deepEqual(await at.play(installing), { exitCode: 0 });
   });
 
   const refusals = [
-    ["before 1.13", { world: { talosVersion: "1.12.11" } }, {}, "unimplemented"],
+    ["before 1.13", { sim: { talosVersion: "1.12.11" } }, {}, "unimplemented"],
     ["without an image", {}, { image: "" }, "invalid-argument"],
     ["of an image that was pulled into another namespace", {}, { namespace: "cri" }, "internal"],
   ] as const;
   for (const [name, options, changed, code] of refusals)
     it(`refuses an installation ${name}`, async () => {
       const { play, install } = await setUp(options);
-      await assert.rejects(play(install(changed)), worldError(code));
+      await assert.rejects(play(install(changed)), simulatedError(code));
     });
 
   it("refuses while another install runs, and not after it", async () => {
     const { play, install } = await setUp();
     const first = install();
-    const busy = worldError("failed-precondition", /already in progress/);
+    const busy = simulatedError("failed-precondition", /already in progress/);
     await assert.rejects(play(install()), busy);
     await play(first);
     assert.deepEqual(await play(install()), { exitCode: 0 });
@@ -326,10 +322,10 @@ describe("upgradeLifecycle", () => {
   });
 
   it("breaks off when the node goes down, and can run again after the boot", async () => {
-    const { world, node, play, rest, install } = await setUp();
+    const { sim, node, play, rest, install } = await setUp();
     const broken = install();
-    goDown(world, node, "test");
-    await assert.rejects(play(broken), worldError("unavailable"));
+    goDown(sim, node, "test");
+    await assert.rejects(play(broken), simulatedError("unavailable"));
     rest();
     assert.deepEqual(await play(install()), { exitCode: 0 });
   });
@@ -337,16 +333,16 @@ describe("upgradeLifecycle", () => {
 
 describe("upgradeOutOfBand", () => {
   it("moves one node at once, as another tool would, with a new boot", () => {
-    const { world, worker } = smallWorld();
+    const { sim, worker } = smallSimulated();
     const { bootId } = worker(1);
-    upgradeOutOfBand(world, worker(1), "1.12.5");
+    upgradeOutOfBand(sim, worker(1), "1.12.5");
     assert.equal(worker(1).running.talosVersion, "1.12.5");
     assert.match(worker(1).running.image, /:v1\.12\.5$/);
     assert.equal(worker(1).fallback?.talosVersion, "1.12.0");
     assert.notEqual(worker(1).bootId, bootId);
     assert.equal(worker(1).ready, true);
     assert.match(
-      JSON.stringify(objectOf(world, "Node", worker(1).name).status),
+      JSON.stringify(objectOf(sim, "Node", worker(1).name).status),
       /Talos \(v1\.12\.5\)/,
     );
   });

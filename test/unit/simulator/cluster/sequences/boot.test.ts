@@ -3,9 +3,14 @@ import { armFault } from "../../../../../simulator/cluster/faults";
 import { goDown } from "../../../../../simulator/cluster/sequences/shutdown";
 import { memberOf } from "../../../../../simulator/cluster/etcd/membership";
 import { isNodeReady } from "../../../../../simulator/cluster/kubernetes/read-objects";
-import { collectEvents, imageOf, smallWorld, type SmallWorld } from "../fixtures/small-world";
+import {
+  collectEvents,
+  imageOf,
+  smallSimulated,
+  type SmallSimulated,
+} from "../fixtures/small-world";
 
-function install({ worker }: SmallWorld, talosVersion: string): void {
+function install({ worker }: SmallSimulated, talosVersion: string): void {
   const node = worker(1);
   node.fallback = node.running;
   node.bootTarget = { ...node.running, talosVersion };
@@ -14,13 +19,13 @@ function install({ worker }: SmallWorld, talosVersion: string): void {
 
 describe("boot", () => {
   it("takes the boot target, keeps the old system in the other slot, and forgets what was in memory", () => {
-    const at = smallWorld();
+    const at = smallSimulated();
     const node = at.worker(1);
     node.images.inmem.add("image");
     node.images.system.add("image");
     install(at, "1.13.0");
-    goDown(at.world, node, "test");
-    at.clock.advance(at.world.options.durations.boot);
+    goDown(at.sim, node, "test");
+    at.clock.advance(at.sim.options.durations.boot);
     assert.equal(node.running.talosVersion, "1.13.0");
     assert.equal(node.fallback?.talosVersion, "1.12.0");
     assert.deepEqual([node.images.inmem.size, node.images.system.size], [0, 1]);
@@ -30,40 +35,40 @@ describe("boot", () => {
   });
 
   it("tries the new system first where it falls back, which takes two boots", () => {
-    const at = smallWorld();
+    const at = smallSimulated();
     const node = at.worker(1);
     install(at, "1.13.0");
-    armFault(at.world, { kind: "boot-fallback", node: node.name });
-    goDown(at.world, node, "test");
-    at.clock.advance(at.world.options.durations.boot);
+    armFault(at.sim, { kind: "boot-fallback", node: node.name });
+    goDown(at.sim, node, "test");
+    at.clock.advance(at.sim.options.durations.boot);
     assert.equal(node.isUp, false);
-    at.clock.advance(at.world.options.durations.boot);
+    at.clock.advance(at.sim.options.durations.boot);
     assert.deepEqual([node.isUp, node.running.talosVersion], [true, "1.12.0"]);
     assert.equal(node.bootTarget, node.running);
   });
 
   it("falls back only from an upgrade that is not committed", () => {
-    const at = smallWorld();
-    armFault(at.world, { kind: "boot-fallback", node: at.worker(1).name });
-    goDown(at.world, at.worker(1), "test");
-    at.clock.advance(at.world.options.durations.boot);
+    const at = smallSimulated();
+    armFault(at.sim, { kind: "boot-fallback", node: at.worker(1).name });
+    goDown(at.sim, at.worker(1), "test");
+    at.clock.advance(at.sim.options.durations.boot);
     assert.equal(at.worker(1).isUp, true);
   });
 
   it("installs what is staged and boots it", () => {
-    const at = smallWorld();
+    const at = smallSimulated();
     const node = at.worker(1);
-    node.stagedImage = imageOf(at.world, "1.13.0");
-    goDown(at.world, node, "test");
+    node.stagedImage = imageOf(at.sim, "1.13.0");
+    goDown(at.sim, node, "test");
     at.rest();
     assert.equal(node.running.talosVersion, "1.13.0");
     assert.equal(node.stagedImage, undefined);
   });
 
   it("boots the running system where the staged installer refuses", () => {
-    const at = smallWorld({ talosVersion: "1.10.0", kubernetesVersion: "1.33.0" });
-    at.worker(1).stagedImage = imageOf(at.world, "1.13.0");
-    goDown(at.world, at.worker(1), "test");
+    const at = smallSimulated({ talosVersion: "1.10.0", kubernetesVersion: "1.33.0" });
+    at.worker(1).stagedImage = imageOf(at.sim, "1.13.0");
+    goDown(at.sim, at.worker(1), "test");
     at.rest();
     assert.equal(at.worker(1).running.talosVersion, "1.10.0");
   });
@@ -71,17 +76,17 @@ describe("boot", () => {
 
 describe("startUp", () => {
   it("brings etcd back, then kubelet, and says ready too early, before it knows of its static pods", () => {
-    const { world, clock, controlPlane } = smallWorld();
+    const { sim, clock, controlPlane } = smallSimulated();
     const node = controlPlane(1);
-    const { boot, etcdRejoin, kubeletReady, staticPodsReady } = world.options.durations;
-    goDown(world, node, "test");
+    const { boot, etcdRejoin, kubeletReady, staticPodsReady } = sim.options.durations;
+    goDown(sim, node, "test");
     clock.advance(boot);
     assert.deepEqual([node.isUp, node.stage, node.ready], [true, "booting", false]);
     clock.advance(etcdRejoin);
-    assert.equal(memberOf(world, node.name)?.isStarted, true);
-    assert.equal(isNodeReady(world, node.name), false);
+    assert.equal(memberOf(sim, node.name)?.isStarted, true);
+    assert.equal(isNodeReady(sim, node.name), false);
     clock.advance(kubeletReady - etcdRejoin);
-    assert.equal(isNodeReady(world, node.name), true);
+    assert.equal(isNodeReady(sim, node.name), true);
     assert.deepEqual([node.stage, node.ready], ["running", true]);
     clock.advance(2_000);
     assert.deepEqual([node.stage, node.ready], ["running", false]);
@@ -90,9 +95,9 @@ describe("startUp", () => {
   });
 
   it("tells the boot sequence around it, and ready only at its end", () => {
-    const { world, rest, worker } = smallWorld();
-    const events = collectEvents(world, worker(1));
-    goDown(world, worker(1), "test");
+    const { sim, rest, worker } = smallSimulated();
+    const events = collectEvents(sim, worker(1));
+    goDown(sim, worker(1), "test");
     rest();
     const end = events.findIndex(
       (event) => event.kind === "sequence" && event.sequence === "boot" && event.action === "STOP",
@@ -104,10 +109,10 @@ describe("startUp", () => {
   });
 
   it("waits with readiness for a Node that cannot be written without quorum", () => {
-    const { world, rest, clock, controlPlane, worker } = smallWorld({ controlPlanes: 1 });
-    goDown(world, worker(1), "test");
-    clock.advance(world.options.durations.boot + 10_000);
-    goDown(world, controlPlane(1), "test");
+    const { sim, rest, clock, controlPlane, worker } = smallSimulated({ controlPlanes: 1 });
+    goDown(sim, worker(1), "test");
+    clock.advance(sim.options.durations.boot + 10_000);
+    goDown(sim, controlPlane(1), "test");
     clock.advance(30_000);
     assert.equal(worker(1).ready, false);
     rest();

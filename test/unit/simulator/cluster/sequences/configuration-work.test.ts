@@ -11,14 +11,14 @@ import {
   restartStaticPod,
   runStaticPods,
 } from "../../../../../simulator/cluster/sequences/configuration-work";
-import { objectOf, smallWorld } from "../fixtures/small-world";
+import { objectOf, smallSimulated } from "../fixtures/small-world";
 
 describe("adoptConfiguration", () => {
   it("counts up only what changed", () => {
-    const { world, controlPlane } = smallWorld({ kubernetesVersion: "1.34.1" });
+    const { sim, controlPlane } = smallSimulated({ kubernetesVersion: "1.34.1" });
     const node = controlPlane(1);
     const yaml = node.machineConfig.replace("kube-apiserver:v1.34.1", "kube-apiserver:v1.35.1");
-    const change = adoptConfiguration(world, node, yaml);
+    const change = adoptConfiguration(sim, node, yaml);
     assert.deepEqual(change, { kubelet: false, components: ["kube-apiserver"] });
     assert.deepEqual(node.componentVersions, {
       "kube-apiserver": 2,
@@ -30,10 +30,10 @@ describe("adoptConfiguration", () => {
   });
 
   it("tells of kubelet, and not of kube-proxy, which only a manifest changes", () => {
-    const { world, controlPlane } = smallWorld({ kubernetesVersion: "1.34.1" });
+    const { sim, controlPlane } = smallSimulated({ kubernetesVersion: "1.34.1" });
     const node = controlPlane(1);
     const change = adoptConfiguration(
-      world,
+      sim,
       node,
       node.machineConfig.replace(/(kubelet|kube-proxy):v1\.34\.1/g, "$1:v1.35.1"),
     );
@@ -43,13 +43,10 @@ describe("adoptConfiguration", () => {
 
 describe("adoptStagedConfiguration", () => {
   it("takes over what waits, once", () => {
-    const { world, worker } = smallWorld();
-    internalsOf(world).stagedConfigurations.set(
-      worker(1).name,
-      `${worker(1).machineConfig}# new\n`,
-    );
-    adoptStagedConfiguration(world, worker(1));
-    adoptStagedConfiguration(world, worker(1));
+    const { sim, worker } = smallSimulated();
+    internalsOf(sim).stagedConfigurations.set(worker(1).name, `${worker(1).machineConfig}# new\n`);
+    adoptStagedConfiguration(sim, worker(1));
+    adoptStagedConfiguration(sim, worker(1));
     assert.match(worker(1).machineConfig, /# new/);
     assert.equal(worker(1).machineConfigVersion, 2);
   });
@@ -57,9 +54,9 @@ describe("adoptStagedConfiguration", () => {
 
 describe("followConfiguration", () => {
   it("restarts only what changed", () => {
-    const { world, clock, controlPlane } = smallWorld();
+    const { sim, clock, controlPlane } = smallSimulated();
     const node = controlPlane(1);
-    followConfiguration(world, node, { kubelet: false, components: ["kube-scheduler"] });
+    followConfiguration(sim, node, { kubelet: false, components: ["kube-scheduler"] });
     clock.advance(5_000);
     const away = [...node.staticPods].filter(([, { isReady }]) => !isReady).map(([name]) => name);
     assert.deepEqual(away, ["kube-scheduler"]);
@@ -69,12 +66,12 @@ describe("followConfiguration", () => {
 
 describe("kubelet", () => {
   it("takes its configured image when it restarts; the Node stays Ready over it", () => {
-    const { world, clock, worker } = smallWorld({ kubernetesVersion: "1.34.1" });
+    const { sim, clock, worker } = smallSimulated({ kubernetesVersion: "1.34.1" });
     const node = worker(1);
     node.machineConfig = node.machineConfig.replace("kubelet:v1.34.1", "kubelet:v1.35.1");
-    playOn(world, node, restartKubelet(world, node));
-    clock.advance(world.options.durations.kubeletRestart - 1);
-    const status = () => JSON.stringify(objectOf(world, "Node", node.name).status);
+    playOn(sim, node, restartKubelet(sim, node));
+    clock.advance(sim.options.durations.kubeletRestart - 1);
+    const status = () => JSON.stringify(objectOf(sim, "Node", node.name).status);
     assert.match(status(), /"kubeletVersion":"v1\.34\.1".*"type":"Ready","status":"True"/);
     clock.advance(1);
     assert.match(status(), /"kubeletVersion":"v1\.35\.1"/);
@@ -82,12 +79,12 @@ describe("kubelet", () => {
   });
 
   it("leaves the end to the newer of two restarts", () => {
-    const { world, clock, worker } = smallWorld();
+    const { sim, clock, worker } = smallSimulated();
     const node = worker(1);
-    playOn(world, node, restartKubelet(world, node));
+    playOn(sim, node, restartKubelet(sim, node));
     clock.advance(5_000);
     node.kubeletSpecVersion += 1;
-    playOn(world, node, restartKubelet(world, node));
+    playOn(sim, node, restartKubelet(sim, node));
     clock.advance(3_000);
     assert.equal(node.services.get("kubelet")?.healthy, false);
     clock.advance(5_000);
@@ -95,16 +92,16 @@ describe("kubelet", () => {
   });
 
   it("registers: its Node is Ready before the service says so", () => {
-    const { world, worker } = smallWorld();
-    registerKubelet(world, worker(1), "ghcr.io/siderolabs/kubelet:v1.35.3");
-    assert.match(JSON.stringify(objectOf(world, "Node", worker(1).name).status), /v1\.35\.3/);
+    const { sim, worker } = smallSimulated();
+    registerKubelet(sim, worker(1), "ghcr.io/siderolabs/kubelet:v1.35.3");
+    assert.match(JSON.stringify(objectOf(sim, "Node", worker(1).name).status), /v1\.35\.3/);
   });
 });
 
 const next = "registry.k8s.io/kube-scheduler:v1.35.1";
 
 function changed() {
-  const at = smallWorld({ kubernetesVersion: "1.34.1" });
+  const at = smallSimulated({ kubernetesVersion: "1.34.1" });
   const node = at.controlPlane(1);
   node.machineConfig = node.machineConfig.replace(
     "kube-scheduler:v1.34.1",
@@ -118,9 +115,9 @@ function changed() {
 
 describe("static pods", () => {
   it("restart with the configured image: away in between, Ready at the end", () => {
-    const { world, clock, node, pod } = changed();
-    playOn(world, node, restartStaticPod(world, node, "kube-scheduler"));
-    const { staticPodRestart } = world.options.durations;
+    const { sim, clock, node, pod } = changed();
+    playOn(sim, node, restartStaticPod(sim, node, "kube-scheduler"));
+    const { staticPodRestart } = sim.options.durations;
     clock.advance(staticPodRestart / 2);
     assert.deepEqual([pod.isReady, pod.configVersion, node.ready], [false, 1, false]);
     clock.advance(staticPodRestart / 2);
@@ -129,16 +126,16 @@ describe("static pods", () => {
   });
 
   it("never get ready with an image that is missing", () => {
-    const { world, rest, node, pod } = changed();
-    armFault(world, { kind: "image-missing", reference: next });
-    playOn(world, node, restartStaticPod(world, node, "kube-scheduler"));
+    const { sim, rest, node, pod } = changed();
+    armFault(sim, { kind: "image-missing", reference: next });
+    playOn(sim, node, restartStaticPod(sim, node, "kube-scheduler"));
     rest();
     assert.equal(pod.isReady, false);
   });
 
   it("all run what is configured after a boot", () => {
-    const { world, node, pod } = changed();
-    runStaticPods(world, node);
+    const { sim, node, pod } = changed();
+    runStaticPods(sim, node);
     assert.deepEqual(pod, { image: next, configVersion: 2, isReady: true });
   });
 });

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { playOn, type Story } from "../../../../../simulator/cluster/play";
+import { playOn, type Procedure } from "../../../../../simulator/cluster/play";
 import {
   bootPhases,
   rebootPhases,
@@ -9,7 +9,7 @@ import {
   stageUpgradePhases,
   upgradePhases,
 } from "../../../../../simulator/cluster/sequences/run-sequence";
-import { collectEvents, smallWorld } from "../fixtures/small-world";
+import { collectEvents, smallSimulated } from "../fixtures/small-world";
 
 function sequence(work: Sequence["work"]): Sequence {
   const phases = [
@@ -21,16 +21,16 @@ function sequence(work: Sequence["work"]): Sequence {
 
 describe("runSequence", () => {
   it("tells each phase and task, does its work in between, and sets the stage", () => {
-    const { world, rest, worker } = smallWorld();
-    const events = collectEvents(world, worker(1));
+    const { sim, rest, worker } = smallSimulated();
+    const events = collectEvents(sim, worker(1));
     const done: string[] = [];
     const work = {
-      *one(): Story {
+      *one(): Procedure {
         done.push(`${worker(1).sequence ?? ""} ${worker(1).stage}`);
         yield 5;
       },
     };
-    playOn(world, worker(1), runSequence(world, worker(1), sequence(work)));
+    playOn(sim, worker(1), runSequence(sim, worker(1), sequence(work)));
     rest();
     assert.deepEqual(done, ["reboot rebooting"]);
     assert.equal(worker(1).sequence, undefined);
@@ -55,16 +55,16 @@ describe("runSequence", () => {
   });
 
   it("ends with Talos' words when a phase fails", () => {
-    const { world, worker } = smallWorld();
+    const { sim, worker } = smallSimulated();
     const work = {
-      *two(): Story {
+      *two(): Procedure {
         yield* [];
         throw new SequenceError("no disk");
       },
     };
-    const story = runSequence(world, worker(1), sequence(work));
+    const procedure = runSequence(sim, worker(1), sequence(work));
     assert.throws(
-      () => story.next(),
+      () => procedure.next(),
       /^Error: sequence failed: error running phase 2 in reboot sequence: task 1\/1: failed, no disk$/,
     );
     assert.equal(worker(1).sequence, undefined);

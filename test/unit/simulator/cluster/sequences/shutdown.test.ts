@@ -1,8 +1,11 @@
 import assert from "node:assert/strict";
 import { memberOf } from "../../../../../simulator/cluster/etcd/membership";
 import { setStage } from "../../../../../simulator/cluster/node/services";
-import { answer, type Story } from "../../../../../simulator/cluster/play";
-import { type Sequence, SequenceError } from "../../../../../simulator/cluster/sequences/run-sequence";
+import { answer, type Procedure } from "../../../../../simulator/cluster/play";
+import {
+  type Sequence,
+  SequenceError,
+} from "../../../../../simulator/cluster/sequences/run-sequence";
 import {
   drain,
   goDown,
@@ -10,16 +13,14 @@ import {
   startSequence,
 } from "../../../../../simulator/cluster/sequences/shutdown";
 import type { WorkloadOptions } from "../../../../../simulator/cluster/types";
-import { collectEvents, podsOn, smallWorld } from "../fixtures/small-world";
+import { collectEvents, podsOn, smallSimulated } from "../fixtures/small-world";
 
 async function drained(workload: WorkloadOptions) {
-  const at = smallWorld({ workloads: [workload] });
+  const at = smallSimulated({ workloads: [workload] });
   const node = at.worker(1);
-  setStage(at.world, node, "upgrading");
-  await at.play(answer(at.world, node, drain(at.world, node)));
-  const own = podsOn(at.world, node).filter(
-    ({ metadata }) => metadata.labels?.app === workload.name,
-  );
+  setStage(at.sim, node, "upgrading");
+  await at.play(answer(at.sim, node, drain(at.sim, node)));
+  const own = podsOn(at.sim, node).filter(({ metadata }) => metadata.labels?.app === workload.name);
   return { ...at, left: own.length };
 }
 
@@ -31,14 +32,14 @@ describe("Talos' own drain", () => {
     const at = await drained({ ...web, minAvailable: 2 });
     assert.equal(at.left, 0);
     assert.ok(at.clock.now() < 60_000);
-    assert.equal(podsOn(at.world, at.worker(1)).length, 2);
+    assert.equal(podsOn(at.sim, at.worker(1)).length, 2);
   });
 
   it("goes on after five minutes where a budget refuses for ever: those pods die with the node", async () => {
     const at = await drained({ ...web, minAvailable: 3 });
     assert.equal(at.left, 2);
     assert.ok(at.clock.now() >= 300_000 && at.clock.now() < 310_000);
-    assert.ok(at.world.log.some(({ action }) => action === "drain-gave-up"));
+    assert.ok(at.sim.log.some(({ action }) => action === "drain-gave-up"));
   });
 
   it("does not wait for pods that tolerate the cordon and come back", async () => {
@@ -51,31 +52,31 @@ describe("Talos' own drain", () => {
   it("begins when the node is cordoned, so nothing comes back to it", async () => {
     const at = await drained({ ...web, minAvailable: undefined });
     at.rest();
-    const own = podsOn(at.world, at.worker(1)).filter(
+    const own = podsOn(at.sim, at.worker(1)).filter(
       ({ metadata }) => metadata.labels?.app === "web",
     );
     assert.equal(own.length, 0);
-    const actions = at.world.log.map(({ action }) => action);
+    const actions = at.sim.log.map(({ action }) => action);
     assert.ok(actions.indexOf("cordon") < actions.indexOf("evict"));
   });
 });
 
 describe("goDown", () => {
   it("takes everything on the node with it, and notes why", () => {
-    const { world, clock, controlPlane } = smallWorld();
+    const { sim, clock, controlPlane } = smallSimulated();
     const node = controlPlane(1);
     node.isInstalling = true;
-    world.etcd.upgradeMutex = node.name;
+    sim.etcd.upgradeMutex = node.name;
     clock.advance(10);
-    goDown(world, node, "power loss");
+    goDown(sim, node, "power loss");
     assert.deepEqual(
       [node.isUp, node.ready, node.isInstalling, node.lastDownAt],
       [false, false, false, 10],
     );
-    assert.equal(memberOf(world, node.name)?.isStarted, false);
-    assert.equal(world.etcd.upgradeMutex, undefined);
+    assert.equal(memberOf(sim, node.name)?.isStarted, false);
+    assert.equal(sim.etcd.upgradeMutex, undefined);
     assert.deepEqual(
-      world.log.map(({ action, detail, isMutation }) => [action, detail, isMutation]),
+      sim.log.map(({ action, detail, isMutation }) => [action, detail, isMutation]),
       [["down", "power loss", false]],
     );
   });
@@ -83,17 +84,17 @@ describe("goDown", () => {
 
 describe("shutdownWork", () => {
   it("stops kubelet with the pods, then etcd with what hangs on cri, then the rest", () => {
-    const { world, controlPlane } = smallWorld();
+    const { sim, controlPlane } = smallSimulated();
     const node = controlPlane(1);
-    const work = shutdownWork(world, node, "reboot");
+    const work = shutdownWork(sim, node, "reboot");
     const running = () =>
       [...node.services.values()].filter(({ state }) => state === "Running").map(({ id }) => id);
     work.cleanup?.().next();
     assert.equal(running().includes("kubelet"), false);
-    assert.equal(memberOf(world, node.name)?.isStarted, true);
+    assert.equal(memberOf(sim, node.name)?.isStarted, true);
     work.stopServices?.().next();
     assert.equal(running().includes("etcd"), false);
-    assert.equal(memberOf(world, node.name)?.isStarted, false);
+    assert.equal(memberOf(sim, node.name)?.isStarted, false);
     work.stopEverything?.().next();
     assert.deepEqual(running(), ["machined"]);
     work.reboot?.().next();
@@ -101,48 +102,48 @@ describe("shutdownWork", () => {
   });
 
   it("takes stopServices in all", () => {
-    const { world, worker } = smallWorld();
-    const work = shutdownWork(world, worker(1), "reboot");
+    const { sim, worker } = smallSimulated();
+    const work = shutdownWork(sim, worker(1), "reboot");
     const waits = [work.cleanup, work.stopServices, work.stopEverything].map(
       (phase) => phase?.().next().value ?? 0,
     );
     assert.equal(
       waits.reduce((sum, wait) => sum + wait, 0),
-      world.options.durations.stopServices,
+      sim.options.durations.stopServices,
     );
   });
 });
 
-function sequence(work: () => Story): Sequence {
+function sequence(work: () => Procedure): Sequence {
   const phases = [{ name: "upgrade", tasks: ["upgrade"] }];
   return { name: "upgrade", actorId: "me", stage: "upgrading", phases, work: { upgrade: work } };
 }
 
-function* wait(): Story {
+function* wait(): Procedure {
   yield 1_000;
 }
 
-function* fail(): Story {
+function* fail(): Procedure {
   yield 1_000;
   throw new SequenceError("failed");
 }
 
 describe("startSequence", () => {
   it("begins after the call that asked for it", () => {
-    const { world, clock, worker } = smallWorld();
-    startSequence(world, worker(1), sequence(wait));
+    const { sim, clock, worker } = smallSimulated();
+    startSequence(sim, worker(1), sequence(wait));
     assert.equal(worker(1).stage, "running");
     clock.advance(0);
     assert.equal(worker(1).stage, "upgrading");
   });
 
   it("reverts and reboots after a fatal error, about ten seconds later", () => {
-    const { world, clock, rest, worker } = smallWorld();
+    const { sim, clock, rest, worker } = smallSimulated();
     const node = worker(1);
-    const events = collectEvents(world, node);
+    const events = collectEvents(sim, node);
     node.bootTarget = { ...node.running, talosVersion: "1.13.0" };
     node.upgradeTag = true;
-    startSequence(world, node, sequence(fail));
+    startSequence(sim, node, sequence(fail));
     clock.advance(1_000);
     assert.equal(node.stage, "rebooting");
     assert.equal(node.bootTarget, node.running);
@@ -156,9 +157,9 @@ describe("startSequence", () => {
   });
 
   it("forgets the sequence that a takeover replaces", () => {
-    const { world, rest, worker } = smallWorld();
-    startSequence(world, worker(1), sequence(fail));
-    startSequence(world, worker(1), sequence(wait), true);
+    const { sim, rest, worker } = smallSimulated();
+    startSequence(sim, worker(1), sequence(fail));
+    startSequence(sim, worker(1), sequence(wait), true);
     rest();
     assert.equal(worker(1).bootCount, 1);
   });

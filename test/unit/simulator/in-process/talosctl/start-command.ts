@@ -1,14 +1,17 @@
 import type { CommandOptions, CommandResult } from "../../../../../provider/ports";
 import { createLifeline } from "../../../../../simulator/in-process/lifeline";
-import { runCommand, type RunningCommand } from "../../../../../simulator/in-process/talosctl/command";
-import type { StartedWorld } from "../start-world";
+import {
+  runCommand,
+  type RunningCommand,
+} from "../../../../../simulator/in-process/talosctl/command";
+import type { StartedSimulated } from "../start-world";
 
 /** Runs a body as a talosctl in the started world. */
 export function runIn(
-  { world, settle }: StartedWorld,
+  { sim, settle }: StartedSimulated,
   body: (command: RunningCommand) => Promise<void>,
   options: Partial<CommandOptions> = {},
 ): Promise<CommandResult> {
-  const place = { world, lifeline: createLifeline(world) };
+  const place = { sim, lifeline: createLifeline(sim) };
   return settle(runCommand(place, { deadlineMs: 3_600_000, ...options }, body));
 }

@@ -5,16 +5,16 @@ import {
   parseConfiguration,
 } from "../../../../../simulator/cluster/machine-configuration/read";
 import { imageVersion } from "../../../../../simulator/cluster/compatibility";
-import type { World } from "../../../../../simulator/cluster/types";
+import type { SimulatedCluster } from "../../../../../simulator/cluster/types";
 import { setImage } from "../../../../../simulator/in-process/talosctl/upgrade-kubernetes";
-import { type StartedWorld, startWorld } from "../start-world";
+import { type StartedSimulated, startCluster } from "../start-world";
 
-function upgrade({ ports, settle }: StartedWorld, to: string): Promise<CommandResult> {
+function upgrade({ ports, settle }: StartedSimulated, to: string): Promise<CommandResult> {
   const command = { node: "10.5.0.2", to, prune: false };
   return settle(ports.talosctl.upgradeKubernetes(command, { deadlineMs: 3_600_000 }));
 }
 
-function proxyVersions({ kubernetes }: World): (string | undefined)[] {
+function proxyVersions({ kubernetes }: SimulatedCluster): (string | undefined)[] {
   return kubernetes
     .list("Pod", "kube-system")
     .filter(({ metadata }) => metadata.labels?.["k8s-app"] === "kube-proxy")
@@ -24,12 +24,12 @@ function proxyVersions({ kubernetes }: World): (string | undefined)[] {
 
 describe("simulated talosctl upgrade-k8s", () => {
   it("goes component by component over all control-plane nodes, then kubelet by kubelet", async () => {
-    const started = startWorld();
-    const { world } = started;
+    const started = startCluster();
+    const { sim } = started;
     const moves: string[] = [];
     const seen = new Map<string, string>();
-    world.listeners.add(() => {
-      for (const node of world.nodes.values()) {
+    sim.listeners.add(() => {
+      for (const node of sim.nodes.values()) {
         const images = [...node.staticPods].map(([name, { image }]) => [name, image] as const);
         for (const [part, image] of [...images, ["kubelet", node.kubelet.image] as const]) {
           const key = `${part} ${node.name}`;
@@ -55,13 +55,13 @@ describe("simulated talosctl upgrade-k8s", () => {
   });
 
   it("rolls kube-proxy by its manifest", async () => {
-    const started = startWorld({ controlPlanes: 1, workers: 1 });
+    const started = startCluster({ controlPlanes: 1, workers: 1 });
     assert.equal((await upgrade(started, "1.35.1")).exitCode, 0);
-    assert.deepEqual(proxyVersions(started.world), ["1.35.1", "1.35.1"]);
+    assert.deepEqual(proxyVersions(started.sim), ["1.35.1", "1.35.1"]);
   });
 
   it("leaves the old kube-proxy where it ends before the manifests", async () => {
-    const { ports, settle, world } = startWorld({ controlPlanes: 1, workers: 1 });
+    const { ports, settle, sim } = startCluster({ controlPlanes: 1, workers: 1 });
     const ending = new AbortController();
     const command = { node: "10.5.0.2", to: "1.35.1", prune: false };
     const onLine = (line: string): void => {
@@ -69,27 +69,27 @@ describe("simulated talosctl upgrade-k8s", () => {
     };
     const options = { deadlineMs: 3_600_000, signal: ending.signal, onLine };
     await settle(ports.talosctl.upgradeKubernetes(command, options));
-    assert.deepEqual(new Set(proxyVersions(world)), new Set(["1.34.1"]));
-    assert.ok([...world.nodes.values()].every(({ kubelet }) => /1\.35\.1$/.test(kubelet.image)));
+    assert.deepEqual(new Set(proxyVersions(sim)), new Set(["1.34.1"]));
+    assert.ok([...sim.nodes.values()].every(({ kubelet }) => /1\.35\.1$/.test(kubelet.image)));
   });
 
   it("refuses a skipped minor and a Talos that does not know the version", async () => {
-    const skipped = await upgrade(startWorld(), "1.36.0");
+    const skipped = await upgrade(startCluster(), "1.36.0");
     assert.match(skipped.stderr, /unsupported upgrade path 1\.34->1\.36/);
-    const unknown = await upgrade(startWorld({ kubernetesVersion: "1.35.1" }), "1.36.0");
+    const unknown = await upgrade(startCluster({ kubernetesVersion: "1.35.1" }), "1.36.0");
     assert.equal(unknown.exitCode, 1);
     assert.match(unknown.stderr, /too new to be used with Talos 1\.12\.0/);
   });
 
   it("goes on where an earlier one was broken off, and does nothing twice", async () => {
-    const started = startWorld({ controlPlanes: 1, workers: 1 });
-    const { ports, settle, world } = started;
+    const started = startCluster({ controlPlanes: 1, workers: 1 });
+    const { ports, settle, sim } = started;
     const command = { node: "10.5.0.2", to: "1.35.1", prune: false };
     const cut = await settle(ports.talosctl.upgradeKubernetes(command, { deadlineMs: 90_000 }));
     assert.equal(cut.timedOut, true);
     assert.equal((await upgrade(started, "1.35.1")).exitCode, 0);
     const applied = (): number =>
-      world.log.filter(({ action }) => action === "apply-configuration").length;
+      sim.log.filter(({ action }) => action === "apply-configuration").length;
     const before = applied();
     assert.equal((await upgrade(started, "1.35.1")).exitCode, 0);
     assert.equal(applied(), before);
@@ -98,12 +98,12 @@ describe("simulated talosctl upgrade-k8s", () => {
 
 describe("setImage", () => {
   it("changes one image of the machine configuration and nothing else", () => {
-    const { world } = startWorld();
-    const node = world.nodes.get("demo-control-plane-1");
+    const { sim } = startCluster();
+    const node = sim.nodes.get("demo-control-plane-1");
     assert.ok(node !== undefined);
     const before = configurationOf(node);
     assert.equal(
-      setImage(world, node, "kube-scheduler", "registry.k8s.io/kube-scheduler:v1.35.1"),
+      setImage(sim, node, "kube-scheduler", "registry.k8s.io/kube-scheduler:v1.35.1"),
       true,
     );
     const after = configurationOf(node);
@@ -113,25 +113,25 @@ describe("setImage", () => {
   });
 
   it("writes what it takes for known, wherever the image stands and however it is written", () => {
-    const { world } = startWorld();
-    const node = world.nodes.get("demo-control-plane-1");
+    const { sim } = startCluster();
+    const node = sim.nodes.get("demo-control-plane-1");
     assert.ok(node !== undefined);
     const parts = ["kube-apiserver", "kube-controller-manager", "proxy", "kubelet"] as const;
     for (const part of parts) {
-      assert.equal(setImage(world, node, part, `a.example/${part}:v1.34.2`), true);
+      assert.equal(setImage(sim, node, part, `a.example/${part}:v1.34.2`), true);
       assert.deepEqual(configurationOf(node), parseConfiguration(node.machineConfig));
     }
     node.machineConfig = node.machineConfig.replace(/image: (.*kube-proxy.*)/, 'image: "$1"');
-    assert.equal(setImage(world, node, "proxy", "a.example/kube-proxy:v1.34.3"), true);
+    assert.equal(setImage(sim, node, "proxy", "a.example/kube-proxy:v1.34.3"), true);
     assert.match(configurationOf(node).proxyImage ?? "", /:v1\.34\.3$/);
     assert.deepEqual(configurationOf(node), parseConfiguration(node.machineConfig));
   });
 
   it("writes nothing where the image is there already", () => {
-    const { world } = startWorld();
-    const node = world.nodes.get("demo-worker-1");
+    const { sim } = startCluster();
+    const node = sim.nodes.get("demo-worker-1");
     assert.ok(node !== undefined);
-    assert.equal(setImage(world, node, "kubelet", "ghcr.io/siderolabs/kubelet:v1.34.1"), false);
-    assert.deepEqual(world.log, []);
+    assert.equal(setImage(sim, node, "kubelet", "ghcr.io/siderolabs/kubelet:v1.34.1"), false);
+    assert.deepEqual(sim.log, []);
   });
 });

@@ -3,42 +3,42 @@ import { armFault } from "../../../../../simulator/cluster/faults";
 import type { NodeFaultKind } from "../../../../../simulator/cluster/fault";
 import { trackReboot } from "../../../../../simulator/in-process/talosctl/upgrade";
 import { reboot } from "../../../../../simulator/cluster/operations/power";
-import { type StartedWorld, startWorld, upgradeWorker } from "../start-world";
+import { type StartedSimulated, startCluster, upgradeWorker } from "../start-world";
 import { runIn } from "./start-command";
 
-function actionsOf({ world }: StartedWorld): readonly string[] {
-  return world.log.filter(({ isMutation }) => isMutation).map(({ action }) => action);
+function actionsOf({ sim }: StartedSimulated): readonly string[] {
+  return sim.log.filter(({ isMutation }) => isMutation).map(({ action }) => action);
 }
 
 describe("simulated talosctl upgrade", () => {
   it("falls back to the legacy API for a node below 1.13", async () => {
-    const started = startWorld({ talosVersion: "1.12.0" });
+    const started = startCluster({ talosVersion: "1.12.0" });
     const result = await upgradeWorker(started, "1.13.0");
     assert.equal(result.exitCode, 0);
     assert.match(result.stderr, /falling back to legacy/);
     assert.ok(actionsOf(started).includes("upgrade"));
-    assert.equal(started.world.nodes.get("demo-worker-1")?.running.talosVersion, "1.13.0");
+    assert.equal(started.sim.nodes.get("demo-worker-1")?.running.talosVersion, "1.13.0");
   });
 
   it("pulls, installs and reboots by the lifecycle API from 1.13 on", async () => {
-    const started = startWorld({ talosVersion: "1.13.0" });
+    const started = startCluster({ talosVersion: "1.13.0" });
     assert.equal((await upgradeWorker(started)).exitCode, 0);
     const actions = actionsOf(started).filter((action) => !action.startsWith("kubernetes-"));
     assert.deepEqual(actions, ["pull-image", "lifecycle-upgrade", "reboot"]);
   });
 
   it("takes the legacy API with --legacy, and with a client that knows no other", async () => {
-    const asked = startWorld({ talosVersion: "1.13.0" });
+    const asked = startCluster({ talosVersion: "1.13.0" });
     await upgradeWorker(asked, "1.13.9", { legacy: true });
     assert.ok(actionsOf(asked).includes("upgrade"));
-    const old = startWorld({ talosVersion: "1.13.0" }, { talosctlVersion: "1.12.0" });
+    const old = startCluster({ talosVersion: "1.13.0" }, { talosctlVersion: "1.12.0" });
     await upgradeWorker(old);
     assert.ok(actionsOf(old).includes("upgrade"));
   });
 
   it("does not reboot after a failed install", async () => {
-    const started = startWorld({ talosVersion: "1.13.0" });
-    armFault(started.world, { kind: "installer-fails", node: "demo-worker-1" });
+    const started = startCluster({ talosVersion: "1.13.0" });
+    armFault(started.sim, { kind: "installer-fails", node: "demo-worker-1" });
     const result = await upgradeWorker(started);
     assert.equal(result.exitCode, 1);
     assert.match(result.stderr, /upgrade failed with exit code 1/);
@@ -49,16 +49,16 @@ describe("simulated talosctl upgrade", () => {
   it("exits 0 although the node came back on its old system", async () => {
     const kinds: readonly NodeFaultKind[] = ["boot-fallback", "upgrade-exits-without-doing"];
     for (const kind of kinds) {
-      const started = startWorld({ talosVersion: "1.13.0" });
-      armFault(started.world, { kind, node: "demo-worker-1" });
+      const started = startCluster({ talosVersion: "1.13.0" });
+      armFault(started.sim, { kind, node: "demo-worker-1" });
       assert.equal((await upgradeWorker(started)).exitCode, 0);
-      assert.equal(started.world.nodes.get("demo-worker-1")?.running.talosVersion, "1.13.0");
+      assert.equal(started.sim.nodes.get("demo-worker-1")?.running.talosVersion, "1.13.0");
     }
   });
 
   it("needs an endpoint that is up", async () => {
-    const started = startWorld();
-    const node = started.world.nodes.get("demo-control-plane-1");
+    const started = startCluster();
+    const node = started.sim.nodes.get("demo-control-plane-1");
     assert.ok(node !== undefined);
     node.isUp = false;
     const result = await upgradeWorker(started, "1.13.0", { endpoints: [node.address] });
@@ -66,19 +66,19 @@ describe("simulated talosctl upgrade", () => {
   });
 });
 
-function rebootWorker(started: StartedWorld, limitMs = 1_800_000) {
-  const node = started.world.nodes.get("demo-worker-1");
+function rebootWorker(started: StartedSimulated, limitMs = 1_800_000) {
+  const node = started.sim.nodes.get("demo-worker-1");
   assert.ok(node !== undefined);
   const { bootId } = node;
   return runIn(started, (command) => {
-    const { actorId } = reboot(started.world, node, "default");
+    const { actorId } = reboot(started.sim, node, "default");
     return trackReboot(command, { node, actorId, bootId, limitMs });
   });
 }
 
 describe("trackReboot", () => {
   it("ends once the node is ready under another boot id", async () => {
-    const started = startWorld();
+    const started = startCluster();
     const result = await rebootWorker(started);
     assert.equal(result.exitCode, 0);
     assert.match(
@@ -88,8 +88,8 @@ describe("trackReboot", () => {
   });
 
   it("gives up on a node that stays away", async () => {
-    const started = startWorld();
-    armFault(started.world, { kind: "node-stays-down", node: "demo-worker-1" });
+    const started = startCluster();
+    armFault(started.sim, { kind: "node-stays-down", node: "demo-worker-1" });
     const result = await rebootWorker(started, 600_000);
     assert.equal(result.exitCode, 1);
   });

@@ -5,13 +5,13 @@ import {
   type PatchAsked,
 } from "../../../../../simulator/kubernetes-api/verbs/patch-object";
 import type { KubernetesObject } from "../../../../../simulator/cluster/object-store";
-import { testWorld } from "../../talos-api/fixtures/test-call";
+import { testSimulated } from "../../talos-api/fixtures/test-call";
 import { named } from "../fixtures/requests";
 
 const request = named("ConfigMap", "a", "default");
 
 function setUp(data?: Record<string, string>) {
-  const store = testWorld().world.kubernetes;
+  const store = testSimulated().sim.kubernetes;
   if (data) {
     const metadata = { name: "a", namespace: "default" };
     store.create({ apiVersion: "v1", kind: "ConfigMap", metadata, data });

@@ -6,7 +6,7 @@ import {
   type WatchLine,
   watchObjects,
 } from "../../../../../simulator/kubernetes-api/verbs/read-objects";
-import { testWorld } from "../../talos-api/fixtures/test-call";
+import { testSimulated } from "../../talos-api/fixtures/test-call";
 import { named } from "../fixtures/requests";
 
 interface List {
@@ -21,18 +21,18 @@ interface List {
 
 describe("listObjects", () => {
   const list = (namespace: string | undefined, query: Record<string, string>) => {
-    const { world } = testWorld();
+    const { sim } = testSimulated();
     const request = { ...named("Pod", "", namespace), name: undefined };
-    const found = listObjects(world.kubernetes, request, new URLSearchParams(query)) as List;
-    return { found, world };
+    const found = listObjects(sim.kubernetes, request, new URLSearchParams(query)) as List;
+    return { found, sim };
   };
 
   it("lists a namespace, chosen by labels, without the kind of each", () => {
-    const { found, world } = list("kube-system", { labelSelector: "k8s-app=kube-proxy" });
+    const { found, sim } = list("kube-system", { labelSelector: "k8s-app=kube-proxy" });
     assert.equal(found.kind, "PodList");
-    assert.equal(found.items.length, world.nodes.size);
+    assert.equal(found.items.length, sim.nodes.size);
     assert.ok(found.items.every((item) => !("kind" in item) && !("apiVersion" in item)));
-    assert.equal(found.metadata.resourceVersion, String(world.kubernetes.resourceVersion));
+    assert.equal(found.metadata.resourceVersion, String(sim.kubernetes.resourceVersion));
   });
 
   it("lists in pages, and tells how many objects remain where no selector takes part", () => {
@@ -65,7 +65,7 @@ describe("watchObjects", () => {
   });
 
   function watching(query: Record<string, string>) {
-    const store = testWorld().world.kubernetes;
+    const store = testSimulated().sim.kubernetes;
     const history = recordEvents(store);
     const lines: WatchLine[] = [];
     const request = { ...named("ConfigMap", "", "default"), name: undefined };
@@ -141,7 +141,7 @@ describe("recordEvents", () => {
   });
 
   it("gives the changes after a revision, with what was before", () => {
-    const store = testWorld().world.kubernetes;
+    const store = testSimulated().sim.kubernetes;
     const history = recordEvents(store);
     const { metadata } = store.create(config("a", "1"));
     store.update(config("a", "2"));
@@ -153,12 +153,12 @@ describe("recordEvents", () => {
   });
 
   it("has no past beyond a database that was restored", () => {
-    const { world } = testWorld();
-    const store = world.kubernetes;
+    const { sim } = testSimulated();
+    const store = sim.kubernetes;
     const history = recordEvents(store);
     const { metadata } = store.create(config("a", "1"));
     const later = store.resourceVersion;
-    world.etcd.revision -= 100;
+    sim.etcd.revision -= 100;
     const seen: PastEvent[] = [];
     history.follow((event) => seen.push(event));
     store.update({ ...config("a", "2"), metadata });
@@ -172,7 +172,7 @@ describe("recordEvents", () => {
   });
 
   it("knows objects from before its time", () => {
-    const store = testWorld().world.kubernetes;
+    const store = testSimulated().sim.kubernetes;
     store.create(config("a", "1"));
     const history = recordEvents(store);
     const seen: PastEvent[] = [];
@@ -188,7 +188,7 @@ describe("recordEvents", () => {
   });
 
   it("forgets when it is told to", () => {
-    const store = testWorld().world.kubernetes;
+    const store = testSimulated().sim.kubernetes;
     const history = recordEvents(store);
     const { metadata } = store.create(config("a", "1"));
     history.forget();
@@ -198,7 +198,7 @@ describe("recordEvents", () => {
   });
 
   it("no longer knows what was before it began", () => {
-    const store = testWorld().world.kubernetes;
+    const store = testSimulated().sim.kubernetes;
     const history = recordEvents(store);
     assert.equal(history.since(store.resourceVersion - 1), undefined);
     assert.deepEqual(history.since(store.resourceVersion), []);

@@ -10,8 +10,8 @@ import {
   updateObject,
 } from "../../../../../simulator/kubernetes-api/verbs/write-objects";
 import type { KubernetesObject } from "../../../../../simulator/cluster/object-store";
-import { WorldError } from "../../../../../simulator/cluster/cluster-error";
-import { testWorld } from "../../talos-api/fixtures/test-call";
+import { ClusterError } from "../../../../../simulator/cluster/cluster-error";
+import { testSimulated } from "../../talos-api/fixtures/test-call";
 import { named } from "../fixtures/requests";
 
 const request = named("ConfigMap", "a", "default");
@@ -22,7 +22,7 @@ const hasCode = (code: number) => (error: unknown) =>
 
 describe("createObject", () => {
   it("stores an object once", () => {
-    const { kubernetes } = testWorld().world;
+    const { kubernetes } = testSimulated().sim;
     const created = createObject(kubernetes, collection, { body, isDryRun: false });
     assert.ok(created.metadata.uid);
     const again = () => createObject(kubernetes, collection, { body, isDryRun: false });
@@ -30,13 +30,13 @@ describe("createObject", () => {
   });
 
   it("stores nothing in a dry run", () => {
-    const { kubernetes } = testWorld().world;
+    const { kubernetes } = testSimulated().sim;
     createObject(kubernetes, collection, { body, isDryRun: true });
     assert.equal(kubernetes.get("ConfigMap", "default", "a"), undefined);
   });
 
   it("makes up a name where asked, and wants one", () => {
-    const { kubernetes } = testWorld().world;
+    const { kubernetes } = testSimulated().sim;
     const unnamed = { metadata: { generateName: "a-" } };
     const { metadata } = createObject(kubernetes, collection, { body: unnamed, isDryRun: false });
     assert.match(metadata.name, /^a-[0-9a-z]{5}$/);
@@ -47,7 +47,7 @@ describe("createObject", () => {
 
 describe("updateObject", () => {
   it("refuses a stale resource version", () => {
-    const { kubernetes } = testWorld().world;
+    const { kubernetes } = testSimulated().sim;
     const { metadata } = createObject(kubernetes, collection, { body, isDryRun: false });
     const next = { metadata, data: { x: "2" } };
     updateObject(kubernetes, request, { body: next, isDryRun: false });
@@ -58,7 +58,7 @@ describe("updateObject", () => {
   });
 
   it("takes a uid for a precondition, also where the object is gone", () => {
-    const { kubernetes } = testWorld().world;
+    const { kubernetes } = testSimulated().sim;
     const { metadata } = createObject(kubernetes, collection, { body, isDryRun: false });
     const put = (uid: string) => () =>
       updateObject(kubernetes, request, { body: { metadata: { uid } }, isDryRun: false });
@@ -70,7 +70,7 @@ describe("updateObject", () => {
   });
 
   it("tells in a dry run how it would be", () => {
-    const { kubernetes } = testWorld().world;
+    const { kubernetes } = testSimulated().sim;
     createObject(kubernetes, collection, { body, isDryRun: false });
     const next = { data: { x: "2" } };
     const dry = updateObject(kubernetes, request, { body: next, isDryRun: true });
@@ -81,7 +81,7 @@ describe("updateObject", () => {
 
 describe("deleteObject", () => {
   it("keeps to preconditions", () => {
-    const { kubernetes } = testWorld().world;
+    const { kubernetes } = testSimulated().sim;
     createObject(kubernetes, collection, { body, isDryRun: false });
     const other = { preconditions: { uid: "other" } };
     const wrong = () => deleteObject(kubernetes, request, { body: other, isDryRun: false });
@@ -100,7 +100,7 @@ describe("evictPod", () => {
 
   it("names the budget as the cause of a refusal", () => {
     const refuse = (): void => {
-      throw new WorldError("too-many-requests", "The disruption budget web needs 2 healthy pods");
+      throw new ClusterError("too-many-requests", "The disruption budget web needs 2 healthy pods");
     };
     assert.throws(
       () => evictPod(refuse, pod),
@@ -114,7 +114,7 @@ describe("evictPod", () => {
 
   it("passes other refusals on and tells success", () => {
     const fail = (): void => {
-      throw new WorldError("not-found", "gone");
+      throw new ClusterError("not-found", "gone");
     };
     assert.throws(() => evictPod(fail, pod), hasCode(404));
     const asked: string[] = [];

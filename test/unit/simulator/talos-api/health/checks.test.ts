@@ -5,12 +5,12 @@ import {
   unreachable,
 } from "../../../../../simulator/talos-api/health/checks";
 import type { KubernetesObject } from "../../../../../simulator/cluster/object-store";
-import type { World } from "../../../../../simulator/cluster/types";
+import type { SimulatedCluster } from "../../../../../simulator/cluster/types";
 import { checkedCluster, failing } from "../fixtures/checked-cluster";
-import { testWorld } from "../fixtures/test-call";
+import { testSimulated } from "../fixtures/test-call";
 
-const nodeObject = (world: World, name: string): KubernetesObject => {
-  const object = world.kubernetes.get("Node", undefined, name);
+const nodeObject = (sim: SimulatedCluster, name: string): KubernetesObject => {
+  const object = sim.kubernetes.get("Node", undefined, name);
   if (object === undefined) throw new Error(`There is no Node ${name}.`);
   return object;
 };
@@ -20,43 +20,43 @@ describe("kubernetesChecks", () => {
     const [first] = kubernetesChecks;
     assert.equal(first?.name, "all k8s nodes to report");
     assert.equal(kubernetesChecks.at(-1)?.name, "all k8s nodes to report schedulable");
-    assert.deepEqual(failing(kubernetesChecks, checkedCluster(testWorld())), []);
+    assert.deepEqual(failing(kubernetesChecks, checkedCluster(testSimulated())), []);
   });
 
   it("see a cordoned node", () => {
-    const test = testWorld();
-    const object = nodeObject(test.world, test.worker.name);
-    test.world.kubernetes.update({ ...object, spec: { unschedulable: true } });
+    const test = testSimulated();
+    const object = nodeObject(test.sim, test.worker.name);
+    test.sim.kubernetes.update({ ...object, spec: { unschedulable: true } });
     const names = failing(kubernetesChecks, checkedCluster(test));
     assert.deepEqual(names, ["all k8s nodes to report schedulable"]);
   });
 
   it("see a foreign node", () => {
-    const test = testWorld();
-    const object = nodeObject(test.world, test.worker.name);
+    const test = testSimulated();
+    const object = nodeObject(test.sim, test.worker.name);
     const metadata = { name: "stranger" };
     const status = { addresses: [{ type: "InternalIP", address: "10.9.9.9" }] };
-    test.world.kubernetes.create({ ...object, metadata, status });
+    test.sim.kubernetes.create({ ...object, metadata, status });
     assert.ok(failing(kubernetesChecks, checkedCluster(test)).includes("all k8s nodes to report"));
   });
 
   it("see a node that is missing", () => {
-    const test = testWorld();
-    test.world.kubernetes.delete("Node", undefined, test.worker.name);
+    const test = testSimulated();
+    test.sim.kubernetes.delete("Node", undefined, test.worker.name);
     assert.ok(failing(kubernetesChecks, checkedCluster(test)).includes("all k8s nodes to report"));
   });
 
   it("see a static pod that is gone", () => {
-    const test = testWorld();
+    const test = testSimulated();
     test.controlPlane.staticPods.delete("kube-scheduler");
     const names = failing(kubernetesChecks, checkedCluster(test));
     assert.ok(names.includes("all control plane static pods to be running"));
   });
 
   it("skip workloads that are not there", () => {
-    const test = testWorld();
-    test.world.kubernetes.delete("DaemonSet", "kube-system", "kube-proxy");
-    test.world.kubernetes.delete("Deployment", "kube-system", "coredns");
+    const test = testSimulated();
+    test.sim.kubernetes.delete("DaemonSet", "kube-system", "kube-proxy");
+    test.sim.kubernetes.delete("Deployment", "kube-system", "coredns");
     const skipped = kubernetesChecks
       .filter(({ attempt }) => attempt(checkedCluster(test)) === "SKIP")
       .map(({ name }) => name);
@@ -64,7 +64,7 @@ describe("kubernetesChecks", () => {
   });
 
   it("fail without an API server, but for the static pods", () => {
-    const test = testWorld();
+    const test = testSimulated();
     const cluster = { ...checkedCluster(test), isKubernetesUp: false };
     assert.equal(failing(kubernetesChecks, cluster).length, kubernetesChecks.length - 1);
   });
@@ -76,11 +76,11 @@ describe("nodeChecks", () => {
     const [first] = nodeChecks;
     assert.equal(first?.name, "etcd to be healthy");
     assert.equal(nodeChecks.at(-1)?.name, "all nodes to finish boot sequence");
-    assert.deepEqual(failing(nodeChecks, checkedCluster(testWorld())), []);
+    assert.deepEqual(failing(nodeChecks, checkedCluster(testSimulated())), []);
   });
 
   it("see a service that does not run", () => {
-    const test = testWorld();
+    const test = testSimulated();
     const kubelet = test.controlPlane.services.get("kubelet");
     assert.ok(kubelet);
     kubelet.state = "Preparing";
@@ -90,13 +90,13 @@ describe("nodeChecks", () => {
   });
 
   it("see a service that is missing", () => {
-    const test = testWorld();
+    const test = testSimulated();
     test.controlPlane.services.delete("etcd");
     assert.deepEqual(failing(nodeChecks, checkedCluster(test)), ["etcd to be healthy"]);
   });
 
   it("see diagnostics, too little memory and an unfinished boot", () => {
-    const test = testWorld();
+    const test = testSimulated();
     test.worker.diagnostics = [{ message: "overlap", details: [] }];
     test.worker.memoryKiB = 1024;
     test.worker.stage = "booting";
@@ -109,22 +109,22 @@ describe("nodeChecks", () => {
 
   it("see etcd without a leader, a silent member and a foreign one", () => {
     const consistent = "etcd members to be consistent across nodes";
-    const headless = testWorld();
-    headless.world.etcd.leader = undefined;
+    const headless = testSimulated();
+    headless.sim.etcd.leader = undefined;
     assert.deepEqual(failing(nodeChecks, checkedCluster(headless)), [consistent]);
-    const silent = testWorld();
-    const [member] = silent.world.etcd.members;
+    const silent = testSimulated();
+    const [member] = silent.sim.etcd.members;
     assert.ok(member);
     member.isStarted = false;
     assert.deepEqual(failing(nodeChecks, checkedCluster(silent)), [consistent]);
-    const foreign = testWorld();
+    const foreign = testSimulated();
     const cluster = checkedCluster(foreign);
     const fewer = { ...cluster, controlPlanes: cluster.controlPlanes.slice(1) };
     assert.deepEqual(failing(nodeChecks, fewer), ["etcd members to be control plane nodes"]);
   });
 
   it("fail for a worker that is down where they ask all nodes", () => {
-    const test = testWorld();
+    const test = testSimulated();
     test.worker.isUp = false;
     const names = failing(nodeChecks, checkedCluster(test));
     assert.ok(names.includes("apid to be ready"));
@@ -134,7 +134,7 @@ describe("nodeChecks", () => {
 
 describe("unreachable", () => {
   it("joins the nodes that are down, one line each", () => {
-    const { controlPlane, worker } = testWorld();
+    const { controlPlane, worker } = testSimulated();
     assert.equal(unreachable([controlPlane, worker]), undefined);
     worker.isUp = false;
     const finding = unreachable([controlPlane, worker]);

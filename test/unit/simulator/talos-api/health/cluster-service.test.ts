@@ -3,15 +3,15 @@ import { create } from "@bufbuild/protobuf";
 import { HealthCheckRequestSchema } from "../../../../../simulator/proto/generated/cluster_pb";
 import { clusterService } from "../../../../../simulator/talos-api/health/cluster-service";
 import { virtualClock, settle } from "../../../../../simulator/cluster/clocks";
-import { framesOf, testCall, testWorld } from "../fixtures/test-call";
+import { framesOf, testCall, testSimulated } from "../fixtures/test-call";
 
 const { healthCheck } = clusterService;
 const request = create(HealthCheckRequestSchema, { waitTimeout: { seconds: 600n } });
 
 describe("healthCheck", () => {
   it("tells what it discovered and ends well on a healthy cluster", async () => {
-    const { world, clock, controlPlane } = testWorld();
-    const call = testCall(world, controlPlane);
+    const { sim, clock, controlPlane } = testSimulated();
+    const call = testCall(sim, controlPlane);
     const frames = await settle(clock, framesOf(healthCheck, call, request));
     const lines = frames.map(({ message }) => message);
     const addresses = '["10.5.0.2" "10.5.0.3" "10.5.0.4" "10.5.0.5" "10.5.0.6"]';
@@ -22,10 +22,10 @@ describe("healthCheck", () => {
   });
 
   it("waits for what gets better", async () => {
-    const { world, clock, controlPlane } = testWorld();
+    const { sim, clock, controlPlane } = testSimulated();
     controlPlane.diagnostics = [{ message: "overlap", details: [] }];
     clock.after(12_000, () => (controlPlane.diagnostics = []));
-    const call = testCall(world, controlPlane, { realClock: virtualClock() });
+    const call = testCall(sim, controlPlane, { realClock: virtualClock() });
     const frames = await settle(clock, framesOf(healthCheck, call, request));
     const told = frames
       .map(({ message }) => message)
@@ -37,26 +37,26 @@ describe("healthCheck", () => {
   });
 
   it("gives up at the caller's time limit, which is real time", async () => {
-    const { world, controlPlane } = testWorld();
+    const { sim, controlPlane } = testSimulated();
     controlPlane.diagnostics = [{ message: "overlap", details: [] }];
     const realClock = virtualClock();
-    const running = framesOf(healthCheck, testCall(world, controlPlane, { realClock }), request);
+    const running = framesOf(healthCheck, testCall(sim, controlPlane, { realClock }), request);
     await Promise.resolve();
     realClock.advance(600_000);
     await assert.rejects(running, /context deadline exceeded/);
   });
 
   it("gives up when a check's own time is over", async () => {
-    const { world, clock, controlPlane } = testWorld();
+    const { sim, clock, controlPlane } = testSimulated();
     controlPlane.diagnostics = [{ message: "overlap", details: [] }];
-    const call = testCall(world, controlPlane, { realClock: virtualClock() });
+    const call = testCall(sim, controlPlane, { realClock: virtualClock() });
     const running = framesOf(healthCheck, call, request);
     await assert.rejects(settle(clock, running), /context deadline exceeded/);
     assert.equal(clock.now(), 60_000);
   });
 
   it("looks at the nodes that it is given", () => {
-    const { world, clock, controlPlane, worker } = testWorld();
+    const { sim, clock, controlPlane, worker } = testSimulated();
     const clusterInfo = {
       controlPlaneNodes: [controlPlane.address],
       workerNodes: [worker.address],
@@ -65,7 +65,7 @@ describe("healthCheck", () => {
       waitTimeout: { seconds: 600n },
       clusterInfo,
     });
-    const call = testCall(world, controlPlane, { realClock: virtualClock() });
+    const call = testCall(sim, controlPlane, { realClock: virtualClock() });
     const frames: (string | undefined)[] = [];
     const running = healthCheck(call, given, ({ message }) => frames.push(message));
     running.catch(() => undefined);
@@ -74,11 +74,11 @@ describe("healthCheck", () => {
   });
 
   it("is refused on workers in the words of the version", async () => {
-    const young = testWorld({ talosVersion: "1.13.0" });
-    const refused = framesOf(healthCheck, testCall(young.world, young.worker), request);
+    const young = testSimulated({ talosVersion: "1.13.0" });
+    const refused = framesOf(healthCheck, testCall(young.sim, young.worker), request);
     await assert.rejects(refused, /only available on control plane nodes/);
-    const old = testWorld({ talosVersion: "1.12.0" });
-    const denied = framesOf(healthCheck, testCall(old.world, old.worker), request);
+    const old = testSimulated({ talosVersion: "1.12.0" });
+    const denied = framesOf(healthCheck, testCall(old.sim, old.worker), request);
     await assert.rejects(denied, /no request forwarding/);
   });
 });

@@ -18,23 +18,23 @@ import {
 import { encodeEvent, events, retained } from "../../../../../simulator/talos-api/methods/events";
 import { announce } from "../../../../../simulator/cluster/record";
 import type { NodeEvent } from "../../../../../simulator/cluster/types";
-import { testCall, testWorld, type TestWorld } from "../fixtures/test-call";
+import { testCall, testSimulated, type TestSimulated } from "../fixtures/test-call";
 
 const phase = (id: string, at: number, actorId = ""): NodeEvent => ({
   ...{ id, at, actorId, kind: "phase", phase: id, action: "START" },
 });
 
-const happened = ({ world, worker }: TestWorld, event: NodeEvent): void => {
+const happened = ({ sim, worker }: TestSimulated, event: NodeEvent): void => {
   worker.events.push(event);
-  announce(world, { kind: "event", node: worker.name, event });
+  announce(sim, { kind: "event", node: worker.name, event });
 };
 
 describe("retained", () => {
   it("gives as many as asked for", () => {
-    const { world, worker: node } = testWorld();
+    const { sim, worker: node } = testSimulated();
     node.events = [phase("a", 0), phase("b", 0), phase("c", 0)];
     const ids = (request: MessageInitShape<typeof EventsRequestSchema>): string[] =>
-      retained({ world, node }, create(EventsRequestSchema, request)).map(({ id }) => id);
+      retained({ sim, node }, create(EventsRequestSchema, request)).map(({ id }) => id);
     assert.deepEqual(ids({}), []);
     assert.deepEqual(ids({ tailEvents: 2 }), ["b", "c"]);
     assert.deepEqual(ids({ tailEvents: -1 }), ["a", "b", "c"]);
@@ -42,11 +42,11 @@ describe("retained", () => {
   });
 
   it("gives those of the last seconds", () => {
-    const { world, clock, worker: node } = testWorld();
+    const { sim, clock, worker: node } = testSimulated();
     node.events = [phase("old", 0)];
     clock.advance(60_000);
     node.events.push(phase("new", 59_000));
-    const recent = retained({ world, node }, create(EventsRequestSchema, { tailSeconds: 5 }));
+    const recent = retained({ sim, node }, create(EventsRequestSchema, { tailSeconds: 5 }));
     assert.deepEqual(
       recent.map(({ id }) => id),
       ["new"],
@@ -61,12 +61,12 @@ describe("events", () => {
     {
       past = [] as NodeEvent[],
       meanwhile,
-    }: { past?: NodeEvent[]; meanwhile: (test: TestWorld) => void },
+    }: { past?: NodeEvent[]; meanwhile: (test: TestSimulated) => void },
   ): Promise<readonly Event[]> {
-    const test = testWorld();
+    const test = testSimulated();
     const ended = new AbortController();
     const frames: Event[] = [];
-    const call = testCall(test.world, test.worker, { signal: ended.signal });
+    const call = testCall(test.sim, test.worker, { signal: ended.signal });
     test.worker.events = past;
     const asked = create(EventsRequestSchema, request);
     const stream = events(call, asked, (frame) => frames.push(frame));
@@ -84,8 +84,8 @@ describe("events", () => {
         past: [phase("past", 0)],
         meanwhile: (test) => {
           happened(test, phase("present", 0));
-          const { world, controlPlane } = test;
-          announce(world, { kind: "event", node: controlPlane.name, event: phase("elsewhere", 0) });
+          const { sim, controlPlane } = test;
+          announce(sim, { kind: "event", node: controlPlane.name, event: phase("elsewhere", 0) });
         },
       },
     );
@@ -95,7 +95,7 @@ describe("events", () => {
   });
 
   it("keeps to an actor when asked", async () => {
-    const meanwhile = (test: TestWorld): void => {
+    const meanwhile = (test: TestSimulated): void => {
       happened(test, phase("theirs", 0, "other"));
       happened(test, phase("ours", 0, "mine"));
     };

@@ -11,16 +11,16 @@ import {
 import { settle } from "../../../../../simulator/cluster/clocks";
 import { LifecycleServiceUpgradeResponseSchema } from "../../../../../simulator/proto/generated/machine_pb";
 import { encode } from "../../../../../simulator/proto/grpc";
-import { framesOf, testCall, testWorld } from "../fixtures/test-call";
+import { framesOf, testCall, testSimulated } from "../fixtures/test-call";
 
 const image = "ghcr.io/siderolabs/kubelet:v1.35.0";
 const cri = { driver: 1, namespace: ContainerdNamespace.NS_CRI };
 
 describe("imagePull", () => {
   it("answers when the image lies in the namespace", async () => {
-    const { world, clock, worker } = testWorld();
+    const { sim, clock, worker } = testSimulated();
     const request = { namespace: ContainerdNamespace.NS_CRI, reference: image };
-    const call = testCall(world, worker);
+    const call = testCall(sim, worker);
     const answer = await settle(clock, Promise.resolve(imagePull(call, request)));
     assert.equal(answer.messages.length, 1);
     const list = await framesOf(imageList, call, { namespace: ContainerdNamespace.NS_CRI });
@@ -30,8 +30,8 @@ describe("imagePull", () => {
 
 describe("imageServicePull", () => {
   it("tells progress, then the reference with its digest", async () => {
-    const { world, clock, worker } = testWorld({ talosVersion: "1.13.0" });
-    const call = testCall(world, worker);
+    const { sim, clock, worker } = testSimulated({ talosVersion: "1.13.0" });
+    const call = testCall(sim, worker);
     const pull = framesOf(imageServicePull, call, { containerd: cri, imageRef: image });
     const frames = await settle(clock, pull);
     const last = frames.at(-1)?.response;
@@ -44,9 +44,9 @@ describe("imageServicePull", () => {
   });
 
   it("is unknown below 1.13", async () => {
-    const { world, worker } = testWorld({ talosVersion: "1.12.0" });
+    const { sim, worker } = testSimulated({ talosVersion: "1.12.0" });
     const request = { containerd: cri, imageRef: image };
-    const pull = framesOf(imageServicePull, testCall(world, worker), request);
+    const pull = framesOf(imageServicePull, testCall(sim, worker), request);
     await assert.rejects(pull, /unknown service machine.ImageService/);
   });
 });
@@ -63,8 +63,8 @@ const containerd = { driver: 1, namespace: ContainerdNamespace.NS_SYSTEM };
 
 describe("lifecycleUpgrade", () => {
   it("tells the installer's lines and an exit code that is on the wire though it is 0", async () => {
-    const { world, clock, worker } = testWorld({ talosVersion: "1.13.0" });
-    const call = testCall(world, worker);
+    const { sim, clock, worker } = testSimulated({ talosVersion: "1.13.0" });
+    const call = testCall(sim, worker);
     const imageName = worker.running.image.replace(/:[^:]*$/, ":v1.13.9");
     await settle(clock, framesOf(imageServicePull, call, { containerd, imageRef: imageName }));
     const upgrade = framesOf(lifecycleUpgrade, call, { containerd, source: { imageName } });
@@ -79,12 +79,12 @@ describe("lifecycleUpgrade", () => {
   });
 
   it("wants an image, and Talos 1.13", async () => {
-    const young = testWorld({ talosVersion: "1.13.0" });
+    const young = testSimulated({ talosVersion: "1.13.0" });
     const without = { containerd, source: { imageName: "" } };
-    const nothing = framesOf(lifecycleUpgrade, testCall(young.world, young.worker), without);
+    const nothing = framesOf(lifecycleUpgrade, testCall(young.sim, young.worker), without);
     await assert.rejects(nothing, /installer image name is required/);
-    const old = testWorld({ talosVersion: "1.12.0" });
-    const unknown = framesOf(lifecycleUpgrade, testCall(old.world, old.worker), without);
+    const old = testSimulated({ talosVersion: "1.12.0" });
+    const unknown = framesOf(lifecycleUpgrade, testCall(old.sim, old.worker), without);
     await assert.rejects(unknown, /unknown service machine.LifecycleService/);
   });
 });

@@ -6,13 +6,13 @@ import {
   DiscoveredVolumeSchema,
 } from "../../../../../simulator/proto/generated/specs_pb";
 import { discoveredVolumes } from "../../../../../simulator/talos-api/resources/block-kinds";
-import { testWorld } from "../fixtures/test-call";
+import { testSimulated } from "../fixtures/test-call";
 
 type Shown = Readonly<Record<string, unknown>>;
 
 function volumesOf(talosVersion: string): { id: string; shown: Shown; sent: DiscoveredVolume }[] {
-  const { world, worker } = testWorld({ talosVersion });
-  return discoveredVolumes.list(world, worker).map(({ id, yaml, proto }) => ({
+  const { sim, worker } = testSimulated({ talosVersion });
+  return discoveredVolumes.list(sim, worker).map(({ id, yaml, proto }) => ({
     id,
     shown: parse("text" in yaml ? yaml.text : "") as Shown,
     sent: fromBinary(DiscoveredVolumeSchema, proto),

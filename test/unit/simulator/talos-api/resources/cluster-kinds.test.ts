@@ -17,16 +17,16 @@ import {
 } from "../../../../../simulator/talos-api/resources/cluster-kinds";
 import { applyConfiguration } from "../../../../../simulator/cluster/operations/apply-configuration";
 import { adoptStagedConfiguration } from "../../../../../simulator/cluster/sequences/configuration-work";
-import { testWorld } from "../fixtures/test-call";
+import { testSimulated } from "../fixtures/test-call";
 
 describe("members", () => {
   it("lists every node at every node, also one that is down", () => {
-    const { world, controlPlane, worker } = testWorld();
+    const { sim, controlPlane, worker } = testSimulated();
     worker.isUp = false;
-    const resources = members.list(world, controlPlane);
+    const resources = members.list(sim, controlPlane);
     assert.deepEqual(
       resources.map(({ id }) => id),
-      [...world.nodes.keys()],
+      [...sim.nodes.keys()],
     );
     const specs = resources.map(({ proto }) => fromBinary(MemberSchema, proto));
     const own = specs.find(({ hostname }) => hostname === worker.name);
@@ -41,18 +41,18 @@ describe("members", () => {
 
 describe("etcdMembers", () => {
   it("tells the local member in 16 hexadecimal digits", () => {
-    const { world, controlPlane, worker } = testWorld();
-    const [local] = etcdMembers.list(world, controlPlane);
-    const id = world.etcd.members[0]?.id ?? 0n;
+    const { sim, controlPlane, worker } = testSimulated();
+    const [local] = etcdMembers.list(sim, controlPlane);
+    const id = sim.etcd.members[0]?.id ?? 0n;
     assert.deepEqual(local?.yaml, { value: { memberID: id.toString(16).padStart(16, "0") } });
-    assert.deepEqual(etcdMembers.list(world, worker), []);
+    assert.deepEqual(etcdMembers.list(sim, worker), []);
   });
 });
 
 describe("manifests", () => {
   it("carries kube-proxy with the image of the node's configuration", () => {
-    const { world, controlPlane } = testWorld({ kubernetesVersion: "1.34.1" });
-    const found = manifests.list(world, controlPlane).find(({ id }) => id === "10-kube-proxy");
+    const { sim, controlPlane } = testSimulated({ kubernetesVersion: "1.34.1" });
+    const found = manifests.list(sim, controlPlane).find(({ id }) => id === "10-kube-proxy");
     const { items } = fromBinary(ManifestSchema, found?.proto ?? Buffer.alloc(0));
     const text = JSON.stringify(items);
     assert.match(text, /"kind":"DaemonSet"/);
@@ -60,17 +60,17 @@ describe("manifests", () => {
   });
 
   it("is there on control-plane nodes alone, in order", () => {
-    const { world, controlPlane, worker } = testWorld();
-    const ids = manifests.list(world, controlPlane).map(({ id }) => id);
+    const { sim, controlPlane, worker } = testSimulated();
+    const ids = manifests.list(sim, controlPlane).map(({ id }) => id);
     assert.deepEqual(ids, ids.toSorted());
-    assert.deepEqual(manifests.list(world, worker), []);
+    assert.deepEqual(manifests.list(sim, worker), []);
   });
 });
 
 describe("machineConfigs", () => {
   const at = (talosVersion: string) => {
-    const { world, worker } = testWorld({ talosVersion });
-    return { worker, resources: machineConfigs.list(world, worker) };
+    const { sim, worker } = testSimulated({ talosVersion });
+    return { worker, resources: machineConfigs.list(sim, worker) };
   };
 
   // Run: talosctl 1.9.5 to 1.13.0 against a fake of either form.
@@ -92,16 +92,16 @@ describe("machineConfigs", () => {
       ["1.10.0", "no-reboot", "new", "new"],
       ["1.10.0", "try", "new", undefined],
     ] as const) {
-      const { world, worker } = testWorld({ talosVersion });
+      const { sim, worker } = testSimulated({ talosVersion });
       const former = worker.machineConfig;
       const yaml = `${former}# new\n`;
-      applyConfiguration(world, worker, { yaml, mode, dryRun: false });
+      applyConfiguration(sim, worker, { yaml, mode, dryRun: false });
       const texts = machineConfigs
-        .list(world, worker)
+        .list(sim, worker)
         .map(({ yaml: shown }) => ("text" in shown && shown.text === former ? "old" : "new"));
       assert.deepEqual(texts, [active, persistent].filter(Boolean), mode);
-      adoptStagedConfiguration(world, worker);
-      assert.deepEqual(machineConfigs.list(world, worker).length, 1);
+      adoptStagedConfiguration(sim, worker);
+      assert.deepEqual(machineConfigs.list(sim, worker).length, 1);
     }
   });
 

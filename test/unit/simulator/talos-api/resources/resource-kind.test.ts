@@ -13,7 +13,7 @@ import {
   machineStatuses,
   services,
 } from "../../../../../simulator/talos-api/resources/runtime-kinds";
-import { testWorld } from "../fixtures/test-call";
+import { testSimulated } from "../fixtures/test-call";
 
 const calendar = (ms: number): Date => new Date(ms);
 
@@ -38,9 +38,9 @@ describe("definitionOf", () => {
 describe("resourceDefinitions", () => {
   it("defines itself, and leaves out what the node's Talos does not have", () => {
     const idsAt = (talosVersion: string): string[] => {
-      const { world, worker } = testWorld({ talosVersion });
+      const { sim, worker } = testSimulated({ talosVersion });
       const kind = resourceDefinitions([machineConfigs, imageFactorySchematics]);
-      return kind.list(world, worker).map(({ id }) => id);
+      return kind.list(sim, worker).map(({ id }) => id);
     };
     const old = ["machineconfigs.config.talos.dev", "resourcedefinitions.meta.cosi.dev"];
     assert.deepEqual(idsAt("1.13.9"), old);
@@ -48,8 +48,8 @@ describe("resourceDefinitions", () => {
   });
 
   it("encodes what talosctl resolves by", () => {
-    const { world, worker } = testWorld();
-    const [resource] = resourceDefinitions([machineConfigs]).list(world, worker);
+    const { sim, worker } = testSimulated();
+    const [resource] = resourceDefinitions([machineConfigs]).list(sim, worker);
     const spec = fromBinary(ResourceDefinitionSchema, resource?.proto ?? Buffer.alloc(0));
     assert.equal(spec.defaultNamespace, "config");
     assert.equal(spec.resourceType, "MachineConfigs.config.talos.dev");
@@ -58,8 +58,8 @@ describe("resourceDefinitions", () => {
 
 describe("createResourceHistory", () => {
   it("raises the version with each change and keeps the day of creation", () => {
-    const { world, clock, worker } = testWorld();
-    const history = createResourceHistory(world, calendar);
+    const { sim, clock, worker } = testSimulated();
+    const history = createResourceHistory(sim, calendar);
     const read = () => history.list(worker, machineStatuses)[0]?.metadata;
     assert.equal(read()?.version, "1");
     clock.advance(1000);
@@ -71,8 +71,8 @@ describe("createResourceHistory", () => {
   });
 
   it("begins anew with each boot", () => {
-    const { world, worker } = testWorld();
-    const history = createResourceHistory(world, calendar);
+    const { sim, worker } = testSimulated();
+    const history = createResourceHistory(sim, calendar);
     history.list(worker, machineStatuses);
     worker.ready = false;
     history.list(worker, machineStatuses);
@@ -81,15 +81,15 @@ describe("createResourceHistory", () => {
   });
 
   it("takes the version that the world keeps itself", () => {
-    const { world, worker } = testWorld();
+    const { sim, worker } = testSimulated();
     worker.kubeletSpecVersion = 7;
-    const [resource] = createResourceHistory(world, calendar).list(worker, kubeletSpecs);
+    const [resource] = createResourceHistory(sim, calendar).list(worker, kubeletSpecs);
     assert.equal(resource?.metadata?.version, "7");
   });
 
   it("has nothing of a type that came later", () => {
-    const { world, worker } = testWorld({ talosVersion: "1.13.0" });
-    const history = createResourceHistory(world, calendar);
+    const { sim, worker } = testSimulated({ talosVersion: "1.13.0" });
+    const history = createResourceHistory(sim, calendar);
     assert.deepEqual(history.list(worker, imageFactorySchematics), []);
   });
 });

@@ -16,15 +16,15 @@ import {
   volumeStatuses,
 } from "../../../../../simulator/talos-api/resources/runtime-kinds";
 import type { NodeResource } from "../../../../../simulator/talos-api/resources/resource-kind";
-import { testWorld } from "../fixtures/test-call";
+import { testSimulated } from "../fixtures/test-call";
 
 const valueOf = (resource: NodeResource | undefined): unknown =>
   resource && "value" in resource.yaml ? resource.yaml.value : undefined;
 
 describe("extensionStatuses", () => {
   it("ends with the virtual extension of the schematic", () => {
-    const { world, worker } = testWorld();
-    const values = extensionStatuses.list(world, worker).map(valueOf);
+    const { sim, worker } = testSimulated();
+    const values = extensionStatuses.list(sim, worker).map(valueOf);
     const names = values.map((value) => (value as { metadata: { name: string } }).metadata.name);
     assert.deepEqual(names, ["iscsi-tools", "util-linux-tools", "schematic"]);
     const schematic = values.at(-1) as { metadata: { version: string; author: string } };
@@ -33,16 +33,16 @@ describe("extensionStatuses", () => {
   });
 
   it("is empty for a plain image", () => {
-    const { world, worker } = testWorld({ schematic: undefined });
+    const { sim, worker } = testSimulated({ schematic: undefined });
     worker.running = { ...worker.running, schematicId: undefined, extensions: [] };
-    assert.deepEqual(extensionStatuses.list(world, worker), []);
+    assert.deepEqual(extensionStatuses.list(sim, worker), []);
   });
 });
 
 describe("services", () => {
   it("vanish while they do not run", () => {
-    const { world, worker } = testWorld();
-    const ids = (): string[] => services.list(world, worker).map(({ id }) => id);
+    const { sim, worker } = testSimulated();
+    const ids = (): string[] => services.list(sim, worker).map(({ id }) => id);
     assert.ok(ids().includes("kubelet"));
     const kubelet = worker.services.get("kubelet");
     assert.ok(kubelet);
@@ -53,10 +53,10 @@ describe("services", () => {
 
 describe("machineStatuses", () => {
   it("tells stage and what is unmet", () => {
-    const { world, worker } = testWorld();
+    const { sim, worker } = testSimulated();
     worker.ready = false;
     worker.unmet = [{ name: "services", reason: "kubelet not healthy" }];
-    assert.deepEqual(valueOf(machineStatuses.list(world, worker)[0]), {
+    assert.deepEqual(valueOf(machineStatuses.list(sim, worker)[0]), {
       stage: "running",
       status: {
         ready: false,
@@ -68,19 +68,19 @@ describe("machineStatuses", () => {
 
 describe("diagnostics", () => {
   it("lists open problems", () => {
-    const { world, worker } = testWorld();
-    assert.deepEqual(diagnostics.list(world, worker), []);
+    const { sim, worker } = testSimulated();
+    assert.deepEqual(diagnostics.list(sim, worker), []);
     worker.diagnostics = [{ message: "address overlap", details: ["eth0"] }];
     const problem = { message: "address overlap", details: ["eth0"] };
-    assert.deepEqual(valueOf(diagnostics.list(world, worker)[0]), problem);
+    assert.deepEqual(valueOf(diagnostics.list(sim, worker)[0]), problem);
   });
 });
 
 describe("securityStates", () => {
   it("knows of the unified kernel image from 1.10 on", () => {
     const stateAt = (talosVersion: string): SecurityState => {
-      const { world, worker } = testWorld({ talosVersion, secureBoot: true });
-      const [resource] = securityStates.list(world, worker);
+      const { sim, worker } = testSimulated({ talosVersion, secureBoot: true });
+      const [resource] = securityStates.list(sim, worker);
       return fromBinary(SecurityStateSchema, resource?.proto ?? Buffer.alloc(0));
     };
     for (const [version, bootedWithUki] of [
@@ -95,16 +95,16 @@ describe("securityStates", () => {
 
 describe("systemInformations", () => {
   it("tells the UUID", () => {
-    const { world, worker } = testWorld();
-    const value = valueOf(systemInformations.list(world, worker)[0]) as { uuid: string };
+    const { sim, worker } = testSimulated();
+    const value = valueOf(systemInformations.list(sim, worker)[0]) as { uuid: string };
     assert.equal(value.uuid, worker.uuid);
   });
 });
 
 describe("volumeStatuses", () => {
   it("has a data partition above the minimum of health", () => {
-    const { world, worker } = testWorld();
-    const [resource] = volumeStatuses.list(world, worker);
+    const { sim, worker } = testSimulated();
+    const [resource] = volumeStatuses.list(sim, worker);
     const { size } = fromBinary(VolumeStatusSchema, resource?.proto ?? Buffer.alloc(0));
     // Less than the minimal disk of 6 GiB (v1.12.0 pkg/minimal), of which EPHEMERAL is a part.
     assert.ok(size > 6n * 1024n ** 3n);
@@ -113,8 +113,8 @@ describe("volumeStatuses", () => {
 
 describe("imageFactorySchematics", () => {
   it("tells schematic and factory", () => {
-    const { world, worker } = testWorld({ talosVersion: "1.14.0" });
-    assert.deepEqual(valueOf(imageFactorySchematics.list(world, worker)[0]), {
+    const { sim, worker } = testSimulated({ talosVersion: "1.14.0" });
+    assert.deepEqual(valueOf(imageFactorySchematics.list(sim, worker)[0]), {
       schematicId: worker.running.schematicId,
       flavor: "",
       apiUrl: "https://factory.talos.dev",

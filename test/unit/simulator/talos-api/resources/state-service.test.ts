@@ -17,20 +17,20 @@ import {
   stateService,
 } from "../../../../../simulator/talos-api/resources/state-service";
 import { announce } from "../../../../../simulator/cluster/record";
-import type { WorldNode } from "../../../../../simulator/cluster/types";
-import { framesOf, testCall, type TestWorld, testWorld } from "../fixtures/test-call";
+import type { SimulatedNode } from "../../../../../simulator/cluster/types";
+import { framesOf, testCall, type TestSimulated, testSimulated } from "../fixtures/test-call";
 
 const services = "Services.v1alpha1.talos.dev";
 
-const serviceFor = ({ world }: TestWorld) =>
-  stateService(createResourceHistory(world, (ms) => new Date(ms)));
+const serviceFor = ({ sim }: TestSimulated) =>
+  stateService(createResourceHistory(sim, (ms) => new Date(ms)));
 
 const get = create(GetRequestSchema, { namespace: "runtime", type: services, id: "kubelet" });
 
 describe("stateService", () => {
   it("gets one resource in both forms, or says that there is none", async () => {
-    const test = testWorld();
-    const call = testCall(test.world, test.worker);
+    const test = testSimulated();
+    const call = testCall(test.sim, test.worker);
     const { resource } = await serviceFor(test).get(call, get);
     assert.equal(resource?.metadata?.id, "kubelet");
     assert.match(resource.spec?.yamlSpec ?? "", /running: true/);
@@ -41,8 +41,8 @@ describe("stateService", () => {
   });
 
   it("lists one frame a resource, of an unknown type none", async () => {
-    const test = testWorld();
-    const call = testCall(test.world, test.worker);
+    const test = testSimulated();
+    const call = testCall(test.sim, test.worker);
     const { list } = serviceFor(test);
     const request = create(ListRequestSchema, { namespace: "runtime", type: services });
     assert.equal((await framesOf(list, call, request)).length, test.worker.services.size);
@@ -50,9 +50,9 @@ describe("stateService", () => {
   });
 
   it("keeps the machine configuration from readers", () => {
-    const test = testWorld();
+    const test = testSimulated();
     const type = "MachineConfigs.config.talos.dev";
-    const call = testCall(test.world, test.worker, { roles: ["os:reader"] });
+    const call = testCall(test.sim, test.worker, { roles: ["os:reader"] });
     assert.throws(
       () => serviceFor(test).get(call, { ...get, namespace: "config", type, id: "v1alpha1" }),
       /not authorized/,
@@ -61,22 +61,22 @@ describe("stateService", () => {
 });
 
 describe("a watch", () => {
-  const watch = (test: TestWorld, request: MessageInitShape<typeof WatchRequestSchema>) => {
+  const watch = (test: TestSimulated, request: MessageInitShape<typeof WatchRequestSchema>) => {
     const ended = new AbortController();
     const frames: MessageInitShape<typeof WatchResponseSchema>[] = [];
-    const call = testCall(test.world, test.worker, { signal: ended.signal });
+    const call = testCall(test.sim, test.worker, { signal: ended.signal });
     const asked = create(WatchRequestSchema, { namespace: "runtime", type: services, ...request });
     const done = serviceFor(test).watch(call, asked, (frame) => frames.push(frame));
     const events = () => frames.flatMap(({ event = [] }) => event);
     return { frames, events, end: () => (ended.abort(), done) };
   };
-  const change = ({ world, worker }: TestWorld, alter: (node: WorldNode) => void): void => {
+  const change = ({ sim, worker }: TestSimulated, alter: (node: SimulatedNode) => void): void => {
     alter(worker);
-    announce(world, { kind: "node", node: worker.name });
+    announce(sim, { kind: "node", node: worker.name });
   };
 
   it("of one resource begins with an empty frame and the present state", async () => {
-    const test = testWorld();
+    const test = testSimulated();
     const { frames, events, end } = watch(test, { id: "kubelet" });
     assert.deepEqual(frames[0], {});
     assert.deepEqual(
@@ -87,7 +87,7 @@ describe("a watch", () => {
   });
 
   it("tells a restart as destroyed and created, which upgrade-k8s waits for", async () => {
-    const test = testWorld();
+    const test = testSimulated();
     const { events, end } = watch(test, { id: "kubelet" });
     const kubelet = test.worker.services.get("kubelet");
     assert.ok(kubelet);
@@ -105,7 +105,7 @@ describe("a watch", () => {
   });
 
   it("of one resource that is not there begins with its absence", async () => {
-    const test = testWorld();
+    const test = testSimulated();
     const { events, end } = watch(test, { id: "nothing" });
     const [event] = events();
     assert.equal(event?.eventType, EventType.DESTROYED);
@@ -114,7 +114,7 @@ describe("a watch", () => {
   });
 
   it("of a whole type ends its beginning with a mark, where asked", async () => {
-    const test = testWorld();
+    const test = testSimulated();
     const options = { bootstrapContents: true, labelQuery: [] };
     const { events, end } = watch(test, { options });
     assert.equal(events().at(-1)?.eventType, EventType.BOOTSTRAPPED);

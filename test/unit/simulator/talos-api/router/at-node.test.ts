@@ -11,11 +11,11 @@ import { StatusError } from "../../../../../simulator/talos-api/router/node-call
 import { rowsOf } from "../../../../support/rows-of";
 import { armFault } from "../../../../../simulator/cluster/faults";
 import { announce } from "../../../../../simulator/cluster/record";
-import { testSetting, type TestWorld, testWorld } from "../fixtures/test-call";
+import { testSetting, type TestSimulated, testSimulated } from "../fixtures/test-call";
 
-const question = ({ world, controlPlane }: TestWorld, given: object = {}) => ({
+const question = ({ sim, controlPlane }: TestSimulated, given: object = {}) => ({
   path: "/machine.MachineService/Version",
-  endpoint: { node: controlPlane, setting: testSetting(world) },
+  endpoint: { node: controlPlane, setting: testSetting(sim) },
   caller: { roles: ["os:reader"], onGone: () => () => undefined },
   target: undefined as string | undefined,
   ...given,
@@ -28,14 +28,14 @@ const forever = (): Promise<never> => new Promise(() => undefined);
 
 describe("atNode", () => {
   it("runs at the endpoint's node without a target, at the target otherwise", async () => {
-    const test = testWorld();
+    const test = testSimulated();
     const nameOf = (given: object) => atNode(question(test, given), ({ node }) => node.name);
     assert.equal(await nameOf({}), test.controlPlane.name);
     assert.equal(await nameOf({ target: test.worker.address }), test.worker.name);
   });
 
   it("refuses roles that do not suffice, once the node is reached", async () => {
-    const test = testWorld();
+    const test = testSimulated();
     const upgrade = { path: "/machine.MachineService/Upgrade" };
     const denied = hasCode(status.PERMISSION_DENIED);
     await assert.rejects(atNode(question(test, upgrade), forever), denied);
@@ -44,20 +44,20 @@ describe("atNode", () => {
   });
 
   it("ends when the node goes down, and tells the method", async () => {
-    const test = testWorld();
+    const test = testSimulated();
     let signal: AbortSignal | undefined;
     const running = atNode(question(test, { target: test.worker.name }), (call) => {
       signal = call.signal;
       return forever();
     });
     test.worker.isUp = false;
-    announce(test.world, { kind: "node", node: test.worker.name });
+    announce(test.sim, { kind: "node", node: test.worker.name });
     await assert.rejects(running, hasCode(status.UNAVAILABLE));
     assert.ok(signal?.aborted);
   });
 
   it("ends when the caller goes away", async () => {
-    const test = testWorld();
+    const test = testSimulated();
     const gone = new EventEmitter();
     const onGone = (listener: () => void) => {
       gone.once("gone", listener);
@@ -69,8 +69,8 @@ describe("atNode", () => {
   });
 
   it("answers late, or for another node, under a fault; only reads go astray", async () => {
-    const test = testWorld();
-    const { world, worker, controlPlane } = test;
+    const test = testSimulated();
+    const { sim, worker, controlPlane } = test;
     const ask = (path: string) =>
       atNode(
         question(test, {
@@ -80,14 +80,14 @@ describe("atNode", () => {
         }),
         ({ node }) => node.name,
       );
-    armFault(world, {
+    armFault(sim, {
       kind: "apid-answers-for-another",
       node: worker.name,
       instead: controlPlane.name,
     });
     assert.equal(await ask("/machine.MachineService/Version"), controlPlane.name);
     assert.equal(await ask("/machine.LifecycleService/Upgrade"), worker.name);
-    armFault(world, { kind: "apid-answers-late", node: worker.name, ms: 3_000 });
+    armFault(sim, { kind: "apid-answers-late", node: worker.name, ms: 3_000 });
     let answered: string | undefined;
     const late = ask("/machine.MachineService/Reboot").then((name) => (answered = name));
     test.clock.advance(2_999);
@@ -98,18 +98,18 @@ describe("atNode", () => {
   });
 
   it("leaves no listener behind", async () => {
-    const test = testWorld();
-    const before = test.world.listeners.size;
+    const test = testSimulated();
+    const before = test.sim.listeners.size;
     await atNode(question(test), () => undefined);
-    assert.equal(test.world.listeners.size, before);
+    assert.equal(test.sim.listeners.size, before);
   });
 });
 
 describe("reachNode", () => {
   it("finds a node by name and by address", () => {
-    const { world, worker } = testWorld();
-    assert.equal(reachNode(world, worker.name), worker);
-    assert.equal(reachNode(world, worker.address), worker);
+    const { sim, worker } = testSimulated();
+    assert.equal(reachNode(sim, worker.name), worker);
+    assert.equal(reachNode(sim, worker.address), worker);
   });
 
   // The target, how the worker is, and the error.
@@ -123,10 +123,10 @@ describe("reachNode", () => {
   `);
   for (const [title = "", target = "", stage, code = "", message = ""] of refusals)
     it(`refuses ${title}`, () => {
-      const { world, worker } = testWorld();
+      const { sim, worker } = testSimulated();
       if (stage !== "") Object.assign(worker, { isUp: false, stage });
       assert.throws(
-        () => reachNode(world, target),
+        () => reachNode(sim, target),
         (error) => {
           assert.ok(error instanceof StatusError);
           assert.equal(status[error.code], code);

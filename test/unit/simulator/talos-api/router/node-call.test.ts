@@ -1,7 +1,10 @@
 import assert from "node:assert/strict";
 import { fromBinary } from "@bufbuild/protobuf";
 import { status } from "@grpc/grpc-js";
-import { EventSchema, VersionResponseSchema } from "../../../../../simulator/proto/generated/machine_pb";
+import {
+  EventSchema,
+  VersionResponseSchema,
+} from "../../../../../simulator/proto/generated/machine_pb";
 import {
   errorFrame,
   errorResponse,
@@ -10,12 +13,12 @@ import {
   StatusError,
   toStatusError,
 } from "../../../../../simulator/talos-api/router/node-call";
-import { WorldError } from "../../../../../simulator/cluster/cluster-error";
-import { testWorld } from "../fixtures/test-call";
+import { ClusterError } from "../../../../../simulator/cluster/cluster-error";
+import { testSimulated } from "../fixtures/test-call";
 
 describe("runsSince", () => {
   it("counts a pre-release as its release", () => {
-    const { controlPlane } = testWorld({ talosVersion: "1.13.0-beta.1" });
+    const { controlPlane } = testSimulated({ talosVersion: "1.13.0-beta.1" });
     assert.ok(runsSince(controlPlane, "1.13.0"));
     assert.ok(runsSince(controlPlane, "1.12.0"));
     assert.ok(!runsSince(controlPlane, "1.14.0"));
@@ -24,7 +27,7 @@ describe("runsSince", () => {
 
 describe("refuseBefore", () => {
   it("answers as a server that does not know the service", () => {
-    const { controlPlane } = testWorld({ talosVersion: "1.12.4" });
+    const { controlPlane } = testSimulated({ talosVersion: "1.12.4" });
     assert.throws(
       () => refuseBefore(controlPlane, "1.13.0", "machine.ImageService"),
       /unknown service machine.ImageService/,
@@ -35,7 +38,7 @@ describe("refuseBefore", () => {
 
 describe("toStatusError", () => {
   it("translates the world's refusals", () => {
-    const refusal = toStatusError(new WorldError("failed-precondition", "not now"));
+    const refusal = toStatusError(new ClusterError("failed-precondition", "not now"));
     assert.equal(refusal.code, status.FAILED_PRECONDITION);
     assert.equal(refusal.message, "not now");
   });

@@ -19,7 +19,7 @@ import {
   unaryFromOne,
 } from "../../../../../simulator/talos-api/router/serve-service";
 import { machineService } from "../../../../../simulator/talos-api/talos-api";
-import { testSetting, testWorld, type TestWorld } from "../fixtures/test-call";
+import { testSetting, testSimulated, type TestSimulated } from "../fixtures/test-call";
 
 // v1.12.0 and v1.13.0 internal/app/apid/pkg/director/director.go.
 describe("routeOf", () => {
@@ -65,26 +65,26 @@ describe("routeOf", () => {
 // How calls go through it is tested over the wire: test/unit/simulator/talos-api/talos-api.test.ts and test/integration/wire.
 describe("serveService", () => {
   it("serves every method of a definition", () => {
-    const { world, controlPlane } = testWorld();
-    const endpoint = { node: controlPlane, setting: testSetting(world) };
+    const { sim, controlPlane } = testSimulated();
+    const endpoint = { node: controlPlane, setting: testSetting(sim) };
     const served = serveService(MachineService, machineService, endpoint);
     assert.deepEqual(Object.keys(served).sort(), Object.keys(MachineService.method).sort());
   });
 });
 
 describe("call stream", () => {
-  const routed = ({ world, controlPlane }: TestWorld) => ({
+  const routed = ({ sim, controlPlane }: TestSimulated) => ({
     path: "/machine.MachineService/Read",
     method: read as StreamMethod<unknown, object>,
     decode: (bytes: Buffer) => fromBinary(DataSchema, bytes),
-    endpoint: { node: controlPlane, setting: testSetting(world) },
+    endpoint: { node: controlPlane, setting: testSetting(sim) },
   });
   const caller = { roles: ["os:admin"], onGone: () => () => undefined };
   const request = { path: "/proc/sys/kernel/random/boot_id" };
 
   describe("streamFromOne", () => {
     it("passes frames through unchanged", async () => {
-      const test = testWorld();
+      const test = testSimulated();
       const frames: Data[] = [];
       const send = (frame: object): void => void frames.push(frame as Data);
       await streamFromOne(routed(test), { caller, request, target: { kind: "endpoint" }, send });
@@ -95,7 +95,7 @@ describe("call stream", () => {
 
   describe("streamFromMany", () => {
     it("marks frames with their target and ends well in spite of a failure", async () => {
-      const test = testWorld();
+      const test = testSimulated();
       const frames: Data[] = [];
       const send = (frame: object): void => void frames.push(frame as Data);
       const targets = [test.worker.name, "nobody"];
@@ -108,17 +108,17 @@ describe("call stream", () => {
 });
 
 describe("call unary", () => {
-  const routed = ({ world, controlPlane }: TestWorld) => ({
+  const routed = ({ sim, controlPlane }: TestSimulated) => ({
     path: "/machine.MachineService/Version",
     method: version,
     decode: (bytes: Buffer) => fromBinary(VersionResponseSchema, bytes),
-    endpoint: { node: controlPlane, setting: testSetting(world) },
+    endpoint: { node: controlPlane, setting: testSetting(sim) },
   });
   const caller = { roles: ["os:admin"], onGone: () => () => undefined };
 
   describe("unaryFromOne", () => {
     it("adds no metadata", async () => {
-      const test = testWorld();
+      const test = testSimulated();
       const target = { kind: "one", target: test.worker.name } as const;
       const answer = await unaryFromOne(routed(test), { caller, request: {}, target });
       assert.equal((answer as VersionResponse).messages[0]?.metadata, undefined);
@@ -127,7 +127,7 @@ describe("call unary", () => {
 
   describe("unaryFromMany", () => {
     it("marks each answer with its target as given, and a failure with its error", async () => {
-      const test = testWorld();
+      const test = testSimulated();
       const targets = [test.controlPlane.name, test.worker.address, "10.9.9.9"];
       const answer = await unaryFromMany(routed(test), { caller, request: {}, targets });
       const messages = (answer as VersionResponse).messages;
