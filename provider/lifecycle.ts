@@ -78,6 +78,7 @@ const ownSimulated = outside({ clock, variables, searchPath });
 const paced = pacedClock(clock, readPace(variables["PULUMI_TALOS_UPGRADE_PACE"]));
 
 /** The real world. The command line looks at clusters through it. */
+/** @internal */
 export const dependencies: Dependencies = {
   clock: paced,
   leaseClock: countingSuspension(paced),

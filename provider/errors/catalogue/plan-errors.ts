@@ -90,8 +90,8 @@ const supportErrors = {
   TALOS_RELEASE_BAD: {
     title: "That Talos release must not be installed on this cluster.",
     why: ({ to = "", means = "It is known to cause harm" }) => `talosVersion ${to}: ${means}.`,
-    next: ({ clearedBy = "another release", advice = "Write another talosVersion" }) =>
-      `Use ${clearedBy}. ${advice}.`,
+    next: ({ remedy = "another release", advice = "Write another talosVersion" }) =>
+      `Use ${remedy}. ${advice}.`,
     blame: "operator",
   },
   NODES_LEFT_OUT: {

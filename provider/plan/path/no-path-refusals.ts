@@ -76,7 +76,7 @@ function badRelease({ request, matrix }: RequestSetting): Refusal | undefined {
   return refuseWith(
     {
       code: "TALOS_RELEASE_BAD",
-      values: { to: talos, means: edge.problem, clearedBy: edge.remedy, advice: text },
+      values: { to: talos, means: edge.problem, remedy: edge.remedy, advice: text },
     },
     nearest,
   );

@@ -31,7 +31,7 @@ import { oldFile } from "./old-files";
 type Fields = Readonly<Record<string, unknown>>;
 
 const textOf = (name: string): string =>
-  readFileSync(join(projectRoot(), "test", "promise", "version-1", name), "utf8");
+  readFileSync(join(projectRoot(), "test/integration/compatibility/version-1", name), "utf8");
 const read = (name: string): unknown => JSON.parse(textOf(name));
 
 /** Every field that was written is there again with its value; today's code may add others. */

@@ -147,7 +147,7 @@ function tellTheSimulated(sim: SimulatedCluster, tell: Tell): void {
   sim.listeners.add((change) => {
     if (change.kind === "log" && change.entry.action !== "acts") {
       const { node, action, detail, by } = change.entry;
-      tell("world", `${action} ${detail}${by === undefined ? "" : ` (${by})`}`, node);
+      tell("cluster", `${action} ${detail}${by === undefined ? "" : ` (${by})`}`, node);
     }
     for (const [kind, times] of sim.fired) {
       if ((struck.get(kind) ?? 0) === times) continue;

@@ -1,7 +1,7 @@
 /** Who or what causes an event of a story. */
 export type Subject =
   | "scenario"
-  | "world"
+  | "cluster"
   | "us"
   | "rival"
   | "fault armed"
@@ -25,7 +25,7 @@ export type Tell = (subject: Subject, text: string, node?: string) => void;
 
 const marks: Readonly<Record<Subject, string>> = {
   scenario: "scenario",
-  sim: "",
+  cluster: "",
   rival: "rival",
   us: "us",
   "fault armed": "FAULT",

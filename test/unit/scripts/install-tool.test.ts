@@ -241,7 +241,7 @@ describe("goBuildWay", () => {
 
   it("says so when there is no module of the tool", async () => {
     const outcome = await goBuildWay.look(fakeTool(), bareHost(folder));
-    const reason = "there is no Go module of hammer 2.0.0 in tools/";
+    const reason = "there is no Go module of hammer 2.0.0 in scripts/tools/";
     assert.deepEqual(outcome, { kind: "missing", reason });
   });
 

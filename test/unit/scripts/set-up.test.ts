@@ -29,7 +29,7 @@ describe("set-up", () => {
     writeText(
       join(root, "compiler.js"),
       `const fs = require("fs");
-       fs.mkdirSync("dist/tools", { recursive: true });
+       fs.mkdirSync("dist/scripts", { recursive: true });
        fs.writeFileSync("dist/scripts/find-tools.js", "exports.getToolsFor = async (purpose) => require('fs').writeFileSync('purpose', purpose);");`,
     );
     writeScript(

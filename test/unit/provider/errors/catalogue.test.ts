@@ -57,7 +57,7 @@ const rows = rowsOf(`
   KUBERNETES_UNKNOWN       | version known advice
   KUBERNETES_UNSUPPORTED   | talos to lowest highest stays advice
   TALOS_REFUSES_KUBERNETES | to kubernetes lowest highest advice
-  TALOS_RELEASE_BAD        | to means liftedBy advice
+  TALOS_RELEASE_BAD        | to means remedy advice
   NODES_LEFT_OUT           | nodes talos to advice
   CLUSTER_STRANDED         | talos kubernetes lowest highest because advice
   NO_SUPPORTED_PATH        | from to because advice

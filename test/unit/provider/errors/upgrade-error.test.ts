@@ -51,7 +51,7 @@ describe("UpgradeError", () => {
 
   it("ends a reason that is a sentence already with one full stop", () => {
     const message = (reason: string) =>
-      renderError("BACKUP_FOLDER_UNWRITABLE", { directory: "../adapters/talos", reason }, []);
+      renderError("BACKUP_FOLDER_UNWRITABLE", { directory: "../talos", reason }, []);
     assert.match(message("It is full."), /Why: \.\.\/talos: It is full\.$/m);
     assert.match(message("waiting..."), /waiting\.\.\.\.$/m);
   });
