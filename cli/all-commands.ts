@@ -13,7 +13,7 @@ import { unlockCommand } from "./commands/unlock";
 import { versionsCommand } from "./commands/versions";
 import { verifyBackupCommand } from "./backup/verify-backup";
 
-/** In the order of the help. */
+/** In the order that `--help` lists them. */
 export const allCommands: readonly Command[] = [
   versionsCommand,
   pathCommand,

@@ -13,7 +13,7 @@ import { activitiesOn, holderState, recordOfHolder, withStepTitle } from "./run-
 
 export const howToResume = "Run pulumi up to take over the lease and continue.";
 
-/** Holder, whether it is alive, progress, step and backup, line by line. */
+/** Describes the holder, its liveness, progress, current step and backup, one per line. */
 export function describeLease(lease: LeaseFacts, now: number): string {
   const { acquiredAt } = lease;
   const isRunning = holderState(lease, now) === "running";
@@ -25,7 +25,7 @@ export function describeLease(lease: LeaseFacts, now: number): string {
   const details = [
     acquiredAt === undefined
       ? "Held since: unknown."
-      : `Since ${describeDuration(Math.max(0, now - acquiredAt))}.`,
+      : `Held for ${describeDuration(Math.max(0, now - acquiredAt))}.`,
     describeRenewal(lease, now),
     ...(isRunning && overview !== "" ? [`Progress: ${overview}.`] : []),
     ...inFlight.map((text) => `${isRunning ? "In flight" : "Last reported"}: ${text}.`),
@@ -41,7 +41,7 @@ function describeRenewal(lease: LeaseFacts, now: number): string {
   const state = holderState(lease, now);
   if (state === "dead") return `That run was terminated. ${howToResume}`;
   if (renewedAt === undefined || durationMs === undefined)
-    return "The lease does not say whether its holder is alive. To find out, run status --watch.";
+    return "The lease does not show whether its holder is alive. To find out, run status --watch.";
   const duration = describeDuration(durationMs);
   if (state === "running")
     return `Renewed ${renewedWhen(lease, now)}; without a renewal it counts as abandoned after ${duration}.`;

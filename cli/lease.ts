@@ -19,29 +19,29 @@ import type { Terminal } from "./command-line/terminal";
 const attempts = 5;
 
 const question =
-  "If that run is alive, it stops before its next change; what is in flight continues. Break the lease?";
+  "If that run is alive, it stops before its next change; operations in flight continue. Break the lease?";
 
-/** Gives an answer to a question of yes or no; undefined without a terminal. */
+/** Prompts for confirmation; undefined without a terminal. */
 type Confirm = ((question: string) => Promise<boolean>) | undefined;
 
-/** Shows who holds the lease, and breaks it after a yes. A lease that another run took meanwhile is left alone. */
+/** Shows the holder and breaks the lease after confirmation, unless another run has acquired it in the meantime. */
 export async function breakLease(access: LeaseAccess, confirm: Confirm): Promise<Answer> {
   const { leases, request, clock } = access;
   const found = await leases.read(request);
-  if (!isHeld(found)) return said(describeFree(request));
-  // Loaded only here, because it takes the steps of a run.
+  if (!isHeld(found)) return succeeded(describeFree(request));
+  // Loaded on demand, because it imports the upgrade steps.
   const { describeLease } = await import("./describe-lease.js");
   const shown = describeLease(found, clock.now());
   if (confirm === undefined)
-    return refused(shown, "There is no terminal to ask on. To break it, add --yes.");
+    return refused(shown, "Confirmation requires a terminal. To break the lease, add --yes.");
   if (!(await confirm(`${shown}${question}`))) return refused("", "Nothing was changed.");
   const isBroken = await replaceWhileHeld(leases, found, withoutHolder);
   return isBroken
-    ? said("The lease is broken. The next pulumi up skips what is done.\n")
+    ? succeeded("The lease is broken. The next pulumi up skips completed changes.\n")
     : refused("", "Its holder released it, or another run took it. Nothing was changed.");
 }
 
-function said(stdout: string): Answer {
+function succeeded(stdout: string): Answer {
   return { exitCode: 0, stdout, stderr: "" };
 }
 
@@ -49,18 +49,18 @@ function refused(stdout: string, reason: string): Answer {
   return { exitCode: 1, stdout, stderr: `${reason}\n` };
 }
 
-/** Whether a lease is one at all: a holder that gave it up may leave it empty. */
+/** A released Lease still exists, with an empty holder. */
 export function isHeld(lease: LeaseFacts | undefined): lease is LeaseFacts {
   return lease !== undefined && lease.holder !== "";
 }
 
 export function describeFree(key: LeaseKey): string {
-  return `Nobody holds the lease ${leaseName(key)}.\n`;
+  return `The lease ${leaseName(key)} is not held.\n`;
 }
 
 const { talosconfig, context, kubeconfig } = argumentFlags;
 
-/** Where the cluster is, and the lease in it. */
+/** The flags that select the cluster. */
 export const leaseFlags: Readonly<Record<string, Flag>> = {
   ...stackFlags,
   ...(talosconfig && { talosconfig }),
@@ -68,14 +68,13 @@ export const leaseFlags: Readonly<Record<string, Flag>> = {
   ...(kubeconfig && { kubeconfig }),
 };
 
-/** The lease of a cluster, as a command reaches it. */
 export interface LeaseAccess {
   readonly leases: Leases;
   readonly request: LeaseRequest;
   readonly clock: Pick<Clock, "now">;
 }
 
-/** Commands that only ask for the lease need no versions. */
+/** Placeholders for commands that need only the lease. */
 export const anyVersions = { talosVersion: "1.13.0", kubernetesVersion: "1.35.1" };
 
 const access = [
@@ -85,22 +84,22 @@ const access = [
   "context",
   "kubeconfig",
   "kubeconfigPath",
-  // Without Talos discovery nothing else tells which nodes there are.
+  // Without Talos discovery, this is the only source of node addresses.
   "nodes",
 ];
 
-/** For `readRequest` without an upgrade: only the access to the cluster counts, and the named settings. */
+/** `readRequest` options for commands that do not upgrade: reads only the cluster access and the named settings. */
 export function withoutArguments(...names: readonly string[]) {
   return { defaults: anyVersions, settings: [...access, ...names] };
 }
 
-/** Reads the access to a cluster; the command is answered while the cluster is open. */
+/** Validates the cluster access flags. The returned command runs `action` with an open connection. */
 export async function prepareForLease(
   given: Given,
   terminal: Terminal,
-  answer: (access: LeaseAccess) => Promise<Answer>,
+  action: (access: LeaseAccess) => Promise<Answer>,
 ): Promise<Prepared> {
-  // Loaded only here: the other commands do without the schema of all arguments, and without a cluster.
+  // Loaded on demand, so that other commands start without the argument schema and the cluster clients.
   const { readRequest } = await import("./plan/plan-request.js");
   const read = await readRequest(given, {
     ...terminal,
@@ -114,7 +113,7 @@ export async function prepareForLease(
     const cluster = await dependencies.openCluster(request);
     try {
       const { leases } = cluster;
-      return await answer({ leases, request: request.lease, clock: dependencies.clock });
+      return await action({ leases, request: request.lease, clock: dependencies.clock });
     } finally {
       cluster.close();
     }
@@ -122,21 +121,21 @@ export async function prepareForLease(
   return { kind: "ready", answer: open };
 }
 
-/** Writes on the lease that its holder is to stop; it reads that with its next renewal. */
+/** Annotates the lease with a stop request, which the holder sees at its next renewal. */
 export async function requestStop(access: LeaseAccess, by: string): Promise<Answer> {
   const { leases, request } = access;
-  const asked = await writeRequest(access, by, await leases.read(request));
-  if (asked === undefined) return { exitCode: 0, stdout: describeFree(request), stderr: "" };
-  const within = describeDuration((asked.durationMs ?? request.durationMs) / 3);
+  const lease = await writeRequest(access, by, await leases.read(request));
+  if (lease === undefined) return { exitCode: 0, stdout: describeFree(request), stderr: "" };
+  const within = describeDuration((lease.durationMs ?? request.durationMs) / 3);
   const lines = [
-    `Asked ${holderOf(asked)} to stop.`,
+    `Asked ${holderOf(lease)} to stop.`,
     `If it is alive, it notices within ${within}. It then starts no new change, finishes the current node and releases the lease.`,
     "pulumi preview shows what remains. The next pulumi up continues.",
   ];
   return { exitCode: 0, stdout: `${lines.join("\n")}\n`, stderr: "" };
 }
 
-/** The lease with the request on it; undefined where it is free by now. */
+/** Returns the annotated lease, or undefined if it has been released. */
 async function writeRequest(
   { leases, request, clock }: LeaseAccess,
   by: string,

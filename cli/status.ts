@@ -83,7 +83,7 @@ function pendingText(status: Status, now: number): string {
 function backupText({ backup, unread }: Status, now: number): string {
   if (backup === undefined)
     return unread.length > 0
-      ? "Cannot tell whether it has an etcd backup.\n"
+      ? "Cannot determine whether it has an etcd backup.\n"
       : "No etcd backup of it was found.\n";
   const { manifest, snapshotPlace } = backup;
   const age = describeDuration(Math.max(0, now - manifest.takenAt));
@@ -142,7 +142,7 @@ export interface Status {
 /** Reads all of it, and changes nothing. Throws UpgradeError where the cluster cannot be read. */
 export async function readStatus(
   request: Request,
-  isAsked: boolean,
+  hasVersions: boolean,
   dependencies: Pick<Dependencies, "openCluster" | "files" | "backupStores"> & PatchDependencies,
 ): Promise<Status> {
   const cluster = await dependencies.openCluster(request);
@@ -157,7 +157,7 @@ export async function readStatus(
       snapshot,
       lease: isHeld(lease) ? lease : undefined,
       unfinished: earlier.records,
-      planned: isAsked
+      planned: hasVersions
         ? await planOffline({ snapshot, request, earlier }, dependencies)
         : undefined,
       ...(await newestBackup(request, snapshot, dependencies)),

@@ -23,7 +23,7 @@ interface Size {
 
 const unlimited: Size = { columns: Infinity, rows: Infinity };
 
-/** The head, then a row for each node. */
+/** A header, then one row per node. */
 export function describeFrame(
   frame: Frame,
   { columns, rows }: Size = unlimited,

@@ -11,9 +11,9 @@ import { isHeld } from "./lease";
 import type { HolderState } from "./run-status";
 import { type NodeStatus, nodeStatuses } from "./status-json";
 
-/** A poll costs the cluster some calls for each node. */
-const shortestMs = 5_000;
-const share = 5;
+/** A poll makes several API calls per node. */
+const minIntervalMs = 5_000;
+const pauseFactor = 5;
 
 /** `ended`: the Lease was released and holds no result, as after a run that changed nothing. */
 export type Outcome = "succeeded" | "unfinished" | "ended" | "dead";
@@ -57,13 +57,13 @@ export async function watchUpgrade(
         seen = holder.see(lease);
         nodes = nodeStatuses(await cluster.observe(), nodes);
       } catch (error) {
-        if (!isPassing(error, cluster !== undefined)) throw error;
+        if (!isTransient(error, cluster !== undefined)) throw error;
         problem = reasonOf(error);
       }
       const frame = { ...(seen ?? holder.miss()), at: clock.now(), lease, nodes, problem };
       show(frame);
       if (isLast(frame)) return frame;
-      await clock.sleep(Math.max(shortestMs, share * (clock.now() - began)));
+      await clock.sleep(Math.max(minIntervalMs, pauseFactor * (clock.now() - began)));
     }
   } finally {
     cluster?.close();
@@ -74,8 +74,8 @@ function isLast(frame: Frame): frame is LastFrame {
   return ["succeeded", "unfinished", "ended", "dead"].includes(frame.state);
 }
 
-/** A control-plane node is away while it reboots, and with it what only leads through it. */
-function isPassing(error: unknown, wasOpen: boolean): error is Error {
+/** A rebooting control-plane node is unreachable, and so is everything that is proxied through it. */
+function isTransient(error: unknown, wasOpen: boolean): error is Error {
   if (error instanceof UpgradeError) return wasOpen || error.code === "CLUSTER_UNREACHABLE";
   return error instanceof PortError;
 }

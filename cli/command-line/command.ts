@@ -4,65 +4,70 @@ import type { Terminal } from "./terminal";
 /** 0: nothing to do. 2: something is pending. 1: refused, or an error. */
 type ExitCode = 0 | 1 | 2;
 
-/** What a command says, where, and with which code it ends. Texts end with a line break or are empty. */
+/** The output and exit code of a command. Each text is empty or ends with a newline. */
 export interface Answer {
   readonly exitCode: ExitCode;
   readonly stdout: string;
   readonly stderr: string;
 }
 
-/** A flag, by what stands behind it: nothing, one text, or a text each time that the flag is repeated. */
+/** A `switch` takes no value, a `text` flag takes one, and a `list` flag can be repeated. */
 export interface Flag {
   readonly kind: "switch" | "text" | "list";
-  /** One clause without full stop. */
+  /** Help text: one clause, without a full stop. */
   readonly means: string;
-  /** Texts that completion offers. The command checks the flag itself. */
+  /** Values for shell completion. The command validates the flag itself. */
   readonly choices?: readonly string[];
 }
 
-/** The word behind the command, where it takes one. */
+/** The positional argument of a command. */
 export interface Positional {
   readonly name: string;
   readonly means: string;
-  /** The only words that can be meant; left out where it is free, as a file's name is. */
+  /** The accepted values; omitted for a free-form argument, such as a file name. */
   readonly choices?: readonly string[];
 }
 
-/** What was written behind a command, by the names of its flags without dashes. */
+/** The parsed arguments of a command, keyed by flag name without dashes. */
 export interface Given {
   readonly texts: ReadonlyMap<string, string>;
-  /** Commas separate, too: `--allow a,b` is `--allow a --allow b`. */
+  /** Values can also be comma-separated: `--allow a,b` equals `--allow a --allow b`. */
   readonly lists: ReadonlyMap<string, readonly string[]>;
   readonly switches: ReadonlySet<string>;
   readonly positional: string | undefined;
 }
 
-/** A command that has read what was given to it. */
+interface ReadyCommand {
+  readonly kind: "ready";
+  readonly answer: () => Promise<Answer>;
+}
+
+/** The result of validating a command's arguments. */
 export type Prepared =
-  | { readonly kind: "ready"; readonly answer: () => Promise<Answer> }
-  /** Everything that is wrong; properties are flags with their dashes. */
+  | ReadyCommand
+  /** All validation errors. Each property is a flag, with its dashes. */
   | { readonly kind: "invalid"; readonly validationErrors: readonly ValidationError[] };
 
-/** An error as far as it stands in an answer for programs. */
+/** An error in `--json` output. */
 export interface Failure {
   readonly code: string;
   readonly message: string;
 }
 
-/** A command as data: help, completion and reading of flags come from it. */
+/** A command definition, from which help, completion and flag parsing are derived. */
 export interface Command {
   readonly name: string;
-  /** One clause without full stop. */
+  /** Help text: one clause, without a full stop. */
   readonly summary: string;
   readonly positional?: Positional;
   readonly flags: Readonly<Record<string, Flag>>;
-  /** A whole command line without the program's name, and what it does. */
-  readonly examples: readonly (readonly [line: string, does: string])[];
-  /** For the help: `0 if …, 1 if ….` By default, 2 stands for something pending. */
+  /** Command lines, without the executable's name, and their descriptions. */
+  readonly examples: readonly (readonly [line: string, description: string])[];
+  /** Help text, as `0 if …, 1 if ….` By default, 2 means that something is pending. */
   readonly exitCodes?: string;
-  /** What it prints is typed as it stands, so nothing is taken out of it. It refuses secrets among its flags itself. */
+  /** Its stdout is a script to paste, so it is not redacted. The command itself rejects secrets in its flags. */
   readonly printsScript?: boolean;
   readonly prepare: (given: Given, terminal: Terminal) => Promise<Prepared>;
-  /** What goes to stdout with `--json` when the command fails, so that programs always read the same shape. */
+  /** The `--json` output of a failed command, which has the same shape as that of a successful one. */
   readonly failureAsJson?: (failure: Failure) => unknown;
 }

@@ -4,16 +4,16 @@ import { closestName, type ValidationError } from "../../provider/inputs/validat
 import { indentContinuation } from "../../provider/model/text";
 import type { Paint } from "./terminal";
 
-/** What the command line adds to refusals, which speak of the stack's configuration. */
+/** Refusals refer to stack configuration. These hints add the equivalent flags. */
 interface RefusalHints {
   readonly allowed: readonly Hazard[];
-  /** Names of nodes that fell back and may be tried again; none by default. */
+  /** Nodes that fell back and may be retried; none by default. */
   readonly retried?: readonly string[];
-  /** Flags that ask for the pair. */
+  /** The flags that request these versions. */
   readonly flagsFor: (pair: VersionPair) => string;
 }
 
-/** Every refusal with its code, then the flags that would lift them. */
+/** Lists the refusals with their codes, then the flags that would resolve them. */
 export function describeRefusals(
   refusals: readonly Refusal[],
   hints: RefusalHints,
@@ -34,17 +34,17 @@ function nearestLines(refusals: readonly Refusal[], { flagsFor }: RefusalHints):
     nearest === undefined
       ? []
       : [
-          `Nearest: Talos ${nearest.talos}, Kubernetes ${nearest.kubernetes}. Write: ${flagsFor(nearest)}`,
+          `Nearest: Talos ${nearest.talos}, Kubernetes ${nearest.kubernetes}. Use: ${flagsFor(nearest)}`,
         ],
   );
   return [...new Set(lines)];
 }
 
-/** Only where nothing else is in the way. */
+/** Suggests `--allow` only if that resolves every refusal. */
 function allowLines(refusals: readonly Refusal[], hints: RefusalHints): string[] {
   const { allowed, retried = [] } = hints;
-  const liftable = refusals.filter(({ hazard, retry }) => (hazard ?? retry) !== undefined);
-  if (liftable.length < refusals.length) return [];
+  const allowable = refusals.filter(({ hazard, retry }) => (hazard ?? retry) !== undefined);
+  if (allowable.length < refusals.length) return [];
   const hazards = refusals.flatMap(({ hazard }) => hazard ?? []);
   const nodes = [...retried, ...refusals.flatMap(({ retry }) => retry ?? [])];
   const retries = nodes.map((node) => `retry-fallback:${node}`);
@@ -52,7 +52,7 @@ function allowLines(refusals: readonly Refusal[], hints: RefusalHints): string[]
   return [`On this command line: ${names.map((name) => `--allow ${name}`).join(" ")}`];
 }
 
-/** The hazards that these names name, and a mistake for each name that names none. */
+/** Parses hazard names. Each unknown name is a validation error. */
 export function readHazards(names: readonly string[]): {
   readonly hazards: readonly Hazard[];
   readonly validationErrors: readonly ValidationError[];
@@ -67,8 +67,10 @@ export function readHazards(names: readonly string[]): {
 }
 
 function reasonFor(name: string): string {
-  const meant = closestName(name, hazards);
+  const suggestion = closestName(name, hazards);
   const hint =
-    meant === undefined ? `the hazards are ${hazards.join(", ")}` : `did you mean ${meant}?`;
+    suggestion === undefined
+      ? `the hazards are ${hazards.join(", ")}`
+      : `did you mean ${suggestion}?`;
   return `${JSON.stringify(name)} is not a hazard: ${hint}`;
 }

@@ -3,7 +3,7 @@ import { closestName, type ValidationError } from "../../provider/inputs/validat
 import type { Command, Flag, Given } from "./command";
 import { wrapLine } from "./wrap";
 
-/** What was written, read as far as it can be without knowing what flags mean. */
+/** A parsed command line. Only its syntax has been checked. */
 type CommandLine =
   /** Help, version or completions. */
   | { readonly kind: "text"; readonly text: string }
@@ -15,29 +15,28 @@ type CommandLine =
     }
   | { readonly kind: "no-command"; readonly validationErrors: readonly ValidationError[] };
 
-/** What the program consists of. */
 export interface Program {
   readonly commands: readonly Command[];
   readonly version: string;
-  /** Width of help, in letters. */
+  /** Width of the help text, in columns. */
   readonly columns: number;
 }
 
-/** Reads the words of a command line, the program's name left out. Wrong ones come back as mistakes, all of them. */
+/** Parses the arguments after the executable's name, and collects all validation errors. */
 export function parseCommandLine(words: readonly string[], program: Program): CommandLine {
   const { commands, version, columns } = program;
   if (words[0] === completionKey) {
-    const answers = complete(words.slice(2), commands);
-    return { kind: "text", text: answers.map((answer) => `${answer}\n`).join("") };
+    const candidates = complete(words.slice(2), commands);
+    return { kind: "text", text: candidates.map((candidate) => `${candidate}\n`).join("") };
   }
   const at = words.findIndex((word) => !word.startsWith("-"));
   const command = commands.find(({ name }) => name === words[at]);
   const found = command === undefined ? words : words.toSpliced(at, 1);
   const tokens = tokensOf(found, command?.flags ?? {});
-  const isAsked = (name: string) =>
+  const hasFlag = (name: string) =>
     tokens.some((each) => each.kind === "option" && each.name === name);
-  if (isAsked("version")) return { kind: "text", text: `${version}\n` };
-  if (isAsked("help") || words.length === 0) {
+  if (hasFlag("version")) return { kind: "text", text: `${version}\n` };
+  if (hasFlag("help") || words.length === 0) {
     const text =
       command === undefined ? programHelp(commands, columns) : commandHelp(command, columns);
     return { kind: "text", text };
@@ -53,11 +52,11 @@ function tokensOf(words: readonly string[], flags: Command["flags"]): readonly T
   const kinds = Object.entries(flags).map(
     ([name, { kind }]) => [name, { type: kind === "switch" ? "boolean" : "string" }] as const,
   );
-  const isValued = (word: string) =>
+  const takesValue = (word: string) =>
     kinds.some(([name, { type }]) => type === "string" && word === `--${name}`);
-  // A flag is no value of the flag before it.
+  // Keeps parseArgs from consuming the next flag as this flag's value.
   const args = words.map((word, at) =>
-    isValued(word) && words[at + 1]?.startsWith("--") === true ? `${word}=` : word,
+    takesValue(word) && words[at + 1]?.startsWith("--") === true ? `${word}=` : word,
   );
   const options = Object.fromEntries(kinds);
   return parseArgs({ args, options, strict: false, allowPositionals: true, tokens: true }).tokens;
@@ -69,7 +68,7 @@ function read(
 ): { readonly given: Given; readonly validationErrors: readonly ValidationError[] } {
   const options = tokens.filter((token) => token.kind === "option");
   const unknown = options.filter(({ name }) => !Object.hasOwn(command.flags, name));
-  // A word behind an unknown flag is taken for its value.
+  // A word after an unknown flag is assumed to be its value.
   const words = tokens.flatMap((token, at) =>
     token.kind === "positional" && !unknown.some((option) => option === tokens[at - 1])
       ? token.value
@@ -87,7 +86,7 @@ function read(
       texts: new Map(
         of("text").flatMap(({ name, values: [text] }) => (text ? [[name, text]] : [])),
       ),
-      lists: new Map(of("list").map(({ name, values }) => [name, values.flatMap(separated)])),
+      lists: new Map(of("list").map(({ name, values }) => [name, values.flatMap(splitValues)])),
       switches: new Set(of("switch").map(({ name }) => name)),
       positional: command.positional && words[0],
     },
@@ -102,8 +101,8 @@ function read(
   };
 }
 
-/** Commas separate, too: `--allow a,b` is `--allow a --allow b`. */
-function separated(text = ""): string[] {
+/** Splits comma-separated values: `--allow a,b` equals `--allow a --allow b`. */
+function splitValues(text = ""): string[] {
   return text.split(",").flatMap((part) => part.trim() || []);
 }
 
@@ -126,11 +125,11 @@ function flagErrors(
 
 function unknownFlag(property: string, { name, flags }: Command): ValidationError {
   const known = [...Object.keys(flags), "help", "version"];
-  const meant = closestName(property.replace(/^-+/, ""), known);
+  const suggestion = closestName(property.replace(/^-+/, ""), known);
   const hint =
-    meant === undefined
+    suggestion === undefined
       ? `its flags are ${known.map((each) => `--${each}`).join(", ")}`
-      : `did you mean --${meant}?`;
+      : `did you mean --${suggestion}?`;
   return { property, reason: `is not a flag of ${name}: ${hint}` };
 }
 
@@ -138,30 +137,30 @@ function commandError(word: string | undefined, commands: readonly Command[]): V
   const names = commands.map(({ name }) => name);
   const all = `the commands are ${names.join(", ")}`;
   if (word === undefined) return { property: "a command", reason: `is missing: ${all}` };
-  const meant = closestName(word, names);
-  const hint = meant === undefined ? all : `did you mean ${meant}?`;
+  const suggestion = closestName(word, names);
+  const hint = suggestion === undefined ? all : `did you mean ${suggestion}?`;
   return { property: JSON.stringify(word), reason: `is not a command: ${hint}` };
 }
 
 /**
- * With this word in front the program lists what could stand in place of the last word. Scripts in people's shells
- * hold it.
+ * The first argument of a completion request, which prints the candidates for the last word. Installed completion
+ * scripts contain it, so it must not change.
  */
 export const completionKey = "--get-yargs-completions";
 
-/** The words that can follow. None where anything can: the shell knows files. */
+/** Completion candidates. Empty for a free-form value, so that the shell completes file names. */
 function complete(words: readonly string[], commands: readonly Command[]): readonly string[] {
   const current = words.at(-1) ?? "";
   const before = words.slice(0, -1);
   const command = commands.find(({ name }) => name === before[0]);
-  const answers =
+  const candidates =
     command === undefined
       ? commands.map(({ name }) => name)
-      : behind(command, before.slice(1), current);
-  return answers.filter((answer) => answer.startsWith(current));
+      : completeArguments(command, before.slice(1), current);
+  return candidates.filter((candidate) => candidate.startsWith(current));
 }
 
-function behind(
+function completeArguments(
   { flags, positional }: Command,
   before: readonly string[],
   current: string,
@@ -177,7 +176,6 @@ function behind(
 
 export const programName = "pulumi-talos-upgrade";
 
-/** What the program does, and its commands. */
 function programHelp(commands: readonly Command[], columns: number): string {
   return paragraphs(columns, [
     `${programName} <command> [flags]`,
@@ -189,14 +187,13 @@ function programHelp(commands: readonly Command[], columns: number): string {
         columns,
       ),
     ],
-    `Flags and examples of a command: ${programName} <command> --help`,
+    `For flags and examples, run: ${programName} <command> --help`,
   ]);
 }
 
 const defaultExitCodes =
   "0 when nothing is pending, 2 when something is, 1 when it is refused or fails.";
 
-/** What a command does, its flags, and lines that can be copied. */
 function commandHelp(command: Command, columns: number): string {
   const { summary, positional, flags, examples } = command;
   const words = positional === undefined ? [] : [[positional.name, positional.means] as const];
@@ -207,11 +204,11 @@ function commandHelp(command: Command, columns: number): string {
   return paragraphs(columns, [
     `${programName} ${usage(command)} [flags]`,
     `${summary.slice(0, 1).toUpperCase()}${summary.slice(1)}.`,
-    ["Flags:", ...rows([...words, ...listed, ["--help", "show this"]], columns)],
+    ["Flags:", ...rows([...words, ...listed, ["--help", "show this help"]], columns)],
     [
       "Examples:",
-      ...examples.flatMap(([line, does]) => [
-        ...wrapLine(does, columns - 4).map((part) => `  # ${part}`),
+      ...examples.flatMap(([line, description]) => [
+        ...wrapLine(description, columns - 4).map((part) => `  # ${part}`),
         ...exampleLines(line, columns),
       ]),
     ],
@@ -223,13 +220,13 @@ function usage({ name, positional }: Command): string {
   return positional === undefined ? name : `${name} <${positional.name}>`;
 }
 
-/** Texts are broken at the width; lists stand as they are. */
+/** Wraps strings to the width. Arrays are already formatted. */
 function paragraphs(columns: number, parts: readonly (string | readonly string[])[]): string {
   const lines = parts.map((part) => (typeof part === "string" ? wrapLine(part, columns) : part));
   return `${lines.map((each) => each.join("\n")).join("\n\n")}\n`;
 }
 
-/** Names in one column, what they mean in the next. */
+/** Formats names and descriptions in two columns. */
 function rows(entries: readonly (readonly [string, string])[], columns: number): readonly string[] {
   const width = Math.max(...entries.map(([name]) => name.length)) + 4;
   return entries.flatMap(([name, means]) => {
@@ -240,7 +237,7 @@ function rows(entries: readonly (readonly [string, string])[], columns: number):
 
 /** Long examples continue after a backslash, so that they can still be pasted. */
 function exampleLines(line: string, columns: number): readonly string[] {
-  const whole = `  ${programName} ${line}`;
-  const lines = whole.length <= columns ? [whole] : wrapLine(whole, columns - 2, 4);
+  const full = `  ${programName} ${line}`;
+  const lines = full.length <= columns ? [full] : wrapLine(full, columns - 2, 4);
   return lines.map((each, at) => (at < lines.length - 1 ? `${each} \\` : each));
 }

@@ -3,17 +3,17 @@ import { indentContinuation } from "../../provider/model/text";
 import { forTerminal } from "./output";
 import { wrapText } from "./wrap";
 
-/** What a command says on stderr while it is still at work. */
+/** Progress output on stderr while a command runs. */
 export interface CommandProgress {
-  /** A line that stays. */
+  /** Prints a permanent line. */
   readonly line: (text: string) => void;
-  /** What goes on. */
+  /** Shows the current activity. */
   readonly status: (text: string) => void;
-  /** Lines that take the place of those before them. */
+  /** Replaces the previous table. */
   readonly table: (lines: readonly string[]) => void;
-  /** The room for a table; absent where it is unlimited. */
+  /** The space available for a table; absent if it is unlimited. */
   readonly size?: () => { readonly columns: number; readonly rows: number };
-  /** Leaves nothing but lines. */
+  /** Clears the status line. */
   readonly end: () => void;
 }
 
@@ -33,7 +33,6 @@ const safe = (text: string): string => forTerminal(indentContinuation(redact(tex
 /** A row is redrawn by counting lines, so it must not contain a newline. */
 const safeRow = (text: string): string => forTerminal(redact(text), { multiline: false });
 
-/** Tells nothing. */
 export const noProgress: CommandProgress = {
   line: () => undefined,
   status: () => undefined,
@@ -41,7 +40,7 @@ export const noProgress: CommandProgress = {
   end: () => undefined,
 };
 
-/** On a terminal: what goes on stands in one line, which changes. */
+/** Progress for a terminal, where the status line is updated in place. */
 export function terminalProgress(stream: Stream): CommandProgress {
   let isShown = false;
   let drawn = 0;
@@ -51,7 +50,7 @@ export function terminalProgress(stream: Stream): CommandProgress {
   };
   // Filling the last column or row would scroll.
   const size = () => ({ columns: (stream.columns || 80) - 1, rows: (stream.rows || 24) - 1 });
-  // A line that is broken cannot be cleared.
+  // A wrapped line cannot be cleared.
   const fit = (text: string): string => safeRow(text).slice(0, size().columns);
   return {
     line: (text) => {
@@ -65,7 +64,7 @@ export function terminalProgress(stream: Stream): CommandProgress {
     },
     table: (lines) => {
       clear();
-      // What has left the screen cannot be drawn again.
+      // Rows that scroll off the screen cannot be redrawn.
       const shown = lines.slice(0, size().rows);
       const back = drawn === 0 ? "" : `\u001B[${String(drawn)}A`;
       stream.write(`${back}\u001B[J${shown.map((line) => `${fit(line)}\n`).join("")}`);
@@ -76,10 +75,10 @@ export function terminalProgress(stream: Stream): CommandProgress {
   };
 }
 
-/** In a file or a log, where each line stays. */
+/** Append-only progress for a file or a CI log. */
 export function logProgress(stream: Stream, now: () => number): CommandProgress {
   let last = now();
-  let told: readonly string[] = [];
+  let previous: readonly string[] = [];
   return {
     line: (text) => {
       stream.write(`${safe(text)}\n`);
@@ -90,9 +89,9 @@ export function logProgress(stream: Stream, now: () => number): CommandProgress 
       stream.write(`${safe(text)}\n`);
     },
     table: (lines) => {
-      const news = lines.filter((line) => line !== "" && !told.includes(line));
-      told = lines;
-      stream.write(news.map((line) => `${safeRow(line)}\n`).join(""));
+      const changed = lines.filter((line) => line !== "" && !previous.includes(line));
+      previous = lines;
+      stream.write(changed.map((line) => `${safeRow(line)}\n`).join(""));
     },
     end: () => undefined,
   };

@@ -14,12 +14,12 @@ import { wrapText } from "./wrap";
 import { logProgress, terminalProgress } from "./progress";
 import { parseCommandLine, type Program, programName } from "./parse-command-line";
 
-/** Answers the command line of this process and ends it with the answer's code. */
+/** Runs the command in `process.argv` and exits with its code. */
 export async function runCommandLine(commands: readonly Command[]): Promise<void> {
   const { stdin, stdout, stderr } = process;
-  // The question goes to stderr, so that stdout may go elsewhere.
-  const isAttended = stdin.isTTY && stderr.isTTY;
-  // Without a listener, a command would break off as soon as its reader is gone.
+  // Prompts go to stderr, so that stdout can be redirected.
+  const isInteractive = stdin.isTTY && stderr.isTTY;
+  // Without a listener, a closed pipe would crash the command.
   stderr.on("error", () => undefined);
   stdout.on("error", () => undefined);
   const progress =
@@ -33,35 +33,35 @@ export async function runCommandLine(commands: readonly Command[]): Promise<void
     stderr,
     progress,
     print: (text) => {
-      // The reader is gone, as after `| head -1`.
+      // The pipe is closed, as after `| head -1`.
       stdout.write(text, (error) => {
         if (error) process.exit(0);
       });
     },
-    ...(isAttended && {
+    ...(isInteractive && {
       confirm: (question: string) => askPerson(question, { input: stdin, output: stderr }),
     }),
   });
-  // The deadline that ends what hangs keeps no process alive: without an answer this one would end by itself, and well.
+  // Deadline timers are unref'd. Without this one, a command that hangs would exit with 0 before its deadline.
   setInterval(() => undefined, 60_000);
-  // Node would print the whole error, with all that it was caused by.
+  // Node would print the unredacted error with its chain of causes.
   const crash = new Promise<Answer>((resolve) => {
     process.on("uncaughtException", (error) => {
-      resolve(forOutput(failed(error, terminal), terminal));
+      resolve(forOutput(errorResult(error, terminal), terminal));
     });
   });
   const words = process.argv.slice(2);
-  const answer = await Promise.race([
+  const result = await Promise.race([
     answerTo(words, { commands, version: ownVersion() }, terminal),
     crash,
   ]);
   progress.end();
-  await Promise.all([write(stdout, answer.stdout), write(stderr, answer.stderr)]);
-  // Clients of a cluster leave timers behind, which would keep the process for seconds.
-  process.exit(answer.exitCode);
+  await Promise.all([write(stdout, result.stdout), write(stderr, result.stderr)]);
+  // Cluster clients leave timers behind, which would delay the exit by seconds.
+  process.exit(result.exitCode);
 }
 
-/** Ends when the text is written, or when the reader has gone, as with `| head`. */
+/** Resolves when the text is written or the pipe is closed, as with `| head`. */
 function write(stream: NodeJS.WriteStream, text: string): Promise<void> {
   return new Promise((resolve) => {
     stream.once("error", () => {
@@ -74,8 +74,8 @@ function write(stream: NodeJS.WriteStream, text: string): Promise<void> {
 }
 
 /**
- * Reads the words of a command line, runs what they name, and gives what is to be said, without secrets or
- * foreign control characters. Never throws.
+ * Parses and runs a command line. Returns its output with secrets redacted and untrusted control characters
+ * escaped. Never throws.
  */
 export async function answerTo(
   words: readonly string[],
@@ -107,7 +107,7 @@ async function dispatch(
     case "text":
       return { exitCode: 0, stdout: parsed.text, stderr: "" };
     case "no-command":
-      return failed(wrong(parsed.validationErrors), terminal);
+      return errorResult(usageError(parsed.validationErrors), terminal);
     case "command": {
       const { exitCode, stdout, stderr } = await run(parsed, terminal);
       if (parsed.command.printsScript === true) return { exitCode, stdout, stderr: redact(stderr) };
@@ -135,19 +135,18 @@ async function run(
   try {
     const prepared = await command.prepare(given, terminal);
     if (prepared.kind === "invalid")
-      throw wrong(together(validationErrors, prepared.validationErrors), command);
-    if (validationErrors.length > 0) throw wrong(validationErrors, command);
+      throw usageError(mergeErrors(validationErrors, prepared.validationErrors), command);
+    if (validationErrors.length > 0) throw usageError(validationErrors, command);
     return await prepared.answer();
   } catch (error) {
-    const answer = failed(error, terminal);
-    if (command.failureAsJson === undefined || !given.switches.has("json")) return answer;
+    const result = errorResult(error, terminal);
+    if (command.failureAsJson === undefined || !given.switches.has("json")) return result;
     const json = command.failureAsJson(failureOf(toUpgradeError(error)));
-    return { ...answer, stdout: `${JSON.stringify(json)}\n` };
+    return { ...result, stdout: `${JSON.stringify(json)}\n` };
   }
 }
 
-/** The answer to a failure. */
-function failed(error: unknown, { stderr }: Terminal): Answer {
+function errorResult(error: unknown, { stderr }: Terminal): Answer {
   const { message, values } = toUpgradeError(error);
   const [title = "", ...rest] = Object.values(values)
     .map(String)
@@ -156,17 +155,16 @@ function failed(error: unknown, { stderr }: Terminal): Answer {
   return { exitCode: 1, stdout: "", stderr: `${[stderr.bad(title), ...rest].join("\n")}\n` };
 }
 
-/** A flag that is written wrong looks absent to the command: what that says of it would mislead. */
-function together(
-  written: readonly ValidationError[],
-  meant: readonly ValidationError[],
+/** A flag with a syntax error looks absent to the command, so the command's own error for it is dropped. */
+function mergeErrors(
+  syntaxErrors: readonly ValidationError[],
+  commandErrors: readonly ValidationError[],
 ): readonly ValidationError[] {
-  const named = new Set(written.map(({ property }) => property));
-  return [...written, ...meant.filter(({ property }) => !named.has(property))];
+  const named = new Set(syntaxErrors.map(({ property }) => property));
+  return [...syntaxErrors, ...commandErrors.filter(({ property }) => !named.has(property))];
 }
 
-/** All mistakes as one error. */
-function wrong(validationErrors: readonly ValidationError[], command?: Command): UpgradeError {
+function usageError(validationErrors: readonly ValidationError[], command?: Command): UpgradeError {
   const list = validationErrors.map(({ property, reason }) => `  ${property} ${reason}`).join("\n");
   const help = [programName, ...(command === undefined ? [] : [command.name]), "--help"].join(" ");
   return new UpgradeError("COMMAND_LINE_WRONG", { values: { list, help } });

@@ -4,26 +4,26 @@ import { forTerminal, withColour } from "./output";
 import { type CommandProgress, noProgress } from "./progress";
 import { wrapText } from "./wrap";
 
-/** Where a command is run. */
+/** The environment in which a command runs. */
 export interface Terminal {
-  /** Relative paths of flags count from here. */
+  /** Relative paths in flags are resolved against this directory. */
   readonly directory: string;
   readonly variables: Readonly<Record<string, string | undefined>>;
-  /** Width for help, in letters. */
+  /** Width of the help text, in columns. */
   readonly columns: number;
   /** Widths at which output is wrapped; undefined for a stream that is not a terminal. */
   readonly widths: Readonly<Record<"stdout" | "stderr", number | undefined>>;
   readonly stdout: Paint;
   readonly stderr: Paint;
-  /** Asks for yes or no; undefined where no person is at the terminal. */
+  /** Prompts for confirmation; undefined if the session is not interactive. */
   readonly confirm: ((question: string) => Promise<boolean>) | undefined;
-  /** For what must not wait for the answer. */
+  /** For output while the command is still running. */
   readonly progress: CommandProgress;
   /** Prints a line of JSON on stdout at once, for commands that stream. */
   readonly printJson: (value: unknown) => void;
 }
 
-/** Gives a text a colour, where there are colours. */
+/** Text styles. They do nothing if colours are disabled. */
 export interface Paint {
   readonly strong: (text: string) => string;
   readonly faint: (text: string) => string;
@@ -32,7 +32,6 @@ export interface Paint {
   readonly bad: (text: string) => string;
 }
 
-/** What a stream tells of itself. */
 interface Stream {
   readonly isTTY?: boolean;
   readonly columns?: number;
@@ -43,23 +42,23 @@ interface HostEnvironment {
   readonly variables: Readonly<Record<string, string | undefined>>;
   readonly stdout: Stream;
   readonly stderr: Stream;
-  /** Where a person answers; nowhere by default. */
+  /** Omitted if the session is not interactive. */
   readonly confirm?: Terminal["confirm"];
-  /** Tells nothing by default. */
+  /** Discards progress by default. */
   readonly progress?: CommandProgress;
   /** Receives streamed stdout; discards it by default. */
   readonly print?: (text: string) => void;
 }
 
 /** Wider lines are hard to read. */
-const widest = 100;
+const maxColumns = 100;
 
 const plain: Paint = {
-  strong: same,
-  faint: same,
-  good: same,
-  doubtful: same,
-  bad: same,
+  strong: identity,
+  faint: identity,
+  good: identity,
+  doubtful: identity,
+  bad: identity,
 };
 
 const coloured: Paint = {
@@ -70,13 +69,13 @@ const coloured: Paint = {
   bad: styled(31, 39),
 };
 
-/** The terminal of a process: coloured where a stream is one and neither NO_COLOR nor a dumb terminal forbids it. */
+/** Enables colours for each stream that is a TTY, unless NO_COLOR is set or TERM is `dumb`. */
 export function openTerminal(host: HostEnvironment): Terminal {
   const { directory, variables, stdout, stderr, confirm, progress = noProgress, print } = host;
   return {
     directory,
     variables,
-    columns: Math.min(stdout.columns || widest, widest),
+    columns: Math.min(stdout.columns || maxColumns, maxColumns),
     widths: { stdout: stdout.columns || undefined, stderr: stderr.columns || undefined },
     stdout: paintFor(stdout, variables),
     stderr: paintFor(stderr, variables),
@@ -88,27 +87,27 @@ export function openTerminal(host: HostEnvironment): Terminal {
   };
 }
 
-/** A terminal without colours, as a pipe is. */
+/** A terminal without colours, like a pipe. */
 export function plainTerminal(directory: string): Terminal {
   return openTerminal({ directory, variables: {}, stdout: {}, stderr: {} });
 }
 
 /** NO_COLOR counts when it is not empty (no-color.org). */
 function paintFor({ isTTY = false }: Stream, variables: HostEnvironment["variables"]): Paint {
-  const isForbidden = (variables["NO_COLOR"] ?? "") !== "" || variables["TERM"] === "dumb";
-  return isTTY && !isForbidden ? coloured : plain;
+  const isDisabled = (variables["NO_COLOR"] ?? "") !== "" || variables["TERM"] === "dumb";
+  return isTTY && !isDisabled ? coloured : plain;
 }
 
-/** By the SGR codes that switch a style on and off. */
+/** `on` and `off` are SGR codes. */
 function styled(on: number, off: number): (text: string) => string {
   return (text) => withColour(text, [on, off]);
 }
 
-function same(text: string): string {
+function identity(text: string): string {
   return text;
 }
 
-/** Asks for yes or no; whatever is not a yes, the end of the input too, is a no. */
+/** Prompts for confirmation. Anything but yes, including end of input, means no. */
 export async function askPerson(
   question: string,
   streams: {

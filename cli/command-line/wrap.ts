@@ -24,7 +24,7 @@ export function wrapLine(line: string, columns: number, indent = 0): readonly st
   return [...lines, current];
 }
 
-/** Wraps each line, indenting what continues it. Without a width, as in a pipe, lines stay whole for grep. */
+/** Wraps each line and indents its continuation. Without a width, as in a pipe, lines are left intact for grep. */
 export function wrapText(text: string, columns: number | undefined): string {
   if (columns === undefined) return text;
   return text

@@ -3,7 +3,6 @@ import type { Command, Prepared } from "../command-line/command";
 
 const shells = ["bash", "zsh"] as const;
 
-/** Prints what a shell must be told to complete commands, flags and hazards. */
 export const completionCommand: Command = {
   name: "completion",
   summary: "print a script that completes commands, flags and hazards in bash or zsh",
@@ -22,14 +21,14 @@ function prepare(wanted: string | undefined): Prepared {
   const shell = shells.find((each) => each === wanted);
   if (shell === undefined) {
     const property = wanted === undefined ? "a shell" : JSON.stringify(wanted);
-    const reason = `${wanted === undefined ? "is missing" : "is not a supported shell"}: write bash or zsh`;
+    const reason = `${wanted === undefined ? "is missing" : "is not a supported shell"}: use bash or zsh`;
     return { kind: "invalid", validationErrors: [{ property, reason }] };
   }
   const stdout = scripts[shell];
   return { kind: "ready", answer: () => Promise.resolve({ exitCode: 0, stdout, stderr: "" }) };
 }
 
-/** Files are completed where no word of ours can stand. */
+/** Both scripts fall back to file names when there are no candidates. */
 const scripts = {
   bash: `# Completion of ${programName} in bash.
 _pulumi_talos_upgrade() {

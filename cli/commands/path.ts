@@ -23,21 +23,20 @@ import { syntheticCluster, syntheticRequest } from "../path/synthetic-cluster";
 import { pathAdvisories } from "../path/path-advisories";
 import { resolvePath } from "../../provider/model/home-directory";
 
-/** What `path` is asked. */
-interface Question {
+interface PathOptions {
   readonly from: VersionPair;
   readonly to: VersionPair;
   readonly size: ClusterSize;
   readonly allow: readonly Hazard[];
-  /** Path of a file with more of the support matrix. */
+  /** Path of a file with additional support matrix entries. */
   readonly matrix: string | undefined;
   readonly asJson: boolean;
 }
 
-/** Plans the way between two pairs of versions, without a cluster and without a network. */
+/** Plans an upgrade path without a cluster or a network. */
 export const pathCommand: Command = {
   name: "path",
-  summary: "show the shortest safe way from one pair of versions to another, offline",
+  summary: "show the shortest safe upgrade path between two pairs of versions, offline",
   flags: {
     from: { kind: "text", means: "running versions: Talos/Kubernetes" },
     to: { kind: "text", means: "requested versions: Talos/Kubernetes" },
@@ -50,7 +49,7 @@ export const pathCommand: Command = {
       means: `accept a hazard, repeatable: ${hazards.join(", ")}`,
       choices: hazards,
     },
-    matrix: { kind: "text", means: "file with newer entries of the support matrix" },
+    matrix: { kind: "text", means: "file with additional support matrix entries" },
     json: { kind: "switch", means: "print JSON on one line" },
   },
   exitCodes: "0 if the versions are the same, 2 if there is a path, 1 if it is refused.",
@@ -61,7 +60,7 @@ export const pathCommand: Command = {
       "path --from 1.11.0/1.33.0 --to 1.13.14/1.35.12 --allow skip-talos-minor",
       "fewer reboots, if Talos can skip a minor",
     ],
-    ["path --from 1.9.5/1.30.4 --to 1.13.14/1.36.8 --json", "for programs"],
+    ["path --from 1.9.5/1.30.4 --to 1.13.14/1.36.8 --json", "for scripts"],
   ],
   prepare: (given, terminal) => Promise.resolve(prepare(given, terminal)),
   failureAsJson: pathFailureAsJson,
@@ -86,7 +85,7 @@ function prepare(given: Given, terminal: Terminal): Prepared {
     return { kind: "invalid", validationErrors: [...pairs, ...sizes, ...allowed.validationErrors] };
   }
   const matrix = given.texts.get("matrix");
-  const question: Question = {
+  const options: PathOptions = {
     from: from.pair,
     to: to.pair,
     size,
@@ -94,17 +93,17 @@ function prepare(given: Given, terminal: Terminal): Prepared {
     matrix: matrix === undefined ? undefined : resolvePath(terminal.directory, matrix),
     asJson: given.switches.has("json"),
   };
-  return { kind: "ready", answer: () => answer(question, terminal) };
+  return { kind: "ready", answer: () => runPath(options, terminal) };
 }
 
 function sizeError(text: string | undefined): ValidationError {
-  const reason = `${JSON.stringify(text)} is not a cluster size: write control-plane nodes and workers, such as 3+2`;
+  const reason = `${JSON.stringify(text)} is not a cluster size: use control-plane nodes plus workers, such as 3+2`;
   return { property: "--nodes", reason };
 }
 
-async function answer(question: Question, terminal: Terminal): Promise<Answer> {
-  const { from, to, size, allow } = question;
-  const matrix = await readMatrix(question.matrix, systemFiles);
+async function runPath(options: PathOptions, terminal: Terminal): Promise<Answer> {
+  const { from, to, size, allow } = options;
+  const matrix = await readMatrix(options.matrix, systemFiles);
   const cluster = syntheticCluster(from, size);
   const planned = makePlan(cluster, syntheticRequest(to, allow), { matrix });
   const advisories = pathAdvisories(
@@ -113,7 +112,7 @@ async function answer(question: Question, terminal: Terminal): Promise<Answer> {
     cluster,
   );
   const summary = summarizePath(planned, { from, to, size, advisories });
-  if (question.asJson) {
+  if (options.asJson) {
     const stdout = `${JSON.stringify(pathSummaryJson(summary))}\n`;
     return { exitCode: exitCodeOf(summary), stdout, stderr: "" };
   }

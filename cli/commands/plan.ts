@@ -16,10 +16,10 @@ import {
   viewOf,
 } from "../plan/view";
 
-/** Plans for a live cluster, as a preview does, and changes nothing. */
+/** Plans an upgrade of a live cluster, like `pulumi preview`. Read-only. */
 export const planCommand: Command = {
   name: "plan",
-  summary: "show what is pending on a live cluster, what drifted and what blocks an upgrade",
+  summary: "show pending changes, drift and blockers on a live cluster",
   flags: {
     ...stackFlags,
     ...argumentFlags,
@@ -31,7 +31,7 @@ export const planCommand: Command = {
       "plan --talosconfig talosconfig --talos 1.13.14 --kubernetes 1.35.12",
       "what an upgrade of this cluster would do",
     ],
-    ["plan --stack prod --json", "for programs"],
+    ["plan --stack prod --json", "for scripts"],
   ],
   exitCodes: "0 if nothing is pending, 2 if an upgrade is, 1 if it is refused or on failure.",
   prepare,
@@ -39,15 +39,15 @@ export const planCommand: Command = {
 };
 
 async function prepare(given: Given, terminal: Terminal): Promise<Prepared> {
-  // Loaded only here: the other commands do without the schema of all arguments, and without a cluster.
+  // Loaded on demand, so that other commands start without the argument schema and the cluster clients.
   const { readRequest } = await import("../plan/plan-request.js");
   const read = await readRequest(given, { ...terminal, files: systemFiles });
   if (read.kind === "invalid") return read;
   const asJson = given.switches.has("json");
-  return { kind: "ready", answer: () => answer(read.request, { asJson, terminal }) };
+  return { kind: "ready", answer: () => runPlan(read.request, { asJson, terminal }) };
 }
 
-async function answer(
+async function runPlan(
   request: Request,
   { asJson, terminal }: { readonly asJson: boolean; readonly terminal: Terminal },
 ): Promise<Answer> {

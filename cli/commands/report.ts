@@ -15,15 +15,15 @@ import type { FoundReport } from "../report/find-report";
 
 export const reportCommand: Command = {
   name: "report",
-  summary: "show how the last upgrade went: nodes, times, waits, checks and backup",
+  summary: "show the report of the last upgrade: nodes, durations, waits, checks and backup",
   positional: {
     name: "file",
     means: `a report or the output of pulumi stack export, up to ${describeLimit(fileLimits.stateExport)}; default: the stack's newest report`,
   },
   flags: {
     ...stackFlags,
-    directory: { kind: "text", means: "backup directory; default: that of the stack" },
-    page: { kind: "text", means: "write it as a page for browsers and paper to this file" },
+    directory: { kind: "text", means: "backup directory; default: the stack's" },
+    page: { kind: "text", means: "write the report to this file as an HTML page" },
     json: { kind: "switch", means: "print JSON on one line" },
   },
   examples: [
@@ -42,44 +42,52 @@ async function prepare(given: Given, terminal: Terminal): Promise<Prepared> {
   if (file !== undefined)
     return {
       kind: "ready",
-      answer: () => answerFrom(resolvePath(directory, file), given, terminal).catch(refuseFile),
+      answer: () =>
+        reportFromFile(resolvePath(directory, file), given, terminal).catch(handleFileError),
     };
-  const folder = given.texts.get("directory");
+  const directoryFlag = given.texts.get("directory");
   const namesStack = given.texts.has("stack") || given.texts.has("stack-file");
-  if (folder !== undefined && !namesStack)
+  if (directoryFlag !== undefined && !namesStack)
     return {
       kind: "ready",
       answer: () =>
-        answerIn({ directory: resolvePath(directory, folder) }, given, terminal).catch(refuseFile),
+        reportFromDirectory(
+          { directory: resolvePath(directory, directoryFlag) },
+          given,
+          terminal,
+        ).catch(handleFileError),
     };
-  // Loaded only here, because they take the schema of all arguments.
+  // Loaded on demand, because they import the argument schema.
   const { findStack } = await import("../plan/find-stack.js");
   const { readRequestFrom } = await import("../plan/plan-request.js");
-  const place = {
+  const search = {
     ...terminal,
     files: systemFiles,
     isStackWanted: true,
-    settings: folder === undefined ? ["backup"] : [],
+    settings: directoryFlag === undefined ? ["backup"] : [],
     // No cluster is contacted.
     defaults: { ...anyVersions, talosconfig: "none" },
   };
-  const source = await findStack(given, place);
-  const read = await readRequestFrom(source, given, place);
+  const source = await findStack(given, search);
+  const read = await readRequestFrom(source, given, search);
   if (read.kind === "invalid") return read;
   const backups =
-    folder === undefined ? read.request.backupDirectory : resolvePath(directory, folder);
+    directoryFlag === undefined
+      ? read.request.backupDirectory
+      : resolvePath(directory, directoryFlag);
   return {
     kind: "ready",
-    answer: () => answerIn({ directory: backups, source }, given, terminal).catch(refuseFile),
+    answer: () =>
+      reportFromDirectory({ directory: backups, source }, given, terminal).catch(handleFileError),
   };
 }
 
-async function answerIn(
+async function reportFromDirectory(
   { directory, source }: { readonly directory: string; readonly source?: StackSource | undefined },
   given: Given,
   terminal: Terminal,
 ): Promise<Answer> {
-  // Loaded only here, because they take a schema.
+  // Loaded on demand, because they import the report schema.
   const { rehearsalOf } = await import("../../provider/report/report.js");
   const { findReports } = await import("../report/find-report.js");
   const { readStack } = await import("../report/read-stack.js");
@@ -89,14 +97,17 @@ async function answerIn(
   const isInProject = wanted.kind === "stack" && isInside(wanted.projectDirectory, directory);
   const [newest, ...others] = await findReports({ directory, stack, isInProject }, systemFiles);
   if (newest === undefined) {
-    const whose = stack === undefined ? "" : ` of stack ${stack.name}`;
+    const ofStack = stack === undefined ? "" : ` of stack ${stack.name}`;
     return refused(
-      `There is no report${whose} in ${directory}.\nIf it was upgraded on another machine, run: pulumi stack export --file state.json\nThen run: pulumi-talos-upgrade report state.json`,
+      `There is no report${ofStack} in ${directory}.\nIf it was upgraded on another machine, run: pulumi stack export --file state.json\nThen run: pulumi-talos-upgrade report state.json`,
     );
   }
   const { report } = newest;
   const rehearsal = await rehearsalOf(report, directory, systemFiles);
-  return { ...(await answer({ report, rehearsal }, given, terminal)), stderr: noteOn(others) };
+  return {
+    ...(await renderReport({ report, rehearsal }, given, terminal)),
+    stderr: noteOn(others),
+  };
 }
 
 function isInside(parent: string, directory: string): boolean {
@@ -113,7 +124,7 @@ function noteOn(others: readonly FoundReport[]): string {
   return `This is the newest report. Other clusters have reports too:\n${lines.join("")}`;
 }
 
-async function answerFrom(file: string, given: Given, terminal: Terminal): Promise<Answer> {
+async function reportFromFile(file: string, given: Given, terminal: Terminal): Promise<Answer> {
   const text = await systemFiles.readText(file, fileLimits.stateExport);
   if (text === undefined) return refused(`${file}: there is no such file.`);
   const { readReport } = await import("../../provider/report/report.js");
@@ -121,12 +132,12 @@ async function answerFrom(file: string, given: Given, terminal: Terminal): Promi
   const value = parseJson(text);
   const report = readReport(value) ?? stackInState(value)?.reports[0];
   return report === undefined
-    ? refused(`${file} holds no report of an upgrade.`)
-    : answer({ report, rehearsal: undefined }, given, terminal);
+    ? refused(`${file} does not contain an upgrade report.`)
+    : renderReport({ report, rehearsal: undefined }, given, terminal);
 }
 
-/** A file that is too large or cannot be read or written is no crash. */
-function refuseFile(error: unknown): Answer {
+/** A file that is too large, unreadable or unwritable is reported as an ordinary error, not as a crash. */
+function handleFileError(error: unknown): Answer {
   if (!(error instanceof FileError)) throw error;
   return refused(`${error.message.replace(/^c/, "C")}.`);
 }
@@ -135,13 +146,13 @@ function refused(reason: string): Answer {
   return { exitCode: 1, stdout: "", stderr: `${reason}\n` };
 }
 
-async function answer(
+async function renderReport(
   { report: stored, rehearsal }: ReportWithRehearsal,
   { texts, switches }: Given,
   terminal: Terminal,
 ): Promise<Answer> {
   const { isDone, withoutStaleAdvice } = await import("../../provider/report/report.js");
-  // Reports of 0.2.0 keep the whole error of every run.
+  // Reports written by 0.2.0 store the full error of every run.
   const report = { ...stored, runs: withoutStaleAdvice(stored.runs) };
   const exitCode = isDone(report) ? 0 : 2;
   if (switches.has("json")) return { exitCode, stdout: `${JSON.stringify(report)}\n`, stderr: "" };

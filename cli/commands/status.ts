@@ -9,10 +9,10 @@ import { stackFlags } from "../plan/stack-flags";
 
 const { talosconfig, context, kubeconfig, talos, kubernetes } = argumentFlags;
 
-/** A look from anywhere, also at a run on another machine. */
+/** Works from any machine, including for a run that was started elsewhere. */
 export const statusCommand: Command = {
   name: "status",
-  summary: "show who upgrades a cluster, what is pending there and when it was last backed up",
+  summary: "show the running upgrade, pending changes and last backup of a cluster",
   flags: {
     ...stackFlags,
     ...(talosconfig && { talosconfig }),
@@ -20,13 +20,13 @@ export const statusCommand: Command = {
     ...(kubeconfig && { kubeconfig }),
     ...(talos && { talos }),
     ...(kubernetes && { kubernetes }),
-    watch: { kind: "switch", means: "show what each node does, until the upgrade is over" },
+    watch: { kind: "switch", means: "show the progress of each node until the upgrade ends" },
     json: { kind: "switch", means: "print JSON on one line; with --watch, a line for each poll" },
   },
   examples: [
     ["status", "for the selected stack"],
     ["status --stack prod --watch", "during an upgrade, in another terminal"],
-    ["status --talosconfig talosconfig", "without a stack: all but what is pending"],
+    ["status --talosconfig talosconfig", "without a stack: everything except pending changes"],
   ],
   exitCodes:
     "0 if nothing is known to be pending, 2 if an upgrade is, 1 if it is refused or on failure. With --watch: 1 if the run died, failed or was stopped, otherwise 0.",
@@ -35,26 +35,26 @@ export const statusCommand: Command = {
 };
 
 async function prepare(given: Given, terminal: Terminal): Promise<Prepared> {
-  // Loaded only here: the other commands do without the schema of all arguments, and without a cluster.
+  // Loaded on demand, so that other commands start without the argument schema and the cluster clients.
   const { findStack } = await import("../plan/find-stack.js");
   const { readRequestFrom } = await import("../plan/plan-request.js");
-  const place = { ...terminal, files: systemFiles, isStackWanted: true };
-  const isAsked = ["stack", "stack-file", "talos", "kubernetes"].some((name) =>
+  const search = { ...terminal, files: systemFiles, isStackWanted: true };
+  const hasVersions = ["stack", "stack-file", "talos", "kubernetes"].some((name) =>
     given.texts.has(name),
   );
-  const stack = await findStack(given, place);
-  const found = await readRequestFrom(stack, given, place);
-  const isComplete = isAsked || found.kind === "request";
-  // Without usable versions, the access to the cluster is enough for all but what is pending.
+  const stack = await findStack(given, search);
+  const found = await readRequestFrom(stack, given, search);
+  const isComplete = hasVersions || found.kind === "request";
+  // Without valid versions, cluster credentials are enough for everything except pending changes.
   const read = isComplete
     ? found
-    : await readRequestFrom(stack, given, { ...place, ...withoutArguments("lease", "backup") });
+    : await readRequestFrom(stack, given, { ...search, ...withoutArguments("lease", "backup") });
   if (read.kind === "invalid") return read;
   const { request } = read;
   const asJson = given.switches.has("json");
   if (given.switches.has("watch"))
     return { kind: "ready", answer: () => watch(request, asJson, terminal) };
-  return { kind: "ready", answer: () => answer(request, isComplete, asJson) };
+  return { kind: "ready", answer: () => runStatus(request, isComplete, asJson) };
 }
 
 async function watch(request: Request, asJson: boolean, terminal: Terminal): Promise<Answer> {
@@ -69,10 +69,10 @@ async function watch(request: Request, asJson: boolean, terminal: Terminal): Pro
   return { ...describeOutcome(last), ...(asJson && { stdout: "" }) };
 }
 
-async function answer(request: Request, isAsked: boolean, asJson: boolean): Promise<Answer> {
+async function runStatus(request: Request, hasVersions: boolean, asJson: boolean): Promise<Answer> {
   const { dependencies } = await import("../../provider/lifecycle.js");
   const { readStatus, describeStatus, statusAsJson, verdictOf } = await import("../status.js");
-  const status = await readStatus(request, isAsked, dependencies);
+  const status = await readStatus(request, hasVersions, dependencies);
   const now = dependencies.clock.now();
   const stdout = asJson
     ? `${JSON.stringify(statusAsJson(status, now))}\n`
@@ -82,7 +82,6 @@ async function answer(request: Request, isAsked: boolean, asJson: boolean): Prom
 
 const exitCodes = { nothing: 0, unknown: 0, pending: 2, refused: 1 } as const;
 
-/** A command that fails gives the same shape. */
 function failureAsJson({ code, message }: Failure): object {
   return {
     time: new Date(systemClock.now()).toISOString(),

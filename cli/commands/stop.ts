@@ -2,7 +2,7 @@ import { newHolder } from "../../provider/adapters/system/environment";
 import type { Command } from "../command-line/command";
 import { leaseFlags, prepareForLease, requestStop } from "../lease";
 
-/** Asks a run on whichever machine to stop between two changes. */
+/** Requests that a run, on any machine, stops between two changes. */
 export const stopCommand: Command = {
   name: "stop",
   summary: "ask a running upgrade to stop before its next change",

@@ -8,7 +8,7 @@ import type { Paint } from "../command-line/terminal";
 export interface PathAdvisory {
   readonly code: string;
   readonly severity: Severity;
-  /** The number of the first hop that it is about, from 1. */
+  /** The first hop that it applies to, counted from 1. */
   readonly hop: number;
   /** It depends on the machine configuration or the extensions, which only a live cluster can show. */
   readonly conditional: boolean;

@@ -11,12 +11,12 @@ import type { Failure } from "../command-line/command";
 import { describeAdvisory, type PathAdvisory } from "./path-advisories";
 import { counted } from "../../provider/model/text";
 
-/** The way from one pair of versions to another, for a cluster of some size. */
+/** The upgrade path between two pairs of versions, for a given cluster size. */
 export interface PathSummary {
   readonly from: VersionPair;
   readonly to: VersionPair;
   readonly size: ClusterSize;
-  /** As far as a way is known when it is refused. */
+  /** May be incomplete or empty if the request is refused. */
   readonly hops: readonly Hop[];
   readonly hazards: readonly Hazard[];
   readonly refusals: readonly Refusal[];
@@ -37,7 +37,7 @@ export function summarizePath(
   return { from, to, size, hops, hazards, refusals, advisories };
 }
 
-/** What the cluster runs after each hop. */
+/** The cluster's versions after each hop. */
 export function pairsAfter({
   from,
   hops,
@@ -50,10 +50,10 @@ export function pairsAfter({
   return pairs;
 }
 
-/** The way for people: from where to where, each hop with its reason, hazards and advisories, and the sum. */
+/** Human-readable output: the versions, each hop with its reason, hazards and advisories, and the totals. */
 export function describePath(summary: PathSummary, paint: Paint): string {
   const { from, to, size, hops, refusals, advisories } = summary;
-  if (hops.length === 0) return refusals.length > 0 ? "" : nothing(summary, paint);
+  if (hops.length === 0) return refusals.length > 0 ? "" : describeUpToDate(summary, paint);
   const width = String(hops.length).length;
   const lines = [
     paint.strong(
@@ -77,7 +77,7 @@ export function describePath(summary: PathSummary, paint: Paint): string {
   return `${lines.join("\n")}\n`;
 }
 
-function nothing({ to }: PathSummary, { good }: Paint): string {
+function describeUpToDate({ to }: PathSummary, { good }: Paint): string {
   const text = `Nothing to do: the cluster already runs Talos ${to.talos} with Kubernetes ${to.kubernetes}.`;
   return `${good(text)}\n`;
 }
@@ -104,7 +104,7 @@ function describeSize({ controlPlaneNodes, workers }: ClusterSize): string {
 
 /** What `path --json` prints. */
 export interface PathSummaryJson {
-  /** What runs: first at the start, then after each hop, which moves one component. */
+  /** The initial versions, then the versions after each hop. A hop upgrades one component. */
   readonly hops: readonly (VersionPair & { readonly reason: string })[];
   readonly hazards: readonly string[];
   readonly refusals: readonly RefusalAsJson[];
@@ -114,7 +114,7 @@ export interface PathSummaryJson {
 export interface RefusalAsJson {
   readonly code: string;
   readonly message: string;
-  /** Null where none is known. */
+  /** Null if unknown. */
   readonly nearest: VersionPair | null;
 }
 
@@ -136,20 +136,16 @@ export function pathSummaryJson(summary: PathSummary): PathSummaryJson {
   };
 }
 
-/** A command line that is wrong gives the same shape, without a way. */
+/** A failure has the same JSON shape, with no hops. */
 export function pathFailureAsJson({ code, message }: Failure): PathSummaryJson {
   return { hops: [], hazards: [], refusals: [{ code, message, nearest: null }], advisories: [] };
 }
 
-/** A pair, or everything that is wrong with its text. */
 type ReadPair =
   | { readonly kind: "pair"; readonly pair: VersionPair }
   | { readonly kind: "invalid"; readonly validationErrors: readonly ValidationError[] };
 
-/**
- * `--from` is what runs, pre-releases and very old versions too; `--to` is held to what a stack's request is held
- * to.
- */
+/** `--from` accepts any version, including pre-releases and very old ones. `--to` is validated like a stack's request. */
 type PairFlag = "--from" | "--to";
 
 const examples = { "--from": "1.9.5/1.30.4", "--to": "1.13.14/1.36.8" } as const;
@@ -158,11 +154,11 @@ const examples = { "--from": "1.9.5/1.30.4", "--to": "1.13.14/1.36.8" } as const
 export function readPair(flag: PairFlag, text: string | undefined): ReadPair {
   const example = `${flag} ${examples[flag]}`;
   if (text === undefined) {
-    return invalid(flag, `is required: write Talos/Kubernetes, such as ${example}`);
+    return invalid(flag, `is required: use Talos/Kubernetes, such as ${example}`);
   }
   const [talos = "", kubernetes = "", ...rest] = text.split("/").map((part) => part.trim());
   if (talos === "" || kubernetes === "" || rest.length > 0) {
-    const reason = `${JSON.stringify(text)} is not a pair of versions: write Talos/Kubernetes, such as ${example}`;
+    const reason = `${JSON.stringify(text)} is not a pair of versions: use Talos/Kubernetes, such as ${example}`;
     return invalid(flag, reason);
   }
   const validationErrors = [
@@ -200,10 +196,10 @@ export interface ClusterSize {
   readonly workers: number;
 }
 
-/** Three control-plane nodes can spare one, so that nothing but the versions makes a hazard. */
+/** Three control-plane nodes tolerate the loss of one, so only the versions can cause a hazard. */
 export const defaultSize: ClusterSize = { controlPlaneNodes: 3, workers: 0 };
 
-/** Reads `3+2` or `3`: control-plane nodes, then workers; undefined when it is neither. */
+/** Parses `3+2` or `3`: control-plane nodes, then workers. Undefined for anything else. */
 export function readSize(text: string): ClusterSize | undefined {
   const match = /^([1-9]\d?)(?:\+(\d{1,4}))?$/.exec(text);
   if (match === null) return undefined;

@@ -16,8 +16,8 @@ import { vanillaSchematic } from "../../provider/model/images";
 import type { ClusterSize } from "./path-summary";
 
 /**
- * A healthy cluster that runs a pair of versions on every node, for planning without one: metal machines with the
- * image factory's image without extensions, booted by systemd-boot. Only its versions and its size make hazards.
+ * A healthy cluster for offline planning: metal machines on the same versions, with the Image Factory's image without
+ * extensions, booted by systemd-boot. Only its versions and its size can cause hazards.
  */
 export function syntheticCluster(pair: VersionPair, size: ClusterSize): ClusterSnapshot {
   const controlPlane = names("control-plane", size.controlPlaneNodes);
@@ -34,7 +34,7 @@ export function syntheticCluster(pair: VersionPair, size: ClusterSize): ClusterS
   };
 }
 
-/** The ask for the whole cluster; everything that does not bear on the way has its default. */
+/** A request for the entire cluster. Settings that do not affect the path have their defaults. */
 export function syntheticRequest(request: VersionPair, allow: readonly Hazard[]): Request {
   return {
     upgradeType: defaultUpgradeType,
@@ -79,7 +79,7 @@ export function syntheticRequest(request: VersionPair, allow: readonly Hazard[])
   };
 }
 
-/** As wide as the largest number, so that names sort as they count. */
+/** Zero-padded, so that names sort numerically. */
 function names(role: string, count: number): readonly string[] {
   const width = String(count).length;
   return Array.from(
@@ -133,7 +133,7 @@ function node(
   };
 }
 
-/** A healthy etcd: every member says the same. */
+/** A healthy etcd cluster: all members report the same state. */
 function views(controlPlane: readonly string[]): readonly EtcdView[] {
   const members: readonly EtcdMember[] = controlPlane.map((name, index) => ({
     id: String(index + 1).padStart(16, "0"),

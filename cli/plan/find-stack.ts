@@ -10,24 +10,24 @@ import { type Arguments, nearestProjectFile } from "./stack-file";
 
 /** Where a command looks for its stack. */
 export interface StackSearch {
-  /** Relative paths of flags count from here. */
+  /** Relative paths in flags are resolved against this directory. */
   readonly directory: string;
   readonly files: Pick<Files, "readText"> & Partial<Pick<Files, "list">>;
   /** The environment, for pulumi and for the default talosconfig; empty by default. */
   readonly variables?: Readonly<Record<string, string | undefined>>;
   /** Receives notices about which settings are used. */
   readonly progress?: Pick<CommandProgress, "line">;
-  /** Arguments that count where neither a flag nor the stack has them. */
+  /** Used for arguments that neither a flag nor the stack sets. */
   readonly defaults?: Arguments;
   /** The selected stack takes precedence over TALOSCONFIG, `--context` and `--kubeconfig`. */
   readonly isStackWanted?: boolean;
 }
 
-/** Settings of a stack as text of a Pulumi.<stack>.yaml. */
+/** A stack's settings, in the format of Pulumi.<stack>.yaml. */
 export interface StackSource {
   /** For messages. */
   readonly name: string;
-  /** The project is looked for from here on upwards. */
+  /** The search for the project starts here and goes upwards. */
   readonly path: string;
   readonly text: string;
   /** True if no flag named it. */
@@ -46,7 +46,7 @@ export async function findStack(
   const file = given.texts.get("stack-file");
   const stack = given.texts.get("stack");
   if (file !== undefined && stack !== undefined)
-    throw unusable(file, "--stack names another source of settings: write one of both");
+    throw unusable(file, "--stack-file cannot be combined with --stack: pass only one of them");
   if (file !== undefined) return readStackFile(file, search);
   const path = join(directory, "Pulumi.yaml");
   if (stack !== undefined)

@@ -3,16 +3,16 @@ import { hazards } from "../../provider/model/request";
 import type { Arguments } from "./stack-file";
 import { resolvePath } from "../../provider/model/home-directory";
 
-/** A flag that is an argument of the resource. */
+/** A flag that sets an argument of the resource. */
 interface ArgumentFlag extends Flag {
   /** Name of the argument. */
   readonly argument: string;
   readonly isPath?: true;
-  /** Arguments of a stack that it replaces beside its own. */
+  /** Other stack settings that it overrides. */
   readonly replaces?: readonly string[];
 }
 
-/** Every flag of `plan` that is an argument of the resource, by its name without dashes. */
+/** Keyed by flag name, without dashes. */
 export const argumentFlags: Readonly<Record<string, ArgumentFlag>> = {
   talosconfig: {
     kind: "text",
@@ -58,7 +58,7 @@ export const argumentFlags: Readonly<Record<string, ArgumentFlag>> = {
   },
   "schematic-id": {
     kind: "text",
-    means: "image-factory schematic for every node",
+    means: "Image Factory schematic for every node",
     argument: "schematicId",
     replaces: ["schematic", "installerImage"],
   },
@@ -77,13 +77,13 @@ export const argumentFlags: Readonly<Record<string, ArgumentFlag>> = {
   },
   matrix: {
     kind: "text",
-    means: "file with newer entries of the support matrix",
+    means: "file with additional support matrix entries",
     argument: "supportMatrix",
     isPath: true,
   },
 };
 
-/** The arguments that the given flags are; paths count from the folder. */
+/** Converts flags to resource arguments. Relative paths are resolved against `directory`. */
 export function flagArguments({ texts, lists }: Given, directory: string): Arguments {
   const given = Object.entries(argumentFlags).flatMap(([name, { argument, isPath }]) => {
     const value = texts.get(name) ?? lists.get(name);
@@ -95,7 +95,7 @@ export function flagArguments({ texts, lists }: Given, directory: string): Argum
   return Object.fromEntries(given) as Arguments;
 }
 
-/** Every argument that a given flag stands for, its own and those it replaces. */
+/** The arguments that the given flags set or override. */
 export function replacedArguments({ texts, lists }: Given): ReadonlySet<string> {
   const given = Object.entries(argumentFlags).filter(
     ([name]) => texts.has(name) || lists.has(name),

@@ -23,64 +23,64 @@ export type ReadRequest =
   | {
       readonly kind: "request";
       readonly request: Request;
-      /** The arguments from which it was made. */
+      /** The raw arguments of the request. */
       readonly given: Arguments;
     }
   | { readonly kind: "invalid"; readonly validationErrors: readonly ValidationError[] };
 
-interface Place extends StackSearch {
-  /** The settings of the stack that count; others are ignored. All by default. */
+interface ReadOptions extends StackSearch {
+  /** The stack settings to read; all by default. */
   readonly settings?: readonly string[];
 }
 
-/** A stack's configuration file, as far as it was read. */
+/** A parsed stack configuration file. */
 interface Stack extends StackArguments {
-  /** The file as it is named to its reader. */
+  /** The file name to use in messages. */
   readonly name: string;
   readonly programDirectory: string;
 }
 
 /**
- * The request that the flags and the stack's file come to; a flag stands above a setting. Every mistake comes back,
- * named by its flag or by its setting in the file. Throws STACK_FILE_UNUSABLE.
+ * Builds the request from the flags and the stack's settings; flags take precedence. Returns all validation errors,
+ * each under the name of its flag or setting. Throws STACK_FILE_UNUSABLE.
  */
-export async function readRequest(given: Given, place: Place): Promise<ReadRequest> {
-  return readRequestFrom(await findStack(given, place), given, place);
+export async function readRequest(given: Given, options: ReadOptions): Promise<ReadRequest> {
+  return readRequestFrom(await findStack(given, options), given, options);
 }
 
-/** `readRequest` for a stack that was already looked up; undefined stands for none. */
+/** `readRequest` for a stack that was already looked up; `source` is undefined if there is none. */
 export async function readRequestFrom(
   source: StackSource | undefined,
   given: Given,
-  place: Place,
+  options: ReadOptions,
 ): Promise<ReadRequest> {
-  const stack = source && (await readStack(source, given, place));
-  const flags = flagArguments(given, place.directory);
+  const stack = source && (await readStack(source, given, options));
+  const flags = flagArguments(given, options.directory);
   const isDefaultAllowed =
     stack === undefined || (source?.isSelected === true && !namesCluster(stack));
-  const hasAccess = (place.defaults?.["talosconfig"] ?? flags["talosconfigPath"]) !== undefined;
-  const usual = isDefaultAllowed && !hasAccess ? await usualTalosconfig(place) : {};
+  const hasAccess = (options.defaults?.["talosconfig"] ?? flags["talosconfigPath"]) !== undefined;
+  const fallback = isDefaultAllowed && !hasAccess ? await defaultTalosconfig(options) : {};
   const raw = await completedByProfile(
-    { ...place.defaults, ...usual, ...stack?.given, ...flags },
-    place.files,
+    { ...options.defaults, ...fallback, ...stack?.given, ...flags },
+    options.files,
   );
   const unreadable = stack?.validationErrors ?? [];
-  // Nothing is said of the backup folder's fitness: this command takes no backup.
+  // The backup directory is not checked, because this command takes no backup.
   const parsed = parseRequest(raw, {
     environment: {},
-    programDirectory: stack?.programDirectory ?? place.directory,
+    programDirectory: stack?.programDirectory ?? options.directory,
     temporaryDirectories: [],
   });
-  const wrong = parsed.kind === "invalid" ? parsed.validationErrors : [];
+  const parseErrors = parsed.kind === "invalid" ? parsed.validationErrors : [];
   const validationErrors = [
     ...unreadable.map((invalid) => inFile(invalid, stack)),
-    ...wrong
-      .filter(({ property }) => !isToldOf(property, unreadable))
-      .map((invalid) => named(invalid, { raw, flags, stack })),
+    ...parseErrors
+      .filter(({ property }) => !isAlreadyReported(property, unreadable))
+      .map((invalid) => withSource(invalid, { raw, flags, stack })),
   ];
   if (parsed.kind !== "request" || validationErrors.length > 0)
     return { kind: "invalid", validationErrors };
-  await noteDefaultTalosconfig(usual, place);
+  await noteDefaultTalosconfig(fallback, options);
   return { ...parsed, given: raw };
 }
 
@@ -91,26 +91,29 @@ function namesCluster({ given, validationErrors }: Stack): boolean {
 }
 
 /** Inside a project, users expect the cluster of their stack. */
-async function noteDefaultTalosconfig({ talosconfigPath }: Arguments, place: Place): Promise<void> {
+async function noteDefaultTalosconfig(
+  { talosconfigPath }: Arguments,
+  options: ReadOptions,
+): Promise<void> {
   if (typeof talosconfigPath !== "string") return;
-  const project = await nearestProjectFile(place.directory, place.files).catch(() => undefined);
+  const project = await nearestProjectFile(options.directory, options.files).catch(() => undefined);
   if (project === undefined) return;
-  place.progress?.line(
+  options.progress?.line(
     `Using the talosconfig ${talosconfigPath}, not that of a stack. To choose the cluster, pass --stack or --talosconfig.`,
   );
 }
 
-/** The talosconfig that talosctl takes when none is named (Talos, pkg/machinery/client/config/path.go). */
-async function usualTalosconfig({ variables = {}, files }: Place): Promise<Arguments> {
+/** The default talosconfig of talosctl (Talos, pkg/machinery/client/config/path.go). */
+async function defaultTalosconfig({ variables = {}, files }: ReadOptions): Promise<Arguments> {
   const { TALOSCONFIG: named, HOME, USERPROFILE } = variables;
-  // Unlike talosctl, which takes another cluster's when this file is missing.
+  // If this file is missing, talosctl falls back to the next one, which may be another cluster's. We do not.
   if (named) return { talosconfigPath: named };
   const home = HOME || USERPROFILE;
-  const places = [
+  const candidates = [
     ...(home ? [join(home, ".talos/config")] : []),
     "/var/run/secrets/talos.dev/config",
   ];
-  for (const talosconfigPath of places) {
+  for (const talosconfigPath of candidates) {
     const text = await files.readText(talosconfigPath).catch(() => undefined);
     if (text !== undefined) return { talosconfigPath };
   }
@@ -120,7 +123,7 @@ async function usualTalosconfig({ variables = {}, files }: Place): Promise<Argum
 async function readStack(
   { name, path, text }: StackSource,
   given: Given,
-  { files, settings: counting, progress }: Place,
+  { files, settings: wanted, progress }: ReadOptions,
 ): Promise<Stack> {
   const project = await findProject(path, files);
   const read = readStackSettings(text, project.name);
@@ -130,12 +133,14 @@ async function readStack(
   }
   const replaced = replacedArguments(given);
   const program = readProgramSources(project.directory);
-  const asked = [...read.settings].filter(([setting]) => counting?.includes(setting) ?? true);
-  const settings = asked.filter(([setting]) => useOf(setting, program) === "argument");
-  const ignored = asked.flatMap(([setting]) => (useOf(setting, program) === "none" ? setting : []));
+  const selected = [...read.settings].filter(([setting]) => wanted?.includes(setting) ?? true);
+  const settings = selected.filter(([setting]) => useOf(setting, program) === "argument");
+  const ignored = selected.flatMap(([setting]) =>
+    useOf(setting, program) === "none" ? setting : [],
+  );
   if (ignored.length > 0)
     progress?.line(
-      `Left out, because the program of ${name} does not read it: ${ignored.join(", ")}. ${passAllOn}`,
+      `Ignoring settings that the program of ${name} does not read: ${ignored.join(", ")}. ${passAllOn}`,
     );
   return {
     name,
@@ -144,18 +149,18 @@ async function readStack(
   };
 }
 
-/** An argument that could not be read is missing, too: that is no second mistake. */
-function isToldOf(property: string, unreadable: readonly ValidationError[]): boolean {
-  return unreadable.some((told) => {
+/** An unreadable argument is also missing, but must be reported only once. */
+function isAlreadyReported(property: string, unreadable: readonly ValidationError[]): boolean {
+  return unreadable.some((reported) => {
     return (
-      told.property === property ||
-      (property === "talosconfig" && accessSettings.includes(told.property))
+      reported.property === property ||
+      (property === "talosconfig" && accessSettings.includes(reported.property))
     );
   });
 }
 
-/** The mistake by the name of what its reader wrote: a flag, or a setting in the file. */
-function named(
+/** Attributes the error to the flag or setting that the user wrote. */
+function withSource(
   invalid: ValidationError,
   { raw, flags, stack }: { raw: object; flags: object; stack: Stack | undefined },
 ): ValidationError {
@@ -169,7 +174,7 @@ function inFile({ property, reason }: ValidationError, stack: Stack | undefined)
   return { property: stack === undefined ? property : `${stack.name}: ${property}`, reason };
 }
 
-/** What is missing may be written as a flag or, where there is a stack's file, as a setting. */
+/** A missing argument can be passed as a flag or set in the stack. */
 function missing(
   argument: string,
   { reason }: ValidationError,
@@ -178,23 +183,23 @@ function missing(
   const needed = neededFlags[argument];
   if (needed === undefined) return inFile({ property: argument, reason }, stack);
   const elsewhere =
-    stack === undefined ? "or --stack with a stack that has it" : `or set it in ${stack.name}`;
+    stack === undefined ? "or --stack with a stack that sets it" : `or set it in ${stack.name}`;
   return {
     property: needed.flag,
-    reason: `is required${needed.when}: write ${needed.write}, ${elsewhere}`,
+    reason: `is required${needed.when}: pass ${needed.usage}, ${elsewhere}`,
   };
 }
 
-const neededFlags: Readonly<Record<string, { flag: string; when: string; write: string }>> = {
-  talosconfig: { flag: "--talosconfig", when: "", write: "--talosconfig <file>" },
+const neededFlags: Readonly<Record<string, { flag: string; when: string; usage: string }>> = {
+  talosconfig: { flag: "--talosconfig", when: "", usage: "--talosconfig <file>" },
   talosVersion: {
     flag: "--talos",
     when: " unless --upgrade-type is k8s",
-    write: "--talos <version>",
+    usage: "--talos <version>",
   },
   kubernetesVersion: {
     flag: "--kubernetes",
     when: " unless --upgrade-type is os",
-    write: "--kubernetes <version>",
+    usage: "--kubernetes <version>",
   },
 };

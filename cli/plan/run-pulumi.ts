@@ -2,23 +2,26 @@ import { rememberSecrets } from "../../provider/errors/redact";
 import { UpgradeError } from "../../provider/errors/upgrade-error";
 import { fieldsOf, parseJson } from "../../provider/model/fields";
 
-/** Backends far away take seconds; one that asks for a passphrase never answers. */
+/** A remote backend can take seconds, and a passphrase prompt never returns. */
 const deadlineMs = 60_000;
 
-interface AskingPlace {
+interface PulumiOptions {
   readonly directory: string;
   readonly variables?: Readonly<Record<string, string | undefined>>;
 }
 
 /**
- * The settings of a stack with its secrets, as a Pulumi.<stack>.yaml without any would have them; of the selected stack
- * where none is named. Throws STACK_FILE_UNUSABLE.
+ * Returns a stack's settings, with decrypted secrets, in the format of Pulumi.<stack>.yaml. Defaults to the selected
+ * stack. Throws STACK_FILE_UNUSABLE.
  */
-export async function askPulumi(stack: string | undefined, place: AskingPlace): Promise<string> {
+export async function askPulumi(
+  stack: string | undefined,
+  options: PulumiOptions,
+): Promise<string> {
   const words = ["config", "--json", "--show-secrets", "--non-interactive"];
   const { exitCode, stdout, stderr, notStarted } = await runPulumi(
     stack === undefined ? words : [...words, "--stack", stack],
-    place,
+    options,
   );
   if (exitCode !== 0) {
     const path = stack === undefined ? "the selected stack" : `the stack ${stack}`;
@@ -37,21 +40,21 @@ export async function askPulumi(stack: string | undefined, place: AskingPlace): 
   return text;
 }
 
-/** Undefined if pulumi names none. */
-export async function selectedStackName(place: AskingPlace): Promise<string | undefined> {
+/** Undefined if no stack is selected. */
+export async function selectedStackName(options: PulumiOptions): Promise<string | undefined> {
   const { exitCode, stdout } = await runPulumi(
     ["stack", "--show-name", "--non-interactive"],
-    place,
+    options,
   );
   return exitCode === 0 ? /^[\w./-]+$/.exec(stdout.trim())?.[0] : undefined;
 }
 
-/** Never throws for a failure of pulumi. Its output may hold secrets. */
+/** Does not throw if pulumi fails. Its output may contain secrets. */
 export async function runPulumi(
   words: readonly string[],
-  { directory, variables = {} }: AskingPlace,
+  { directory, variables = {} }: PulumiOptions,
 ) {
-  // Only now: no other command needs it without a cluster.
+  // Loaded on demand, because offline commands do not need it.
   const { runChild } = await import("../../provider/adapters/system/run-child.js");
   const known = Object.entries(variables).flatMap(([name, value]) =>
     value === undefined ? [] : [[name, value] as const],

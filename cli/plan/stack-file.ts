@@ -17,19 +17,13 @@ import type { ValidationError } from "../../provider/inputs/validation-error";
 import { resolvePath } from "../../provider/model/home-directory";
 import { invisibleInYamlSyntax, trimInvisible } from "../../provider/model/invisible-characters";
 
-/**
- * What a setting of a stack is to its program: an argument of the resource, something of its own, or nothing, since
- * it never reads it.
- */
+/** How the Pulumi program uses a setting: as an argument of the resource, for its own purposes, or not at all. */
 type Use = "argument" | "own" | "none";
 
-/** Settings that lead to the cluster. Commands need them, whatever the program takes in their place. */
+/** Settings for cluster access. Commands need them even if the program gets its credentials elsewhere. */
 export const accessSettings: readonly string[] = ["talosconfig", "talosconfigPath", "clusterStack"];
 
-/**
- * A name that is no argument, but nearly one, counts as one where the program does not read it by itself: then it is
- * reported as misspelt.
- */
+/** A name close to that of an argument is treated as a misspelt argument, unless the program reads it itself. */
 export function useOf(name: string, program: ProgramSources | undefined): Use {
   const isArgument = [...(argumentNames[""] ?? []), ...argumentsOfComponent].includes(name);
   const isRead = program?.names(name) === true;
@@ -41,18 +35,18 @@ export function useOf(name: string, program: ProgramSources | undefined): Use {
   return isTaken ? "argument" : "none";
 }
 
-/** The Pulumi project that a stack's configuration belongs to, as far as its settings depend on it. */
+/** The Pulumi project that a stack belongs to. */
 export interface Project {
   /** Settings without a namespace are in this one. */
   readonly name: string;
-  /** Absolute folder of the program: relative paths in settings count from here. */
+  /** Absolute path of the program's directory, against which relative paths in settings are resolved. */
   readonly directory: string;
 }
 
 const schema = z.object({ name: z.string(), main: z.string().optional() });
 
 /**
- * The project of the nearest Pulumi.yaml in the folder of the stack's file or above it, as Pulumi itself finds it
+ * Finds the nearest Pulumi.yaml in the stack file's directory or a parent, as Pulumi does
  * (docs/iac/concepts/projects). Throws STACK_FILE_UNUSABLE.
  */
 export async function findProject(
@@ -61,7 +55,7 @@ export async function findProject(
 ): Promise<Project> {
   const found = await nearestProjectFile(dirname(stackFile), files);
   if (found === undefined) {
-    throw unusable(stackFile, "there is no Pulumi.yaml in its folder or above it");
+    throw unusable(stackFile, "there is no Pulumi.yaml in its directory or any parent directory");
   }
   const project = schema.safeParse(readYaml(found.text));
   if (!project.success) throw unusable(found.path, "it is not a Pulumi project: it has no name");
@@ -76,22 +70,19 @@ interface ProjectFile {
 
 /** The Pulumi.yaml in this directory or the nearest one above it. */
 export async function nearestProjectFile(
-  folder: string,
+  directory: string,
   files: Pick<Files, "readText">,
 ): Promise<ProjectFile | undefined> {
   for (const name of ["Pulumi.yaml", "Pulumi.yml"]) {
-    const path = join(folder, name);
+    const path = join(directory, name);
     const text = await files.readText(path);
     if (text !== undefined) return { path, text };
   }
-  const parent = dirname(folder);
-  return parent === folder ? undefined : nearestProjectFile(parent, files);
+  const parent = dirname(directory);
+  return parent === directory ? undefined : nearestProjectFile(parent, files);
 }
 
-/**
- * Pulumi runs the program in the folder of `main`, or in `main` itself where that is a folder (its docs, project
- * file).
- */
+/** Pulumi runs the program in the directory of `main`, or in `main` if that is a directory (project file reference). */
 function programDirectory(root: string, main: string | undefined): string {
   if (main === undefined || main === "") return root;
   const path = isAbsolute(main) ? main : resolve(root, main);
@@ -110,13 +101,13 @@ function unusable(path: string, problem: string): UpgradeError {
 /** Arguments of the resource by their names. */
 export type Arguments = Readonly<Record<string, unknown>>;
 
-/** What a stack's settings come to, and which of them cannot be read here. */
+/** The arguments that a stack sets, and an error for each setting that cannot be read without Pulumi. */
 export interface StackArguments {
   readonly given: Arguments;
   readonly validationErrors: readonly ValidationError[];
 }
 
-/** Arguments whose text is a path. */
+/** Arguments whose value is a path. */
 const paths = ["talosconfigPath", "kubeconfigPath", "profile", "supportMatrix"];
 
 /** What to pass instead of an argument that only Pulumi can read. */
@@ -141,8 +132,8 @@ const substitutes: Readonly<Record<string, string>> = {
 };
 
 /**
- * The arguments that a stack's settings are. Secrets, and the outputs of another stack, are mistakes that say what
- * to pass instead. `isReplaced` tells of settings that a flag stands for: nothing is said of them.
+ * Converts a stack's settings to arguments. Secrets and stack references yield validation errors that name the flag
+ * to pass instead. Settings that a flag overrides (`isReplaced`) are skipped.
  */
 export function stackArguments(
   settings: ReadonlyMap<string, StackSetting>,
@@ -185,13 +176,13 @@ export type StackSetting =
 
 type StackSettings =
   | { readonly kind: "settings"; readonly settings: ReadonlyMap<string, StackSetting> }
-  /** What is wrong, a clause without full stop. */
+  /** `problem` is a clause without a full stop. */
   | { readonly kind: "unusable"; readonly problem: string };
 
 /**
- * Reads the settings in a Pulumi.<stack>.yaml, by their names without namespace: those of the project, or of the
- * namespace that has the versions. Single values stay text, so that 1.30 stays 1.30. Names without namespace are the
- * project's (pulumi v3.259.0 sdk/go/common/workspace/loaders.go).
+ * Parses Pulumi.<stack>.yaml. Returns the settings in the project's namespace, or else in the namespace that sets the
+ * versions, keyed by name. Scalars stay strings, so that 1.30 does not become 1.3. A key without a namespace belongs to
+ * the project (pulumi v3.259.0 sdk/go/common/workspace/loaders.go).
  */
 export function readStackSettings(text: string, project: string): StackSettings {
   const read = fromYaml(text, longestFile, (yaml) => ({
@@ -208,7 +199,7 @@ export function readStackSettings(text: string, project: string): StackSettings 
   const invisible = invisibleInYamlSyntax(text);
   if (invisible !== undefined) return { kind: "unusable", problem: invisible };
   if (typed === undefined || written === undefined) {
-    return { kind: "unusable", problem: "it has no section config with settings" };
+    return { kind: "unusable", problem: "it has no config section with settings" };
   }
   const settings = Object.entries(typed).map(([key, value]) => {
     const name = key.replace(/^.*:/, "");
@@ -224,22 +215,22 @@ export function readStackSettings(text: string, project: string): StackSettings 
 
 function configOf(text: string, schema: "core" | "failsafe"): Record<string, unknown> | undefined {
   const document = yamlDocument(text, { schema });
-  const whole: unknown = withoutCircles(document.toJS({ maxAliasCount: 100 }));
-  if (!isObject(whole) || !isObject(whole["config"])) return undefined;
-  return whole["config"];
+  const root: unknown = withoutCircles(document.toJS({ maxAliasCount: 100 }));
+  if (!isObject(root) || !isObject(root["config"])) return undefined;
+  return root["config"];
 }
 
 function settingOf(typed: unknown, written: unknown): StackSetting {
-  if (holdsSecure(typed)) return { kind: "secure" };
+  if (containsSecret(typed)) return { kind: "secure" };
   return { kind: "plain", value: typeof written === "string" ? written : typed };
 }
 
 /** Pulumi writes a secret as an object with the one key `secure`, also within lists and objects. */
-function holdsSecure(value: unknown): boolean {
-  if (Array.isArray(value)) return value.some(holdsSecure);
+function containsSecret(value: unknown): boolean {
+  if (Array.isArray(value)) return value.some(containsSecret);
   if (!isObject(value)) return false;
   const names = Object.keys(value);
-  return (names.length === 1 && names[0] === "secure") || Object.values(value).some(holdsSecure);
+  return (names.length === 1 && names[0] === "secure") || Object.values(value).some(containsSecret);
 }
 
 function isObject(value: unknown): value is Record<string, unknown> {

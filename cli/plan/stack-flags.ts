@@ -1,6 +1,6 @@
 import type { Flag } from "../command-line/command";
 
-/** Where settings come from. */
+/** The flags that select a stack. */
 export const stackFlags: Readonly<Record<string, Flag>> = {
   stack: {
     kind: "text",
@@ -8,6 +8,7 @@ export const stackFlags: Readonly<Record<string, Flag>> = {
   },
   "stack-file": {
     kind: "text",
-    means: "Pulumi.<stack>.yaml with the settings, without pulumi; flags override them",
+    means:
+      "read settings from this Pulumi.<stack>.yaml without running pulumi; flags override them",
   },
 };

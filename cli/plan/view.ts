@@ -11,7 +11,7 @@ import type { Failure } from "../command-line/command";
 import type { RefusalAsJson } from "../path/path-summary";
 import { counted, indentContinuation } from "../../provider/model/text";
 
-/** What is seen of a live cluster and of the ask for it. */
+/** The result of planning against a live cluster. */
 export interface View {
   readonly clusterUid: string;
   readonly plan: Plan;
@@ -21,7 +21,6 @@ export interface View {
   readonly findings: readonly Finding[];
 }
 
-/** Nothing to do, something pending, or something that forbids it. */
 export type Verdict = "nothing" | "pending" | "refused";
 
 const severities = ["blocker", "warning", "note"] as const;
@@ -45,7 +44,7 @@ export function verdictOf({ plan, refusals, findings }: View): Verdict {
   return plan.changes.length === 0 ? "nothing" : "pending";
 }
 
-/** The view for people: the preview's lines, drift that these do not tell of, and findings by their severity. */
+/** Human-readable output: the preview's lines, any drift that they omit, and findings by severity. */
 export function describeView(view: View, paint: Paint): string {
   const sections = [
     planSection(view, paint),
@@ -58,7 +57,7 @@ export function describeView(view: View, paint: Paint): string {
   return lines.length === 0 ? "" : `${lines.join("\n\n")}\n`;
 }
 
-/** One line where findings forbid the plan; empty where none does. */
+/** A one-line count of blockers; empty if there are none. */
 export function describeBlockers({ findings }: View, { bad }: Paint): string {
   const blockers = findingsOnce(findings).filter(({ severity }) => severity === "blocker").length;
   if (blockers === 0) return "";
@@ -73,7 +72,7 @@ function planSection(view: View, { strong, good }: Paint): readonly string[] {
     : [];
 }
 
-/** The lines of a plan tell of drift themselves. */
+/** A plan with hops already lists drift. */
 function driftSection({ plan, drift }: View, { strong, doubtful }: Paint): readonly string[] {
   if (plan.hops.length > 0 || drift.length === 0) return [];
   return [
@@ -84,8 +83,8 @@ function driftSection({ plan, drift }: View, { strong, doubtful }: Paint): reado
 
 function findingsSection({ findings }: View, paint: Paint): readonly string[] {
   if (findings.length === 0) return [];
-  const told = findingsOnce(findings).map((finding) => describeOne(finding, paint));
-  return [paint.strong("Findings"), ...told];
+  const lines = findingsOnce(findings).map((finding) => describeOne(finding, paint));
+  return [paint.strong("Findings"), ...lines];
 }
 
 function describeOne(finding: Finding, paint: Paint): string {
@@ -107,7 +106,7 @@ function colourOf(severity: Severity, { bad, doubtful, faint }: Paint): (text: s
 /** What `plan --json` prints. */
 interface ViewAsJson {
   readonly verdict: Verdict;
-  /** UID of the namespace kube-system; null when the cluster was not seen. */
+  /** UID of the kube-system namespace; null if the cluster was not read. */
   readonly clusterUid: string | null;
   /** The lines of the preview. */
   readonly plan: readonly string[];
@@ -119,11 +118,11 @@ interface ViewAsJson {
 }
 
 type HopAsJson = Pick<Hop, "kind" | "from" | "to" | "reason" | "hazards"> & {
-  /** Names of the nodes that it reboots, in their order. */
+  /** The nodes that it reboots, in order. */
   readonly nodes: readonly string[];
 };
 
-/** `node` is null for what concerns the whole cluster. */
+/** `node` is null for a cluster-wide finding. */
 type FindingAsJson = Omit<Finding, "node"> & { readonly node: string | null };
 
 export function viewAsJson(view: View): ViewAsJson {
@@ -157,7 +156,7 @@ export function viewAsJson(view: View): ViewAsJson {
   };
 }
 
-/** A command that fails gives the same shape, without a plan. */
+/** A failure has the same JSON shape, with an empty plan. */
 export function planFailureAsJson({ code, message }: Failure): ViewAsJson {
   return {
     verdict: "refused",

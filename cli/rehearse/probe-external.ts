@@ -4,19 +4,19 @@ import { PortError } from "../../provider/ports";
 import type { OutsideRequest } from "../../provider/ports/external";
 import { type HttpClients, sendRequest } from "../../provider/ports/services";
 
-/** Something that an upgrade will want of others, tried by day. */
+/** The result of probing an external service that the upgrade will call. */
 export interface Tried {
   readonly isGood: boolean;
-  /** What was tried and what came of it. */
+  /** What was probed, and the outcome. */
   readonly text: string;
-  /** What to do about it; empty where all is well. */
+  /** Empty if the probe succeeded. */
   readonly remedy: string;
 }
 
 const deadlineMs = 10_000;
 const silenceMs = 60_000;
 
-/** Sends each webhook a test message, and takes a silence of Alertmanager that ends at once. */
+/** Sends a test message to each webhook, and creates and deletes an Alertmanager silence. */
 export async function tryOutside(
   { hooks, silences }: Pick<Request, "hooks" | "silences">,
   { cluster, now, ...clients }: { cluster: string; now: number } & HttpClients,
@@ -30,27 +30,27 @@ export async function tryOutside(
   );
   const text = `${cluster}: this is a test message. An upgrade is being rehearsed, nothing is changed.`;
   const webhooks = [...urls].map(async ([url, property]): Promise<Tried> => {
-    const { status, problem } = await answerOf(clients, {
+    const { status, problem } = await probe(clients, {
       ...{ method: "POST", url, deadlineMs },
       body: { text, cluster, moment: "rehearsal" },
     });
     const host = new URL(url).host;
     if (status !== undefined && status < 400)
-      return { isGood: true, text: `webhook ${host} has a test message`, remedy: "" };
+      return { isGood: true, text: `webhook ${host} accepted a test message`, remedy: "" };
     return { isGood: false, text: `webhook ${host} ${problem}`, remedy: `correct ${property}` };
   });
-  const silence = silences === undefined ? [] : [trySilence(silences, now, clients)];
+  const silence = silences === undefined ? [] : [probeSilence(silences, now, clients)];
   return Promise.all([...webhooks, ...silence]);
 }
 
-async function trySilence(
+async function probeSilence(
   { alertmanager, matchers }: NonNullable<Request["silences"]>,
   now: number,
   clients: HttpClients,
 ): Promise<Tried> {
   const address = `${alertmanager.replace(/\/+$/, "")}/api/v2/silence`;
   const host = new URL(address).host;
-  const { status, problem, body } = await answerOf(clients, {
+  const { status, problem, body } = await probe(clients, {
     ...{ method: "POST", url: `${address}s`, deadlineMs },
     body: {
       matchers,
@@ -62,21 +62,21 @@ async function trySilence(
   });
   const id = textIn(fieldsOf(parseJson(body))["silenceID"]);
   if (status !== 200 || id === undefined) {
-    const remedy = "correct silences, or alerts will go off during the upgrade";
+    const remedy = "correct silences, or alerts will fire during the upgrade";
     return { isGood: false, text: `Alertmanager ${host} ${problem}`, remedy };
   }
-  await answerOf(clients, {
+  await probe(clients, {
     ...{ method: "DELETE", url: `${address}/${encodeURIComponent(id)}`, deadlineMs },
   });
-  return { isGood: true, text: `Alertmanager ${host} takes silences`, remedy: "" };
+  return { isGood: true, text: `Alertmanager ${host} accepts silences`, remedy: "" };
 }
 
-async function answerOf(clients: HttpClients, request: OutsideRequest) {
+async function probe(clients: HttpClients, request: OutsideRequest) {
   try {
     const { status, text } = await sendRequest(clients, request);
-    return { status, problem: `answers ${String(status)}`, body: text };
+    return { status, problem: `returned HTTP ${String(status)}`, body: text };
   } catch (error) {
     if (!(error instanceof PortError)) throw error;
-    return { status: undefined, problem: `does not answer: ${error.message}`, body: "" };
+    return { status: undefined, problem: `is unreachable: ${error.message}`, body: "" };
   }
 }

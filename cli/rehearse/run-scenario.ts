@@ -25,26 +25,25 @@ import { buildSimulated } from "./copy/build-world";
 import { requestOf } from "./copy/copy-request";
 import { leftLabels } from "./copy/install-workloads";
 
-/** What happens to one upgrade of the copy. */
+/** The seed and injected faults of one simulation run. */
 export interface Scenario {
   readonly seed: number;
   readonly faults: readonly { readonly kind: NodeFaultKind; readonly node: string }[];
 }
 
-/** How a story ended. */
 export interface Told extends Scenario {
   readonly report: UpgradeReport;
-  /** Code, reason and advice of the error that ended it; undefined where all was done. */
+  /** The error that ended the run; undefined if it succeeded. */
   readonly problem:
     { readonly code: string; readonly why: string; readonly next: string } | undefined;
-  /** The simulator's own referee saw etcd lose its quorum. */
+  /** Whether the simulator's invariant checker saw etcd lose quorum. */
   readonly lostQuorum: boolean;
 }
 
-/** Why the copy cannot be played: its plan is another one than that of the live cluster. Undefined where it is the same. */
+/** Describes the first difference between the simulated plan and the live cluster's; undefined if they match. */
 export async function differenceInPlan(copy: ClusterCopy): Promise<string | undefined> {
-  const { settle, observed } = play(copy, 1);
-  const planned = await settle(observed());
+  const { settle, plan } = setUpSimulation(copy, 1);
+  const planned = await settle(plan());
   if (planned.kind === "refused") return planned.refusals.map(({ message }) => message).join(" ");
   const lines = planned.plan.changes.flatMap(describeChange);
   const at = copy.plan.findIndex((line, index) => line !== lines[index]);
@@ -52,32 +51,32 @@ export async function differenceInPlan(copy: ClusterCopy): Promise<string | unde
   return `the simulator would do "${lines[at] ?? "nothing"}" where the cluster's plan says "${copy.plan[at] ?? "nothing"}"`;
 }
 
-/** Plays one upgrade in virtual time. */
+/** Simulates one upgrade in virtual time. */
 export async function runScenario(copy: ClusterCopy, scenario: Scenario): Promise<Told> {
-  const { sim, ports, request, settle, look, observed } = play(copy, scenario.seed);
+  const { sim, ports, request, settle, takeSnapshot, plan } = setUpSimulation(copy, scenario.seed);
   for (const fault of scenario.faults) armFault(sim, fault as Fault);
   const checker = attachChecker(sim, [neverBelowQuorum], {});
-  const snapshot = await settle(look());
+  const snapshot = await settle(takeSnapshot());
   const upgrade = {
     ...{ request, snapshot, cluster: copy.cluster, reporter: ports.reporter },
     ...{ holder: "the simulator", isResumed: false, stored: undefined },
   };
-  const keeping = await settle(recordReport(upgrade, ports));
+  const recording = await settle(recordReport(upgrade, ports));
   const result = await settle(
     runUpgrade({
-      ports: { ...ports, reporter: keeping.reporter },
+      ports: { ...ports, reporter: recording.reporter },
       request,
       clusterName: copy.cluster,
       toolVersion: "",
       neededBackups: () => Promise.resolve([]),
       isUnverified: false,
       stopping: createStopping({ clock: ports.clock, deadlineMs: undefined }),
-      observe: look,
-      plan: observed,
+      observe: takeSnapshot,
+      plan: plan,
       updateProfile: () => Promise.resolve(),
     }),
   );
-  const report = await settle(keeping.end(result));
+  const report = await settle(recording.end(result));
   checker.finish();
   return {
     ...scenario,
@@ -96,16 +95,16 @@ function describeProblem({ code, values }: UpgradeError): Told["problem"] {
   };
 }
 
-interface Stage {
+interface Simulation {
   readonly sim: SimulatedCluster;
   readonly ports: InProcess;
   readonly request: Request;
   readonly settle: <T>(promise: Promise<T>) => Promise<T>;
-  readonly look: () => Promise<ClusterSnapshot>;
-  readonly observed: () => Promise<ReturnType<typeof makePlan>>;
+  readonly takeSnapshot: () => Promise<ClusterSnapshot>;
+  readonly plan: () => Promise<ReturnType<typeof makePlan>>;
 }
 
-function play(copy: ClusterCopy, seed: number): Stage {
+function setUpSimulation(copy: ClusterCopy, seed: number): Simulation {
   const clock = virtualClock();
   const request = simulatedRequest(copy);
   const { matrix, releases } = restoreReleases(copy);
@@ -114,7 +113,7 @@ function play(copy: ClusterCopy, seed: number): Stage {
     talosctlVersion: request.talosVersion ?? sim.options.talosVersion,
   });
   const pace = readPace(readEnvironment().variables["PULUMI_TALOS_UPGRADE_PACE"]);
-  const changed = whereChanged(sim);
+  const cached = cacheUntilChanged(sim);
   const machineReads = [
     "version",
     "extensions",
@@ -123,8 +122,8 @@ function play(copy: ClusterCopy, seed: number): Stage {
     "diagnostics",
   ] as const;
   const reads = {
-    talos: changed(simulated.talos, machineReads),
-    kubernetes: changed(simulated.kubernetes, [
+    talos: cached(simulated.talos, machineReads),
+    kubernetes: cached(simulated.kubernetes, [
       "nodes",
       "systemPods",
       "podsOnNode",
@@ -134,43 +133,45 @@ function play(copy: ClusterCopy, seed: number): Stage {
     ]),
   };
   const ports = { ...simulated, ...reads, clock: quickClock(simulated.clock, pace) };
-  const { look } = changed({ look: () => observe(ports, request) }, ["look"]);
+  const { snapshot: takeSnapshot } = cached({ snapshot: () => observe(ports, request) }, [
+    "snapshot",
+  ]);
   return {
-    ...{ sim, ports, request, look },
+    ...{ sim, ports, request, takeSnapshot },
     settle: (promise) => runInVirtualTime({ clock }, promise),
-    observed: async () => makePlan(await look(), request, { matrix }),
+    plan: async () => makePlan(await takeSnapshot(), request, { matrix }),
   };
 }
 
 /**
- * Has some questions of a port answered again only where something has changed since: a run asks every few seconds, and
- * most of the work are its questions.
+ * Caches the named queries of a port until the simulated cluster changes. A run polls every few seconds, and those
+ * polls dominate the cost of a simulation.
  */
-function whereChanged(sim: SimulatedCluster) {
+function cacheUntilChanged(sim: SimulatedCluster) {
   let changes = 0;
   sim.listeners.add(() => {
     changes += 1;
   });
-  return <Port extends object>(port: Port, questions: readonly (keyof Port & string)[]): Port => {
-    const answers = new Map<string, unknown>();
+  return <Port extends object>(port: Port, queries: readonly (keyof Port & string)[]): Port => {
+    const cache = new Map<string, unknown>();
     let state = "";
-    const remembered = questions.map((name) => {
-      const ask = port[name] as (...about: readonly unknown[]) => unknown;
-      const again = (...about: readonly unknown[]): unknown => {
+    const overrides = queries.map((name) => {
+      const query = port[name] as (...args: readonly unknown[]) => unknown;
+      const cachedQuery = (...args: readonly unknown[]): unknown => {
         const now = `${String(changes)} ${String(sim.etcd.revision)}`;
-        if (now !== state) answers.clear();
+        if (now !== state) cache.clear();
         state = now;
-        const key = [name, ...about].join();
-        if (!answers.has(key)) answers.set(key, ask(...about));
-        return answers.get(key);
+        const key = [name, ...args].join();
+        if (!cache.has(key)) cache.set(key, query(...args));
+        return cache.get(key);
       };
-      return [name, again] as const;
+      return [name, cachedQuery] as const;
     });
-    return { ...port, ...Object.fromEntries(remembered) };
+    return { ...port, ...Object.fromEntries(overrides) };
   };
 }
 
-/** As a run from here sees a cluster that lives faster: by its own clock it looks more often, and all is over sooner. */
+/** The clock of a run against a cluster that is `pace` times faster: it polls more often and finishes sooner. */
 function quickClock(clock: Clock, pace: number): Clock {
   const began = clock.now();
   const quick: Clock = {

@@ -10,16 +10,16 @@ import { isDone } from "../../provider/report/report";
 import type { Terminal } from "../command-line/terminal";
 import { drawRow, letters, type Picture, pictureOf, type Row, timeSpent } from "./picture";
 
-/** Waits that are shorter are not worth a line, in milliseconds. */
-const longMs = 30_000;
+/** Shorter waits are not listed. */
+const minWaitMs = 30_000;
 
-/** An upgrade, and its rehearsal where there was one. */
+/** An upgrade's report, and that of its rehearsal if there was one. */
 export interface ReportWithRehearsal {
   readonly report: UpgradeReport;
   readonly rehearsal: UpgradeReport | undefined;
 }
 
-/** The report for a terminal of so many columns. */
+/** Renders the report as text for a terminal. */
 export function describeReport(
   upgrade: ReportWithRehearsal,
   { columns, stdout: paint }: Pick<Terminal, "columns" | "stdout">,
@@ -46,7 +46,7 @@ export function describeReport(
   return `${lines.join("\n")}\n`;
 }
 
-/** Without control characters. Only errors and warnings keep their line breaks. */
+/** Escapes control characters. Only errors and warnings keep their line breaks. */
 export function forDisplay(report: UpgradeReport): UpgradeReport {
   const lines = (text: string): string => printable(text, { multiline: true });
   return {
@@ -87,7 +87,7 @@ export function titleOf({ cluster, nodes, to }: UpgradeReport): string {
     ...move("Talos", from("talosVersion"), to.talosVersion),
     ...move("Kubernetes", from("kubeletVersion"), to.kubernetesVersion),
   ];
-  return `${cluster}: ${moves.length === 0 ? "no other versions" : moves.join(", ")}`;
+  return `${cluster}: ${moves.length === 0 ? "no version change" : moves.join(", ")}`;
 }
 
 export function outcomeOf(report: UpgradeReport): string {
@@ -166,10 +166,10 @@ function describeMove(before: NodeSystem, after: NodeSystem | null): string {
     before.talosVersion === after.talosVersion
       ? after.talosVersion
       : `${before.talosVersion} → ${after.talosVersion}`;
-  return isOther ? `${text}, other schematic` : text;
+  return isOther ? `${text}, schematic changed` : text;
 }
 
-/** How near the rehearsal came. */
+/** Compares the rehearsal with the actual upgrade. */
 export function describeRehearsed(real: Picture, rehearsed: Picture): string {
   const namesIn = ({ rows }: Picture, of: Row["of"]): readonly string[] =>
     rows.filter((row) => row.of === of && row.bars.length > 0).map(({ name }) => name);
@@ -181,7 +181,7 @@ export function describeRehearsed(real: Picture, rehearsed: Picture): string {
   const paused = new Set([...namesIn(real, "workload"), ...namesIn(rehearsed, "workload")]);
   return [
     describeDuration(rehearsed.length),
-    `nodes in ${nodes[0] === nodes[1] ? "the same" : "another"} order`,
+    `nodes in ${nodes[0] === nodes[1] ? "the same" : "a different"} order`,
     ...[...paused].map(
       (name) => `${name} unavailable ${pauseIn(rehearsed, name)} (actual: ${pauseIn(real, name)})`,
     ),
@@ -195,7 +195,7 @@ export function factsOf(report: UpgradeReport, { rows }: Picture): readonly Fact
   const { checks, warnings, runs } = report;
   const waits = rows.flatMap(({ of, name, bars }) =>
     bars
-      .filter(({ from, until, why }) => why !== undefined && until - from >= longMs)
+      .filter(({ from, until, why }) => why !== undefined && until - from >= minWaitMs)
       .filter(({ does }) => does !== "installs" && does !== "reboots")
       .map(({ from, until, does, why = "" }): Fact => {
         const who = of === "cluster" ? does : `${name}, ${phaseName(does)}`;

@@ -1,13 +1,13 @@
 import { printable } from "../../provider/model/text";
 
-/** Markup that this file has made. Everything else is text. */
+/** Trusted markup. Everything else is escaped. */
 export class Html {
   constructor(readonly markup: string) {}
 }
 
 type Content = string | number | Html | readonly Content[] | undefined;
 
-/** Text that is put in stays text, whatever it says. */
+/** Template tag that escapes every interpolated value except `Html`. */
 export function html(parts: TemplateStringsArray, ...contents: readonly Content[]): Html {
   return new Html(String.raw({ raw: parts }, ...contents.map(markupOf)));
 }
@@ -19,6 +19,6 @@ function markupOf(content: Content): string {
   // A bidirectional control would reorder the text around it, also in the title.
   return printable(String(content), { multiline: true }).replace(
     /[&<>"']/g,
-    (letter) => `&#${letter.charCodeAt(0)};`,
+    (character) => `&#${character.charCodeAt(0)};`,
   );
 }

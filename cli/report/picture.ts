@@ -1,11 +1,11 @@
 import type { Stretch, Track } from "../../provider/model/timeline";
 import type { UpgradeReport } from "../../provider/model/state";
 
-/** An upgrade as rows of bars. Times are milliseconds from its beginning, without the time between its runs. */
+/** An upgrade as rows of bars. Times are milliseconds since its start, excluding the gaps between runs. */
 export interface Picture {
   readonly length: number;
   readonly rows: readonly Row[];
-  /** Where another run goes on. */
+  /** The times at which a later run resumed. */
   readonly seams: readonly number[];
 }
 
@@ -18,7 +18,7 @@ export interface Bar extends Pick<Stretch, "does" | "why"> {
   readonly until: number;
 }
 
-/** The cluster first, then its nodes in their turn, also those that nothing was done to, then the workloads that paused. */
+/** Rows: the cluster, all nodes in upgrade order (unchanged ones last), then the workloads that were unavailable. */
 export function pictureOf(report: Pick<UpgradeReport, "runs" | "tracks" | "nodes">): Picture {
   const spans = spansOf(report);
   const drawn = (at: number): number => {
@@ -90,14 +90,14 @@ function lastAtOrBefore(spans: readonly Span[], at: number): number {
   return low - 1;
 }
 
-/** How long somebody did this, in milliseconds. */
+/** Milliseconds spent in a phase, or in all phases. */
 export function timeSpent({ bars }: Row, does?: string): number {
   return bars
     .filter((bar) => does === undefined || bar.does === does)
     .reduce((sum, { from, until }) => sum + until - from, 0);
 }
 
-/** What each letter of a drawn row stands for. */
+/** The character that represents each phase. */
 export const letters: Readonly<Record<string, string>> = {
   waits: "·",
   drains: "░",
@@ -107,7 +107,7 @@ export const letters: Readonly<Record<string, string>> = {
   pauses: "×",
 };
 
-/** A row as letters. What is shorter than a letter is drawn all the same. */
+/** Draws a row as text. Every bar gets at least one character. */
 export function drawRow({ bars }: Row, length: number, columns: number): string {
   const drawn = Array<string>(columns).fill(" ");
   for (const { does, from, until } of bars) {

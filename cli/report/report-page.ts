@@ -15,7 +15,7 @@ import {
 import { Html, html } from "./html";
 import { type Bar, type Picture, pictureOf } from "./picture";
 
-/** One file that needs nothing else, for browsers and for paper. */
+/** A self-contained, printable HTML page. */
 export function page(title: string, content: Html): string {
   return html`<!doctype html>
     <html lang="en">
@@ -33,7 +33,7 @@ export function page(title: string, content: Html): string {
     </html> `.markup;
 }
 
-/** The report of an upgrade, below it the rehearsal where there was one. */
+/** The report of an upgrade, followed by its rehearsal if there was one. */
 export function reportPage(upgrade: ReportWithRehearsal): string {
   const report = forDisplay(upgrade.report);
   const rehearsal = upgrade.rehearsal && forDisplay(upgrade.rehearsal);
@@ -57,14 +57,14 @@ export function reportPage(upgrade: ReportWithRehearsal): string {
       ${
         rehearsed &&
         rehearsal &&
-        html`<h2>As it was rehearsed</h2>
+        html`<h2>Rehearsal</h2>
           <p>${describeRehearsed(picture, rehearsed)}</p>
           ${drawPicture(rehearsed, length, rehearsal)}`
       }`,
   );
 }
 
-/** A row of bars for the cluster, each node and each workload that pauses. The whole width is so many milliseconds. */
+/** Draws a row of bars for the cluster, each node and each unavailable workload. `width` is in milliseconds. */
 export function drawPicture(
   { rows, seams, length }: Picture,
   width: number,
@@ -120,7 +120,6 @@ function ticksFor(width: number): readonly number[] {
   );
 }
 
-/** Of all that this file draws. */
 export const style = new Html(`
 :root { color-scheme: light dark; --ink: light-dark(#1d2530, #dbe2ea); --faint: light-dark(#5c6876, #98a5b3); --line: light-dark(#dfe4ea, #333d49);
   --waits: light-dark(#c9d1da, #55616f); --drains: light-dark(#f0b74a, #d9a13a); --installs: light-dark(#5b9bd8, #4f8fcc);

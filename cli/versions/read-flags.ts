@@ -86,7 +86,7 @@ function readHypothetical({ texts, lists }: Given, { directory }: Terminal): Que
     },
     { environment: {}, programDirectory: directory, temporaryDirectories: [] },
   );
-  const sizeReason = `${JSON.stringify(nodes)} is not a cluster size: with --from, write control-plane nodes and workers, such as 3+2`;
+  const sizeReason = `${JSON.stringify(nodes)} is not a cluster size: with --from, use control-plane nodes plus workers, such as 3+2`;
   const validationErrors = [
     ...(from.kind === "invalid" ? from.validationErrors : []),
     ...(size === undefined ? [{ property: "--nodes", reason: sizeReason }] : []),

@@ -69,10 +69,10 @@ export async function writeStackVersions(
       if (origin !== undefined) throw refuse(`${name} ${origin}`);
     }
     if (edited.text === text) return { file, versions, changed: false };
-    const place = await placeOf(path);
+    const destination = await placeOf(path);
     // An atomic rename would replace it regardless.
-    if ((place.mode & 0o222) === 0) throw refuse("it is read-only");
-    await systemFiles.writeText(place.path, edited.text, place.mode);
+    if ((destination.mode & 0o222) === 0) throw refuse("it is read-only");
+    await systemFiles.writeText(destination.path, edited.text, destination.mode);
     return { file, versions, changed: true };
   } catch (error) {
     throw error instanceof FileError ? refuse(error.message) : error;

@@ -6,12 +6,12 @@ import type { SimulatedCluster } from "../../simulator/cluster/types";
 import type { Request } from "../../provider/model/request";
 import type { Simulation } from "./simulate";
 
-/** A cordon may be left by an earlier run, so only a whole story can judge cordons. */
+/** An earlier run may leave a cordon, so cordons are checked only across an entire scenario. */
 const withoutCordons: readonly Invariant[] = invariants.filter(
   ({ name }) => name !== "cordon-state-restored",
 );
 
-/** The referee for one of several runs. */
+/** The invariant checker for one of several runs. */
 export function watchOneRun(sim: SimulatedCluster, options: InvariantOptions): InvariantChecker {
   return attachChecker(sim, withoutCordons, options);
 }
@@ -20,7 +20,7 @@ export function assertDone(result: RunResult): void {
   assert.equal(result.kind === "failed" ? result.error.message : "done", "done");
 }
 
-/** Checks the versions in the world itself, not in our snapshot. */
+/** Checks the versions in the simulated cluster, not in our snapshot. */
 export function assertRuns(
   sim: SimulatedCluster,
   request: { readonly talosVersion: string; readonly kubernetesVersion: string },
@@ -56,7 +56,7 @@ export function mutations(sim: SimulatedCluster): readonly string[] {
 
 const attempts = 6;
 
-/** Runs again, with pauses, until the upgrade is done. Every error in between must be true. */
+/** Retries with pauses until the upgrade succeeds, checking the invariants of each run. */
 export async function resume(
   simulation: Simulation,
   request: Partial<Request> = {},

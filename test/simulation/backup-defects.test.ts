@@ -16,7 +16,7 @@ import { brokenLease } from "../support/bbolt-builder";
 import { assertNoViolation } from "./assertions";
 import { simulate, type Simulation } from "./simulate";
 
-/** The table in docs/safety.md: which level of proof notices which defect. */
+/** The table in docs/safety.md: which verification level detects which defect. */
 const noticedDefects = JSON.parse(
   readFileSync(join(projectRoot(), "test/simulation/noticed-defects.json"), "utf8"),
 ) as Readonly<Record<string, readonly ProofLevel[]>>;
@@ -33,13 +33,13 @@ interface Row {
 /** By the names in the table of docs/safety.md. */
 const rows: Readonly<Record<string, Row>> = {
   "cut off anywhere": {
-    defect: (snapshot, _world, number) =>
+    defect: (snapshot, _sim, number) =>
       snapshot.slice(0, Math.floor((snapshot.length * number) / 10)),
     times: 10,
   },
   // test/unit/provider/backup/verify/read-content.slow.test.ts tries all 10,000.
   "any of 10,000 single bytes changed": {
-    defect: (snapshot, _world, number) => {
+    defect: (snapshot, _sim, number) => {
       const changed = Uint8Array.from(snapshot);
       const at = Math.floor((snapshot.length * number) / 5);
       changed[at] = (changed[at] ?? 0) ^ (1 + number);
@@ -73,27 +73,27 @@ const rows: Readonly<Record<string, Row>> = {
   },
   // test/unit/provider/backup/verify/restore-snapshot.slow.test.ts shows what a real etcd says.
   "a lease that is none, below a checksum that is right": {
-    defect: (_snapshot, sim) => summedUp([...etcdBuckets(sim), brokenLease]),
+    defect: (_snapshot, sim) => withChecksum([...etcdBuckets(sim), brokenLease]),
     times: 1,
   },
 };
 
-describe("a backup that is none", function () {
+describe("a corrupt backup", function () {
   it("has a row in the table for each defect", () => {
     assert.deepEqual(Object.keys(noticedDefects), Object.keys(rows));
   });
 
   for (const level of proofLevels) {
-    it(`${level}: nothing wrong lets the run go on`, async () => {
-      assert.equal(await isNoticed(level, (snapshot) => snapshot), false);
+    it(`${level}: a valid snapshot lets the run continue`, async () => {
+      assert.equal(await isDetected(level, (snapshot) => snapshot), false);
     });
 
     for (const [name, { defect, times }] of Object.entries(rows)) {
       const shouldNotice = noticedDefects[name]?.includes(level) === true;
-      const end = shouldNotice ? "stops the run with nothing touched" : "lets the run go on";
+      const end = shouldNotice ? "stops the run before any change" : "is not detected";
       it(`${level}: ${name} (${times}) ${end}`, async () => {
         for (let number = 0; number < times; number += 1) {
-          const found = await isNoticed(level, (snapshot, sim) => defect(snapshot, sim, number));
+          const found = await isDetected(level, (snapshot, sim) => defect(snapshot, sim, number));
           assert.equal(found, shouldNotice, `${name} ${number}`);
         }
       });
@@ -102,7 +102,7 @@ describe("a backup that is none", function () {
 });
 
 /** True if the run stops at the backup without touching the cluster. Otherwise it must succeed. */
-async function isNoticed(
+async function isDetected(
   backupProof: ProofLevel,
   defect: (snapshot: Uint8Array, sim: SimulatedCluster) => Uint8Array,
 ): Promise<boolean> {
@@ -118,16 +118,16 @@ async function isNoticed(
   return true;
 }
 
-interface Ran {
+interface BackupRun {
   readonly result: RunResult;
-  /** Changes of the cluster. */
+  /** Mutations of the cluster. */
   readonly changes: readonly string[];
 }
 
 async function runWith(
   { sim, start, settle }: Simulation,
   defect: (snapshot: Uint8Array) => Uint8Array,
-): Promise<Ran> {
+): Promise<BackupRun> {
   const { upgrade, ports } = start();
   const begun = sim.log.length;
   const talosctl: Ports["talosctl"] = {
@@ -160,10 +160,10 @@ function withEntries(
   const buckets = etcdBuckets(sim).map((bucket) =>
     bucket.name === "key" ? { ...bucket, entries: change(bucket.entries) } : bucket,
   );
-  return summedUp(buckets);
+  return withChecksum(buckets);
 }
 
-function summedUp(buckets: readonly Bucket[]): Uint8Array {
+function withChecksum(buckets: readonly Bucket[]): Uint8Array {
   const database = writeDatabase([...buckets]);
   return Buffer.concat([database, createHash("sha256").update(database).digest()]);
 }

@@ -12,19 +12,19 @@ import { timelineOf, type Told } from "./runner/timeline";
 import { generateScenario } from "./scenario/generate-scenario";
 import type { Scenario } from "./scenario/scenario";
 
-const usage = `Upgrades of simulated clusters, told from seeds.
+const usage = `Simulates cluster upgrades, generated from seeds.
 
-  npm run simulate -- --seed N                 replays one story with its timeline
-  npm run simulate -- --story '<json>'         replays a story that is given as data
-  npm run simulate -- --runs N [--from N]      tells so many stories on every core, and stops at the first that fails
-  npm run simulate -- --minutes M [--from N]   the same for so long
-  npm run simulate -- --reference N [--from N] upgrades so many reference clusters without faults, and counts the outcomes
+  npm run simulate -- --seed N                 replay one scenario and print its timeline
+  npm run simulate -- --scenario '<json>'      replay a scenario given as JSON
+  npm run simulate -- --runs N [--from N]      run N scenarios on all cores, stopping at the first failure
+  npm run simulate -- --minutes M [--from N]   the same, for M minutes
+  npm run simulate -- --reference N [--from N] upgrade N reference clusters without faults and count the outcomes
 
   npm run simulate -- --interrupt "3+2 legacy both one hop" --by "kill -9" [--event N]
-                                               interrupts this run at each of its events, or tells what follows from one
+                                               interrupt this run at every event, or print the timeline for one
 `;
 
-function say(text: string): void {
+function print(text: string): void {
   process.stdout.write(`${text}\n`);
 }
 
@@ -48,7 +48,7 @@ function readArguments() {
   try {
     return parseArgs({ options, allowNegative: true }).values;
   } catch (error) {
-    say(error instanceof Error ? error.message : String(error));
+    print(error instanceof Error ? error.message : String(error));
     return undefined;
   }
 }
@@ -56,7 +56,7 @@ function readArguments() {
 async function main(): Promise<number> {
   const values = readArguments();
   if (values?.help === true) {
-    say(usage);
+    print(usage);
     return 0;
   }
   if (values?.interrupt !== undefined) return interrupt(values.interrupt, values.by, values.event);
@@ -66,7 +66,7 @@ async function main(): Promise<number> {
   if (scenario !== undefined) return replay(JSON.parse(scenario) as Scenario);
   if (values?.seed !== undefined) return replaySeed(Number(values.seed), values.shrink);
   if (values?.runs === undefined && values?.minutes === undefined) {
-    say(usage);
+    print(usage);
     return 2;
   }
   return search({
@@ -79,31 +79,29 @@ async function main(): Promise<number> {
 async function replaySeed(seed: number, shrinks: boolean): Promise<number> {
   const scenario = generateScenario(seed);
   const code = await replay(scenario);
-  if (code !== 0 && shrinks) await sayShrunk(scenario);
+  if (code !== 0 && shrinks) await printShrunk(scenario);
   return code;
 }
 
 async function replay(scenario: Scenario): Promise<number> {
-  say(`the story: ${JSON.stringify(scenario)}\n`);
+  print(`Scenario: ${JSON.stringify(scenario)}\n`);
   try {
-    const { ends } = await runScenario(scenario, sayTold);
-    say(
-      `\nIt went as it must: ${ends.map(({ kind, codes }) => [kind, ...codes].join(" ")).join(" → ")}.`,
-    );
+    const { ends } = await runScenario(scenario, printEvent);
+    print(`\nPASSED: ${ends.map(({ kind, codes }) => [kind, ...codes].join(" ")).join(" → ")}.`);
     return 0;
   } catch (error) {
-    say(`\nIT FAILED: ${error instanceof Error ? error.message : String(error)}`);
+    print(`\nFAILED: ${error instanceof Error ? error.message : String(error)}`);
     return 1;
   }
 }
 
-function sayTold(told: Told): void {
-  say(timelineOf(told));
+function printEvent(event: Told): void {
+  print(timelineOf(event));
 }
 
-async function sayShrunk(scenario: Scenario): Promise<void> {
+async function printShrunk(scenario: Scenario): Promise<void> {
   const smallest = await shrink(scenario, async (each) => (await tryScenario(each)).failure);
-  say(`\nThe simplest story that fails in the same way:\n${commandFor(smallest)}`);
+  print(`\nThe smallest scenario with the same failure:\n${commandFor(smallest)}`);
 }
 
 interface Search {
@@ -126,17 +124,17 @@ async function search({ first, runs, minutes }: Search): Promise<number> {
       return bad === undefined && elapsed() < minutes * 60;
     },
   });
-  for (const line of histogram(tallyOf(all), elapsed())) say(line);
+  for (const line of histogram(tallyOf(all), elapsed())) print(line);
   if (bad === undefined) return 0;
-  say(`\nSeed ${bad.seed} fails: ${bad.tried.failure ?? ""}`);
-  say(`npm run simulate -- --seed ${bad.seed}`);
-  await sayShrunk(generateScenario(bad.seed));
+  print(`\nSeed ${bad.seed} fails: ${bad.tried.failure ?? ""}`);
+  print(`npm run simulate -- --seed ${bad.seed}`);
+  await printShrunk(generateScenario(bad.seed));
   return 1;
 }
 
 async function reference(first: number, count: number): Promise<number> {
   const tally = await tallySeeds(first, count);
-  say(JSON.stringify(tally, undefined, 2));
+  print(JSON.stringify(tally, undefined, 2));
   return tally.stoppedHalfWay.length + tally.otherFailures.length === 0 ? 0 : 1;
 }
 
@@ -144,12 +142,12 @@ async function interrupt(name: string, by: string, event?: string): Promise<numb
   const row = rowNamed(name);
   const interruption = interruptionNamed(by);
   if (event === undefined) {
-    const played = await playRow(row, interruption);
-    say([...tableLines("every event", [played]), ...played.failures].join("\n"));
-    return played.failures.length === 0 ? 0 : 1;
+    const result = await playRow(row, interruption);
+    print([...tableLines("every event", [result]), ...result.failures].join("\n"));
+    return result.failures.length === 0 ? 0 : 1;
   }
-  const end = await playCell(row, interruption, Number(event), sayTold);
-  say(`\nIt went as it must: ${JSON.stringify(end)}`);
+  const end = await playCell(row, interruption, Number(event), printEvent);
+  print(`\nPASSED: ${JSON.stringify(end)}`);
   return 0;
 }
 
@@ -158,7 +156,7 @@ main().then(
     process.exitCode = code;
   },
   (error: unknown) => {
-    say(error instanceof Error ? (error.stack ?? error.message) : String(error));
+    print(error instanceof Error ? (error.stack ?? error.message) : String(error));
     process.exitCode = 1;
   },
 );

@@ -22,12 +22,9 @@ function writesTo({ sim }: Simulation): number {
 }
 
 /** Three runs with the same request must all be refused with this code. */
-async function assertThreePlainRunsLeaveItAlone(
-  simulation: Simulation,
-  code: string,
-): Promise<void> {
+async function assertRunsAreRefused(simulation: Simulation, code: string): Promise<void> {
   const writes = writesTo(simulation);
-  const marks = nodeAnnotations(simulation.sim, node);
+  const annotations = nodeAnnotations(simulation.sim, node);
   for (let time = 0; time < 3; time += 1) {
     const watch = watchOneRun(simulation.sim, {});
     const result = await simulation.start().run();
@@ -38,7 +35,7 @@ async function assertThreePlainRunsLeaveItAlone(
     simulation.clock.advance(300_000);
   }
   assert.equal(writesTo(simulation), writes);
-  assert.deepEqual(nodeAnnotations(simulation.sim, node), marks);
+  assert.deepEqual(nodeAnnotations(simulation.sim, node), annotations);
   assertNoViolation(simulation.sim);
 }
 
@@ -65,14 +62,14 @@ async function assertFails(simulation: Simulation, code: string): Promise<void> 
 /** Calls `then` at the next boot of the machine. */
 function onNextBoot({ sim, clock }: Simulation, then: () => void): void {
   const boots = sim.nodes.get(node)?.bootCount ?? 0;
-  const look = (): void => {
+  const poll = (): void => {
     if ((sim.nodes.get(node)?.bootCount ?? 0) > boots) {
       then();
       return;
     }
-    clock.after(100, look);
+    clock.after(100, poll);
   };
-  look();
+  poll();
 }
 
 /** Kills the process when the node boots, then leaves the node alone for a while. */
@@ -89,16 +86,16 @@ async function runUntilKilledByBoot(simulation: Simulation): Promise<void> {
 }
 
 describe("a node that fell back", () => {
-  it("to its old slot is left alone by three plain runs, and tried again by its name", async function () {
+  it("to its old slot is skipped by three runs, and retried with retry-fallback", async function () {
     const simulation = simulate();
     const clear = armFault(simulation.sim, { kind: "boot-fallback", node });
     await assertFails(simulation, "NODE_FELL_BACK");
     clear();
-    await assertThreePlainRunsLeaveItAlone(simulation, "NODE_FELL_BACK_BEFORE");
+    await assertRunsAreRefused(simulation, "NODE_FELL_BACK_BEFORE");
     await assertConverges(simulation);
   });
 
-  it("is tried with another image without being named", async function () {
+  it("is retried with a different image without retry-fallback", async function () {
     const simulation = simulate();
     const clear = armFault(simulation.sim, { kind: "boot-fallback", node });
     await assertFails(simulation, "NODE_FELL_BACK");
@@ -110,7 +107,7 @@ describe("a node that fell back", () => {
     assertRuns(sim, { ...request, talosVersion: "1.13.9" });
   });
 
-  it("with another schematic is left alone", async function () {
+  it("to a different schematic is not retried", async function () {
     const simulation = simulate({ request: { schematicId: requested } });
     const machine = simulation.sim.nodes.get(node);
     assert.ok(machine);
@@ -120,39 +117,39 @@ describe("a node that fell back", () => {
       machine.running = { ...machine.running, schematicId, extensions };
     });
     await assertFails(simulation, "NODE_CAME_BACK_DIFFERENT");
-    await assertThreePlainRunsLeaveItAlone(simulation, "NODE_FELL_BACK_BEFORE");
+    await assertRunsAreRefused(simulation, "NODE_FELL_BACK_BEFORE");
     await assertConverges(simulation);
   });
 
-  it("without its extensions is left alone, and its retry brings them back", async function () {
+  it("without its extensions is not retried until allowed, and the retry restores them", async function () {
     const simulation = simulate();
     const clear = armFault(simulation.sim, { kind: "extensions-lost", node });
     const had = simulation.sim.nodes.get(node)?.running.extensions;
     await assertFails(simulation, "NODE_CAME_BACK_DIFFERENT");
     clear();
-    await assertThreePlainRunsLeaveItAlone(simulation, "NODE_FELL_BACK_BEFORE");
+    await assertRunsAreRefused(simulation, "NODE_FELL_BACK_BEFORE");
     assert.notDeepEqual(simulation.sim.nodes.get(node)?.running.extensions, had);
     await assertConverges(simulation);
     assert.deepEqual(simulation.sim.nodes.get(node)?.running.extensions, had);
   });
 
-  it("without its extensions is known where the run was killed before it could see it", async function () {
+  it("without its extensions is detected even if the run was killed before it saw that", async function () {
     const simulation = simulate();
     const { sim } = simulation;
     const clear = armFault(sim, { kind: "extensions-lost", node });
     const had = sim.nodes.get(node)?.running.extensions;
     await runUntilKilledByBoot(simulation);
     clear();
-    await assertThreePlainRunsLeaveItAlone(simulation, "NODE_FELL_BACK_BEFORE");
+    await assertRunsAreRefused(simulation, "NODE_FELL_BACK_BEFORE");
     await assertConverges(simulation);
     assert.deepEqual(sim.nodes.get(node)?.running.extensions, had);
   });
 
-  it("or did not come back at all is left alone, and its mark goes when it runs its image", async function () {
+  it("or stayed down is not retried, and its annotation is removed once it runs the new image", async function () {
     const simulation = simulate();
     const clear = armFault(simulation.sim, { kind: "node-stays-down", node });
     await assertFails(simulation, "NODE_NOT_BACK");
-    await assertThreePlainRunsLeaveItAlone(simulation, "NODE_UNREADABLE");
+    await assertRunsAreRefused(simulation, "NODE_UNREADABLE");
     clear();
     simulation.clock.advance(600_000);
     assertDone(await simulation.start().run());
@@ -161,7 +158,7 @@ describe("a node that fell back", () => {
     await assertSettled(simulation);
   });
 
-  it("and came back late on its old slot is left alone as well", async function () {
+  it("and returned late on its old slot is not retried", async function () {
     const simulation = simulate();
     const returns = armFault(simulation.sim, { kind: "node-stays-down", node });
     const boots = armFault(simulation.sim, { kind: "boot-fallback", node });
@@ -169,18 +166,18 @@ describe("a node that fell back", () => {
     returns();
     simulation.clock.advance(600_000);
     boots();
-    await assertThreePlainRunsLeaveItAlone(simulation, "NODE_FELL_BACK_BEFORE");
+    await assertRunsAreRefused(simulation, "NODE_FELL_BACK_BEFORE");
     await assertConverges(simulation);
   });
 
-  it("is known as one where the run was killed before it could see it", async function () {
+  it("is detected even if the run was killed before it saw the fallback", async function () {
     const simulation = simulate();
     const { sim } = simulation;
     const clear = armFault(sim, { kind: "boot-fallback", node });
     await runUntilKilledByBoot(simulation);
     clear();
     assert.equal(nodeAnnotations(sim, node)[fallbackMark], undefined);
-    await assertThreePlainRunsLeaveItAlone(simulation, "NODE_FELL_BACK_BEFORE");
+    await assertRunsAreRefused(simulation, "NODE_FELL_BACK_BEFORE");
     await assertConverges(simulation);
   });
 });

@@ -56,8 +56,8 @@ describe("simulated faults", () => {
   for (const move of [legacy, lifecycle]) {
     for (const kind of kinds) {
       const hit = kind === "etcd-alarm" ? nodes.slice(0, 2) : nodes;
-      it(`${kind} on nodes of each kind, ${move.api} API: stops with the true reason, goes on when lifted`, async () => {
-        for (const node of hit) await play({ kind, node }, move, expectedCode(kind, move));
+      it(`${kind} on nodes of each kind, ${move.api} API: fails with the right code, resumes once it is cleared`, async () => {
+        for (const node of hit) await runWithFault({ kind, node }, move, expectedCode(kind, move));
       });
     }
 
@@ -65,7 +65,11 @@ describe("simulated faults", () => {
       const simulation = simulateMove(move);
       const { schematic } = simulation.sim.options;
       const reference = `factory.talos.dev/metal-installer/${schematic?.id ?? ""}:v${move.to}`;
-      await playOn(simulation, { kind: "image-missing", reference }, "IMAGE_NOT_PULLED");
+      await assertFailsThenResumes(
+        simulation,
+        { kind: "image-missing", reference },
+        "IMAGE_NOT_PULLED",
+      );
       assertRuns(simulation.sim, { talosVersion: move.to, kubernetesVersion: "1.35.1" });
     });
   }
@@ -78,13 +82,17 @@ function simulateMove(move: Move): Simulation {
   });
 }
 
-async function play(fault: Fault, move: Move, code: ErrorCode): Promise<void> {
+async function runWithFault(fault: Fault, move: Move, code: ErrorCode): Promise<void> {
   const simulation = simulateMove(move);
-  await playOn(simulation, fault, code);
+  await assertFailsThenResumes(simulation, fault, code);
   assertRuns(simulation.sim, { talosVersion: move.to, kubernetesVersion: "1.35.1" });
 }
 
-async function playOn(simulation: Simulation, fault: Fault, code: ErrorCode): Promise<void> {
+async function assertFailsThenResumes(
+  simulation: Simulation,
+  fault: Fault,
+  code: ErrorCode,
+): Promise<void> {
   const { sim, clock } = simulation;
   const clear = armFault(sim, fault);
   clock.advance(60_000);
@@ -94,8 +102,8 @@ async function playOn(simulation: Simulation, fault: Fault, code: ErrorCode): Pr
   assert.equal(failed.kind, "failed", `${JSON.stringify(fault)} was not noticed`);
   assert.equal(failed.error.code, code, failed.error.message);
   if ("node" in fault && code !== "PLAN_REFUSED") {
-    const told = code === "HEALTH_CHECK_FAILED" || failed.error.message.includes(fault.node);
-    assert.ok(told, failed.error.message);
+    const namesNode = code === "HEALTH_CHECK_FAILED" || failed.error.message.includes(fault.node);
+    assert.ok(namesNode, failed.error.message);
   }
   assert.deepEqual(cordonedNodes(sim), []);
   clear();

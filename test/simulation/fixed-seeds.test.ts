@@ -3,7 +3,7 @@ import { defaultDurations } from "../../simulator/cluster/create-cluster";
 import { runScenario } from "./runner/run-scenario";
 import { scenarioOf, type Occasion, type PlannedFault, type Scenario } from "./scenario/scenario";
 
-/** What a story has in addition to its nodes and versions. */
+/** What a scenario has in addition to its nodes and versions. */
 interface Details extends Partial<Pick<Scenario, "defects" | "faults" | "deeds" | "kills">> {
   readonly sim?: Scenario["sim"];
   readonly request?: Properties;
@@ -22,7 +22,7 @@ const tolerant = {
 };
 
 /**
- * Stories that found a bug, reduced to the minimum. Do not remove them. `cluster` has the seed, the nodes (control
+ * Minimal scenarios that found a bug. Do not remove them. `cluster` has the seed, the nodes (control
  * plane + workers), and the versions (Talos/Kubernetes) before and after.
  */
 const fixedSeeds: readonly (readonly [bug: string, cluster: string, Details])[] = [
@@ -60,7 +60,7 @@ const fixedSeeds: readonly (readonly [bug: string, cluster: string, Details])[] 
     },
   ],
   [
-    "the cordon of a killed run made the rehearsal refuse every later run, although only a run could lift it",
+    "the cordon of a killed run made the preflight checks refuse every later run, although only a run could remove it",
     "2513 1+2 1.12.0/1.34.1 1.13.0/1.35.1",
     {
       request: { allow: ["control-plane-downtime", "etcd-minor-crossing"] },
@@ -87,7 +87,7 @@ const fixedSeeds: readonly (readonly [bug: string, cluster: string, Details])[] 
     },
   ],
   [
-    "a node that an operator uncordoned during its upgrade kept the mark of Talos and failed all later checks",
+    "a node that an operator uncordoned during its upgrade kept Talos's annotation and failed all later checks",
     "2522 1+2 1.12.0/1.34.1 1.13.0/1.35.1",
     {
       sim: {
@@ -118,7 +118,7 @@ const fixedSeeds: readonly (readonly [bug: string, cluster: string, Details])[] 
     },
   ],
   [
-    "etcd counted as unsafe because a member was asked at its old address until the deadline",
+    "etcd counted as unsafe because a member was queried at its old address until the deadline",
     "4303 3+0 1.13.0/1.34.1 1.13.9/1.34.3",
     {
       faults: [
@@ -217,12 +217,12 @@ const fixedSeeds: readonly (readonly [bug: string, cluster: string, Details])[] 
     },
   ],
   [
-    "the referee rejected a true refusal: two members cannot be downgraded to a release without the lifecycle API",
+    "the oracle rejected a correct refusal: two members cannot be downgraded to a release without the lifecycle API",
     "10249 2+0 1.13.0/1.34.1 1.11.0/1.33.1",
     { request: { upgradeType: "os" } },
   ],
   [
-    "the referee rejected a true refusal: a lease that a run with a fast clock could not release seems held",
+    "the oracle rejected a correct refusal: a lease that a run with a fast clock could not release seems held",
     "10936 3+0 1.12.0/1.34.1 1.13.0/1.35.1",
     {
       defects: [{ kind: "bare-pod", node: "demo-control-plane-1" }],
@@ -268,7 +268,7 @@ const fixedSeeds: readonly (readonly [bug: string, cluster: string, Details])[] 
   ],
 ];
 
-/** A fault that begins at once and lasts until the world calms down, unless `when` says otherwise. */
+/** A fault that begins at once and lasts until all faults are cleared, unless `when` overrides that. */
 function plan(fault: PlannedFault["fault"], when: Partial<PlannedFault> = {}): PlannedFault {
   return { fault, begins: atOnce, ...when };
 }
@@ -300,7 +300,7 @@ function scenarioFor(cluster: string, { sim, request, ...events }: Details): Sce
   });
 }
 
-describe("stories that once failed", () => {
+describe("regression scenarios", () => {
   for (const [bug, cluster, details] of fixedSeeds)
     it(bug, () => runScenario(scenarioFor(cluster, details)));
 });

@@ -22,7 +22,7 @@ describe("upgrades that need a hazard", () => {
     return { ...simulation, engine, result };
   }
 
-  it("a schematic alone is a hop that the booted schematic proves", async () => {
+  it("changing only the schematic is a hop, verified by the booted schematic", async () => {
     const sim = {
       talosVersion: "1.13.0",
       kubernetesVersion: "1.35.1",
@@ -42,7 +42,7 @@ describe("upgrades that need a hazard", () => {
     ["1.12.11", "1.11.6"],
     ["1.13.9", "1.13.0"],
   ] as const) {
-    it(`Talos goes back from ${from} to ${to} where that is allowed`, async () => {
+    it(`Talos is downgraded from ${from} to ${to} if allowed`, async () => {
       const done = await run(
         {
           sim: { talosVersion: from, kubernetesVersion: "1.34.1" },
@@ -58,7 +58,7 @@ describe("upgrades that need a hazard", () => {
     });
   }
 
-  it("Talos skips a minor where that is allowed", async () => {
+  it("Talos skips a minor if allowed", async () => {
     const done = await run(
       {
         sim: { talosVersion: "1.11.6", kubernetesVersion: "1.34.1" },
@@ -73,7 +73,7 @@ describe("upgrades that need a hazard", () => {
     assertRuns(done.sim, { talosVersion: "1.13.0", kubernetesVersion: "1.34.1" });
   });
 
-  it("guarded pods are deleted at the deadline, told and noted, where that is allowed", async () => {
+  it("pods covered by a PDB are deleted at the deadline, with a warning, if allowed", async () => {
     const web = { namespace: "default", name: "web", replicas: 2, minAvailable: 2 };
     const options = {
       sim: { kubernetesVersion: "1.35.1", workloads: [web] },
@@ -88,7 +88,7 @@ describe("upgrades that need a hazard", () => {
     assert.ok(warned.length > 0);
   });
 
-  it("a damaged backup is told and noted, and no end, where that is allowed", async () => {
+  it("a damaged backup is reported and the run continues, if allowed", async () => {
     const simulation = simulate({ request: { allow: ["unproven-backup"] } });
     const checker = watchInvariants(simulation.sim, { backupMayBeDamaged: true });
     const engine = simulation.start({
@@ -113,7 +113,7 @@ describe("a talosctl that misbehaves", () => {
         ["1.12.0", "1.13.0"],
         ["1.13.0", "1.13.9"],
       ] as const) {
-        it(`${command} ${fault} from ${from}: what is seen decides, and the run is done`, async () => {
+        it(`${command} ${fault} from ${from}: the observed state decides, and the run succeeds`, async () => {
           const { sim, start, clock, ...simulation } = simulate({
             sim: { seed: 5, talosVersion: from },
             request: { talosVersion: to },

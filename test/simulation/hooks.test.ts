@@ -57,7 +57,7 @@ describe("hooks of a run that is killed", () => {
     "Compare the talosctl client",
     "afterRun hook",
   ]) {
-    it(`are made up for by the next one: killed at "${until}"`, async () => {
+    it(`are completed by the next run: killed at "${until}"`, async () => {
       const stage = await openStage(scenario);
       const stack = newStack();
       const calls: string[] = [];
@@ -67,7 +67,7 @@ describe("hooks of a run that is killed", () => {
         isDone = await runUp(stage, { name: `run-${run}`, stack, calls });
       assert.ok(isDone);
       assert.equal(calls.at(-1), "clear", calls.join());
-      // The next run must clear first what the killed run has set.
+      // The next run must first clear what the killed run set.
       assert.doesNotMatch(calls.join(), /set,set/);
     });
   }

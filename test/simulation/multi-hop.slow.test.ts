@@ -25,7 +25,7 @@ interface Shape {
 const small: Shape = { controlPlanes: 1, workers: 1 };
 const usual: Shape = { controlPlanes: 3, workers: 2 };
 
-describe("simulated journeys from Talos 1.9.5 with Kubernetes 1.30.4 to 1.13.0 with 1.36.1", () => {
+describe("multi-hop upgrades from Talos 1.9.5 with Kubernetes 1.30.4 to 1.13.0 with 1.36.1", () => {
   for (const [shape, seeds] of [
     [small, [1, 2, 3, 4, 5, 6]],
     [usual, [1, 2]],
@@ -39,10 +39,10 @@ describe("simulated journeys from Talos 1.9.5 with Kubernetes 1.30.4 to 1.13.0 w
         const result = await engine.run();
         assertDone(result);
         checker.finish();
-        await assertArrived(simulation);
-        const told = engine.ports.reporter.lines.filter(({ text }) => /^Hop \d/.test(text));
+        await assertUpgraded(simulation);
+        const hopLines = engine.ports.reporter.lines.filter(({ text }) => /^Hop \d/.test(text));
         assert.deepEqual(
-          told.map(({ text }) => text.replace(/ \(.*/, "")),
+          hopLines.map(({ text }) => text.replace(/ \(.*/, "")),
           farHops.map((hop, index) => `Hop ${index + 1} of ${farHops.length}: ${hop}`),
         );
         const snapshots = sim.log.filter(({ action }) => action === "etcd-snapshot");
@@ -56,27 +56,27 @@ describe("simulated journeys from Talos 1.9.5 with Kubernetes 1.30.4 to 1.13.0 w
   }
 });
 
-describe("journeys that are interrupted at a hop", () => {
+describe("multi-hop upgrades that are interrupted", () => {
   for (const [index, hop] of farHops.entries()) {
-    it(`killed as it begins, they arrive when run again: ${hop}`, async () => {
+    it(`resume after a kill at the start of a hop: ${hop}`, async () => {
       const simulation = simulateMultiHop(index + 1, small);
       await interruptAt(simulation, index + 1, (kill) => {
         kill();
       });
       await resume(simulation);
-      await assertArrived(simulation);
+      await assertUpgraded(simulation);
     });
   }
 
   for (const seed of [1, 2, 3, 4, 5, 6, 7, 8]) {
-    it(`killed somewhere within a hop, they arrive when run again: seed ${seed}`, async () => {
+    it(`resume after a kill during a hop: seed ${seed}`, async () => {
       const simulation = simulateMultiHop(seed, seed % 4 === 0 ? usual : small);
       const random = seededRandom(seed * 13);
       await interruptAt(simulation, 1 + random.integer(farHops.length), (kill) => {
         simulation.clock.after(random.integer(400_000), kill);
       });
       await resume(simulation);
-      await assertArrived(simulation);
+      await assertUpgraded(simulation);
     });
   }
 
@@ -90,7 +90,7 @@ describe("journeys that are interrupted at a hop", () => {
   ];
   for (const [index, kind] of kinds.entries()) {
     for (const seed of [1, 2]) {
-      it(`stopped by ${kind}, they arrive when it is lifted: seed ${seed}`, async () => {
+      it(`resume once ${kind} is cleared: seed ${seed}`, async () => {
         const simulation = simulateMultiHop(seed, small);
         const node = "demo-control-plane-1";
         const hop = 2 + seededRandom(seed * 19 + index).integer(farHops.length - 3);
@@ -102,13 +102,13 @@ describe("journeys that are interrupted at a hop", () => {
         clear();
         simulation.clock.advance(600_000);
         await resume(simulation, { retryFallback: [node] });
-        await assertArrived(simulation);
+        await assertUpgraded(simulation);
       });
     }
   }
 });
 
-/** A cluster at the start of the journey, drawn from the seed. */
+/** A cluster on the initial versions, generated from the seed. */
 function simulateMultiHop(seed: number, shape: Shape): Simulation {
   const random = seededRandom(seed);
   // A single voter loses quorum with each reboot, and etcd cannot go back across a minor.
@@ -127,7 +127,7 @@ function simulateMultiHop(seed: number, shape: Shape): Simulation {
   });
 }
 
-/** A budget can be kept only if evicted pods have another node to go to. */
+/** A PDB can be satisfied only if evicted pods have another node to go to. */
 function drawWorkload(random: Random, { workers }: Shape) {
   const replicas = 2 + random.integer(3);
   const minAvailable = workers > 1 ? 1 + random.integer(replicas - 1) : undefined;
@@ -164,7 +164,7 @@ async function interruptAt(
   return result;
 }
 
-async function assertArrived(simulation: Simulation): Promise<void> {
+async function assertUpgraded(simulation: Simulation): Promise<void> {
   assertNoViolation(simulation.sim);
   assertRuns(simulation.sim, farRequest);
   assert.deepEqual(cordonedNodes(simulation.sim), []);

@@ -67,8 +67,8 @@ async function runUp(
   return run;
 }
 
-describe("a run that lives on the cluster which it upgrades", () => {
-  it("is refused while its own node is due, by the names of pod and node", async () => {
+describe("a run inside the cluster that it upgrades", () => {
+  it("is refused while its own node is pending, and names the pod and the node", async () => {
     const stage = await openStage(scenario);
     const node = nodeOf(workspaceOf(stage));
     const { outcome } = await runUp(stage, { where: "pod" });
@@ -82,7 +82,7 @@ describe("a run that lives on the cluster which it upgrades", () => {
     );
   });
 
-  it("goes round its own node, and upgrades that one after the pod has moved", async () => {
+  it("can upgrade the other nodes, leaving its own to a run from outside", async () => {
     const stage = await openStage(scenario);
     const { sim } = stage;
     const all = [...sim.nodes.keys()];
@@ -96,7 +96,7 @@ describe("a run that lives on the cluster which it upgrades", () => {
     assertReached(sim, stage.request, all);
   });
 
-  it("is warned where nothing proves which pod it is; what its drain ends is taken up from outside", async () => {
+  it("warns if it cannot identify its pod, and is resumed from outside after evicting itself", async () => {
     const stage = await openStage(scenario);
     const { outcome, lines } = await runUp(stage, { where: "pod without token" });
     assert.equal(outcome, undefined, "it was evicted by itself");

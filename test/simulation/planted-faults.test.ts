@@ -83,7 +83,7 @@ const problems = {
 
 type Row = readonly [keyof typeof clusters, keyof typeof problems, keyof typeof moments];
 
-/** Each story has one problem, at a moment at which only one check of the engine can notice it. */
+/** Each scenario has one problem, at a moment at which only one check of the engine can notice it. */
 const planted: readonly Row[] = [
   ["Talos 1.12", "nothing is wrong", "all the time"],
   ["Talos 1.13", "nothing is wrong", "all the time"],
@@ -118,7 +118,7 @@ describe("one problem in a quiet cluster delays the upgrade, but does not break 
         deeds: deed ? [{ deed, begins }] : [],
       });
       const { fired, ends } = await runScenario(scenario);
-      if (fault) assert.ok(fault.kind in fired, "it never struck");
+      if (fault) assert.ok(fault.kind in fired, "the fault never fired");
       assert.equal(ends.at(-1)?.kind, "done");
     });
   }

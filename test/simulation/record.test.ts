@@ -22,7 +22,7 @@ import {
 
 const node = "demo-worker-1";
 const requested = "1.13.0";
-const place = { namespace: "kube-system", name: "pulumi-talos-upgrade" };
+const leaseKey = { namespace: "kube-system", name: "pulumi-talos-upgrade" };
 
 function openFive(request: Properties = {}, sim: Scenario["sim"] = {}): Promise<Stage> {
   const from = { talosVersion: "1.12.0", kubernetesVersion: "1.34.1" };
@@ -42,41 +42,41 @@ const pathOf = (stage: Stage): string =>
   join(programDirectory, "talos-backups", `journal-${uidOf(stage)}.json`);
 
 function recordIn({ sim }: Stage): string | undefined {
-  const lease = sim.kubernetes.get("Lease", place.namespace, place.name);
+  const lease = sim.kubernetes.get("Lease", leaseKey.namespace, leaseKey.name);
   return lease?.metadata.annotations?.[recordMark];
 }
 
 /** A record from an earlier run. */
 function leave(stage: Stage, text: string): void {
-  const metadata = { ...place, annotations: { [recordMark]: text } };
+  const metadata = { ...leaseKey, annotations: { [recordMark]: text } };
   const lease = { apiVersion: "coordination.k8s.io/v1", kind: "Lease", metadata, spec: {} };
   stage.sim.kubernetes.create(lease);
   stage.sim.log.length = 0;
 }
 
 function removeLease({ sim }: Stage): void {
-  sim.kubernetes.delete("Lease", place.namespace, place.name);
+  sim.kubernetes.delete("Lease", leaseKey.namespace, leaseKey.name);
 }
 
 /** A journal of an earlier release, which used a ConfigMap or a file. */
 function leaveJournal(stage: Stage, where: "ConfigMap" | "file", text: string): void {
-  const metadata = { ...place, name: `${place.name}-journal` };
+  const metadata = { ...leaseKey, name: `${leaseKey.name}-journal` };
   const data = { "journal.json": text };
   if (where === "file") stage.files.writeBytes(pathOf(stage), Buffer.from(text, "utf8"));
   else stage.sim.kubernetes.create({ apiVersion: "v1", kind: "ConfigMap", metadata, data });
 }
 
-interface How {
+interface UpOptions {
   readonly name?: string;
   readonly request?: Properties;
   /** Called after each step of the clock. The process is killed when it returns true. */
   readonly isKilled?: (lines: readonly string[]) => boolean;
 }
 
-/** One `pulumi up`, watched by the referee. */
+/** One `pulumi up`, watched by the invariant checker. */
 async function runUp(
   stage: Stage,
-  { name = "run", request = {}, isKilled = () => false }: How = {},
+  { name = "run", request = {}, isKilled = () => false }: UpOptions = {},
 ): Promise<Running> {
   const wanted = { ...stage.request, ...request };
   const checker = attachChecker(stage.sim, invariantsOfOneRun(wanted), invariantOptions(wanted));
@@ -97,7 +97,7 @@ function changesOf({ log }: SimulatedCluster): readonly string[] {
 
 const codesOf = (run: Running): readonly string[] => reasonsOf(run).map(({ code }) => code);
 
-const told = ({ lines }: Running): readonly string[] =>
+const unfinishedNotices = ({ lines }: Running): readonly string[] =>
   lines.filter((line) => line.startsWith("The previous run did not finish"));
 
 function assertDone(stage: Stage, ran: Running): void {
@@ -107,7 +107,7 @@ function assertDone(stage: Stage, ran: Running): void {
 
 function assertNothingLeft(stage: Stage): void {
   const { kubernetes } = stage.sim;
-  const map = kubernetes.get("ConfigMap", place.namespace, `${place.name}-journal`);
+  const map = kubernetes.get("ConfigMap", leaseKey.namespace, `${leaseKey.name}-journal`);
   const file = stage.files.contents.get(pathOf(stage));
   assert.deepEqual([recordIn(stage), map, file], [undefined, undefined, undefined]);
 }
@@ -118,7 +118,7 @@ function imageOf({ sim }: Stage, version: string): string {
   return `${factory}/metal-installer/${id}:v${version}`;
 }
 
-/** The mark of a node that fell back from this version. */
+/** The annotation of a node that fell back from this version. */
 function fallbackFrom(stage: Stage, version: string, facts: object = { kind: "old-slot" }): string {
   return JSON.stringify({ ...facts, image: imageOf(stage, version), bootId: "b" });
 }
@@ -169,15 +169,15 @@ function recordsFor(stage: Stage): Readonly<Record<string, string>> {
       ),
     ],
   });
-  const whole = allFellBack(stage);
+  const complete = allFellBack(stage);
   return {
     stale: recordText(stale),
-    "of another cluster": whole.replace(clusterUid, "11111111-2222-4333-8444-555555555555"),
+    "of another cluster": complete.replace(clusterUid, "11111111-2222-4333-8444-555555555555"),
     lying: recordText(lying),
-    "without its end": whole.slice(0, Math.floor(whole.length / 2)),
-    "without its last brace": whole.trimEnd().slice(0, -1),
+    "without its end": complete.slice(0, Math.floor(complete.length / 2)),
+    "without its last brace": complete.trimEnd().slice(0, -1),
     empty: "",
-    "too large": `${" ".repeat(70_000)}${whole}`,
+    "too large": `${" ".repeat(70_000)}${complete}`,
     "nested without end": `{"version":1,"clusterUid":"${clusterUid}","nodes":${"[".repeat(50_000)}`,
     "of no object": "[]",
     "with parts of the wrong kind": JSON.stringify({
@@ -227,7 +227,7 @@ describe("the record of a run", () => {
     ["upgrade-kubernetes", "1.34.1", false],
     ["verify-kubernetes", "1.35.1", false],
   ] as const) {
-    it(`${isWarned ? "warns" : "says nothing"} of manifests after an end at ${name}, with Kubernetes ${kubernetesVersion} everywhere`, async () => {
+    it(`${isWarned ? "warns" : "does not warn"} about manifests after stopping at ${name}, with Kubernetes ${kubernetesVersion} everywhere`, async () => {
       const stage = await openFive({}, { talosVersion: requested, kubernetesVersion });
       leave(stage, recordText(buildRecord({ clusterUid: uidOf(stage), step: { name, since: 0 } })));
       const ran = await runUp(stage);
@@ -277,12 +277,12 @@ describe("the record of a run", () => {
         removeLease(stage);
         leaveJournal(stage, where, text);
       }
-      wipeMarks(stage.sim);
+      removeAnnotations(stage.sim);
       await assertHeldBack(stage);
     });
   }
 
-  it("is not needed to hold back a node: the marks of its Node are enough", async () => {
+  it("is not needed to hold back a node: the Node's annotations are enough", async () => {
     const stage = await fallBack();
     const renamed = await runUp(stage, { request: { lease: { name: "other" } } });
     assert.deepEqual(codesOf(renamed), ["NODE_FELL_BACK_BEFORE"]);
@@ -300,7 +300,7 @@ describe("the record of a run", () => {
     clear();
     stage.clock.advance(900_000);
     assert.ok(nodeAnnotations(stage.sim, node)[attemptMark] !== undefined);
-    wipeMarks(stage.sim);
+    removeAnnotations(stage.sim);
     uncordon(stage.sim);
     await assertHeldBack(stage);
   });
@@ -329,8 +329,11 @@ describe("the record of a run", () => {
       stage.clock.advance(900_000);
       const next = await runUp(stage, { name: "next" });
       assertDone(stage, next);
-      assert.equal(told(next).length, 1, step);
-      assert.ok(told(next)[0]?.includes(left.backup ?? "-"), told(next)[0]);
+      assert.equal(unfinishedNotices(next).length, 1, step);
+      assert.ok(
+        unfinishedNotices(next)[0]?.includes(left.backup ?? "-"),
+        unfinishedNotices(next)[0],
+      );
       assertNothingLeft(stage);
     }
   });
@@ -362,7 +365,7 @@ describe("the record of a run", () => {
 
   it("still names a node that fell back after later runs succeeded", async () => {
     const stage = await fallBack();
-    wipeMarks(stage.sim);
+    removeAnnotations(stage.sim);
     for (const [kubernetesVersion, failures] of [
       ["1.35.2", 1],
       ["1.35.3", 0],
@@ -374,7 +377,7 @@ describe("the record of a run", () => {
         backup: { retention: { newest: 1 } },
       };
       const ran = await runUp(stage, { request });
-      assert.deepEqual([codesOf(ran), told(ran).length], [[], failures]);
+      assert.deepEqual([codesOf(ran), unfinishedNotices(ran).length], [[], failures]);
       assert.equal(parseRecord(recordIn(stage))?.nodes[0]?.node, node);
     }
     assert.equal(filesOf(stage, ".snapshot").length, 1);
@@ -387,8 +390,8 @@ function filesOf({ files }: Stage, ending: string): readonly string[] {
   return [...files.contents.keys()].filter((path) => path.endsWith(ending));
 }
 
-/** A Node that was deleted and registered again has no marks. */
-function wipeMarks(sim: SimulatedCluster): void {
+/** A Node that was deleted and registered again has no annotations. */
+function removeAnnotations(sim: SimulatedCluster): void {
   for (const each of sim.kubernetes.list("Node")) {
     const {
       [fallbackMark]: _fallback,

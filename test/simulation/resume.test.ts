@@ -6,7 +6,7 @@ import { assertDone, assertNoViolation, assertSettled, mutations } from "./asser
 import { simulate } from "./simulate";
 
 describe("adoption and resumption", () => {
-  it("a finished cluster is left alone, and what is live is returned", async () => {
+  it("an up-to-date cluster is not changed, and its live state is returned", async () => {
     const simulation = simulate({
       sim: { talosVersion: "1.13.0", kubernetesVersion: "1.35.1" },
     });
@@ -64,7 +64,7 @@ describe("adoption and resumption", () => {
     await assertSettled(simulation);
   });
 
-  it("a cordon of a killed run is planned away even when nothing else is pending", async () => {
+  it("a cordon left by a killed run is removed even if nothing else is pending", async () => {
     const simulation = simulate({
       sim: { talosVersion: "1.13.0", kubernetesVersion: "1.35.1" },
     });
@@ -84,7 +84,7 @@ describe("adoption and resumption", () => {
     await assertSettled(simulation);
   });
 
-  it("what one upgrade type leaves out stays as it is", async () => {
+  it("upgradeType k8s reboots no node", async () => {
     const simulation = simulate({
       request: { upgradeType: "k8s", talosVersion: undefined },
     });

@@ -6,13 +6,13 @@ import { truths } from "./oracle/true-reasons";
 import { everything, rare, unreached } from "./runner/coverage";
 import { histogram, tallyOf, type Tally } from "./search/tally";
 
-/** For `npm run test:all`. `npm run simulate -- --help` tells how to play more. */
+/** For `npm run test:all`. To run more, see `npm run simulate -- --help`. */
 const scenarios = 600;
-/** `seeds.test.ts` plays the earlier ones. */
+/** `seeds.test.ts` runs the earlier ones. */
 const firstSeed = 61;
 
 describe("simulated upgrades from seeds", () => {
-  it(`${scenarios} stories: no invariant is broken, every end is true, and all converge when the faults stop`, async function () {
+  it(`${scenarios} scenarios: no invariant is violated, every error is justified, and all converge once the faults end`, async function () {
     this.timeout(3_600_000);
     const all: Found[] = [];
     const bad: string[] = [];

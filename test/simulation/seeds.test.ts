@@ -2,16 +2,16 @@ import { runScenario } from "./runner/run-scenario";
 import { generateScenario } from "./scenario/generate-scenario";
 
 /** Each of them found a missing rule of the engine that few other seeds find. */
-const progress = [
+const regressions = [
   224, 246, 261, 282, 322, 361, 416, 420, 449, 454, 570, 650, 682, 684, 687, 697, 704, 720, 743,
   747,
 ];
 
 const first = Array.from({ length: 60 }, (_, index) => index + 1);
 
-/** `seeds.slow.test.ts` plays hundreds more and checks their coverage. */
+/** `seeds.slow.test.ts` runs hundreds more and checks their coverage. */
 describe("simulated upgrades from some seeds", () => {
-  for (const seed of [...progress, ...first]) {
+  for (const seed of [...regressions, ...first]) {
     it(`npm run simulate -- --seed ${seed}`, async () => {
       await runScenario(generateScenario(seed));
     });

@@ -17,10 +17,10 @@ const minute = 60_000;
 const longestMs = 240 * minute;
 
 /** These methods return no promise, so they cannot hang. */
-const answeredAtOnce: readonly string[] = ["talos.close", "talosInspection.access"];
+const synchronous: readonly string[] = ["talos.close", "talosInspection.access"];
 
-/** These calls are reported by the missing result, not as a call without an answer. */
-const toldByItsEffect: Readonly<Record<string, RegExp>> = {
+/** For these calls the error reports the missing result, not a timeout. */
+const reportedByEffect: Readonly<Record<string, RegExp>> = {
   "talos.bootId": /it does not answer/,
   "talos.etcdStatus": /does not answer|answers for/,
   "talos.etcdMembers": /does not answer|answers for/,
@@ -30,10 +30,10 @@ const toldByItsEffect: Readonly<Record<string, RegExp>> = {
 };
 
 /** Without these calls the lease cannot be released. */
-const meansOfLease: readonly string[] = ["leases.replace"];
+const neededToRelease: readonly string[] = ["leases.replace"];
 
-/** Without these calls no cordon can be lifted. A write needs a proven lease. */
-const meansOfCordon: readonly string[] = [
+/** Without these calls no cordon can be removed. A write needs a valid lease. */
+const neededToUncordon: readonly string[] = [
   "kubernetes.nodes",
   "kubernetes.patchNode",
   "leases.replace",
@@ -72,42 +72,42 @@ function allCalls(): readonly string[] {
       Object.entries(methods as object)
         .filter(([, method]) => typeof method === "function")
         .map(([name]) => `${port}.${name}`)
-        .filter((call) => !answeredAtOnce.includes(call)),
+        .filter((call) => !synchronous.includes(call)),
     );
 }
 
-/** Whether the method falls silent now, judged by the world's log. */
+/** Whether the method hangs from now on, according to the cluster's log. */
 type Moment = (stage: Stage) => boolean;
 const moments: Readonly<Record<string, Moment>> = {
   "from the beginning": () => true,
   "since a node went down": ({ sim }) => sim.log.some(({ action }) => action === "down"),
 };
 
-interface Told {
+interface SilentRun {
   readonly outcome: Outcome;
   readonly tookMs: number;
-  readonly wasAsked: boolean;
+  readonly wasCalled: boolean;
 }
 
 async function runWith(
   stage: Stage,
   { name, stack, isSilent }: { name: string; stack: StackState; isSilent: IsSilent },
-): Promise<Told> {
+): Promise<SilentRun> {
   const { clock } = stage;
   const begun = clock.now();
-  let wasAsked = false;
+  let wasCalled = false;
   const run = startUp(stage, {
     name,
     stack,
     isSilent: (call) => {
       const isMet = isSilent(call);
-      wasAsked ||= isMet;
+      wasCalled ||= isMet;
       return isMet;
     },
   });
   await drive(clock, run.isOver);
   assert.ok(run.outcome);
-  return { outcome: run.outcome, tookMs: clock.now() - begun, wasAsked };
+  return { outcome: run.outcome, tookMs: clock.now() - begun, wasCalled };
 }
 
 function isHeld({ sim }: Stage): boolean {
@@ -121,27 +121,27 @@ function cordonsOf({ sim }: Stage): readonly string[] {
     .map(({ metadata }) => metadata.name);
 }
 
-function assertNamed(silent: string, { outcome }: Told): void {
+function assertNamed(silent: string, { outcome }: SilentRun): void {
   if (outcome.kind === "done") return;
   const text = outcome.reasons.map((reason) => reason.text).join("\n");
   const isNamed = /no answer after \d+ (?:min|s)|did not end within|was ended after/.test(text);
-  assert.ok(isNamed || toldByItsEffect[silent]?.test(text) === true, `${silent}: ${text}`);
+  assert.ok(isNamed || reportedByEffect[silent]?.test(text) === true, `${silent}: ${text}`);
 }
 
 /** Returns whether the method was called at all. */
-async function falls(silent: string, isDue: Moment): Promise<boolean> {
+async function checkHangingCall(silent: string, isDue: Moment): Promise<boolean> {
   const stage = await openStage(scenario);
   const stack = newStack();
   const isSilent = (call: string): boolean => call === silent && isDue(stage);
-  const told = await runWith(stage, { name: "1", stack, isSilent });
-  assert.ok(told.tookMs < longestMs, `${silent} took ${String(told.tookMs / minute)} min`);
-  if (!told.wasAsked) {
-    assert.equal(told.outcome.kind, "done", silent);
+  const first = await runWith(stage, { name: "1", stack, isSilent });
+  assert.ok(first.tookMs < longestMs, `${silent} took ${String(first.tookMs / minute)} min`);
+  if (!first.wasCalled) {
+    assert.equal(first.outcome.kind, "done", silent);
     return false;
   }
-  assertNamed(silent, told);
-  if (!meansOfLease.includes(silent)) assert.equal(isHeld(stage), false, silent);
-  if (!meansOfCordon.includes(silent)) assert.deepEqual(cordonsOf(stage), [], silent);
+  assertNamed(silent, first);
+  if (!neededToRelease.includes(silent)) assert.equal(isHeld(stage), false, silent);
+  if (!neededToUncordon.includes(silent)) assert.deepEqual(cordonsOf(stage), [], silent);
   // A node whose upgrade failed is left alone until the operator allows a retry.
   const retries = ["demo-worker-1", "demo-control-plane-1"].map((node) => `retry-fallback:${node}`);
   stage.request = { ...stage.request, allow: [...allow, ...retries] };
@@ -151,15 +151,15 @@ async function falls(silent: string, isDue: Moment): Promise<boolean> {
   return true;
 }
 
-describe("a method that never answers", function () {
-  const asked = new Set<string>();
+describe("a port method that hangs", function () {
+  const called = new Set<string>();
 
   for (const [when, isDue] of Object.entries(moments)) {
-    it(`ends its run with a word of it, and the next one goes on: ${when}`, async () => {
+    it(`is named in the run's error, and the next run resumes: ${when}`, async () => {
       const failures: string[] = [];
       for (const silent of allCalls()) {
         try {
-          if (await falls(silent, isDue)) asked.add(silent);
+          if (await checkHangingCall(silent, isDue)) called.add(silent);
         } catch (error) {
           failures.push(String(error).slice(0, 600));
         }
@@ -168,8 +168,8 @@ describe("a method that never answers", function () {
     });
   }
 
-  it("was met for most methods", () => {
-    const unasked = allCalls().filter((call) => !asked.has(call));
-    assert.ok(unasked.length < allCalls().length / 5, unasked.join(", "));
+  it("was exercised for most methods", () => {
+    const uncalled = allCalls().filter((call) => !called.has(call));
+    assert.ok(uncalled.length < allCalls().length / 5, uncalled.join(", "));
   });
 });

@@ -26,7 +26,7 @@ export interface Simulation {
   readonly request: Request;
   /** Lets virtual time pass until the promise settles. */
   readonly settle: <T>(promise: Promise<T>) => Promise<T>;
-  /** Starts a new process on the same world and disk, with changes to the request. */
+  /** Starts a new process on the same simulated cluster and disk, with changes to the request. */
   readonly start: (options?: Partial<InProcessOptions>, request?: Partial<Request>) => Engine;
 }
 
@@ -50,7 +50,7 @@ export interface SimulationOptions {
   readonly talosctlVersion?: string;
 }
 
-/** A world in virtual time, with a request. */
+/** A simulated cluster in virtual time, with a request. */
 export function simulate(options: SimulationOptions = {}): Simulation {
   const clock = virtualClock();
   const sim = createCluster(options.sim ?? {}, clock);
@@ -60,7 +60,7 @@ export function simulate(options: SimulationOptions = {}): Simulation {
   const start = (more: Partial<InProcessOptions> = {}, changed: Partial<Request> = {}): Engine => {
     const talosctlVersion = options.talosctlVersion ?? "1.13.0";
     const ports = inProcessPorts(sim, { talosctlVersion, files, ...more });
-    const upgrade = joinUpgrade(ports, { ...request, ...changed });
+    const upgrade = buildUpgradeRun(ports, { ...request, ...changed });
     return {
       ports,
       upgrade,
@@ -74,7 +74,7 @@ export function simulate(options: SimulationOptions = {}): Simulation {
 }
 
 /** The parts that the lifecycle passes to a run. */
-function joinUpgrade(ports: InProcess, request: Request): UpgradeRun {
+function buildUpgradeRun(ports: InProcess, request: Request): UpgradeRun {
   return {
     ports,
     request,

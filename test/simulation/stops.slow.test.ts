@@ -29,7 +29,7 @@ const scenario: SimulationOptions = {
 const causes: readonly StopCause[] = ["cancelled", "stop-requested", "engine-gone", "deadline"];
 
 describe("a run of several workers at once that is asked to stop", () => {
-  it("ends in a safe state wherever it is asked, and is continued", async function () {
+  it("stops in a safe state at any event, and can be resumed", async function () {
     const moments = await momentsOf();
     assert.ok(moments > 30, `only ${String(moments)} moments`);
     let stopped = 0;
@@ -54,10 +54,10 @@ async function stopsSafely(moment: number, cause: StopCause): Promise<boolean> {
   const checker = invariantOptionsOf(simulation.request);
   const watch = watchOneRun(sim, checker);
   const engine = simulation.start();
-  let downAtWish: number | undefined;
+  let downAtRequest: number | undefined;
   const listener = (): void => {
-    if (downAtWish !== undefined || sim.log.length < moment) return;
-    downAtWish = downs(sim);
+    if (downAtRequest !== undefined || sim.log.length < moment) return;
+    downAtRequest = downs(sim);
     engine.upgrade.stopping.ask({ cause, reason: `test asks at ${String(moment)}` });
   };
   sim.listeners.add(listener);
@@ -65,9 +65,9 @@ async function stopsSafely(moment: number, cause: StopCause): Promise<boolean> {
   sim.listeners.delete(listener);
   watch.finish();
   const where = `${cause} at ${String(moment)}`;
-  assertTruth(result, simulation, where);
+  assertSafeStop(result, simulation, where);
   // Only nodes that were already being rebooted may go down after the request.
-  const wentDown = downs(sim) - (downAtWish ?? 0);
+  const wentDown = downs(sim) - (downAtRequest ?? 0);
   assert.ok(wentDown <= atOnce, `${where}: ${String(wentDown)} went down`);
   await resume(simulation);
   assertNoViolation(sim);
@@ -76,7 +76,7 @@ async function stopsSafely(moment: number, cause: StopCause): Promise<boolean> {
   return result.kind === "failed";
 }
 
-function assertTruth(result: RunResult, { sim }: Simulation, where: string): void {
+function assertSafeStop(result: RunResult, { sim }: Simulation, where: string): void {
   if (result.kind === "failed") {
     assert.equal(result.error.code, "RUN_STOPPED", `${where}: ${result.error.message}`);
     assert.notDeepEqual(result.pending, [], where);

@@ -41,7 +41,7 @@ async function openScene(scenario: Scenario): Promise<Scene> {
   };
 }
 
-function assertWell({ stage, checker }: Scene): void {
+function assertUpgraded({ stage, checker }: Scene): void {
   assert.deepEqual(checker.finish(), []);
   assertReached(stage.sim, stage.request, [...stage.sim.nodes.keys()]);
   assert.deepEqual(leaseHolders(stage.sim), [], "nobody holds the lease");
@@ -54,7 +54,7 @@ function disruptionsIn({ stage }: Scene): number {
 describe("two upgraders of one cluster", () => {
   const five = { controlPlanes: 3, workers: 2 };
 
-  it("the other waits where that is requested, and finds everything done", async () => {
+  it("the second waits if configured to, and finds everything done", async () => {
     const scene = await openScene(scenarioOf(five));
     const first = scene.start("first");
     await pass(scene.stage, minute);
@@ -66,7 +66,7 @@ describe("two upgraders of one cluster", () => {
       second.lines.some((line) => line.startsWith("waiting for the lease of simulated@demo")),
     );
     assert.equal(disruptionsIn(scene), 5);
-    assertWell(scene);
+    assertUpgraded(scene);
   });
 
   /** Waits until the first run has taken down a node of this kind. */
@@ -77,7 +77,7 @@ describe("two upgraders of one cluster", () => {
   };
 
   for (const kind of [/control-plane/, /worker/]) {
-    it(`whoever comes while a node is down is told of the run, and never to repair the node (${kind.source})`, async () => {
+    it(`a run that starts while a node is down reports the first run, not a broken node (${kind.source})`, async () => {
       const scene = await openScene(scenarioOf(five));
       const first = scene.start("first");
       await untilDown(scene, kind);
@@ -92,11 +92,11 @@ describe("two upgraders of one cluster", () => {
       await scene.until(() => first.isOver() && waiting.isOver());
       assert.deepEqual([first.outcome?.kind, waiting.outcome?.kind], ["done", "done"]);
       assert.equal(disruptionsIn(scene), 5);
-      assertWell(scene);
+      assertUpgraded(scene);
     });
   }
 
-  it("an up right after a run that was ended while a node boots waits for it, and goes on", async () => {
+  it("an up right after a run was terminated during a boot waits for the node and resumes", async () => {
     const scene = await openScene(scenarioOf(five));
     const first = scene.start("first");
     await untilDown(scene, /control-plane/);
@@ -107,10 +107,10 @@ describe("two upgraders of one cluster", () => {
     await scene.until(() => next.isOver());
     assert.equal(next.outcome?.kind, "done");
     assert.ok(next.lines.some((line) => /^The lease .* This run releases it/.test(line)));
-    assertWell(scene);
+    assertUpgraded(scene);
   });
 
-  it("a lone control plane's reboot outlasts the lease, and lets nobody else in", async () => {
+  it("the reboot of a single control-plane node outlasts the lease, but no other run acquires it", async () => {
     const allow = ["control-plane-downtime", "etcd-minor-crossing"];
     const scene = await openScene(
       scenarioOf(
@@ -127,6 +127,6 @@ describe("two upgraders of one cluster", () => {
     await scene.until(() => others.every((other) => other.isOver()));
     assert.equal(first.outcome?.kind, "done");
     assert.equal(disruptionsIn(scene), 2);
-    assertWell(scene);
+    assertUpgraded(scene);
   });
 });

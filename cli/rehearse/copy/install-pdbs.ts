@@ -60,17 +60,17 @@ function resolvePdbs({ workloads, pdbs = [] }: ClusterCopy): readonly Pdb[] {
     const { kind, namespace, name, replicas, minAvailable } = workload;
     const all = { namespace, workload: String(index), isCoreDns: isCoreDns(workload) };
     const share = workload.isFailing === true ? 0 : 1;
-    const whole = { ...all, ordinal: undefined, healthy: share * replicas };
+    const single = { ...all, ordinal: undefined, healthy: share * replicas };
     if (minAvailable !== undefined) {
       const isTaken = own.some((pdb) => pdb.namespace === namespace && pdb.name === name);
       const ownName = isTaken ? `${name}-${index}` : name;
       own.push({ namespace, name: ownName, allowedDisruptions: replicas - minAvailable });
-      return [{ ...whole, name: ownName }];
+      return [{ ...single, name: ownName }];
     }
     const pods = replicasOf(workload);
     return [...new Set(pods.flatMap((pod) => pod.pdbs ?? []))].flatMap((pdb): Member[] => {
       const ordinals = [...pods.keys()].filter((ordinal) => pods[ordinal]?.pdbs?.includes(pdb));
-      if (kind === "Deployment" || ordinals.length === replicas) return [{ ...whole, name: pdb }];
+      if (kind === "Deployment" || ordinals.length === replicas) return [{ ...single, name: pdb }];
       return ordinals.map((at) => ({ ...all, name: pdb, ordinal: String(at), healthy: share }));
     });
   });

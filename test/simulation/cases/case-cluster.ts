@@ -73,8 +73,8 @@ export async function previewOn(
   options: CreateClusterOptions,
   request: Properties,
   happened: (sim: SimulatedCluster) => void = () => undefined,
-): Promise<{ readonly failures: readonly Failure[]; readonly told: readonly string[] }> {
+): Promise<{ readonly failures: readonly Failure[]; readonly lines: readonly string[] }> {
   const { sim, check, lines } = caseCluster(options);
   happened(sim);
-  return { failures: await check(request), told: lines };
+  return { failures: await check(request), lines };
 }

@@ -23,16 +23,16 @@ function rebootedInto(kind: "maintenance-mode" | "node-stays-down", node: string
 }
 
 describe("a node that cannot be read", () => {
-  it("since its machine is gone for good is forgotten once its Node is deleted", async () => {
+  it("because its machine is gone is ignored once its Node is deleted", async () => {
     const node = "demo-worker-2";
     const { preview, sim } = rebootedInto("node-stays-down", node, 3);
-    const told = await preview();
-    assert.match(told, new RegExp(`gone for good, type: kubectl delete node ${node}`));
+    const output = await preview();
+    assert.match(output, new RegExp(`gone for good, type: kubectl delete node ${node}`));
     sim.kubernetes.delete("Node", undefined, node);
     assert.match(await preview(), /demo-worker-1.*Talos 1\.12\.0 → 1\.13\.0/);
   });
 
-  it("and that the upgrade leaves out keeps only Kubernetes waiting", async () => {
+  it("and is excluded from the upgrade blocks only the Kubernetes upgrade", async () => {
     const { preview, up, sim, lines } = rebootedInto("node-stays-down", "demo-worker-2", 3);
     const others = [...sim.nodes.keys()].filter((name) => name !== "demo-worker-2");
     const node = sim.kubernetes.get("Node", undefined, "demo-worker-2");
@@ -57,14 +57,14 @@ describe("a node that cannot be read", () => {
     assert.equal(await preview(os), "");
   });
 
-  it("is never to be deleted where it is a control-plane node", async () => {
+  it("gets no advice to delete it if it is a control-plane node", async () => {
     const { preview } = rebootedInto("node-stays-down", "demo-control-plane-3");
-    const told = await preview();
-    assert.match(told, /If it stays away, repair it/);
-    assert.doesNotMatch(told, /delete|remove it/);
+    const output = await preview();
+    assert.match(output, /If it stays away, repair it/);
+    assert.doesNotMatch(output, /delete|remove it/);
   });
 
-  it("since it lost its configuration is to be given it back", async () => {
+  it("because it lost its configuration gets the advice to reapply it", async () => {
     const { preview, clear, clock } = rebootedInto("maintenance-mode", "demo-worker-2");
     assert.match(await preview(), /talosctl apply-config --insecure -n 10\.5\.0\.6/);
     clear();
@@ -74,17 +74,17 @@ describe("a node that cannot be read", () => {
 });
 
 describe("control-plane nodes that never register with Kubernetes", () => {
-  it("are refused with the setting that says so, and upgraded once it is gone", async () => {
+  it("are refused with the responsible setting, and upgraded once it is removed", async () => {
     const cluster = caseCluster();
     const names = [...cluster.sim.nodes.keys()].filter((name) => name.includes("control-plane"));
     const clears = names.map((node) =>
       plantDefect(cluster.sim, { kind: "never-registered", node }),
     );
-    const told = await cluster.preview();
-    for (const name of names) assert.ok(told.includes(name), told);
-    assert.match(told, /skipNodeRegistration/);
-    assert.match(told, /talosctl edit machineconfig -n 10\.5\.0\.2/);
-    assert.doesNotMatch(told, /remove it|kubectl delete|in a few minutes/);
+    const output = await cluster.preview();
+    for (const name of names) assert.ok(output.includes(name), output);
+    assert.match(output, /skipNodeRegistration/);
+    assert.match(output, /talosctl edit machineconfig -n 10\.5\.0\.2/);
+    assert.doesNotMatch(output, /remove it|kubectl delete|in a few minutes/);
     for (const clear of clears) clear();
     assert.match(await cluster.preview(), /demo-control-plane-1.*Talos 1\.12\.0 → 1\.13\.0/);
   });
@@ -100,13 +100,13 @@ function withNas(): CaseCluster {
 }
 
 describe("a worker with another operating system", () => {
-  it("stands against an upgrade of Kubernetes, which talosctl cannot do there, and is not to be removed", async () => {
+  it("blocks a Kubernetes upgrade, which talosctl cannot do there, without advice to remove it", async () => {
     const { preview, sim } = withNas();
     for (const request of [{}, { nodes: [...sim.nodes.keys(), "nas-01"] }]) {
-      const told = await preview(request);
-      assert.match(told, /nas-01 runs Ubuntu 22\.04\.5 LTS/);
-      assert.match(told, /upgradeType: os/);
-      assert.doesNotMatch(told, /NODE_UNREADABLE|talosctl version|remove/);
+      const output = await preview(request);
+      assert.match(output, /nas-01 runs Ubuntu 22\.04\.5 LTS/);
+      assert.match(output, /upgradeType: os/);
+      assert.doesNotMatch(output, /NODE_UNREADABLE|talosctl version|remove/);
     }
   });
 
@@ -120,7 +120,7 @@ describe("a worker with another operating system", () => {
 });
 
 describe("a Node that a machine left behind under its former name", () => {
-  it("is told by the preview, with the machine that has its address, and is to be deleted", async () => {
+  it("is reported by the preview, with the machine that has its address and the command to delete it", async () => {
     const cluster = caseCluster();
     const node = "demo-worker-1";
     const clear = plantDefect(cluster.sim, {
@@ -128,16 +128,16 @@ describe("a Node that a machine left behind under its former name", () => {
       node,
       name: "worker-old-1",
     });
-    const told = await cluster.preview();
-    assert.match(told, /worker-old-1.*demo-worker-1/);
-    assert.match(told, /kubectl delete node worker-old-1/);
+    const output = await cluster.preview();
+    assert.match(output, /worker-old-1.*demo-worker-1/);
+    assert.match(output, /kubectl delete node worker-old-1/);
     const refused = await cluster.up();
     assert.equal(refused.kind, "refused");
     clear();
     assert.equal((await cluster.up()).kind, "done");
   });
 
-  it("is in nobody's way where nothing is pending", async () => {
+  it("blocks nothing if nothing is pending", async () => {
     const { preview, sim } = caseCluster();
     plantDefect(sim, { kind: "left-behind-node", node: "demo-worker-1", name: "worker-old-1" });
     const runs = { talosVersion: "1.12.0", kubernetesVersion: "1.34.1" };
@@ -156,21 +156,21 @@ function withPublicAddresses(): CaseCluster {
 }
 
 describe("machines whose public address sorts before their private one", () => {
-  it("are asked at the private one, and upgraded", async () => {
+  it("are queried at the private one, and upgraded", async () => {
     const cluster = withPublicAddresses();
     assert.match(await cluster.preview(), /demo-worker-1.*Talos 1\.12\.0 → 1\.13\.0/);
     assert.equal((await cluster.up()).kind, "done");
     assert.equal(await cluster.preview(), "");
   });
 
-  it("are so by their names, too", async () => {
+  it("are also upgraded when selected by name", async () => {
     const { preview, sim } = withPublicAddresses();
     assert.match(await preview({ nodes: [...sim.nodes.keys()] }), /demo-worker-2/);
   });
 });
 
-describe("a cluster whose Talos discovery is away", () => {
-  it("is upgraded as any other", async () => {
+describe("a cluster whose Talos discovery is unavailable", () => {
+  it("is upgraded normally", async () => {
     const cluster = caseCluster();
     plantDefect(cluster.sim, { kind: "discovery-away" });
     assert.match(await cluster.preview(), /demo-worker-1.*Talos 1\.12\.0 → 1\.13\.0/);
@@ -178,7 +178,7 @@ describe("a cluster whose Talos discovery is away", () => {
     assert.equal(await cluster.preview(), "");
   });
 
-  it("is upgraded where discovery goes in the middle of the run, and comes back", async () => {
+  it("is upgraded if discovery fails during the run and recovers", async () => {
     const cluster = caseCluster();
     const { clock, sim } = cluster;
     clock.after(300_000, () => {
@@ -189,7 +189,7 @@ describe("a cluster whose Talos discovery is away", () => {
   });
 });
 
-describe("an endpoint of the cluster that only its nodes resolve", () => {
+describe("a cluster endpoint that only its nodes can resolve", () => {
   let folder: string;
   let simulator: Simulator;
 
@@ -211,7 +211,7 @@ describe("an endpoint of the cluster that only its nodes resolve", () => {
       { clock: patientClock, files: systemFiles },
     );
 
-  it("is called so, with what helps, and nothing is said against the Talos API", async () => {
+  it("is reported with a remedy, without blaming the Talos API", async () => {
     await assert.rejects(open(), ({ message }: Error) => {
       assert.match(message, /The Kubernetes API: .*getaddrinfo \w+ kube\.\.local/);
       assert.match(message, /This machine cannot resolve.*hosts file.*kubeconfigPath/s);
@@ -220,7 +220,7 @@ describe("an endpoint of the cluster that only its nodes resolve", () => {
     });
   });
 
-  it("is not the way of talosctl where a given kubeconfig leads there by address", async () => {
+  it("is not used by talosctl if the given kubeconfig has an IP address", async () => {
     const cluster = await open({ kubeconfig: { kind: "path", path: simulator.kubeconfigPath } });
     try {
       assert.equal((await cluster.observe()).nodes.length, 1);
@@ -234,13 +234,13 @@ describe("an endpoint of the cluster that only its nodes resolve", () => {
   const request = { talosVersion: "1.12.0", kubernetesVersion: "1.35.1" };
   const named = { namedEndpoint: "https://kube.cluster.local:6443" };
 
-  it("lets the run go on by the given kubeconfig's address", async () => {
+  it("does not stop a run that uses the given kubeconfig's address", async () => {
     const { up, sim } = caseCluster(named);
     assert.equal((await up({ ...request, kubeconfig: "apiVersion: v1" })).kind, "done");
     assertRuns(sim, request);
   });
 
-  it("is named, in talosctl's own words, where its upgrade fails for it", async () => {
+  it("is named in talosctl's error if the upgrade fails because of it", async () => {
     const result = await simulate({ sim: named, request }).start().run();
     assert.ok(result.kind === "failed");
     assert.match(result.error.message, /lookup kube\.cluster\.local: no such host/);

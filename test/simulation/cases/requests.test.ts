@@ -14,7 +14,7 @@ import { buildRequest } from "../../support/request-builder";
 import { patientClock } from "../../unit/provider/lifecycle/support/patient-clock";
 import { previewOn } from "./case-cluster";
 
-describe("an upgrade of one side alone that does not fit the other", () => {
+describe("an upgrade of only one component that is incompatible with the other", () => {
   const tooOld = { talosVersion: "1.12.0", kubernetesVersion: "1.30.4" };
   const tooNew = { talosVersion: "1.12.0", kubernetesVersion: "1.35.1" };
 
@@ -32,7 +32,7 @@ describe("an upgrade of one side alone that does not fit the other", () => {
     assert.deepEqual((await previewOn(tooOld, advised)).failures, []);
   });
 
-  it("of Kubernetes says what leaves Talos as it is, and likewise", async () => {
+  it("of Kubernetes suggests a version for the running Talos, or changing upgradeType", async () => {
     const request = { upgradeType: "k8s", kubernetesVersion: "1.36.1", talosVersion: "1.13.0" };
     const { failures } = await previewOn(tooNew, request);
     const [{ reason } = { reason: "" }] = failures;
@@ -46,7 +46,7 @@ describe("an upgrade of one side alone that does not fit the other", () => {
   });
 });
 
-describe("an installer image that is written wrong", () => {
+describe("a malformed installer image", () => {
   const schematic = "613e1592b2da41ae5e265e8789429f22e121aab91cb4deb6bc3c0b6262961245";
   const factory = "factory.talos.dev/metal-installer";
   const digest = `sha256:${"ab".repeat(32)}`;
@@ -69,12 +69,12 @@ describe("an installer image that is written wrong", () => {
     return failure.reason;
   };
 
-  it("as an address of the web is to be written without its beginning", async () => {
+  it("with a URL scheme gets the advice to remove it", async () => {
     const reason = await failureOf(`https://${factory}/${schematic}:v1.13.0`);
     assert.match(reason, /^installerImage .*write it without https:\/\/$/);
   });
 
-  it("without its schematic is told so", async () => {
+  it("without its schematic is reported", async () => {
     for (const image of ["factory.talos.dev/installer/", "factory.talos.dev/installer/:v1.13.0"]) {
       assert.equal(
         await failureOf(image),
@@ -83,7 +83,7 @@ describe("an installer image that is written wrong", () => {
     }
   });
 
-  it("with the tag of another version, or with a digest alone, is right as the advice has it", async () => {
+  it("with the tag of another version, or with only a digest, is accepted after the advice", async () => {
     for (const ending of [":v1.12.0", ":latest", `@${digest}`, `:v1.12.0@${digest}`]) {
       const reason = await failureOf(`${factory}/${schematic}${ending}`);
       const [, advised = ""] = /installerImage: "(.+?)"/.exec(reason) ?? [];
@@ -100,10 +100,10 @@ describe("Kubernetes images that are pinned by digest", () => {
   };
   const request = { talosVersion: "1.12.0", kubernetesVersion: "1.35.1" };
 
-  it("are noted in the preview: their pins go", async () => {
-    const { failures, told } = await previewOn(sim, request);
+  it("get a note in the preview that their digests are dropped", async () => {
+    const { failures, lines } = await previewOn(sim, request);
     assert.deepEqual(failures, []);
-    assert.equal(told.filter((line) => line.includes("(kubernetes-digest-dropped)")).length, 1);
+    assert.equal(lines.filter((line) => line.includes("(kubernetes-digest-dropped)")).length, 1);
   });
 
   it("are upgraded also by a talosctl that takes the digest for their version", async () => {
@@ -113,13 +113,13 @@ describe("Kubernetes images that are pinned by digest", () => {
   });
 });
 
-describe("a preview while etcd cannot spare a node", () => {
-  for (const [kind, told] of [
+describe("a preview while etcd cannot tolerate the loss of a node", () => {
+  for (const [kind, expected] of [
     // For these there is nothing to add, remove or allow.
     ["etcd-learner", /is a learner without a vote\. Wait until Talos promotes it/],
     ["etcd-alarm", /etcd is out of space \(alarm on demo-control-plane-3\)\. .* Free space with/],
   ] as const)
-    it(`tells ${kind} once, with what to do`, async () => {
+    it(`reports ${kind} once, with a remedy`, async () => {
       const { failures } = await previewOn(
         { talosVersion: "1.12.0", kubernetesVersion: "1.34.1" },
         { talosVersion: "1.12.4", kubernetesVersion: "1.34.1" },
@@ -128,7 +128,7 @@ describe("a preview while etcd cannot spare a node", () => {
         },
       );
       assert.equal(failures.length, 1, failures.map(({ reason }) => reason).join("\n"));
-      assert.match(failures[0]?.reason ?? "", told);
+      assert.match(failures[0]?.reason ?? "", expected);
     });
 });
 
@@ -176,7 +176,7 @@ describe("a kubeconfig that cannot be used", () => {
     return error;
   };
 
-  it("names the field that holds something else", async () => {
+  it("names the field with an invalid value", async () => {
     for (const [field, holder, kind] of [
       ["client-key-data", "user", "private key"],
       ["client-certificate-data", "user", "certificate"],
@@ -195,18 +195,18 @@ describe("a kubeconfig that cannot be used", () => {
     for (const each of kubeconfig.users) each.user = { exec: { apiVersion, command, args } };
   };
 
-  it("names its credential plugin where that is not installed", async () => {
+  it("names its credential plugin if that is not installed", async () => {
     const { message } = await errorWith(withPlugin("kubelogin-of-nobody", ["get-token"]));
     assert.match(message, /its credential plugin kubelogin-of-nobody is not installed here/);
   });
 
-  it("tells in its own words why its credential plugin fails", async () => {
+  it("reports the error of its credential plugin", async () => {
     const program = `console.error("Your session has expired."); process.exit(1)`;
     const { message } = await errorWith(withPlugin(process.execPath, ["-e", program]));
     assert.match(message, /its credential plugin \S+ failed: Your session has expired\./);
   });
 
-  it("names a file of its own that is not there", async () => {
+  it("names a missing file that it refers to", async () => {
     const { message } = await errorWith(({ users }) => {
       for (const each of users) each.user = { tokenFile: join(directory, "no-token") };
     });

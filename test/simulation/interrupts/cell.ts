@@ -14,15 +14,15 @@ export interface Interrupted {
   readonly stage: Stage;
   readonly network: Network;
   readonly run: Running;
-  /** Starts another `pulumi up` beside it. */
+  /** Starts a concurrent `pulumi up`. */
   readonly start: ScenarioWatch["start"];
-  /** Stops the run for good; the test no longer waits for it. */
+  /** Kills the run; the test no longer waits for it. */
   readonly kill: () => void;
   /** Calls `act` after this many more events, if the run gets that far. */
   readonly afterEvents: (events: number, act: () => void) => void;
 }
 
-/** What an interruption requires afterwards. */
+/** Cleanup and assertions that follow an interruption. */
 export interface Consequence {
   /** Awaited once the interrupted run has ended or was killed. */
   readonly afterwards?: () => Promise<void> | void;
@@ -52,24 +52,21 @@ export interface CellEnd {
 
 /** Milliseconds until the operator tries again; the first retry alternates between the two. */
 const pausesMs = [1_000, 120_000] as const;
-const mostRuns = 12;
+const maxRuns = 12;
 
-/**
- * Interrupts the run of the row at this event, runs again until it succeeds, and judges everything. Throws
- * StoryFailed.
- */
+/** Interrupts the row's run at this event, retries until it succeeds, and checks the result. Throws ScenarioFailed. */
 export async function playCell(
   row: Row,
   interruption: Interruption,
   moment: number,
-  onTold: (told: Told) => void = () => undefined,
+  onTrace: (event: Told) => void = () => undefined,
 ): Promise<CellEnd> {
-  const stage = await openStage(scenarioOfRow(row), onTold);
+  const stage = await openStage(scenarioOfRow(row), onTrace);
   const watch = watchScenario(stage);
   try {
-    const { event, isKept } = await playInterrupted(stage, watch, { interruption, moment });
+    const { event, isKept } = await runInterrupted(stage, watch, { interruption, moment });
     const isDead = leaseHolders(stage.sim).length > 0 && !isKept;
-    const { runs, lines } = await playAgain(stage, watch, moment);
+    const { runs, lines } = await retryUntilDone(stage, watch, moment);
     watch.judgeEnd({ isKept });
     const tookOver = lines.some((line) =>
       /^The lease .* This run (?:takes it over|releases it)/.test(line),
@@ -100,25 +97,25 @@ interface Moment {
   readonly moment: number;
 }
 
-async function playInterrupted(
+async function runInterrupted(
   stage: Stage,
   watch: ScenarioWatch,
   { interruption, moment }: Moment,
 ): Promise<{ readonly event: RecordedEvent | undefined; readonly isKept: boolean }> {
-  const { sim, clock, tell } = stage;
+  const { sim, clock, trace } = stage;
   const network = openNetwork();
-  const fate: Fate = { isKilled: false, later: [] };
+  const state: InterruptionState = { isKilled: false, later: [] };
   const count = (event: RecordedEvent): void => {
-    if (event.number !== moment || fate.isKilled || run.outcome !== undefined) return;
-    fate.struck = event;
-    tell("killed", `${interruption.name} at event ${event.number}: ${event.words}`);
-    fate.consequence = interruption.strike(interrupted, event);
+    if (event.number !== moment || state.isKilled || run.outcome !== undefined) return;
+    state.struck = event;
+    trace("killed", `${interruption.name} at event ${event.number}: ${event.words}`);
+    state.consequence = interruption.strike(interrupted, event);
   };
   const onEvent = (event: RecordedEvent): void => {
     if (interruption.at === undefined) count(event);
-    for (const each of fate.later.splice(0)) {
+    for (const each of state.later.splice(0)) {
       if (each.events === 0) each.act();
-      else fate.later.push({ ...each, events: each.events - 1 });
+      else state.later.push({ ...each, events: each.events - 1 });
     }
   };
   let writes = 0;
@@ -136,20 +133,20 @@ async function playInterrupted(
     run,
     start: (start) => watch.start(start),
     kill: () => {
-      fate.isKilled = true;
+      state.isKilled = true;
       run.kill();
     },
-    afterEvents: (events, act) => fate.later.push({ events, act }),
+    afterEvents: (events, act) => state.later.push({ events, act }),
   };
-  await drive(clock, () => fate.isKilled || run.isOver());
-  await fate.consequence?.afterwards?.();
-  fate.consequence?.judge?.();
-  return { event: fate.struck, isKept: run.outcome?.kind === "done" && keepsLease(stage, run) };
+  await drive(clock, () => state.isKilled || run.isOver());
+  await state.consequence?.afterwards?.();
+  state.consequence?.judge?.();
+  return { event: state.struck, isKept: run.outcome?.kind === "done" && keepsLease(stage, run) };
 }
 
 /**
- * If the interrupted run succeeded all the same, no further run cleans up. Then a lease that it could not
- * release, and said so, stays until it expires. A lease of somebody else stays too.
+ * If the interrupted run still succeeded, no later run cleans up. A lease that it reported as not released then
+ * stays until it expires, and so does another holder's lease.
  */
 function keepsLease({ sim }: Stage, { lines }: Running): boolean {
   return (
@@ -159,28 +156,28 @@ function keepsLease({ sim }: Stage, { lines }: Running): boolean {
 }
 
 /** What has happened to the interrupted run so far. */
-interface Fate {
+interface InterruptionState {
   isKilled: boolean;
   struck?: RecordedEvent;
   consequence?: Consequence;
   readonly later: { readonly events: number; readonly act: () => void }[];
 }
 
-/** Runs again, with pauses, until it succeeds. */
-async function playAgain(
+/** Retries with pauses until a run succeeds. */
+async function retryUntilDone(
   stage: Stage,
   watch: ScenarioWatch,
   moment: number,
 ): Promise<{ readonly runs: number; readonly lines: readonly string[] }> {
   const lines: string[] = [];
-  for (let runs = 1; runs <= mostRuns; runs += 1) {
+  for (let runs = 1; runs <= maxRuns; runs += 1) {
     await pass(stage, pausesMs[runs === 1 ? moment % pausesMs.length : 1] ?? 0);
     const run = watch.start({ name: `next-${runs}`, stack: stage.stack });
     await drive(stage.clock, run.isOver);
     judgeRun(run, stage.sim);
     lines.push(...run.lines);
     if (run.outcome?.kind === "done") return { runs, lines };
-    stage.tell("end", codesOf(run).join(", "));
+    stage.trace("end", codesOf(run).join(", "));
   }
-  throw new ScenarioFailed(`not done after ${mostRuns} more runs`);
+  throw new ScenarioFailed(`not done after ${maxRuns} more runs`);
 }

@@ -14,15 +14,14 @@ import {
   ScenarioFailed,
 } from "../oracle/check-success";
 
-/** Watches all runs on one cluster, including parallel ones, and judges what they leave behind. */
+/** Watches all runs on one cluster, including concurrent ones, and checks the final state. */
 export interface ScenarioWatch {
   /** Starts a `pulumi up` that is watched. */
   readonly start: (start: StartUp) => Running;
-  /** Throws StoryFailed if anything is wrong after the request was reached. */
+  /** Throws ScenarioFailed if anything is wrong after the request was reached. */
   readonly judgeEnd: (lease: { readonly isKept: boolean }) => void;
 }
 
-/** Begins to watch. */
 export function watchScenario(stage: Stage): ScenarioWatch {
   const { sim } = stage;
   const checker = attachChecker(sim, invariants, invariantOptions(stage.request));
@@ -47,8 +46,8 @@ export function watchScenario(stage: Stage): ScenarioWatch {
 }
 
 /**
- * Nothing of ours may be left in the cluster, except for `mayStay`: no holder or record on the lease, no mark on
- * a Node.
+ * Apart from `mayStay`, nothing of ours may remain in the cluster: no holder or record on the lease, and no
+ * annotation on a Node.
  */
 export function assertNothingLeft(
   sim: SimulatedCluster,
@@ -59,10 +58,10 @@ export function assertNothingLeft(
     .list("Lease")
     .flatMap(({ metadata }) => Object.keys(metadata.annotations ?? {}).filter(isOurs));
   if (!mayStay.includes("record")) assert.deepEqual(records, [], "a record is left");
-  assert.deepEqual(marksIn(sim), [], "a mark is left");
+  assert.deepEqual(annotationsIn(sim), [], "an annotation is left");
 }
 
-/** Only we cordon nodes in these stories, so any cordon is ours. */
+/** Only we cordon nodes in these scenarios, so any cordon is ours. */
 export function assertSchedulable(sim: SimulatedCluster): void {
   assert.deepEqual(cordonedNodes(sim), [], "a cordon is left");
 }
@@ -78,7 +77,7 @@ function isOurs(name: string): boolean {
   return name.includes("talos-upgrade");
 }
 
-function marksIn(sim: SimulatedCluster): readonly string[] {
+function annotationsIn(sim: SimulatedCluster): readonly string[] {
   return sim.kubernetes.list("Node").flatMap(({ metadata }) =>
     Object.keys(metadata.annotations ?? {})
       .filter(isOurs)
@@ -86,7 +85,7 @@ function marksIn(sim: SimulatedCluster): readonly string[] {
   );
 }
 
-/** Nodes go down only because of us in these stories, so two must never be down at once. */
+/** Nodes go down only because of us in these scenarios, so two must never be down at once. */
 function watchDowns(sim: SimulatedCluster): () => void {
   const onChange = (change: SimulatedChange): void => {
     if (entryOf(change)?.action !== "down") return;
@@ -101,8 +100,8 @@ function watchDowns(sim: SimulatedCluster): () => void {
 }
 
 /**
- * The referee only sees that a snapshot was taken. Here a proven backup, under its final name, must be on disk
- * before the run changes anything.
+ * The invariant checker only sees that a snapshot was taken. This also requires a verified backup on disk, under its
+ * final name, before the run changes anything.
  */
 function watchBackup(sim: SimulatedCluster, files: MemoryFiles, run: string): void {
   const earlier = backupsIn(files.contents);
@@ -110,7 +109,7 @@ function watchBackup(sim: SimulatedCluster, files: MemoryFiles, run: string): vo
     const entry = entryOf(change);
     if (entry?.action !== "acts" || entry.process !== run) return;
     if (backupsIn(files.contents) > earlier) return;
-    throw new ScenarioFailed(`${run} ${entry.detail} without a proven backup of its own`);
+    throw new ScenarioFailed(`${run} ${entry.detail} without a verified backup of its own`);
   });
 }
 
@@ -129,16 +128,16 @@ function assertUpgradedOnce({ sim }: Stage): void {
   }
 }
 
-/** A second run is told that another one is working, or finds that a lone control plane does not answer. */
-function isRefusedForWork(code: string, { nodes }: SimulatedCluster): boolean {
+/** A concurrent run finds the lease held, or the only control-plane node unreachable. */
+function isCausedByOtherRun(code: string, { nodes }: SimulatedCluster): boolean {
   if (code === "LEASE_HELD") return true;
   const controlPlane = [...nodes.values()].filter(({ role }) => role === "controlplane");
   return controlPlane.length === 1 && ["CLUSTER_UNREACHABLE", "CLUSTER_EMPTY"].includes(code);
 }
 
-/** A run that was not interrupted must succeed, or say that another run is or was working. */
+/** A run that was not interrupted must succeed, or be refused because of another run. */
 export function judgeRun(run: Running, sim: SimulatedCluster): void {
-  const codes = codesOf(run).filter((code) => !isRefusedForWork(code, sim));
+  const codes = codesOf(run).filter((code) => !isCausedByOtherRun(code, sim));
   if (codes.length === 0) return;
-  throw new ScenarioFailed(`${run.name} gives as its reason ${codes.join(", ")}`);
+  throw new ScenarioFailed(`${run.name} failed with ${codes.join(", ")}`);
 }

@@ -26,7 +26,7 @@ const orphaned: StopReason = {
 /** The first Ctrl-C: the engine asks the provider to stop, and waits for its result. */
 const interruptedOnce: Interruption = {
   name: "SIGINT once",
-  strike: (interrupted) => askedTo(interrupted, cancelled),
+  strike: (interrupted) => requestStop(interrupted, cancelled),
 };
 
 /** A second Ctrl-C: the engine ends its provider by a signal (sdk/go/common/util/cmdutil/child_unix.go). */
@@ -54,11 +54,11 @@ const terminated: Interruption = {
 const orphanedRun: Interruption = {
   name: "CLI killed",
   losesState: true,
-  strike: (interrupted) => askedTo(interrupted, orphaned),
+  strike: (interrupted) => requestStop(interrupted, orphaned),
 };
 
 /** A run that is asked to stop begins no new change, leaves the cluster healthy and clean, and says so. */
-function askedTo({ run, stage }: Interrupted, request: StopReason): Consequence {
+function requestStop({ run, stage }: Interrupted, request: StopReason): Consequence {
   const { sim } = stage;
   const downs = (): number => sim.log.filter(({ action }) => action === "down").length;
   const before = downs();
@@ -66,7 +66,7 @@ function askedTo({ run, stage }: Interrupted, request: StopReason): Consequence 
   return {
     judge: () => {
       const codes = codesOf(run).filter((code) => code !== "RUN_STOPPED");
-      assert.deepEqual(codes, [], "it gives no other reason");
+      assert.deepEqual(codes, [], "unexpected error codes");
       assert.ok(downs() - before <= 1, "only the node in flight goes down");
       for (const { name, isUp } of sim.nodes.values()) assert.ok(isUp, `${name} is down`);
       assertSchedulable(sim);
@@ -96,8 +96,8 @@ function networkCut(length: keyof typeof cuts): Interruption {
   };
 }
 
-/** How long a run may rely on its last look at the lease, in milliseconds. */
-const proofMs = 10_000;
+/** How long a run may rely on its last lease renewal. */
+const leaseGraceMs = 10_000;
 
 /** Somebody takes over the lease while its holder is still running. */
 const leaseStolen: Interruption = {
@@ -111,10 +111,12 @@ const leaseStolen: Interruption = {
     return {
       judge: () => {
         const codes = codesOf(run).filter((code) => code !== "LEASE_LOST");
-        assert.deepEqual(codes, [], "it gives no other reason");
+        assert.deepEqual(codes, [], "unexpected error codes");
         const since = stolenAt ?? Infinity;
-        const late = sim.log.filter(({ action, at }) => action === "acts" && at > since + proofMs);
-        assert.deepEqual(late, [], "it acts no more");
+        const late = sim.log.filter(
+          ({ action, at }) => action === "acts" && at > since + leaseGraceMs,
+        );
+        assert.deepEqual(late, [], "the run acted after losing the lease");
       },
     };
   },
@@ -149,7 +151,7 @@ const secondUp: Interruption = {
   },
 };
 
-/** A copy of the disk, for an `up` from another folder. */
+/** A copy of the disk, for an `up` from another directory. */
 function copyOf(files: MemoryFiles): MemoryFiles {
   const copy = memoryFiles();
   for (const [path, bytes] of files.contents) copy.writeBytes(path, bytes);
@@ -157,7 +159,7 @@ function copyOf(files: MemoryFiles): MemoryFiles {
 }
 
 /** The errors that a full disk may cause. */
-const ofTheDisk: readonly string[] = ["DISK_FULL", "BACKUP_FAILED", "FILE_UNUSABLE"];
+const diskErrors: readonly string[] = ["DISK_FULL", "BACKUP_FAILED", "FILE_UNUSABLE"];
 
 /** The disk is full from this write until the run has ended. */
 const diskFull: Interruption = {
@@ -168,8 +170,8 @@ const diskFull: Interruption = {
     return {
       afterwards: clear,
       judge: () => {
-        const codes = codesOf(run).filter((code) => !ofTheDisk.includes(code));
-        assert.deepEqual(codes, [], "it gives no other reason");
+        const codes = codesOf(run).filter((code) => !diskErrors.includes(code));
+        assert.deepEqual(codes, [], "unexpected error codes");
       },
     };
   },
@@ -193,5 +195,7 @@ export function interruptionNamed(name: string): Interruption {
   const all = [killed, ...otherInterruptions];
   const found = all.find((each) => each.name === name);
   if (found !== undefined) return found;
-  throw new Error(`There is no "${name}", but: ${all.map((each) => each.name).join(", ")}.`);
+  throw new Error(
+    `Unknown interruption "${name}". Choose from: ${all.map((each) => each.name).join(", ")}.`,
+  );
 }

@@ -6,7 +6,7 @@ import { tableTimeoutMs, tellTable } from "./table";
 const every = 9;
 
 describe("kill -9 at every ninth event", () => {
-  it("the next run goes on, and nothing was hurt", async function () {
+  it("the next run resumes and no invariant is violated", async function () {
     this.timeout(tableTimeoutMs);
     await tellTable("kill -9 at every ninth event", {
       rows,

@@ -13,10 +13,7 @@ function momentsOf(row: number, interruption: number): Moments {
   return { first: 1 + ((row * 5 + interruption * 7) % every), every };
 }
 
-/**
- * A rare kind may fall between the events that are played. Then its first event is played, in the first row that
- * has one.
- */
+/** A rare kind may fall between the sampled events. This interrupts at its first event, in the first row that has one. */
 async function interruptAt(
   kind: EventKind,
   interruption: Interruption,
@@ -32,9 +29,9 @@ async function interruptAt(
 }
 
 describe("other interruptions, at events of every kind", () => {
-  it("the next run goes on, and nothing was hurt", async function () {
+  it("the next run resumes and no invariant is violated", async function () {
     this.timeout(tableTimeoutMs);
-    const played = await tellTable("other interruptions at some events", {
+    const results = await tellTable("other interruptions at some events", {
       rows,
       interruptions: otherInterruptions,
       least: 100,
@@ -42,7 +39,7 @@ describe("other interruptions, at events of every kind", () => {
     });
     const failures: string[] = [];
     for (const interruption of otherInterruptions.filter(({ at }) => at === undefined)) {
-      const counts = played.filter((each) => each.interruption.name === interruption.name);
+      const counts = results.filter((each) => each.interruption.name === interruption.name);
       for (const kind of eventKinds.filter((each) => counts.every((row) => !row.counts.has(each))))
         failures.push(...(await interruptAt(kind, interruption)));
     }

@@ -35,7 +35,7 @@ export interface EventListeners {
 }
 
 /**
- * Reports every event after it has happened: each entry of the world's log and each write of our files. Between
+ * Reports every event after it has happened: each entry of the simulated cluster's log and each write of our files. Between
  * two events a process only reads, so a kill there equals a kill after the first. Returns the files to use.
  */
 export function recordEvents(
@@ -44,48 +44,48 @@ export function recordEvents(
   { onEvent, beforeWrite = () => undefined }: EventListeners,
 ): MemoryFiles {
   let number = 0;
-  const tell = (kind: EventKind, words: string): void => {
+  const emit = (kind: EventKind, words: string): void => {
     number += 1;
     onEvent({ number, kind, words });
   };
   sim.listeners.add((change) => {
     if (change.kind !== "log") return;
     const { entry } = change;
-    tell(kindOf(entry), [entry.action, entry.node, entry.detail].filter(Boolean).join(" "));
+    emit(kindOf(entry), [entry.action, entry.node, entry.detail].filter(Boolean).join(" "));
   });
-  return tellingFiles(filesOnDisk(sim, files), beforeWrite, (words) => {
-    tell("file", words);
+  return observedFiles(filesOnDisk(sim, files), beforeWrite, (words) => {
+    emit("file", words);
   });
 }
 
-function tellingFiles(
+function observedFiles(
   files: MemoryFiles,
   beforeWrite: (path: string) => void,
-  tell: (words: string) => void,
+  emit: (words: string) => void,
 ): MemoryFiles {
-  const progress = async <T>(words: string, path: string, write: () => Promise<T>): Promise<T> => {
+  const observed = async <T>(words: string, path: string, write: () => Promise<T>): Promise<T> => {
     const result = await write();
-    tell(`${words} ${path}`);
+    emit(`${words} ${path}`);
     return result;
   };
   return {
     ...files,
     writeText: (path, text, mode) =>
-      progress("written", path, () => {
+      observed("written", path, () => {
         beforeWrite(path);
         return files.writeText(path, text, mode);
       }),
     makeDirectory: (path, mode) =>
-      progress("made", path, () => {
+      observed("made", path, () => {
         beforeWrite(path);
         return files.makeDirectory(path, mode);
       }),
-    rename: (from, to) => progress("renamed to", to, () => files.rename(from, to)),
-    remove: (path) => progress("removed", path, () => files.remove(path)),
+    rename: (from, to) => observed("renamed to", to, () => files.rename(from, to)),
+    remove: (path) => observed("removed", path, () => files.remove(path)),
     writeBytes: (path, bytes) => {
       beforeWrite(path);
       files.writeBytes(path, bytes);
-      tell(`written ${path}`);
+      emit(`written ${path}`);
     },
   };
 }
@@ -107,7 +107,7 @@ const kinds: Readonly<Record<string, EventKind>> = {
   ready: "boot",
 };
 
-/** The kind of an act, by its first words. */
+/** Classifies an `acts` log entry by its first words. */
 const actWords: readonly (readonly [RegExp, EventKind])[] = [
   [/^upgrades Kubernetes/, "Kubernetes"],
   [/^upgrades/, "upgrade"],
@@ -119,6 +119,6 @@ function kindOf({ action, detail }: LogEntry): EventKind {
   if (action === "acts") return actWords.find(([word]) => word.test(detail))?.[1] ?? "drain";
   if (detail.startsWith("Lease ")) return "lease";
   const kind = kinds[action] ?? (action.startsWith("kubernetes-") ? "mark" : undefined);
-  if (kind === undefined) throw new Error(`An event of no known kind: ${action} ${detail}`);
+  if (kind === undefined) throw new Error(`Unknown kind of event: ${action} ${detail}`);
   return kind;
 }

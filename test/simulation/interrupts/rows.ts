@@ -42,7 +42,7 @@ export function nameOf({ nodes, api, upgradeType, hops }: Row): string {
 export function rowNamed(name: string): Row {
   const row = rows.find((each) => nameOf(each) === name);
   if (row !== undefined) return row;
-  throw new Error(`No row is called "${name}". There are: ${rows.map(nameOf).join("; ")}.`);
+  throw new Error(`Unknown row "${name}". Choose from: ${rows.map(nameOf).join("; ")}.`);
 }
 
 /** Rows with clusters of these sizes. */
@@ -51,12 +51,12 @@ export function rowsOf(...sizes: readonly Row["nodes"][]): readonly Row[] {
 }
 
 /** The versions before and after the upgrade. */
-interface Way {
+interface Versions {
   readonly talos: readonly [from: string, to: string];
   readonly kubernetes: readonly [from: string, to: string];
 }
 
-const ways: Readonly<Record<Row["api"], Readonly<Record<Row["hops"], Way>>>> = {
+const versions: Readonly<Record<Row["api"], Readonly<Record<Row["hops"], Versions>>>> = {
   legacy: {
     "one hop": { talos: ["1.11.6", "1.12.0"], kubernetes: ["1.33.1", "1.34.1"] },
     "two hops": { talos: ["1.10.9", "1.12.0"], kubernetes: ["1.31.1", "1.33.1"] },
@@ -68,7 +68,7 @@ const ways: Readonly<Record<Row["api"], Readonly<Record<Row["hops"], Way>>>> = {
 };
 
 /** Short durations, in milliseconds, so that events are mostly changes and not waiting. */
-const brisk: CreateClusterOptions["durations"] = {
+const shortDurations: CreateClusterOptions["durations"] = {
   pullImage: 2_000,
   install: 3_000,
   stopServices: 3_000,
@@ -81,17 +81,17 @@ const brisk: CreateClusterOptions["durations"] = {
   podStart: 2_000,
 };
 
-/** The row as a story in which nothing else happens. */
+/** The row as a scenario in which nothing else happens. */
 export function scenarioOfRow({ nodes, api, upgradeType, hops }: Row): Scenario {
   const [controlPlanes = 0, workers = 0] = nodes.split("+").map(Number);
-  const { talos, kubernetes } = ways[api][hops];
+  const { talos, kubernetes } = versions[api][hops];
   const workload = { namespace: "default", name: "web", replicas: 2, minAvailable: 1 };
   const request: Properties = {
     upgradeType,
     ...(upgradeType === "k8s" ? {} : { talosVersion: talos[1] }),
     ...(upgradeType === "os" ? {} : { kubernetesVersion: kubernetes[1] }),
     profile: "the profile",
-    // Talos 1.11 brought etcd 3.6 (constants.go, DefaultEtcdVersion).
+    // Talos 1.11 introduced etcd 3.6 (constants.go, DefaultEtcdVersion).
     allow: ["control-plane-downtime", "etcd-minor-crossing"],
   };
   return scenarioOf({
@@ -102,7 +102,7 @@ export function scenarioOfRow({ nodes, api, upgradeType, hops }: Row): Scenario 
       talosVersion: talos[0],
       kubernetesVersion: kubernetes[0],
       workloads: workers > 1 ? [workload] : [],
-      durations: brisk,
+      durations: shortDurations,
     },
     request,
   });

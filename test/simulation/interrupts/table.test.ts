@@ -6,9 +6,9 @@ import { type Row, rowNamed, rows } from "./rows";
 
 const row = rowNamed("1+1 legacy os two hops");
 
-/** A sample. `*.slow.test.ts` play the whole tables. */
+/** A sample. `*.slow.test.ts` run the full tables. */
 describe("a run that is interrupted", () => {
-  it("by kill -9 at the first event of each kind: the next run goes on, and nothing was hurt", async () => {
+  it("by kill -9 at the first event of each kind: the next run resumes and no invariant is violated", async () => {
     const events = await recordRun(row);
     for (const kind of eventKinds) {
       const event = events.find((each) => each.kind === kind);
@@ -17,10 +17,10 @@ describe("a run that is interrupted", () => {
   });
 
   for (const interruption of otherInterruptions) {
-    it(`by ${interruption.name}: the next run goes on, and nothing was hurt`, async () => {
+    it(`by ${interruption.name}: the next run resumes and no invariant is violated`, async () => {
       // A run writes few files, and the first of them before it changes anything.
       const { event } = await playCell(row, interruption, interruption.at === "write" ? 3 : 60);
-      assert.ok(event !== undefined, "the run was over before");
+      assert.ok(event !== undefined, "the run ended before the event");
     });
   }
 });
@@ -35,8 +35,8 @@ const columns = {
 /** Talos has no second minor with this API yet. */
 const impossible = new Set(["lifecycle os two hops"]);
 
-describe("the rows of the tables of interruptions", () => {
-  it("hold every pair of values of two columns", () => {
+describe("the rows of the interruption tables", () => {
+  it("cover every pair of column values", () => {
     const names = Object.keys(columns) as (keyof Row)[];
     const missing = names.flatMap((left, index) =>
       names
@@ -52,7 +52,7 @@ describe("the rows of the tables of interruptions", () => {
     assert.deepEqual(missing, []);
   });
 
-  it("hold each of them once, and none that cannot be", () => {
+  it("contain no duplicates and no impossible combination", () => {
     const texts = rows.map((row) => JSON.stringify(row));
     assert.equal(new Set(texts).size, texts.length);
     const kinds = rows.map(({ api, upgradeType, hops }) => `${api} ${upgradeType} ${hops}`);

@@ -16,23 +16,23 @@ interface TablePart {
   readonly momentsOf?: (row: number, interruption: number) => Moments;
 }
 
-/** Plays and prints the table. Throws if a cell failed. */
+/** Runs and prints the table. Throws if a cell failed. */
 export async function tellTable(
   title: string,
   { rows, interruptions, least, momentsOf = () => everyMoment }: TablePart,
 ): Promise<readonly TableRow[]> {
-  const played: TableRow[] = [];
-  for (const [place, row] of rows.entries())
+  const results: TableRow[] = [];
+  for (const [index, row] of rows.entries())
     for (const [column, interruption] of interruptions.entries())
-      played.push(await playRow(row, interruption, momentsOf(place, column)));
-  process.stdout.write(`${tableLines(title, played).join("\n")}\n`);
+      results.push(await playRow(row, interruption, momentsOf(index, column)));
+  process.stdout.write(`${tableLines(title, results).join("\n")}\n`);
   assert.deepEqual(
-    played.flatMap(({ failures }) => failures),
+    results.flatMap(({ failures }) => failures),
     [],
   );
-  const all = played.reduce((total, { counts }) => total + allOf(counts), 0);
+  const all = results.reduce((total, { counts }) => total + allOf(counts), 0);
   assert.ok(all >= least, `only ${all} interruptions`);
-  return played;
+  return results;
 }
 
 /** The results of one interruption on one row. */
@@ -48,8 +48,7 @@ interface TableRow {
   readonly failures: readonly string[];
 }
 
-/** Stops after this many failures. */
-const enough = 10;
+const maxFailures = 10;
 
 /** The numbers of the events to interrupt. */
 export interface Moments {
@@ -70,7 +69,7 @@ export async function playRow(
   const failures: string[] = [];
   let takeovers = 0;
   let runs = 0;
-  for (let moment = first; failures.length < enough; moment += every) {
+  for (let moment = first; failures.length < maxFailures; moment += every) {
     const end = await tryCell({ row, interruption, moment }, failures);
     if (end === undefined) continue;
     if (end.event === undefined) break;
@@ -103,10 +102,10 @@ function replayCommand({ row, interruption, moment }: Cell): string {
   return `npm run simulate -- --interrupt "${nameOf(row)}" --by "${interruption.name}" --event ${moment}`;
 }
 
-export function tableLines(title: string, played: readonly TableRow[]): readonly string[] {
-  const used = eventKinds.filter((kind) => played.some(({ counts }) => counts.has(kind)));
+export function tableLines(title: string, results: readonly TableRow[]): readonly string[] {
+  const used = eventKinds.filter((kind) => results.some(({ counts }) => counts.has(kind)));
   const head = ["interrupted runs", ...used, "all", "taken over", "runs after", "failures"];
-  const body = played.map(({ row, interruption, counts, takeovers, runs, failures }) => [
+  const body = results.map(({ row, interruption, counts, takeovers, runs, failures }) => [
     `${nameOf(row)}, ${interruption.name}`,
     ...used.map((kind) => String(counts.get(kind) ?? 0)),
     String(allOf(counts)),

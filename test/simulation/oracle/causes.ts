@@ -39,7 +39,7 @@ const kubernetesApi: readonly FaultKind[] = [
   "kubernetes-api-slow",
 ];
 
-const reach: readonly FaultKind[] = [
+const connectivity: readonly FaultKind[] = [
   "apid-answers-late",
   "apid-answers-for-another",
   "apid-stream-dies",
@@ -89,18 +89,18 @@ const etcdDefects: readonly Defect["kind"][] = [
   "missing-member",
 ];
 
-const sickness: Causes = {
-  anywhere: [...talosctl, ...etcd, ...kubernetesApi, ...reach, "clock-jumps"],
+const unhealthy: Causes = {
+  anywhere: [...talosctl, ...etcd, ...kubernetesApi, ...connectivity, "clock-jumps"],
   onNode: [...boot, ...others, ...badSystem, ...kubernetesWork, "operator-adds-worker"],
   defects: etcdDefects,
 };
 
-const contact: Causes = {
-  anywhere: [...reach, ...kubernetesApi, ...others, "clock-jumps", "operator-adds-worker"],
+const unreachable: Causes = {
+  anywhere: [...connectivity, ...kubernetesApi, ...others, "clock-jumps", "operator-adds-worker"],
   onNode: boot,
 };
 
-const less: Causes = {
+const notRecovered: Causes = {
   anywhere: [...drains, ...boot, ...kubernetesApi, ...others],
   onNode: [],
   defects: ["last-replicas", "pinned-to-node", "local-volume", "human-cordon"],
@@ -109,34 +109,34 @@ const less: Causes = {
 
 /** The possible causes of each error code. */
 export const causesOf = {
-  ETCD_NOT_WHOLE: { anywhere: [...etcd, ...reach], onNode: boot, defects: etcdDefects },
-  QUORUM_AT_RISK: { ...sickness, anywhere: [...etcd, ...reach, ...others], onNode: boot },
+  ETCD_NOT_WHOLE: { anywhere: [...etcd, ...connectivity], onNode: boot, defects: etcdDefects },
+  QUORUM_AT_RISK: { ...unhealthy, anywhere: [...etcd, ...connectivity, ...others], onNode: boot },
   LEADER_NOT_HANDED_OFF: {
-    anywhere: [...talosctl, ...etcd, ...reach],
+    anywhere: [...talosctl, ...etcd, ...connectivity],
     onNode: [],
     deeds: ["leader-again"],
   },
-  NODE_UNREADABLE: contact,
-  WORKER_MISSING: contact,
-  NODE_UNREGISTERED: contact,
+  NODE_UNREADABLE: unreachable,
+  WORKER_MISSING: unreachable,
+  NODE_UNREGISTERED: unreachable,
   // An unreadable node may be in the middle of anything.
-  LEASE_TAKEOVER_UNSAFE: contact,
-  CLUSTER_UNREACHABLE: contact,
-  CLUSTER_EMPTY: contact,
-  ETCD_WITHOUT_LEADER: contact,
-  CLUSTER_CALL_FAILED: { ...contact, anywhere: [...contact.anywhere, ...kubernetesWork] },
-  CLUSTER_NOT_OBSERVABLE: contact,
-  NO_HEALTHY_CONTROL_PLANE: { ...contact, onNode: [...boot, "kubelet-other-version"] },
-  HEALTH_CHECK_FAILED: { ...sickness, deeds: ["diagnostic", "unready-pods"] },
+  LEASE_TAKEOVER_UNSAFE: unreachable,
+  CLUSTER_UNREACHABLE: unreachable,
+  CLUSTER_EMPTY: unreachable,
+  ETCD_WITHOUT_LEADER: unreachable,
+  CLUSTER_CALL_FAILED: { ...unreachable, anywhere: [...unreachable.anywhere, ...kubernetesWork] },
+  CLUSTER_NOT_OBSERVABLE: unreachable,
+  NO_HEALTHY_CONTROL_PLANE: { ...unreachable, onNode: [...boot, "kubelet-other-version"] },
+  HEALTH_CHECK_FAILED: { ...unhealthy, deeds: ["diagnostic", "unready-pods"] },
   CHECKS_FAILED: {
-    ...sickness,
-    anywhere: [...sickness.anywhere, ...drains],
+    ...unhealthy,
+    anywhere: [...unhealthy.anywhere, ...drains],
     deeds: ["diagnostic", "unready-pods"],
   },
   KUBERNETES_NOT_UPGRADED: {
-    ...sickness,
+    ...unhealthy,
     anywhere: [
-      ...sickness.anywhere,
+      ...unhealthy.anywhere,
       "operator-adds-worker",
       "pull-fails",
       "pull-stalls",
@@ -144,7 +144,7 @@ export const causesOf = {
     ],
   },
   STILL_PENDING: {
-    anywhere: [...others, ...reach, ...kubernetesWork, "operator-adds-worker"],
+    anywhere: [...others, ...connectivity, ...kubernetesWork, "operator-adds-worker"],
     onNode: [],
     deeds: ["growing-pool", "lock"],
   },
@@ -152,7 +152,7 @@ export const causesOf = {
   LEASE_UNPROVEN: { anywhere: kubernetesApi, onNode: [] },
   CORDON_NOT_RESTORED: { anywhere: [...kubernetesApi, "patch-conflicts"], onNode: [] },
   NODE_NOT_UPGRADED: {
-    anywhere: [...talosctl, ...etcd, ...reach, "upgrade-mutex-held", "image-missing"],
+    anywhere: [...talosctl, ...etcd, ...connectivity, "upgrade-mutex-held", "image-missing"],
     onNode: [...install, ...others, ...boot],
     killed: true,
   },
@@ -164,7 +164,7 @@ export const causesOf = {
   NODE_CAME_BACK_DIFFERENT: { anywhere: [], onNode: [...badSystem, ...others] },
   NODE_IN_MAINTENANCE: { anywhere: [], onNode: ["maintenance-mode"] },
   NODE_NOT_BACK: {
-    anywhere: [...talosctl, ...reach, "upgrade-mutex-held"],
+    anywhere: [...talosctl, ...connectivity, "upgrade-mutex-held"],
     onNode: [...boot, ...install, ...others],
     killed: true,
   },
@@ -174,7 +174,7 @@ export const causesOf = {
     killed: true,
   },
   IMAGE_NOT_PULLED: {
-    anywhere: ["image-missing", ...talosctl, ...reach],
+    anywhere: ["image-missing", ...talosctl, ...connectivity],
     onNode: ["pull-fails", "pull-stalls", ...boot, ...others],
   },
   DRAIN_TIMED_OUT: {
@@ -189,9 +189,9 @@ export const causesOf = {
     deeds: ["keep-node", "lock"],
   },
   GUARDED_POD_LEFT: { anywhere: [], onNode: [], deeds: ["sticky-pod"] },
-  LAST_REPLICA_NOT_BACK: less,
-  NODE_HAS_LESS: less,
-  BACKUP_FAILED: { anywhere: [...talosctl, ...etcd, ...reach, "disk-full"], onNode: boot },
+  LAST_REPLICA_NOT_BACK: notRecovered,
+  NODE_HAS_LESS: notRecovered,
+  BACKUP_FAILED: { anywhere: [...talosctl, ...etcd, ...connectivity, "disk-full"], onNode: boot },
   BACKUP_UNPROVEN: {
     anywhere: ["talosctl-damages-file", "talosctl-exits-without-doing", "disk-full"],
     onNode: [],
@@ -202,26 +202,26 @@ export const causesOf = {
   SCHEMATIC_NOT_POSTED: { anywhere: ["factory-unreachable"], onNode: [] },
 } as const satisfies Partial<Record<ErrorCode, Causes>>;
 
-/** Codes that no simulated run may end with, and why. A story that does fails. */
+/** Codes that no simulated run may end with, and why. A scenario that ends with one fails. */
 export const neverInSimulation: Readonly<Partial<Record<ErrorCode, string>>> = {
-  // Wrong inputs are never drawn: the tests of provider/inputs and test/integration/engine cover them.
-  INPUTS_WRONG: "an argument of a wrong form",
-  INPUTS_UNKNOWN: "an argument that another resource has not told yet",
-  PROFILE_UNUSABLE: "a profile that is no YAML or is not there",
-  SUPPORT_MATRIX_UNUSABLE: "a file of the support matrix",
+  // Invalid inputs are never generated: the tests of provider/inputs and test/integration/engine cover them.
+  INPUTS_WRONG: "a malformed argument",
+  INPUTS_UNKNOWN: "an argument that depends on an unresolved output",
+  PROFILE_UNUSABLE: "a profile that is missing or not YAML",
+  SUPPORT_MATRIX_UNUSABLE: "a support matrix file",
   TALOSCONFIG_UNUSABLE: "a talosconfig that cannot be read",
   KUBECONFIG_UNREADABLE: "a kubeconfig that cannot be read",
-  INSTALLER_IMAGE_WRONG: "an installerImage of a wrong form",
+  INSTALLER_IMAGE_WRONG: "a malformed installerImage",
   SCHEMATIC_NOT_KEPT: "an installerImage without the schematic",
   INSTALLER_UNKNOWN: "Secure Boot without a schematic",
   INSTALLER_CUSTOM_BUILD: "a custom build whose installer is not named",
   INSTALLER_UNSIGNED: "an installerImage that does not boot with Secure Boot",
-  TALOS_UNKNOWN: "a version that the support matrix does not know",
-  KUBERNETES_UNKNOWN: "a version that the support matrix does not know",
+  TALOS_UNKNOWN: "a version that is not in the support matrix",
+  KUBERNETES_UNKNOWN: "a version that is not in the support matrix",
   TALOS_RELEASE_BAD: "a withdrawn release",
-  ACCESS_REJECTED: "a talosconfig that the cluster turns away",
+  ACCESS_REJECTED: "a talosconfig that the cluster rejects",
   NODE_UNKNOWN: "the argument nodes",
-  NODE_NOT_TALOS: "a worker of another system, which no story has",
+  NODE_NOT_TALOS: "a worker of another system, which no scenario has",
   NODE_IN_CONTAINER: "a cluster in containers",
   CLUSTER_STRANDED: "a cluster outside of the support matrix",
   CLUSTER_WITHOUT_KUBERNETES: "Talos without Kubernetes",
@@ -232,17 +232,17 @@ export const neverInSimulation: Readonly<Partial<Record<ErrorCode, string>>> = {
   HOOK_FAILED: "a hook that fails",
   NODE_RENAMED: "a new host name: test/unit/provider/run/node/wait-for-reboot.test.ts",
   SOAK_FAILED: "nodes that soak",
-  // Adapters: the simulated talosctl is always there, and the factory computes as the sandbox does.
-  TALOSCTL_MISSING: "programs on the real disk",
-  TALOSCTL_TOO_OLD: "programs on the real disk",
-  TALOSCTL_NOT_STARTED: "programs on the real disk",
-  TALOSCTL_UNREADABLE: "programs on the real disk",
-  ETCD_PROGRAMS_MISSING: "programs on the real disk",
-  BACKUP_NOT_SEALED: "encryption, of which there is none in memory",
-  BACKUP_NOT_KEPT: "stores beside the backup folder: wire and engine tests",
-  BACKUP_STORE_UNUSABLE: "stores on the real disk and in the real network",
-  SCHEMATIC_ID_DIFFERS: "a factory that computes otherwise",
-  // Of the command line.
+  // Adapters: the simulated talosctl always exists, and schematic IDs come from the simulator's own factory.
+  TALOSCTL_MISSING: "real binaries",
+  TALOSCTL_TOO_OLD: "real binaries",
+  TALOSCTL_NOT_STARTED: "real binaries",
+  TALOSCTL_UNREADABLE: "real binaries",
+  ETCD_PROGRAMS_MISSING: "real binaries",
+  BACKUP_NOT_SEALED: "encryption, which the in-memory disk lacks",
+  BACKUP_NOT_KEPT: "additional backup stores: wire and engine tests",
+  BACKUP_STORE_UNUSABLE: "stores on a real disk or network",
+  SCHEMATIC_ID_DIFFERS: "a factory that computes different IDs",
+  // CLI only.
   COMMAND_LINE_WRONG: "the command line",
   STACK_FILE_UNUSABLE: "the command line",
   COMMAND_BROKE: "the command line",
@@ -251,15 +251,13 @@ export const neverInSimulation: Readonly<Partial<Record<ErrorCode, string>>> = {
   BACKUP_BAD: "the command line",
   BACKUP_UNREADABLE: "the command line",
   BACKUP_UNTRIED: "the command line",
-  // Bugs of ours.
-  BACKUP_MISSING: "a mistake of ours",
-  STEP_WITHOUT_EFFECT:
-    "a mistake of ours: whatever can keep a step from its effect has its own code",
-  RUN_BROKE: "a mistake of ours",
+  // Internal errors.
+  BACKUP_MISSING: "an internal error",
+  STEP_WITHOUT_EFFECT: "an internal error: every expected failure of a step has its own code",
+  RUN_BROKE: "an internal error",
   NODE_LEFT_KUBERNETES:
-    "a worker whose Node has gone is dropped from the roll, and nobody takes a control-plane node away",
-  PROFILE_NOT_UPDATED: "nobody else writes the profile",
-  LEASE_FORBIDDEN: "a kubeconfig with fewer rights",
-  // Each refusal of the plan is judged by its own code.
-  PLAN_REFUSED: "each of its refusals is judged for itself",
+    "a worker whose Node is deleted is dropped from the rollout, and no scenario deletes a control-plane node",
+  PROFILE_NOT_UPDATED: "nothing else writes the profile",
+  LEASE_FORBIDDEN: "a kubeconfig with fewer permissions",
+  PLAN_REFUSED: "each of its refusals is checked under its own code",
 };

@@ -11,13 +11,13 @@ import type { InstalledSystem, SimulatedCluster } from "../../../simulator/clust
 import { invariants } from "../../../simulator/invariants";
 import type { Invariant, InvariantOptions } from "../../../simulator/invariants/invariant";
 
-/** The versions that the request asks for. Undefined: that side is not upgraded. */
+/** The requested versions. Undefined: that component is not upgraded. */
 interface Goal {
   readonly talos: string | undefined;
   readonly kubernetes: string | undefined;
 }
 
-/** A run that reports success must have reached the requested versions in the world itself. */
+/** A run that reports success must have reached the requested versions in the simulated cluster. */
 export function assertReached(
   sim: SimulatedCluster,
   request: Properties,
@@ -70,31 +70,34 @@ function assertKeepsSystem(
 /** How long a problem must last for the final checks to have seen it, in milliseconds. */
 const seenMs = 60_000;
 
-/** After a run that reports success the cluster must be healthy, and our marks must be gone. */
+/** After a successful run, the cluster must be healthy and our annotations must be gone. */
 export function assertSound(
   sim: SimulatedCluster,
   degradations: Degradations,
   nodes: readonly string[],
 ): void {
-  assert.deepEqual(degradations.lasting(seenMs), [], "a run is done while something is ill");
+  assert.deepEqual(degradations.lasting(seenMs), [], "a run succeeded on a degraded cluster");
   for (const { metadata } of internalsOf(sim).store.peekAll("Node")) {
-    const left = ourMarks.filter((mark) => metadata.annotations?.[mark] !== undefined);
+    const left = ourAnnotations.filter((key) => metadata.annotations?.[key] !== undefined);
     if (nodes.includes(metadata.name))
-      assert.deepEqual(left, [], `${metadata.name} still carries our marks`);
+      assert.deepEqual(left, [], `${metadata.name} still has our annotations`);
   }
 }
 
-const ourMarks = [attemptMark, baselineAnnotation, cordonMark, fallbackMark];
+const ourAnnotations = [attemptMark, baselineAnnotation, cordonMark, fallbackMark];
 
 /** Once the faults are over, etcd, nodes and workloads must all be healthy. */
 export function assertWhole(sim: SimulatedCluster): void {
   for (const { node, isStarted, isLearner, alarms } of sim.etcd.members) {
-    assert.ok(isStarted && !isLearner && alarms.length === 0, `etcd member of ${node} is not well`);
+    assert.ok(
+      isStarted && !isLearner && alarms.length === 0,
+      `etcd member of ${node} is unhealthy`,
+    );
   }
   for (const { name, isUp, stage, ready } of sim.nodes.values()) {
     assert.ok(isUp && stage === "running" && ready, `${name} is not running and ready`);
   }
-  if (!hasPlace(sim)) return;
+  if (!hasSchedulableNode(sim)) return;
   for (const { metadata, spec, status } of sim.kubernetes.list("Deployment")) {
     const { replicas = 1 } = (spec ?? {}) as { replicas?: number };
     const { readyReplicas = 0 } = (status ?? {}) as { readyReplicas?: number };
@@ -103,7 +106,7 @@ export function assertWhole(sim: SimulatedCluster): void {
 }
 
 /** Whether workloads have a node to run on: people may have removed or cordoned all workers. */
-function hasPlace(sim: SimulatedCluster): boolean {
+function hasSchedulableNode(sim: SimulatedCluster): boolean {
   const cordoned = cordonedNodes(sim);
   return [...sim.nodes.values()].some(
     ({ name, role }) =>
@@ -120,8 +123,8 @@ function goalOf(request: Properties): Goal {
 }
 
 /**
- * The invariants of a single run. A cordon may be left by an earlier run, so only a whole story can judge
- * cordons. Extensions may go if the operator allows it.
+ * The invariants of a single run. An earlier run may leave a cordon, so cordons are checked only across an entire
+ * scenario. Extensions may be lost if the operator allows it.
  */
 export function invariantsOfOneRun(request: Properties): readonly Invariant[] {
   const others = [
@@ -136,7 +139,7 @@ function mayLoseExtensions(request: Properties): boolean {
   return ((request["allow"] ?? []) as readonly string[]).includes("generic-image");
 }
 
-/** What the operator allows. It is read here anew, without the engine's own code. */
+/** What the request allows. Parsed here independently of the code under test. */
 export function invariantOptions(request: Properties): InvariantOptions {
   const allow = (request["allow"] ?? []) as readonly string[];
   return {
@@ -155,7 +158,7 @@ export function invariantOptions(request: Properties): InvariantOptions {
 }
 
 /**
- * Whether a maintenance window is open, or none is set. Windows of stories are daily, in UTC, and end before
+ * Whether a maintenance window is open, or none is set. Windows of scenarios are daily, in UTC, and end before
  * midnight.
  */
 export function isWithin(request: Properties, at: number): boolean {
@@ -172,10 +175,10 @@ function workersDown(request: Properties): Required<InvariantOptions>["workersDo
   return typeof parallel === "number" ? parallel : { percent: Number(parallel.replace("%", "")) };
 }
 
-/** The story broke a rule. Its timeline shows how. */
+/** A scenario violated an invariant or an assertion. Its timeline shows how. */
 export class ScenarioFailed extends Error {
   constructor(message: string, options?: ErrorOptions) {
     super(message, options);
-    this.name = "StoryFailed";
+    this.name = "ScenarioFailed";
   }
 }

@@ -4,27 +4,27 @@ import { lockMark } from "../../../provider/model/node";
 import { internalsOf } from "../../../simulator/cluster/internals";
 import type { Scenario } from "../scenario/scenario";
 
-/** What is known at the end of a run, apart from what the run itself says. */
+/** The ground truth at the end of a run, independent of what the run reports. */
 export interface Seen {
   readonly sim: SimulatedCluster;
   readonly scenario: Scenario;
   readonly request: Properties;
-  readonly chronicle: Chronicle;
+  readonly history: Chronicle;
   /** When the run began, in milliseconds of virtual time. */
   readonly startedAt: number;
   readonly wasKilledBefore: boolean;
-  /** Kinds of faults that have fired in the story so far. */
+  /** Kinds of faults that have fired in the scenario so far. */
   readonly fired: ReadonlySet<string>;
-  /** Kinds of deeds that people have done so far. */
+  /** Kinds of external actions that have begun so far. */
   readonly deeds: ReadonlySet<string>;
 }
 
-/** The history of the world, to check our messages against. All times are virtual. */
+/** The history of the simulated cluster, to check our messages against. All times are virtual. */
 export interface Chronicle {
-  /** When a node or an etcd member was last unwell. Undefined: never. */
-  readonly lastUnwellAt: () => number | undefined;
-  /** Whether the node, or `etcd`, was unwell at any time since then. */
-  readonly wasUnwell: (subject: string, since: number) => boolean;
+  /** When a node or an etcd member was last unhealthy. Undefined: never. */
+  readonly lastUnhealthyAt: () => number | undefined;
+  /** Whether the node, or `etcd`, was unhealthy at any time since then. */
+  readonly wasUnhealthy: (subject: string, since: number) => boolean;
   /** When upgrades of the node were requested, and with which image. */
   readonly upgradesOf: (node: string) => readonly { readonly at: number; readonly image: string }[];
   /** When a process of ours was last asked to stop. Undefined: never. */
@@ -37,16 +37,16 @@ export interface Chronicle {
   readonly wasTouchedByOthers: (node: string, since: number) => boolean;
 }
 
-/** Starts recording. It reads the world only, never what our engine says. */
+/** Starts recording. It observes only the simulated cluster, never the engine's output. */
 export function keepChronicle(sim: SimulatedCluster): Chronicle {
-  const unwell = new Set<string>();
-  let lastUnwellAt: number | undefined;
-  const unwellAt = new Map<string, number>();
-  const judge = (subject: string, isWell: boolean): void => {
-    if (!isWell || unwell.has(subject)) unwellAt.set(subject, sim.clock.now());
-    if (isWell) unwell.delete(subject);
-    if (!isWell || unwell.size > 0) lastUnwellAt = sim.clock.now();
-    if (!isWell) unwell.add(subject);
+  const unhealthy = new Set<string>();
+  let lastUnhealthyAt: number | undefined;
+  const unhealthyAt = new Map<string, number>();
+  const record = (subject: string, isHealthy: boolean): void => {
+    if (!isHealthy || unhealthy.has(subject)) unhealthyAt.set(subject, sim.clock.now());
+    if (isHealthy) unhealthy.delete(subject);
+    if (!isHealthy || unhealthy.size > 0) lastUnhealthyAt = sim.clock.now();
+    if (!isHealthy) unhealthy.add(subject);
   };
   const lockedAt = new Map<string, number>();
   const noteLocks = (): void => {
@@ -55,10 +55,10 @@ export function keepChronicle(sim: SimulatedCluster): Chronicle {
   };
   const onChange = (change: SimulatedChange): void => {
     noteLocks();
-    if (change.kind === "etcd") judge("etcd", isEtcdWhole(sim));
-    if (change.kind === "node") judge(change.node, isNodeWell(sim, change.node));
+    if (change.kind === "etcd") record("etcd", isEtcdHealthy(sim));
+    if (change.kind === "node") record(change.node, isNodeHealthy(sim, change.node));
   };
-  judge("etcd", isEtcdWhole(sim));
+  record("etcd", isEtcdHealthy(sim));
   sim.listeners.add(onChange);
   const logOf = (node: string, actions: readonly string[]): SimulatedCluster["log"] =>
     sim.log.filter((entry) => entry.node === node && actions.includes(entry.action));
@@ -66,8 +66,9 @@ export function keepChronicle(sim: SimulatedCluster): Chronicle {
   return {
     interruptedAt: () => interruptedAt,
     noteInterrupt: () => (interruptedAt = sim.clock.now()),
-    lastUnwellAt: () => (unwell.size > 0 ? sim.clock.now() : lastUnwellAt),
-    wasUnwell: (subject, since) => unwell.has(subject) || (unwellAt.get(subject) ?? -1) >= since,
+    lastUnhealthyAt: () => (unhealthy.size > 0 ? sim.clock.now() : lastUnhealthyAt),
+    wasUnhealthy: (subject, since) =>
+      unhealthy.has(subject) || (unhealthyAt.get(subject) ?? -1) >= since,
     upgradesOf: (node) =>
       logOf(node, ["upgrade", "lifecycle-upgrade"]).map(({ at, detail }) => ({
         at,
@@ -89,13 +90,13 @@ function isLocked(sim: SimulatedCluster, node: string): boolean {
   return found?.metadata.annotations?.[lockMark] !== undefined;
 }
 
-function isEtcdWhole({ etcd }: SimulatedCluster): boolean {
+function isEtcdHealthy({ etcd }: SimulatedCluster): boolean {
   return etcd.members.every(
     ({ isStarted, isLearner, alarms }) => isStarted && !isLearner && alarms.length === 0,
   );
 }
 
-function isNodeWell(sim: SimulatedCluster, name: string): boolean {
+function isNodeHealthy(sim: SimulatedCluster, name: string): boolean {
   const node = sim.nodes.get(name);
   if (node === undefined) return true;
   return node.isUp && node.stage === "running" && node.ready && node.kubelet.isReporting;

@@ -8,15 +8,15 @@ import type { Reason } from "../runner/pulumi";
 import type { Seen } from "./history";
 
 /** A run's message may describe the state up to two minutes ago: final checks and clean-up take time. */
-const latelyMs = 120_000;
+const maxAgeMs = 120_000;
 
 /** Whether the components named in `missing` really run those versions. Undefined if it names none. */
 export function isMissingTrue(
-  { sim, chronicle, deeds }: Seen,
+  { sim, history, deeds }: Seen,
   { values }: Reason,
 ): boolean | undefined {
   const missing = String(values["missing"]);
-  const since = sim.clock.now() - latelyMs;
+  const since = sim.clock.now() - maxAgeMs;
   const behind = [
     ...missing.matchAll(/(kube-[\w-]+) on ([\w.-]+) runs ([\d.]+), not/g),
     ...missing.matchAll(/()([\w.-]+) runs kubelet ([\d.]+), not/g),
@@ -32,7 +32,7 @@ export function isMissingTrue(
     ) &&
     // Pods may be kept unready on a healthy node.
     (deeds.has("unready-pods") ||
-      unready.every(([, node = ""]) => chronicle.wasUnwell(node, since)))
+      unready.every(([, node = ""]) => history.wasUnhealthy(node, since)))
   );
 }
 
@@ -41,7 +41,7 @@ function hasLeft(sim: SimulatedCluster, name: string): boolean {
   return sim.log.some(({ action, node }) => action === "left" && node === name);
 }
 
-/** Whether the node was updated since then: it may have been behind at the last look and not be now. */
+/** Whether the node was updated since then: it may have caught up after the last poll. */
 function hasMovedSince(sim: SimulatedCluster, name: string, since: number): boolean {
   const isConfigured = sim.log.some(
     ({ at, action, node }) => at >= since && action === "apply-configuration" && node === name,
@@ -87,31 +87,31 @@ interface PodSpec {
   readonly containers?: readonly { readonly image: string }[];
 }
 
-/** Whether the answer of a `talosctl health` check is true in the world. Undefined if there was no answer. */
+/** Whether the failure that `talosctl health` reported is real. Undefined if it names no known check. */
 export function isHealthAnswerTrue(
-  { scenario, sim, chronicle }: Seen,
+  { scenario, sim, history }: Seen,
   { values }: Reason,
 ): boolean | undefined {
-  const since = sim.clock.now() - latelyMs;
-  const [, check = "", answer = ""] = /^([^:]+): (.*)$/.exec(String(values["reason"])) ?? [];
+  const since = sim.clock.now() - maxAgeMs;
+  const [, check = "", detail = ""] = /^([^:]+): (.*)$/.exec(String(values["reason"])) ?? [];
   const list = /^(?:not so on |some nodes are not (?:ready|schedulable): \[)(.*?)\]?$/.exec(
-    answer,
+    detail,
   )?.[1];
   const nodes = list?.split(/[, ]+/) ?? [];
-  // talosctl reads the addresses once, so a node that moves meanwhile looks like a stranger.
+  // talosctl reads the addresses once, so a node whose address changes looks unknown.
   const hasMoved = scenario.faults.some(({ fault }) => fault.kind === "endpoint-moves");
-  if (/\bips\b/i.test(answer) && hasMoved) return true;
+  if (/\bips\b/i.test(detail) && hasMoved) return true;
   if (check === "no diagnostics")
     return nodes.every((name) => (sim.nodes.get(name)?.diagnostics.length ?? 0) > 0);
-  if (answer.includes("not schedulable"))
+  if (detail.includes("not schedulable"))
     return nodes.every((name) => cordonedNodes(sim).includes(name));
   if (nodes.length > 0)
     return nodes.every(
-      (name) => chronicle.wasUnwell(name, since) || isEtcdOff(sim, name) || !isReady(sim, name),
+      (name) => history.wasUnhealthy(name, since) || isEtcdOff(sim, name) || !isReady(sim, name),
     );
   const system = /^(coredns|kube-proxy) to report ready$/.exec(check)?.[1];
-  if (system !== undefined && answer.includes("not ready")) return hasUnreadyPods(sim, system);
-  if (answer.endsWith("etcd members are not started")) return chronicle.wasUnwell("etcd", since);
+  if (system !== undefined && detail.includes("not ready")) return hasUnreadyPods(sim, system);
+  if (detail.endsWith("etcd members are not started")) return history.wasUnhealthy("etcd", since);
   return undefined;
 }
 

@@ -12,16 +12,16 @@ import { keepChronicle, type Seen } from "./history";
 import { isHealthAnswerTrue, isMissingTrue } from "./named-causes";
 
 describe("reasons for which a simulated run may end", () => {
-  it("every error code has its truth, or a reason why no simulated run ends with it", () => {
+  it("every error code has a predicate, or a reason why no simulated run ends with it", () => {
     const known = [...Object.keys(truths), ...Object.keys(neverInSimulation)];
     assert.deepEqual(known.toSorted(), Object.keys(catalogue).toSorted());
   });
 });
 
-function look(change: (sim: SimulatedCluster) => void = () => undefined): Seen {
+function observe(change: (sim: SimulatedCluster) => void = () => undefined): Seen {
   const clock = virtualClock();
   const sim = createCluster({ kubernetesVersion: "1.34.1" }, clock);
-  const chronicle = keepChronicle(sim);
+  const history = keepChronicle(sim);
   clock.advance(600_000);
   change(sim);
   clock.advance(60_000);
@@ -32,7 +32,7 @@ function look(change: (sim: SimulatedCluster) => void = () => undefined): Seen {
     sim,
     scenario,
     request: {},
-    chronicle,
+    history,
     startedAt: 0,
     wasKilledBefore: false,
     fired,
@@ -42,17 +42,17 @@ function look(change: (sim: SimulatedCluster) => void = () => undefined): Seen {
 
 const reason = (values: Reason["values"]): Reason => ({ code: "", values, text: "" });
 const missing = (text: string): Reason => reason({ missing: text });
-const answer = (text: string): Reason => reason({ reason: text });
+const healthFailure = (text: string): Reason => reason({ reason: text });
 
-describe("what a run names of Kubernetes", () => {
-  it("is true where the component runs that version", () => {
-    const seen = look();
+describe("isMissingTrue", () => {
+  it("holds if the component runs the reported version", () => {
+    const seen = observe();
     const node = "demo-control-plane-1";
     for (const component of ["kube-apiserver", "kube-proxy"]) {
-      const says = (runs: string): Reason =>
+      const reported = (runs: string): Reason =>
         missing(`control-plane-components: ${component} on ${node} runs ${runs}, not 1.35.1`);
-      assert.equal(isMissingTrue(seen, says("1.34.1")), true);
-      assert.equal(isMissingTrue(seen, says("1.34.0")), false);
+      assert.equal(isMissingTrue(seen, reported("1.34.1")), true);
+      assert.equal(isMissingTrue(seen, reported("1.34.0")), false);
     }
     assert.equal(isMissingTrue(seen, missing(`${node} runs kubelet 1.34.1, not 1.35.1`)), true);
     assert.equal(isMissingTrue(seen, missing("nobody runs kubelet 1.34.1, not 1.35.1")), false);
@@ -66,37 +66,37 @@ describe("what a run names of Kubernetes", () => {
   });
 });
 
-describe("what a check of the health answers", () => {
-  const unready = answer(
+describe("isHealthFailureReal", () => {
+  const unready = healthFailure(
     "all k8s nodes to report ready: some nodes are not ready: [demo-worker-1]",
   );
 
-  it("is true of the very node that it names", () => {
-    assert.equal(isHealthAnswerTrue(look(), unready), false);
-    const sick = (node: string) => (sim: SimulatedCluster) =>
+  it("holds only for the node that is named", () => {
+    assert.equal(isHealthAnswerTrue(observe(), unready), false);
+    const notReady = (node: string) => (sim: SimulatedCluster) =>
       void armFault(sim, { kind: "kubelet-not-ready", node });
-    assert.equal(isHealthAnswerTrue(look(sick("demo-worker-2")), unready), false);
-    assert.equal(isHealthAnswerTrue(look(sick("demo-worker-1")), unready), true);
+    assert.equal(isHealthAnswerTrue(observe(notReady("demo-worker-2")), unready), false);
+    assert.equal(isHealthAnswerTrue(observe(notReady("demo-worker-1")), unready), true);
   });
 
-  it("is true of diagnostics, cordons and members only where they are", () => {
-    const diagnostics = answer("no diagnostics: not so on demo-worker-1");
-    const cordoned = answer("schedulable: some nodes are not schedulable: [demo-worker-1]");
-    const members = answer("etcd members to be consistent: 1 etcd members are not started");
-    for (const said of [diagnostics, cordoned, members])
-      assert.equal(isHealthAnswerTrue(look(), said), false);
-    const reported = look(({ nodes }) =>
+  it("holds for diagnostics, cordons and etcd members only if they exist", () => {
+    const diagnostics = healthFailure("no diagnostics: not so on demo-worker-1");
+    const cordoned = healthFailure("schedulable: some nodes are not schedulable: [demo-worker-1]");
+    const members = healthFailure("etcd members to be consistent: 1 etcd members are not started");
+    for (const failure of [diagnostics, cordoned, members])
+      assert.equal(isHealthAnswerTrue(observe(), failure), false);
+    const withDiagnostic = observe(({ nodes }) =>
       nodes.get("demo-worker-1")?.diagnostics.push({ message: "a problem", details: [] }),
     );
-    assert.equal(isHealthAnswerTrue(reported, diagnostics), true);
-    const byHuman = look((sim) => {
+    assert.equal(isHealthAnswerTrue(withDiagnostic, diagnostics), true);
+    const byHuman = observe((sim) => {
       armFault(sim, { kind: "operator-cordons", node: "demo-worker-1" });
     });
     assert.equal(isHealthAnswerTrue(byHuman, cordoned), true);
-    const learner = look((sim) => {
+    const learner = observe((sim) => {
       armFault(sim, { kind: "etcd-learner", node: "demo-control-plane-2" });
     });
     assert.equal(isHealthAnswerTrue(learner, members), true);
-    assert.equal(isHealthAnswerTrue(look(), answer("coredns: exit code 1")), undefined);
+    assert.equal(isHealthAnswerTrue(observe(), healthFailure("coredns: exit code 1")), undefined);
   });
 });

@@ -12,12 +12,12 @@ import { isHealthAnswerTrue, isMissingTrue } from "./named-causes";
 import { isWithin, ScenarioFailed } from "./check-success";
 import type { Seen } from "./history";
 
-/** Whether the message is true in the world. */
+/** Whether the reported reason holds in the simulated cluster. */
 type Truth = (seen: Seen, reason: Reason) => boolean;
 
 /**
- * When each refusal or failure is justified, judged by the history of the world and not by our snapshot. A
- * simulated run must never end with a code that is missing here.
+ * When each refusal or failure is justified, according to the simulated cluster's history rather than our snapshot.
+ * A simulated run must never end with a code that is missing here.
  */
 export const truths: Readonly<Partial<Record<ErrorCode, Truth>>> = {
   // The request.
@@ -26,8 +26,8 @@ export const truths: Readonly<Partial<Record<ErrorCode, Truth>>> = {
     !allows(seen.request, "control-plane-downtime"),
   HAZARD_NOT_ALLOWED: ({ request }, { text }) =>
     namedHazards(text).some((name) => !allows(request, name)),
-  TALOS_DOWNGRADE: goesBack,
-  KUBERNETES_DOWNGRADE: goesBack,
+  TALOS_DOWNGRADE: isDowngrade,
+  KUBERNETES_DOWNGRADE: isDowngrade,
   NO_SUPPORTED_PATH: ({ request }) => !allows(request, "skip-talos-minor"),
   KUBERNETES_UNSUPPORTED: (seen) => seen.request["upgradeType"] === "k8s" || isAnyLocked(seen),
   TALOS_REFUSES_KUBERNETES: ({ sim, request }) =>
@@ -38,32 +38,32 @@ export const truths: Readonly<Partial<Record<ErrorCode, Truth>>> = {
     namedNodes(reason).some((name) => sim.nodes.get(name)?.running.extensions.length !== 0),
   NODES_LEFT_OUT: isAnyLocked,
   NODE_LOCKED: (seen, reason) => isAnyLocked(seen) && namedNodes(reason).length > 0,
-  // A learner may still have been a voter when we looked.
+  // A learner may still have been a voter when it was observed.
   ETCD_TWO_MEMBERS: (seen) =>
     (votersOf(seen.sim) === 2 || seen.sim.etcd.members.length === 2 || isMemberUnlisted(seen)) &&
     takesLegacyCall(seen),
   // Etcd.
-  ETCD_NOT_WHOLE: (seen, reason) => isUnwell(seen) || isCaused(seen, reason),
-  QUORUM_AT_RISK: (seen, reason) => isUnwell(seen) || isCaused(seen, reason),
-  LEADER_NOT_HANDED_OFF: (seen, reason) => isUnwell(seen) || isCaused(seen, reason),
+  ETCD_NOT_WHOLE: (seen, reason) => isUnhealthy(seen) || isCaused(seen, reason),
+  QUORUM_AT_RISK: (seen, reason) => isUnhealthy(seen) || isCaused(seen, reason),
+  LEADER_NOT_HANDED_OFF: (seen, reason) => isUnhealthy(seen) || isCaused(seen, reason),
   // Health of the cluster.
-  NODE_UNREADABLE: wasUnwellOrCaused,
-  WORKER_MISSING: wasUnwellOrCaused,
-  NODE_UNREGISTERED: wasUnwellOrCaused,
-  NODE_LEFT_BEHIND: wasUnwellOrCaused,
-  CLUSTER_UNREACHABLE: wasUnwellOrCaused,
-  CLUSTER_EMPTY: wasUnwellOrCaused,
-  ETCD_WITHOUT_LEADER: wasUnwellOrCaused,
+  NODE_UNREADABLE: wasUnhealthyOrCaused,
+  WORKER_MISSING: wasUnhealthyOrCaused,
+  NODE_UNREGISTERED: wasUnhealthyOrCaused,
+  NODE_LEFT_BEHIND: wasUnhealthyOrCaused,
+  CLUSTER_UNREACHABLE: wasUnhealthyOrCaused,
+  CLUSTER_EMPTY: wasUnhealthyOrCaused,
+  ETCD_WITHOUT_LEADER: wasUnhealthyOrCaused,
   HEALTH_CHECK_FAILED: (seen, reason) => isHealthAnswerTrue(seen, reason) ?? isCaused(seen, reason),
-  CHECKS_FAILED: wasUnwellOrCaused,
-  CLUSTER_CALL_FAILED: wasUnwellOrCaused,
-  CLUSTER_NOT_OBSERVABLE: wasUnwellOrCaused,
-  NO_HEALTHY_CONTROL_PLANE: wasUnwellOrCaused,
+  CHECKS_FAILED: wasUnhealthyOrCaused,
+  CLUSTER_CALL_FAILED: wasUnhealthyOrCaused,
+  CLUSTER_NOT_OBSERVABLE: wasUnhealthyOrCaused,
+  NO_HEALTHY_CONTROL_PLANE: wasUnhealthyOrCaused,
   KUBERNETES_NOT_UPGRADED: (seen, reason) =>
-    isMissingTrue(seen, reason) ?? wasUnwellOrCaused(seen, reason),
+    isMissingTrue(seen, reason) ?? wasUnhealthyOrCaused(seen, reason),
   STILL_PENDING: isCaused,
   CLUSTER_KEEPS_CHANGING: isCaused,
-  CORDON_NOT_RESTORED: wasUnwellOrCaused,
+  CORDON_NOT_RESTORED: wasUnhealthyOrCaused,
   // The lease. A killed run leaves it behind. If our clock was ahead, a lease that could not be released looks
   // renewed once that time comes.
   LEASE_HELD: ({ wasKilledBefore, deeds, fired }) =>
@@ -72,7 +72,7 @@ export const truths: Readonly<Partial<Record<ErrorCode, Truth>>> = {
     deeds.has("broken-lease") ||
     fired.has("clock-jumps"),
   LEASE_LOST: ({ deeds }) => deeds.has("broken-lease") || deeds.has("second-engine"),
-  RUN_STOPPED: isStopReasoned,
+  RUN_STOPPED: isStopJustified,
   // The user's own checks and storage.
   HEALTH_CHECK_CLOSED: ({ scenario, startedAt, sim }) =>
     scenario.care !== undefined &&
@@ -80,18 +80,18 @@ export const truths: Readonly<Partial<Record<ErrorCode, Truth>>> = {
     scenario.care.closed.to >= startedAt,
   STORAGE_NOT_READY: ({ sim }) => volumeCopies(sim).some(({ failedAt }) => failedAt !== ""),
   LEASE_TAKEOVER_UNSAFE: (seen, reason) =>
-    (seen.wasKilledBefore || seen.deeds.has("broken-lease")) && wasUnwellOrCaused(seen, reason),
-  LEASE_UNPROVEN: wasUnwellOrCaused,
+    (seen.wasKilledBefore || seen.deeds.has("broken-lease")) && wasUnhealthyOrCaused(seen, reason),
+  LEASE_UNPROVEN: wasUnhealthyOrCaused,
   // Single nodes.
-  NODE_NOT_UPGRADED: (seen, reason) => isCaused(seen, reason) && runsNotWhatWasAsked(seen, reason),
-  NODE_FELL_BACK: (seen, reason) => isCaused(seen, reason) && runsNotWhatWasAsked(seen, reason),
+  NODE_NOT_UPGRADED: (seen, reason) => isCaused(seen, reason) && lacksRequestedImage(seen, reason),
+  NODE_FELL_BACK: (seen, reason) => isCaused(seen, reason) && lacksRequestedImage(seen, reason),
   NODE_FELL_BACK_BEFORE: (seen) => seen.fired.size > 0 || seen.wasKilledBefore,
   NODE_CAME_BACK_DIFFERENT: isCaused,
   NODE_IN_MAINTENANCE: isCaused,
   // The node was down, unreachable or removed.
   NODE_NOT_BACK: (seen, reason) =>
     isCaused(seen, reason) &&
-    (wasUnwell(seen) ||
+    (wasUnhealthy(seen) ||
       ["apid-answers-late", "apid-answers-for-another", "operator-removes-worker"].some((kind) =>
         seen.fired.has(kind),
       )),
@@ -100,9 +100,9 @@ export const truths: Readonly<Partial<Record<ErrorCode, Truth>>> = {
   WORKERS_FAILED: (seen) => seen.fired.size > 0,
   // Pods.
   DRAIN_REFUSED: isRefusedBySetting,
-  DRAIN_BLOCKED: hasNamedBudget,
+  DRAIN_BLOCKED: hasNamedPdb,
   DRAIN_HAS_NO_PLACE: (seen, reason) =>
-    hasNamedBudget(seen, reason) && placesBeside(seen.sim, namedNodes(reason)) === 0,
+    hasNamedPdb(seen, reason) && otherSchedulableNodes(seen.sim, namedNodes(reason)) === 0,
   DRAIN_HAS_MANY_BUDGETS: (seen) => seen.deeds.has("budget"),
   DRAIN_TIMED_OUT: isCaused,
   DRAIN_OVERRULED: isCaused,
@@ -110,7 +110,7 @@ export const truths: Readonly<Partial<Record<ErrorCode, Truth>>> = {
   LAST_REPLICA_NOT_BACK: isCaused,
   NODE_HAS_LESS: isCaused,
   // Backup and files.
-  BACKUP_FAILED: wasUnwellOrCaused,
+  BACKUP_FAILED: wasUnhealthyOrCaused,
   BACKUP_UNPROVEN: isCaused,
   DISK_FULL: isCaused,
   FILE_UNUSABLE: isCaused,
@@ -118,12 +118,12 @@ export const truths: Readonly<Partial<Record<ErrorCode, Truth>>> = {
   SCHEMATIC_NOT_POSTED: isCaused,
 };
 
-/** The same for findings of the rehearsal. */
+/** The same for preflight findings. */
 export const truthsOfFindings: Readonly<Record<string, Truth>> = {
   // The alarm may have been cleared a moment ago.
-  "etcd-alarm": ({ sim, fired, chronicle, startedAt }) =>
+  "etcd-alarm": ({ sim, fired, history, startedAt }) =>
     sim.etcd.members.some(({ alarms }) => alarms.length > 0) ||
-    (fired.has("etcd-alarm") && chronicle.wasUnwell("etcd", startedAt)),
+    (fired.has("etcd-alarm") && history.wasUnhealthy("etcd", startedAt)),
   "bare-pod": isRefusedBySetting,
   "local-data": isRefusedBySetting,
   "etcd-member-missing": isEtcdAtFault,
@@ -131,16 +131,16 @@ export const truthsOfFindings: Readonly<Record<string, Truth>> = {
   "etcd-member-not-started": isEtcdAtFault,
   "etcd-member-without-node": isEtcdAtFault,
   "etcd-learner": ({ sim }) => sim.etcd.members.some(({ isLearner }) => isLearner),
-  "drain-blocked-by-budget": hasNamedBudget,
+  "drain-blocked-by-budget": hasNamedPdb,
   "drain-has-no-place": (seen, reason) =>
-    hasBudget(seen) &&
-    (placesFor(seen.sim) < 2 || placesBeside(seen.sim, namedNodes(reason)) === 0),
+    hasPdb(seen) &&
+    (schedulableNodes(seen.sim) < 2 || otherSchedulableNodes(seen.sim, namedNodes(reason)) === 0),
   "drain-has-many-budgets": (seen) => seen.deeds.has("budget"),
-  "manifest-unverified": wasUnwellOrCaused,
+  "manifest-unverified": wasUnhealthyOrCaused,
   "image-missing": ({ fired }) => fired.has("image-missing"),
 };
 
-/** Throws StoryFailed if a run fails although nothing went wrong. Pods that cannot be evicted need no cause. */
+/** Throws ScenarioFailed if a run fails although nothing went wrong. Pods that cannot be evicted need no cause. */
 export function requireCause(
   reasons: readonly Reason[],
   { scenario, fired, deeds, wasKilledBefore }: Seen,
@@ -155,7 +155,7 @@ export function requireCause(
     throw new ScenarioFailed(`${found.code} although nothing has happened: ${found.text}`);
 }
 
-/** Throws StoryFailed if the reason is not true in the world. */
+/** Throws ScenarioFailed if the reason is not true in the simulated cluster. */
 export function requireTrue(reason: Reason, seen: Seen): void {
   const truth = truths[reason.code as ErrorCode] ?? truthsOfFindings[reason.code];
   if (truth === undefined) {
@@ -164,33 +164,38 @@ export function requireTrue(reason: Reason, seen: Seen): void {
   if (!truth(seen, reason)) throw new ScenarioFailed(`${reason.code} is not true: ${reason.text}`);
 }
 
-const homeless = ["HEALTH_CHECK_FAILED", "CHECKS_FAILED", "LAST_REPLICA_NOT_BACK", "NODE_HAS_LESS"];
+const needSchedulableNode = [
+  "HEALTH_CHECK_FAILED",
+  "CHECKS_FAILED",
+  "LAST_REPLICA_NOT_BACK",
+  "NODE_HAS_LESS",
+];
 
-const lasting = [
+const permanent = [
   "ETCD_TWO_MEMBERS",
   "KUBERNETES_UNSUPPORTED",
   "TALOS_REFUSES_KUBERNETES",
   "TALOS_DOWNGRADE",
   "KUBERNETES_DOWNGRADE",
-  // People have removed or cordoned the other workers.
+  // The other workers were removed or cordoned.
   "drain-has-no-place",
 ];
 
 /** Reasons that no operator can remedy in this cluster. */
 export function isLasting(reason: Pick<Reason, "code">, sim: SimulatedCluster): boolean {
   // If every node is cordoned, evicted pods have nowhere to start again.
-  const isHopeless = placesFor(sim) === 0 && homeless.includes(reason.code);
-  return isHopeless || lasting.includes(reason.code);
+  const isHopeless = schedulableNodes(sim) === 0 && needSchedulableNode.includes(reason.code);
+  return isHopeless || permanent.includes(reason.code);
 }
 
 /** The operator pressed Ctrl-C, the deadline has passed, or the maintenance window has closed. */
-function isStopReasoned({ request, sim, chronicle, startedAt }: Seen, { text }: Reason): boolean {
+function isStopJustified({ request, sim, history, startedAt }: Seen, { text }: Reason): boolean {
   const { runSeconds } = (request["timeouts"] ?? {}) as { readonly runSeconds?: number };
   const isOver = runSeconds !== undefined && sim.clock.now() - startedAt >= runSeconds * 1_000;
   if (text.includes("maintenance window")) return !isWithin(request, sim.clock.now());
   return text.includes("timeouts.runSeconds")
     ? isOver
-    : (chronicle.interruptedAt() ?? -1) >= startedAt;
+    : (history.interruptedAt() ?? -1) >= startedAt;
 }
 
 /**
@@ -224,7 +229,7 @@ function namedHazards(text: string): readonly string[] {
   return [...list.matchAll(/"([^"]+)"/g)].map(([, name = ""]) => name);
 }
 
-function goesBack({ request, sim }: Seen): boolean {
+function isDowngrade({ request, sim }: Seen): boolean {
   const { talosVersion, kubernetesVersion } = request;
   const runs = [...sim.nodes.values()];
   return (
@@ -249,11 +254,11 @@ function isAnyLocked({ deeds, scenario }: Seen): boolean {
   return locks && (deeds.has("lock") || deeds.has("keep-node"));
 }
 
-function wasUnwellOrCaused(seen: Seen, reason: Reason): boolean {
-  return wasUnwell(seen) || isCaused(seen, reason);
+function wasUnhealthyOrCaused(seen: Seen, reason: Reason): boolean {
+  return wasUnhealthy(seen) || isCaused(seen, reason);
 }
 
-/** Whether one of the code's causes has happened, on the named node if the table asks for that. */
+/** Whether one of the code's causes occurred, on the named node if the table requires that. */
 function isCaused(seen: Seen, reason: Reason): boolean {
   const causes = (causesOf as Partial<Record<string, Causes>>)[reason.code];
   if (causes === undefined) return false;
@@ -279,13 +284,13 @@ function namedNodes({ values, text }: Reason): readonly string[] {
   return [...new Set([...text.matchAll(/\bdemo-[a-z-]+-\d+/g)].map(([name]) => name))];
 }
 
-function isUnwell({ chronicle, sim }: Seen): boolean {
-  const at = chronicle.lastUnwellAt();
+function isUnhealthy({ history, sim }: Seen): boolean {
+  const at = history.lastUnhealthyAt();
   return at !== undefined && sim.clock.now() - at < 300_000;
 }
 
-function wasUnwell({ chronicle, startedAt }: Seen): boolean {
-  const at = chronicle.lastUnwellAt();
+function wasUnhealthy({ history, startedAt }: Seen): boolean {
+  const at = history.lastUnhealthyAt();
   return at !== undefined && at >= startedAt;
 }
 
@@ -301,7 +306,7 @@ function isEtcdAtFault(seen: Seen): boolean {
   const hasFired = [...seen.fired].some(
     (kind) => kind.startsWith("etcd-") || kind.startsWith("apid-"),
   );
-  return isUnwell(seen) || hasEtcdDefect(seen) || hasFired;
+  return isUnhealthy(seen) || hasEtcdDefect(seen) || hasFired;
 }
 
 /** Whether the drain setting that the text names really refuses. */
@@ -315,7 +320,7 @@ function isRefusedBySetting({ request }: Seen, { text }: Reason): boolean {
 }
 
 /** Number of schedulable nodes for workloads. */
-function placesFor({ kubernetes, options }: SimulatedCluster): number {
+function schedulableNodes({ kubernetes, options }: SimulatedCluster): number {
   return kubernetes.list("Node").filter(({ metadata, spec }) => {
     const isWorker = !("node-role.kubernetes.io/control-plane" in (metadata.labels ?? {}));
     const { unschedulable } = (spec ?? {}) as { unschedulable?: boolean };
@@ -324,7 +329,10 @@ function placesFor({ kubernetes, options }: SimulatedCluster): number {
 }
 
 /** Number of other nodes that are Ready and schedulable. */
-function placesBeside({ kubernetes, nodes }: SimulatedCluster, names: readonly string[]): number {
+function otherSchedulableNodes(
+  { kubernetes, nodes }: SimulatedCluster,
+  names: readonly string[],
+): number {
   return kubernetes.list("Node").filter(({ metadata, spec }) => {
     const { unschedulable } = (spec ?? {}) as { unschedulable?: boolean };
     const isReady = nodes.get(metadata.name)?.ready === true;
@@ -332,24 +340,24 @@ function placesBeside({ kubernetes, nodes }: SimulatedCluster, names: readonly s
   }).length;
 }
 
-/** Whether one of the named budgets exists, or existed until its deed ended. */
-function hasNamedBudget({ sim, deeds }: Seen, { text }: Reason): boolean {
-  const budgets = sim.kubernetes.list("PodDisruptionBudget");
-  const isThere = budgets.some(({ metadata }) =>
+/** Whether one of the named PDBs exists, or existed until its action ended. */
+function hasNamedPdb({ sim, deeds }: Seen, { text }: Reason): boolean {
+  const pdbs = sim.kubernetes.list("PodDisruptionBudget");
+  const isThere = pdbs.some(({ metadata }) =>
     text.includes(`${metadata.namespace ?? "default"}/${metadata.name}`),
   );
   return isThere || (deeds.has("budget") && text.includes("/also-"));
 }
 
-function hasBudget({ sim }: Seen): boolean {
+function hasPdb({ sim }: Seen): boolean {
   return sim.kubernetes.list("PodDisruptionBudget").length > 0;
 }
 
 /** Whether the node does not run the image that was requested last. */
-function runsNotWhatWasAsked({ sim, chronicle }: Seen, { values }: Reason): boolean {
+function lacksRequestedImage({ sim, history }: Seen, { values }: Reason): boolean {
   const node = sim.nodes.get(String(values["node"]));
   if (node === undefined) return false;
   if (typeof values["image"] === "string") return values["image"] !== node.running.image;
-  const asked = chronicle.upgradesOf(node.name).at(-1);
-  return asked === undefined || asked.image.replace(/@.*$/, "") !== node.running.image;
+  const requested = history.upgradesOf(node.name).at(-1);
+  return requested === undefined || requested.image.replace(/@.*$/, "") !== node.running.image;
 }

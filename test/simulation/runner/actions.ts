@@ -10,58 +10,58 @@ import { setService } from "../../../simulator/cluster/node/services";
 import { ClusterError } from "../../../simulator/cluster/cluster-error";
 import type { Deed } from "../scenario/scenario";
 
-/** What people do to our processes. */
+/** Actions that target our processes rather than the cluster. */
 export interface Hands {
-  /** Starts the same upgrade from another folder. It waits this long for the lease. */
+  /** Starts the same upgrade from another directory. It waits this long for the lease. */
   readonly startAnother: (waitSeconds: number) => void;
   /** Presses Ctrl-C once for the running process. */
   readonly interrupt: () => void;
 }
 
-/** Undoes a deed. */
+/** Undoes an action. */
 type Undo = () => void;
 
-const nothing: Undo = () => undefined;
+const noUndo: Undo = () => undefined;
 
-type DeedOf<Kind extends Deed["kind"]> = Extract<Deed, { readonly kind: Kind }>;
+type ActionOf<Kind extends Deed["kind"]> = Extract<Deed, { readonly kind: Kind }>;
 
-/** Does the deed now, or as soon as Kubernetes accepts it: people get the same refusals as we do. */
-export function doDeed(sim: SimulatedCluster, deed: Deed, hands: Hands): Undo {
-  switch (deed.kind) {
+/** Performs the action now, or as soon as Kubernetes accepts it: other clients get the same errors as we do. */
+export function doDeed(sim: SimulatedCluster, action: Deed, controls: Hands): Undo {
+  switch (action.kind) {
     case "lock":
-      return lock(sim, deed.node, deed.reason);
+      return lock(sim, action.node, action.reason);
     case "keep-node":
-      return keepNode(sim, deed);
+      return resistCordon(sim, action);
     case "label":
-      return label(sim, deed.node, deed.pool);
+      return label(sim, action.node, action.pool);
     case "budget":
-      return addBudget(sim, deed);
+      return addPdb(sim, action);
     case "bare-pod":
-      return addBarePod(sim, deed.node);
+      return addBarePod(sim, action.node);
     case "sticky-pod":
-      return keepPod(sim, deed);
+      return recreatePod(sim, action);
     case "diagnostic":
-      return reportProblem(sim, deed.node);
+      return reportProblem(sim, action.node);
     case "sick-service":
-      return sickenService(sim, deed);
+      return failService(sim, action);
     case "unready-pods":
-      return keepUnready(sim, deed.prefix);
+      return keepUnready(sim, action.prefix);
     case "leader-again":
-      return leadAgain(sim, deed);
+      return leadAgain(sim, action);
     case "growing-pool":
-      return growPool(sim, deed);
+      return growPool(sim, action);
     case "broken-lease":
-      breakLease(sim, deed.by);
-      return nothing;
+      breakLease(sim, action.by);
+      return noUndo;
     case "second-engine":
-      hands.startAnother(deed.waitSeconds);
-      return nothing;
+      controls.startAnother(action.waitSeconds);
+      return noUndo;
     case "interrupt":
-      hands.interrupt();
-      return nothing;
+      controls.interrupt();
+      return noUndo;
     case "closed-folder":
-      // `withClosedFolder` asks the schedule whether this deed is under way.
-      return nothing;
+      // `withReadOnlyBackups` checks the schedule for this action.
+      return noUndo;
   }
 }
 
@@ -78,7 +78,7 @@ function label(sim: SimulatedCluster, node: string, pool: string): Undo {
     ...found,
     metadata: { ...found.metadata, labels: { ...found.metadata.labels, pool } },
   }));
-  return nothing;
+  return noUndo;
 }
 
 function annotate(
@@ -106,10 +106,10 @@ function changeNode(
   });
 }
 
-/** Objects each time we cordon the node: locks it or uncordons it. */
-function keepNode(sim: SimulatedCluster, { node, by, afterMs }: DeedOf<"keep-node">): Undo {
+/** Locks or uncordons the node each time we cordon it. */
+function resistCordon(sim: SimulatedCluster, { node, by, afterMs }: ActionOf<"keep-node">): Undo {
   const timers: { cancel(): void }[] = [];
-  const speak = (): void => {
+  const react = (): void => {
     const giveUp =
       by === "lock"
         ? annotate(sim, node, { [lockMark]: "it is needed now" })
@@ -122,7 +122,7 @@ function keepNode(sim: SimulatedCluster, { node, by, afterMs }: DeedOf<"keep-nod
   const onChange = (change: SimulatedChange): void => {
     if (change.kind !== "log" || change.entry.by !== undefined) return;
     if (change.entry.node !== node || change.entry.action !== "cordon") return;
-    timers.push(sim.clock.after(afterMs, speak));
+    timers.push(sim.clock.after(afterMs, react));
   };
   sim.listeners.add(onChange);
   return () => {
@@ -141,7 +141,7 @@ function reportProblem(sim: SimulatedCluster, name: string): Undo {
   };
 }
 
-function leadAgain(sim: SimulatedCluster, { node, afterMs }: DeedOf<"leader-again">): Undo {
+function leadAgain(sim: SimulatedCluster, { node, afterMs }: ActionOf<"leader-again">): Undo {
   let timer: { cancel(): void } | undefined;
   const onChange = (change: SimulatedChange): void => {
     const { entry } = change.kind === "log" ? change : { entry: undefined };
@@ -174,10 +174,10 @@ function breakLease(sim: SimulatedCluster, by: "unlock" | "theft"): void {
 }
 
 /** Largest number of machines that join. */
-const largest = 24;
+const maxJoins = 24;
 
-/** New machines get the system that the worker has now. They stay after the deed. */
-function growPool(sim: SimulatedCluster, { worker, everyMs }: DeedOf<"growing-pool">): Undo {
+/** New machines get the worker's current system. They stay after the action ends. */
+function growPool(sim: SimulatedCluster, { worker, everyMs }: ActionOf<"growing-pool">): Undo {
   const now = sim.nodes.get(worker);
   const model = now === undefined ? undefined : { ...now, kubelet: { ...now.kubelet } };
   let timer: { cancel(): void } | undefined;
@@ -185,7 +185,7 @@ function growPool(sim: SimulatedCluster, { worker, everyMs }: DeedOf<"growing-po
   const grow = (): void => {
     number += 1;
     actAs(sim, "operator", () => joinWorker(sim, `demo-pool-${String(number)}`, model));
-    if (number < largest) timer = sim.clock.after(everyMs, grow);
+    if (number < maxJoins) timer = sim.clock.after(everyMs, grow);
   };
   timer = sim.clock.after(everyMs, grow);
   return () => timer?.cancel();
@@ -193,30 +193,30 @@ function growPool(sim: SimulatedCluster, { worker, everyMs }: DeedOf<"growing-po
 
 const program = "another program";
 
-/** A second budget for the pods of a workload. */
-function addBudget(sim: SimulatedCluster, { workload, minAvailable }: DeedOf<"budget">): Undo {
-  return plantObjects(sim, [budget({ name: `also-${workload}`, app: workload, minAvailable })]);
+/** A second PDB for the pods of a workload. */
+function addPdb(sim: SimulatedCluster, { workload, minAvailable }: ActionOf<"budget">): Undo {
+  return plantObjects(sim, [pdb({ name: `also-${workload}`, app: workload, minAvailable })]);
 }
 
 /** A running pod without a controller. */
 function addBarePod(sim: SimulatedCluster, node: string): Undo {
-  const place = sim.nodes.get(node);
-  if (place === undefined) return () => undefined;
-  return plantObjects(sim, [barePod(`by-hand-${node}`, place)]);
+  const machine = sim.nodes.get(node);
+  if (machine === undefined) return () => undefined;
+  return plantObjects(sim, [barePod(`by-hand-${node}`, machine)]);
 }
 
-/** A program keeps a pod on the node without the scheduler. The pod's budget allows every eviction. */
-function keepPod(sim: SimulatedCluster, { node, everyMs }: DeedOf<"sticky-pod">): Undo {
+/** A controller keeps a pod on the node, bypassing the scheduler. The pod's PDB allows every eviction. */
+function recreatePod(sim: SimulatedCluster, { node, everyMs }: ActionOf<"sticky-pod">): Undo {
   const name = `sticky-${node}`;
-  const clear = plantObjects(sim, [budget({ name, app: name, minAvailable: 0 })]);
+  const clear = plantObjects(sim, [pdb({ name, app: name, minAvailable: 0 })]);
   let timer: { cancel(): void } | undefined;
   let number = 0;
-  const look = (): void => {
+  const reconcile = (): void => {
     number += 1;
     put(sim, node, `${name}-${String(number)}`);
-    timer = sim.clock.after(everyMs, look);
+    timer = sim.clock.after(everyMs, reconcile);
   };
-  look();
+  reconcile();
   return () => {
     timer?.cancel();
     clear();
@@ -226,12 +226,12 @@ function keepPod(sim: SimulatedCluster, { node, everyMs }: DeedOf<"sticky-pod">)
 
 /** Only if none of its pods is left. */
 function put(sim: SimulatedCluster, node: string, name: string): void {
-  const place = sim.nodes.get(node);
-  if (place?.isUp !== true) return;
+  const machine = sim.nodes.get(node);
+  if (machine?.isUp !== true) return;
   const app = `sticky-${node}`;
   tryAs(sim, program, () => {
     if (podsOf(sim, app).length > 0) return;
-    const pod = barePod(name, place);
+    const pod = barePod(name, machine);
     sim.kubernetes.create({ ...pod, metadata: { ...pod.metadata, labels: { app } } });
   });
 }
@@ -249,7 +249,7 @@ function podsOf(sim: SimulatedCluster, app: string): readonly KubernetesObject[]
     .filter(({ metadata }) => metadata.labels?.["app"] === app);
 }
 
-function budget(wanted: { name: string; app: string; minAvailable: number }): KubernetesObject {
+function pdb(wanted: { name: string; app: string; minAvailable: number }): KubernetesObject {
   const { name, app, minAvailable } = wanted;
   return {
     apiVersion: "policy/v1",
@@ -260,9 +260,9 @@ function budget(wanted: { name: string; app: string; minAvailable: number }): Ku
 }
 
 /** A reboot heals the service too. */
-function sickenService(
+function failService(
   sim: SimulatedCluster,
-  { node: name, service: id }: DeedOf<"sick-service">,
+  { node: name, service: id }: ActionOf<"sick-service">,
 ): Undo {
   const node = sim.nodes.get(name);
   const { bootId } = node ?? {};
@@ -304,13 +304,13 @@ function tryAs(sim: SimulatedCluster, actor: string, act: () => void): boolean {
   }
 }
 
-const patienceMs = 30_000;
+const retryMs = 30_000;
 
-/** Repeats the act until Kubernetes accepts it or the deed is undone. */
+/** Retries until Kubernetes accepts the change or the action is undone. */
 function doAs(sim: SimulatedCluster, actor: string, act: () => void): Undo {
   let timer: { cancel(): void } | undefined;
   const attempt = (): void => {
-    if (!tryAs(sim, actor, act)) timer = sim.clock.after(patienceMs, attempt);
+    if (!tryAs(sim, actor, act)) timer = sim.clock.after(retryMs, attempt);
   };
   attempt();
   return () => timer?.cancel();

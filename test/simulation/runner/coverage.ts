@@ -2,7 +2,7 @@ import { steps } from "../../../provider/run/steps";
 import { checks } from "../../../provider/verify/checks";
 import { hazards } from "../../../provider/model/request";
 
-/** The steps, checks and hazards that stories reach. */
+/** The steps, checks and hazards that scenarios reach. */
 export interface Covered {
   readonly steps: readonly string[];
   /** Checks that failed at least once. Every successful run passes them all. */
@@ -13,7 +13,7 @@ export interface Covered {
 
 const allSteps = [...steps.first, ...steps.eachHop, ...steps.last];
 
-/** What the lines of a story cover: steps by their titles, failed checks by their names. */
+/** What the lines of a scenario cover: steps by their titles, failed checks by their names. */
 export function coveredBy(lines: Iterable<string>, allowed: readonly string[]): Covered {
   const text = [...lines];
   const all = text.join("\n");
@@ -31,23 +31,23 @@ export const everything: Covered = {
   hazards,
 };
 
-/** What no story reaches, and why. An entry that is reached after all must be removed. */
+/** What no scenario reaches, and why. An entry that is reached after all must be removed. */
 export const unreached: Readonly<Record<string, string>> = {
   // Hazards.
-  "cluster-changed": "the state of another cluster, which no story has",
+  "cluster-changed": "the state of another cluster, which no scenario has",
   // Codes.
-  STEP_WITHOUT_EFFECT:
-    "a mistake of ours: whatever can keep a step from its effect has its own code",
-  BACKUP_MISSING: "a mistake of ours: the precondition of every step that changes the cluster",
+  STEP_WITHOUT_EFFECT: "an internal error: every expected failure of a step has its own code",
+  BACKUP_MISSING:
+    "an internal error: a backup is a precondition of every step that changes the cluster",
   CLUSTER_EMPTY:
-    "who tells of the members is a control-plane node, which then can be read itself; Talos and Kubernetes without any node is no cluster",
+    "the member list comes from a control-plane node, so at least that node is readable",
   NO_SUPPORTED_PATH:
-    "the built-in matrix knows a release of every minor, and components of Kubernetes that far apart do not start",
+    "the built-in matrix has a release of every minor, and Kubernetes components that far apart do not start",
   FILE_UNUSABLE:
     "a disk that is full just when the profile is written: test/simulation/interrupts fills it before each write",
 };
 
-/** Reached by fewer than one story in 300, so it may be missing. Each has a spec of its own. */
+/** Reached by fewer than one scenario in 300, so it may be missing. Each has a spec of its own. */
 export const rare: readonly string[] = [
   // Hazards.
   "downgrade-manifests",

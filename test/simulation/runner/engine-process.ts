@@ -39,23 +39,23 @@ import {
   withSilentCalls,
 } from "./failing-ports";
 
-/** What a process of ours runs on: the world, and a disk that outlives the process. */
+/** The environment of a process: the simulated cluster, and a disk that outlives the process. */
 export interface Place {
   readonly sim: SimulatedCluster;
   readonly files: MemoryFiles;
   readonly talosctlVersion?: string;
-  /** Unique among all processes of the story. */
+  /** Unique among all processes of the scenario. */
   readonly name: string;
   /** Called at each call of a port. */
   readonly onCall?: () => void;
   readonly onLine: (line: ReportedLine) => void;
-  /** Whether a call, such as `talos.members`, is never answered. Default: all are. */
+  /** Whether a call, such as `talos.members`, hangs. Default: none does. */
   readonly isSilent?: IsSilent;
   /** Source of requests to stop. Default: none. */
   readonly stopSource?: StopSource;
-  /** Registers what is done before a signal ends the process. Default: no signal comes. */
+  /** Registers a shutdown handler. Default: no signal arrives. */
   readonly beforeEnd?: NonNullable<Dependencies["beforeEnd"]>;
-  /** What the process reads about its own pod. Left out: it does not run in the cluster. */
+  /** What the process reads about its own pod. Default: it does not run in the cluster. */
   readonly readOwnPod?: PreflightDependencies["readOwnPod"];
   /** The user's own programs and servers. Default: all succeed. */
   readonly outside?: InProcessOptions["outside"];
@@ -68,39 +68,39 @@ export interface EngineProcess {
   readonly lifecycle: Lifecycle;
   /** For the commands of the CLI. */
   readonly dependencies: Dependencies;
-  /** Stops the process for good: it gets no more answers and has no more effect. The world goes on. */
+  /** Kills the process: its calls no longer return or have any effect. The simulated cluster keeps running. */
   kill(): void;
 }
 
-/** Every story runs its Pulumi program in this folder. */
+/** Every scenario runs its Pulumi program in this directory. */
 export const programDirectory = realpathSync(process.cwd());
 
 /** Starts the real lifecycle on ports in memory. */
-export function startProcess(place: Place): EngineProcess {
-  const { sim, files, onLine } = place;
+export function startProcess(options: Place): EngineProcess {
+  const { sim, files, onLine } = options;
   const lifeline = createLifeline(sim);
   let isDead = false;
   const life: Life = {
     step: () => {
-      if (!isDead) place.onCall?.();
+      if (!isDead) options.onCall?.();
       return !isDead;
     },
     isOver: () => isDead,
   };
   const inner = severable(
     inProcessPorts(sim, {
-      ...{ talosctlVersion: "1.13.0", files, onLine, process: place.name },
-      ...(place.outside && { outside: place.outside }),
+      ...{ talosctlVersion: "1.13.0", files, onLine, process: options.name },
+      ...(options.outside && { outside: options.outside }),
     }),
-    place.network,
+    options.network,
   );
-  const living = <Port extends object>(name: string, port: Port): Port =>
-    mortal(withSilentCalls(name, port, { clock: inner.clock, isSilent: place.isSilent }), life);
+  const killable = <Port extends object>(name: string, port: Port): Port =>
+    mortal(withSilentCalls(name, port, { clock: inner.clock, isSilent: options.isSilent }), life);
   const images = {
-    registry: living("registry", imageRegistryPort(sim, lifeline)),
-    factory: living("factory", imageFactoryPort(sim, lifeline)),
+    registry: killable("registry", imageRegistryPort(sim, lifeline)),
+    factory: killable("factory", imageFactoryPort(sim, lifeline)),
   };
-  const dependencies = joinInMemory(portsOf(inner, living), images, place);
+  const dependencies = inMemoryDependencies(portsOf(inner, killable), images, options);
   return {
     lifecycle: createLifecycle(dependencies),
     dependencies,
@@ -116,18 +116,18 @@ type EnginePorts = Omit<InProcess, "kill">;
 
 function portsOf(
   { kill: _kill, ...ports }: InProcess,
-  living: <Port extends object>(name: string, port: Port) => Port,
+  killable: <Port extends object>(name: string, port: Port) => Port,
 ): EnginePorts {
-  const entries = Object.entries(ports).map(([name, port]) => [name, living(name, port)]);
+  const entries = Object.entries(ports).map(([name, port]) => [name, killable(name, port)]);
   return Object.fromEntries(entries) as EnginePorts;
 }
 
-function joinInMemory(
+function inMemoryDependencies(
   ports: EnginePorts,
   images: Parameters<typeof preflightUpgrade>[1]["images"],
   { name: runId, stopSource: source, beforeEnd, readOwnPod }: Place,
 ): Dependencies {
-  const withTalosctl: Dependencies["withTalosctl"] = (_wish, work) => work(ports.talosctl);
+  const withTalosctl: Dependencies["withTalosctl"] = (_options, work) => work(ports.talosctl);
   const { clock, files, reporter } = ports;
   return {
     clock,
@@ -161,13 +161,13 @@ function joinInMemory(
     restorations: ports.restorations,
     backupStores: ports.backupStores,
     toolVersion: "0.0.0",
-    // A disk in memory has no folders to create, and no links.
+    // A disk in memory has no directories to create, and no links.
     assertCanHoldBackups: () => Promise.resolve(),
     missingMount: () => Promise.resolve(undefined),
     placeOf: (path) => Promise.resolve({ path, mode: 0o644 }),
     images,
     patchCache: patchCache("/cache", { files, clock }),
-    publishSchematic: (question) => publishSchematic(question, images.factory),
+    publishSchematic: (schematic) => publishSchematic(schematic, images.factory),
     run: runUpgrade,
   };
 }
@@ -176,9 +176,9 @@ function joinInMemory(
 async function openInMemory(ports: EnginePorts, request: Request): Promise<OpenCluster> {
   const { talos, kubernetes, clock, leases, journals, talosInspection, kubernetesInspection } =
     ports;
-  await inItsWords(talos.kubeconfig());
-  await inItsWords(kubernetes.clusterUid());
-  let isProven = false;
+  await asClusterError(talos.kubeconfig());
+  await asClusterError(kubernetes.clusterUid());
+  let isVerified = false;
   return {
     name: "demo",
     talos,
@@ -191,9 +191,9 @@ async function openInMemory(ports: EnginePorts, request: Request): Promise<OpenC
       request.kubeconfig === undefined ? undefined : () => Promise.resolve("10.5.0.2:6443"),
     observe: async () => {
       const snapshot = await observe({ talos, kubernetes, clock }, request);
-      const proof = { snapshot, talos, inUse: kubernetes, throughTalos: undefined };
-      if (!isProven) await inItsWords(assertSameCluster(proof));
-      isProven = true;
+      const evidence = { snapshot, talos, inUse: kubernetes, throughTalos: undefined };
+      if (!isVerified) await asClusterError(assertSameCluster(evidence));
+      isVerified = true;
       return snapshot;
     },
     close: () => {
@@ -202,7 +202,7 @@ async function openInMemory(ports: EnginePorts, request: Request): Promise<OpenC
   };
 }
 
-async function inItsWords<T>(contact: Promise<T>): Promise<T> {
+async function asClusterError<T>(contact: Promise<T>): Promise<T> {
   try {
     return await contact;
   } catch (error) {

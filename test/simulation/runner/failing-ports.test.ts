@@ -26,11 +26,14 @@ function lifeOf(callsBeforeDeath: number) {
 }
 
 describe("a process that is killed", () => {
-  it("gets no further turn: nothing after the await, no catch and no finally", async () => {
+  it("runs no more code: nothing after the await, no catch and no finally", async () => {
     const life = lifeOf(1);
     const turns: string[] = [];
-    let answer: (value: string) => void = () => undefined;
-    const port = mortal({ read: () => new Promise<string>((resolve) => (answer = resolve)) }, life);
+    let respond: (value: string) => void = () => undefined;
+    const port = mortal(
+      { read: () => new Promise<string>((resolve) => (respond = resolve)) },
+      life,
+    );
     const code = async (): Promise<void> => {
       try {
         turns.push("asked");
@@ -43,12 +46,12 @@ describe("a process that is killed", () => {
     };
     void code();
     life.kill();
-    answer("answered");
+    respond("answered");
     for (let turn = 0; turn < 10; turn += 1) await setImmediate();
     assert.deepEqual(turns, ["asked"]);
   });
 
-  it("has no effect any more, even where it goes on in the turn in which it is killed", async () => {
+  it("has no more effect, even within the tick in which it is killed", async () => {
     const life = lifeOf(1);
     const written: string[] = [];
     const port = mortal({ write: (text: string) => void written.push(text) }, life);
@@ -76,14 +79,14 @@ describe("a process that is killed", () => {
       work: (lifecycle) => up(lifecycle, stage.stack, stage.request),
     });
     assert.deepEqual(killed, { kind: "killed" });
-    const told = stage.sim.log.length;
+    const logLength = stage.sim.log.length;
     stage.clock.advance(3_600_000);
-    const asked = stage.sim.log.slice(told).filter(({ isMutation }) => isMutation);
-    assert.match(asked.map(({ action }) => action).join(), /^(?:upgrade)?$/);
+    const writes = stage.sim.log.slice(logLength).filter(({ isMutation }) => isMutation);
+    assert.match(writes.map(({ action }) => action).join(), /^(?:upgrade)?$/);
   });
 });
 
-function place() {
+function setUp() {
   const clock = virtualClock();
   const sim = createCluster({ controlPlanes: 1, workers: 0 }, clock);
   const network = openNetwork();
@@ -98,8 +101,8 @@ function place() {
 }
 
 describe("a network that is cut", () => {
-  it("lets nothing through, and everything again when it is restored", async () => {
-    const { network, ports, settle } = place();
+  it("fails every call until it is restored", async () => {
+    const { network, ports, settle } = setUp();
     network.cut();
     await assert.rejects(settle(ports.talos.members()), { kind: "unreachable" });
     await assert.rejects(settle(ports.kubernetes.nodes()), { kind: "unreachable" });
@@ -109,20 +112,20 @@ describe("a network that is cut", () => {
     assert.equal((await settle(ports.talos.members())).length, 1);
   });
 
-  it("loses the answer to what was asked before, and not what was done", async () => {
-    const { sim, network, ports, settle } = place();
-    const asked = ports.kubernetes.patchNode("demo-control-plane-1", {
+  it("loses the response to a request in flight, which still takes effect", async () => {
+    const { sim, network, ports, settle } = setUp();
+    const pending = ports.kubernetes.patchNode("demo-control-plane-1", {
       unschedulable: true,
       annotations: {},
     });
-    asked.catch(() => undefined);
+    pending.catch(() => undefined);
     network.cut();
-    await assert.rejects(settle(asked), { kind: "unreachable" });
+    await assert.rejects(settle(pending), { kind: "unreachable" });
     assert.ok(sim.log.some(({ action }) => action === "cordon"));
   });
 
-  it("breaks a talosctl that is under way, whose node goes on", async () => {
-    const { sim, clock, network, ports, settle } = place();
+  it("fails a running talosctl, while the node continues its upgrade", async () => {
+    const { sim, clock, network, ports, settle } = setUp();
     const upgrading = ports.talosctl.upgrade(
       {
         node: "10.5.0.2",

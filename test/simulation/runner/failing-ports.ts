@@ -17,22 +17,22 @@ export interface Life {
 }
 
 /**
- * The port as the process sees it. After the kill its methods do nothing and never answer, so that no code of
- * the process that waits for a port continues.
+ * Wraps a port so that after the kill its methods do nothing and never settle. Code that awaits them never
+ * resumes.
  */
 export function mortal<Port extends object>(port: Port, life: Life): Port {
-  return withMethods(port, (_name, call) => (...given) => {
+  return withMethods(port, (_name, call) => (...args) => {
     if (!life.step()) return never;
-    const answer = call(...given);
-    return answer instanceof Promise ? whileAlive(answer, life) : answer;
+    const response = call(...args);
+    return response instanceof Promise ? whileAlive(response, life) : response;
   });
 }
 
 const never = new Promise<never>(() => undefined);
 
-function whileAlive(answer: Promise<unknown>, life: Life): Promise<unknown> {
+function whileAlive(response: Promise<unknown>, life: Life): Promise<unknown> {
   return new Promise((resolve, reject) => {
-    answer.then(
+    response.then(
       (value) => {
         if (!life.isOver()) resolve(value);
       },
@@ -43,53 +43,53 @@ function whileAlive(answer: Promise<unknown>, life: Life): Promise<unknown> {
   });
 }
 
-/** Whether a call, such as `talos.members`, is never answered. */
+/** Whether a call, such as `talos.members`, hangs. */
 export type IsSilent = (call: string) => boolean;
 
 /** How long the adapters try before they give up a call, retries included, in milliseconds. */
-const givenUpMs = 60_000;
+const timeoutMs = 60_000;
 
-/** The port with silent calls: the adapter waits in vain and reports that in its own way. */
+/** Wraps a port so that silent calls time out, each with the error of its real adapter. */
 export function withSilentCalls<Port extends object>(
   name: string,
   port: Port,
   { clock, isSilent }: { readonly clock: Clock; readonly isSilent: IsSilent | undefined },
 ): Port {
   if (isSilent === undefined) return port;
-  return withMethods(port, (method, call) => (...given) => {
+  return withMethods(port, (method, call) => (...args) => {
     const full = `${name}.${method}`;
-    if (!isSilent(full)) return call(...given);
-    if (full === "files.stream") return silentPieces(clock, given);
+    if (!isSilent(full)) return call(...args);
+    if (full === "files.stream") return silentChunks(clock, args);
     if (full === "talosctl.version") return silentVersion(clock);
-    return name === "talosctl" ? hangingCommand(clock, given) : silence(clock, name, given);
+    return name === "talosctl" ? hangingCommand(clock, args) : silence(clock, name, args);
   });
 }
 
 async function silence(clock: Clock, name: string, [path]: readonly unknown[]): Promise<never> {
-  await clock.sleep(givenUpMs);
-  const reason = new NoAnswer(givenUpMs);
+  await clock.sleep(timeoutMs);
+  const reason = new NoAnswer(timeoutMs);
   if (name === "files") throw new FileError("use", String(path), reason);
   throw new PortError({ kind: "unreachable", message: reason.message });
 }
 
-async function* silentPieces(clock: Clock, given: readonly unknown[]): AsyncGenerator<Uint8Array> {
-  yield await silence(clock, "files", given);
+async function* silentChunks(clock: Clock, args: readonly unknown[]): AsyncGenerator<Uint8Array> {
+  yield await silence(clock, "files", args);
 }
 
 async function silentVersion(clock: Clock): Promise<never> {
-  await clock.sleep(givenUpMs);
+  await clock.sleep(timeoutMs);
   throw new UpgradeError("TALOSCTL_UNREADABLE", { values: { path: "talosctl" } });
 }
 
 /** The command is interrupted at its deadline, and abandoned a little later. */
-async function hangingCommand(clock: Clock, given: readonly unknown[]): Promise<unknown> {
-  const { deadlineMs = 0, signal } = (given.at(-1) ?? {}) as Partial<CommandOptions>;
+async function hangingCommand(clock: Clock, args: readonly unknown[]): Promise<unknown> {
+  const { deadlineMs = 0, signal } = (args.at(-1) ?? {}) as Partial<CommandOptions>;
   const until = clock.now() + deadlineMs;
   while (clock.now() < until && signal?.aborted !== true) {
     await clock.sleep(Math.min(5_000, until - clock.now()));
   }
-  await clock.sleep(givenUpMs);
-  const durationMs = deadlineMs + givenUpMs;
+  await clock.sleep(timeoutMs);
+  const durationMs = deadlineMs + timeoutMs;
   return { timedOut: true, signal: "SIGKILL", stdout: "", stderr: "", durationMs };
 }
 
@@ -127,22 +127,22 @@ export function openNetwork(): Network {
 /** The ports of a process whose network can be cut. Clock, files and reports are local and keep working. */
 export function severable(ports: InProcess, network: Network | undefined): InProcess {
   if (network === undefined) return ports;
-  const line: Line = { network, clock: ports.clock };
+  const link: Link = { network, clock: ports.clock };
   return {
     ...ports,
-    talos: severed(ports.talos, line),
-    kubernetes: severed(ports.kubernetes, line),
-    leases: severed(ports.leases, line),
-    journals: severed(ports.journals, line),
-    talosInspection: severed(ports.talosInspection, line),
-    kubernetesInspection: severed(ports.kubernetesInspection, line),
+    talos: severed(ports.talos, link),
+    kubernetes: severed(ports.kubernetes, link),
+    leases: severed(ports.leases, link),
+    journals: severed(ports.journals, link),
+    talosInspection: severed(ports.talosInspection, link),
+    kubernetesInspection: severed(ports.kubernetesInspection, link),
     talosctl: withMethods(ports.talosctl, (name, call) =>
-      localCommands.includes(name) ? call : (...given) => overLine(line, call, given),
+      localCommands.includes(name) ? call : (...args) => overLink(link, call, args),
     ),
   };
 }
 
-interface Line {
+interface Link {
   readonly network: Network;
   readonly clock: Clock;
 }
@@ -154,45 +154,45 @@ const callTimeoutMs = 10_000;
 const localCalls: readonly string[] = ["close", "access"];
 const localCommands: readonly string[] = ["version", "validate"];
 
-function severed<Port extends object>(port: Port, line: Line): Port {
+function severed<Port extends object>(port: Port, link: Link): Port {
   return withMethods(port, (name, call) => {
     if (localCalls.includes(name)) return call;
-    return (...given) => {
-      if (line.network.isCut) return unreachable(line);
-      const { connections } = line.network;
-      const answer = call(...given);
-      return answer instanceof Promise ? unlessBroken(answer, connections, line) : answer;
+    return (...args) => {
+      if (link.network.isCut) return unreachable(link);
+      const { connections } = link.network;
+      const response = call(...args);
+      return response instanceof Promise ? unlessBroken(response, connections, link) : response;
     };
   });
 }
 
-async function unreachable({ clock }: Line): Promise<never> {
+async function unreachable({ clock }: Link): Promise<never> {
   await clock.sleep(callTimeoutMs);
   throw new PortError({ kind: "unreachable", message: "no answer: the network is unreachable" });
 }
 
-/** If the connection breaks first, the answer is lost. */
+/** If the connection breaks first, the response is lost. */
 async function unlessBroken(
-  answer: Promise<unknown>,
+  response: Promise<unknown>,
   connections: AbortSignal,
-  line: Line,
+  link: Link,
 ): Promise<unknown> {
   try {
-    const value = await answer;
+    const value = await response;
     if (!connections.aborted) return value;
   } catch (error) {
     if (!connections.aborted) throw error;
   }
-  return unreachable(line);
+  return unreachable(link);
 }
 
-/** If the connection breaks, talosctl ends with an error and the node goes on. */
-async function overLine(
-  { network, clock }: Line,
+/** If the connection breaks, talosctl exits with an error and the node continues. */
+async function overLink(
+  { network, clock }: Link,
   call: Call,
-  given: readonly unknown[],
+  args: readonly unknown[],
 ): Promise<unknown> {
-  const options = given.at(-1) as CommandOptions;
+  const options = args.at(-1) as CommandOptions;
   const started = clock.now();
   if (network.isCut) {
     await clock.sleep(Math.min(callTimeoutMs, options.deadlineMs));
@@ -200,7 +200,7 @@ async function overLine(
   }
   const { connections } = network;
   const signal = AbortSignal.any([connections, ...(options.signal ? [options.signal] : [])]);
-  const result = await call(...given.slice(0, -1), { ...options, signal });
+  const result = await call(...args.slice(0, -1), { ...options, signal });
   return connections.aborted ? broken(clock.now() - started) : result;
 }
 
@@ -209,7 +209,7 @@ function broken(durationMs: number): CommandResult {
   return { exitCode: 1, signal: undefined, timedOut: false, stdout: "", stderr, durationMs };
 }
 
-type Call = (...given: readonly unknown[]) => unknown;
+type Call = (...args: readonly unknown[]) => unknown;
 
 /** The port with each of its methods wrapped. */
 function withMethods<Port extends object>(
@@ -223,7 +223,7 @@ function withMethods<Port extends object>(
       if (known !== undefined) return known;
       const value: unknown = Reflect.get(target, name, receiver);
       if (typeof value !== "function") return value;
-      const call: Call = (...given) => Reflect.apply(value, target, given) as unknown;
+      const call: Call = (...args) => Reflect.apply(value, target, args) as unknown;
       const replaced = replace(String(name), call);
       made.set(name, replaced);
       return replaced;

@@ -5,21 +5,21 @@ import type { DeedKind, Occasion, Scenario } from "../scenario/scenario";
 import { doDeed, type Hands } from "./actions";
 import type { Tell } from "./timeline";
 
-/** Starts the faults and deeds of a story on their occasions. */
+/** Starts the faults and external actions of a scenario when their triggers fire. */
 export interface FaultSchedule {
   /** Takes a line that one of our processes printed. */
   readonly hear: (text: string, kind: ReportedLine["kind"]) => void;
   /** Counts an event of our processes. */
   readonly count: () => void;
-  /** Whether a deed of this kind is under way. */
+  /** Whether an action of this kind is in effect. */
   readonly stands: (kind: DeedKind) => boolean;
-  /** Kinds of the deeds that have begun so far. */
+  /** Kinds of the actions that have begun so far. */
   readonly done: ReadonlySet<DeedKind>;
-  /** Ends all faults and deeds. Those that have not begun never will. */
+  /** Ends all faults and actions. Those that have not begun never will. */
   readonly calm: () => void;
 }
 
-/** A fault or a deed that waits for its occasion. */
+/** A fault or an action that waits for its trigger. */
 interface Planned {
   readonly begins: Occasion;
   readonly lastsMs: number | undefined;
@@ -29,18 +29,17 @@ interface Planned {
   readonly begin: () => () => void;
 }
 
-/** Starts the schedule. */
 export function scheduleFaults(
   sim: SimulatedCluster,
   scenario: Scenario,
-  { tell, hands }: { readonly tell: Tell; readonly hands: Hands },
+  { trace, controls }: { readonly trace: Tell; readonly controls: Hands },
 ): FaultSchedule {
-  const planned = plannedIn(sim, scenario, hands);
+  const planned = plannedIn(sim, scenario, controls);
   const done = new Set<DeedKind>();
   let lines = 0;
   let events = 0;
   const counts = new Map<string, number>();
-  const heard = new Map<Planned, number>();
+  const matches = new Map<Planned, number>();
   const waiting = new Set(planned);
   const clears = new Map<Planned, () => void>();
   const timers: { cancel(): void }[] = [];
@@ -48,12 +47,12 @@ export function scheduleFaults(
     const end = clears.get(each);
     if (end === undefined) return;
     clears.delete(each);
-    tell("fault lifted", each.words);
+    trace("fault cleared", each.words);
     end();
   };
   const arm = (each: Planned): void => {
     if (!waiting.delete(each)) return;
-    tell("fault armed", each.words);
+    trace("fault armed", each.words);
     if (each.deed !== undefined) done.add(each.deed);
     clears.set(each, each.begin());
     if (each.lastsMs !== undefined) {
@@ -83,12 +82,12 @@ export function scheduleFaults(
     }
   };
   sim.listeners.add(onChange);
-  const hearWords = (text: string): void => {
+  const matchText = (text: string): void => {
     for (const each of [...waiting]) {
       const { begins } = each;
       if (begins.kind !== "words" || !text.includes(begins.words)) continue;
-      const times = (heard.get(each) ?? 0) + 1;
-      heard.set(each, times);
+      const times = (matches.get(each) ?? 0) + 1;
+      matches.set(each, times);
       if (times === begins.times) arm(each);
     }
   };
@@ -101,7 +100,7 @@ export function scheduleFaults(
         if (each.begins.kind === "event" && each.begins.number === events) arm(each);
     },
     hear: (text, kind) => {
-      hearWords(text);
+      matchText(text);
       if (kind !== "info" || !text.endsWith(".")) return;
       lines += 1;
       for (const each of [...waiting]) {
@@ -120,7 +119,7 @@ export function scheduleFaults(
 function plannedIn(
   sim: SimulatedCluster,
   { faults, deeds = [] }: Scenario,
-  hands: Hands,
+  controls: Hands,
 ): readonly Planned[] {
   return [
     ...faults.map(({ fault, begins, lastsMs }) => ({
@@ -135,7 +134,7 @@ function plannedIn(
       lastsMs,
       deed: deed.kind,
       words: JSON.stringify(deed),
-      begin: () => doDeed(sim, deed, hands),
+      begin: () => doDeed(sim, deed, controls),
     })),
   ];
 }

@@ -1,10 +1,7 @@
 import type { Properties } from "../../../provider/lifecycle/engine/outputs";
 import type { Reason } from "./pulumi";
 
-/**
- * The request after a patient operator has read the errors: he changes only settings that their text names. If
- * it names none, the request stays the same.
- */
+/** Applies the advice in the errors, as an operator would. Changes only the settings that their text names. */
 export function followAdvice(
   request: Properties,
   reasons: readonly Reason[],

@@ -14,7 +14,7 @@ export interface StackState {
 
 /** Why a call was refused or failed. */
 export interface Reason {
-  /** A code of the error catalogue, or of a finding of the rehearsal. */
+  /** An error code, or the code of a preflight finding. */
   readonly code: string;
   readonly values: Readonly<Record<string, string | number>>;
   readonly text: string;
@@ -22,7 +22,7 @@ export interface Reason {
 
 /** How a `pulumi up` ended. */
 export type Outcome =
-  /** The resource is as requested. `touched` tells whether the provider was called for it. */
+  /** The resource is as requested. `touched`: whether the provider was called for it. */
   | { readonly kind: "done"; readonly touched: boolean }
   /** Nothing was changed. */
   | { readonly kind: "refused"; readonly reasons: readonly Reason[] }

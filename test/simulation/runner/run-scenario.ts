@@ -26,7 +26,7 @@ import { destroy, type Outcome, preview, refresh, up } from "./pulumi";
 import { openStage, type RunEnd, type Stage } from "./stage";
 import type { Told } from "./timeline";
 
-/** The result of a story. */
+/** The result of a scenario. */
 export interface Played {
   readonly ends: readonly RunEnd[];
   /** How often each kind of fault fired. */
@@ -42,13 +42,13 @@ const noisyRuns = 2;
 const calmRuns = 8;
 const settleMs = 2_400_000;
 /** Milliseconds until the operator notices a failed run and starts the next one. */
-const lookIntoItMs = 120_000;
+const retryDelayMs = 120_000;
 // The longest call, a pull with its validation, plus a margin.
 const inFlightMs = 120_000;
 /** A run may miss changes that others make this shortly before its end. */
-const lastLooksMs = 600_000;
+const recentChangeMs = 600_000;
 
-/** The result of a story, or how it failed. */
+/** The result of a scenario, or how it failed. */
 export type Tried =
   | { readonly played: Played; readonly failure?: undefined }
   | { readonly played?: undefined; readonly failure: string };
@@ -61,38 +61,37 @@ export async function tryScenario(scenario: Scenario): Promise<Tried> {
   }
 }
 
-/** Plays a story to its end. Throws StoryFailed if a rule is broken. */
+/** Runs a scenario to its end. Throws ScenarioFailed if a check fails. */
 export async function runScenario(
   scenario: Scenario,
-  onTold: (told: Told) => void = () => undefined,
+  onTrace: (event: Told) => void = () => undefined,
 ): Promise<Played> {
   const lines = new Set<string>();
-  const stage = await openStage(scenario, (told) => {
-    if (told.subject === "us" || told.subject === "end") lines.add(told.text);
-    onTold(told);
+  const stage = await openStage(scenario, (event) => {
+    if (event.subject === "us" || event.subject === "end") lines.add(event.text);
+    onTrace(event);
   });
   const cordons = attachChecker(stage.sim, [cordonStateRestored, stage.programs.checksHeeded], {});
   try {
-    const isLost = await playRuns(stage);
-    if (!isLost) await playAfterwards(stage);
+    const isLost = await runUntilDone(stage);
+    if (!isLost) await checkFinalState(stage);
     cordons.finish();
     assertNoViolation(stage);
     assertCleared(stage, isLost);
-    return played(stage, lines);
+    return summarize(stage, lines);
   } catch (error) {
     throw error instanceof ScenarioFailed
       ? error
-      : new ScenarioFailed(wordsOf(error), { cause: error });
+      : new ScenarioFailed(describeError(error), { cause: error });
   }
 }
 
-/** Unless the cluster is lost, what the user's hooks have set must be cleared in the end. */
+/** Unless the cluster cannot be upgraded, the user's hooks must have cleared what they set. */
 function assertCleared({ programs }: Stage, isLost: boolean): void {
-  if (!isLost && programs.isSet())
-    throw new ScenarioFailed("the hooks after the run have not been run");
+  if (!isLost && programs.isSet()) throw new ScenarioFailed("the afterRun hooks were not run");
 }
 
-function played(stage: Stage, lines: Set<string>): Played {
+function summarize(stage: Stage, lines: Set<string>): Played {
   const { sim, clock, ends } = stage;
   return {
     ends,
@@ -110,19 +109,16 @@ function allowedBy({ sim, request }: Stage): readonly string[] {
   return hasChanged ? ((request["allow"] ?? []) as readonly string[]) : [];
 }
 
-function wordsOf(error: unknown): string {
+function describeError(error: unknown): string {
   return error instanceof Error ? `${error.message}\n${error.stack ?? ""}` : String(error);
 }
 
-/**
- * Runs again until the upgrade is done. After some runs all faults end. True if the cluster cannot be upgraded
- * at all.
- */
-async function playRuns(stage: Stage): Promise<boolean> {
+/** Retries until the upgrade is done; all faults end after `noisyRuns`. True if the cluster cannot be upgraded. */
+async function runUntilDone(stage: Stage): Promise<boolean> {
   for (let run = 1; run <= noisyRuns + calmRuns; run += 1) {
     if (run > noisyRuns) calm(stage);
     if (run > noisyRuns + 1) stage.repair();
-    const outcome = await playRun(stage, run);
+    const outcome = await runOnce(stage, run);
     stage.ends.push(outcome);
     if (outcome.kind === "done") {
       if (stage.isCalm) return false;
@@ -143,25 +139,25 @@ function describeEnd({ kind, codes }: RunEnd): string {
 }
 
 function calm(stage: Stage): void {
-  const { faults, clock, tell } = stage;
+  const { faults, clock, trace } = stage;
   if (stage.isCalm) return;
   stage.isCalm = true;
-  tell("operator", "waits until the world is calm");
+  trace("operator", "waits until all faults have ended");
   faults.calm();
   stage.request = withoutDeadline(stage.request);
   clock.advance(settleMs);
 }
 
-async function playRun(stage: Stage, run: number): Promise<RunEnd> {
-  const { scenario, sim, clock, tell } = stage;
-  if (scenario.refreshes.includes(run)) await playRefresh(stage);
+async function runOnce(stage: Stage, run: number): Promise<RunEnd> {
+  const { scenario, sim, clock, trace } = stage;
+  if (scenario.refreshes.includes(run)) await runRefresh(stage);
   const kill = scenario.kills.find((each) => each.run === run);
   const checker = attachChecker(
     sim,
     invariantsOfOneRun(stage.request),
     invariantOptions(stage.request),
   );
-  tell("operator", `pulumi up, run ${run}`);
+  trace("operator", `pulumi up, run ${run}`);
   const startedAt = clock.now();
   const degradations = followDegradations(sim, allDegradations);
   sim.listeners.add(degradations.hear);
@@ -170,32 +166,32 @@ async function playRun(stage: Stage, run: number): Promise<RunEnd> {
     work: (lifecycle) => up(lifecycle, stage.stack, stage.request),
   });
   assertNoViolation(stage);
-  const end = judgeEnd(stage, ended, { startedAt, degradations });
-  await judgeRivals(stage);
+  const end = checkRunEnd(stage, ended, { startedAt, degradations });
+  await checkRivals(stage);
   // A node carries out a call that it has received even after the kill. That still counts as part of this run.
   if (ended.kind === "killed") clock.advance(Math.max(inFlightMs, kill?.pauseMs ?? 0));
   sim.listeners.delete(degradations.hear);
   checker.finish();
   assertNoViolation(stage);
-  if (end.codes.length > 0) clock.advance(lookIntoItMs);
+  if (end.codes.length > 0) clock.advance(retryDelayMs);
   return end;
 }
 
-/** A rival is judged together with the run that it competed with, once both have ended. */
-async function judgeRivals(stage: Stage): Promise<void> {
+/** A rival run is checked together with the run that it competed with, once both have ended. */
+async function checkRivals(stage: Stage): Promise<void> {
   const { rivals, clock, sim } = stage;
   await drive(clock, () => rivals.every(({ run }) => run.isOver()));
   for (const rival of rivals.filter(({ isJudged }) => !isJudged)) {
     const { run, request, startedAt } = rival;
     rival.isJudged = true;
-    stage.tell("rival", `${run.name} has ended: ${run.outcome?.kind ?? ""}`);
+    stage.trace("rival", `${run.name} has ended: ${run.outcome?.kind ?? ""}`);
     if (run.outcome?.kind === "done") assertReached(sim, request, reachable(stage));
-    const seen = { ...seenBy(stage, startedAt), request };
+    const seen = { ...groundTruthOf(stage, startedAt), request };
     for (const reason of reasonsOf(run)) requireTrue(reason, seen);
   }
 }
 
-function judgeEnd(
+function checkRunEnd(
   stage: Stage,
   ended: Ended<Outcome>,
   { startedAt, degradations }: { readonly startedAt: number; readonly degradations: Degradations },
@@ -203,7 +199,7 @@ function judgeEnd(
   if (ended.kind === "killed") return { kind: "killed", codes: [] };
   const outcome = ended.value;
   if (outcome.kind === "done") {
-    stage.tell("end", outcome.touched ? "done" : "nothing to do");
+    stage.trace("end", outcome.touched ? "done" : "nothing to do");
     assertReached(stage.sim, stage.request, reachable(stage));
     if (hasChangedSince(stage.sim, startedAt))
       assertSound(stage.sim, degradations, reachable(stage));
@@ -211,8 +207,8 @@ function judgeEnd(
     return { kind: "done", codes: [] };
   }
   const { reasons } = outcome;
-  stage.tell("end", `${outcome.kind}: ${reasons.map(({ text }) => text).join("\n")}`);
-  const seen = seenBy(stage, startedAt);
+  stage.trace("end", `${outcome.kind}: ${reasons.map(({ text }) => text).join("\n")}`);
+  const seen = groundTruthOf(stage, startedAt);
   for (const reason of reasons) requireTrue(reason, seen);
   if (outcome.kind === "failed") requireCause(reasons, seen);
   stage.request = followAdvice(stage.request, reasons, stage.isCalm);
@@ -227,15 +223,15 @@ function hasChangedSince({ log }: SimulatedCluster, since: number): boolean {
   );
 }
 
-function seenBy(
-  { sim, scenario, request, chronicle, ends, faults }: Stage,
+function groundTruthOf(
+  { sim, scenario, request, history, ends, faults }: Stage,
   startedAt: number,
 ): Seen {
   return {
     sim,
     scenario,
     request,
-    chronicle,
+    history,
     startedAt,
     wasKilledBefore: ends.some(({ kind }) => kind === "killed"),
     fired: new Set(sim.fired.keys()),
@@ -244,20 +240,20 @@ function seenBy(
 }
 
 /** Leaves out nodes that somebody else has just changed or locked: the next run deals with them. */
-function reachable({ sim, chronicle, clock }: Stage): readonly string[] {
-  const since = clock.now() - lastLooksMs;
+function reachable({ sim, history, clock }: Stage): readonly string[] {
+  const since = clock.now() - recentChangeMs;
   return [...sim.nodes.keys()].filter(
-    (node) => !chronicle.wasTouchedByOthers(node, since) && !chronicle.wasLocked(node, since),
+    (node) => !history.wasTouchedByOthers(node, since) && !history.wasLocked(node, since),
   );
 }
 
-async function playRefresh(stage: Stage): Promise<void> {
-  stage.tell("operator", "pulumi refresh");
+async function runRefresh(stage: Stage): Promise<void> {
+  stage.trace("operator", "pulumi refresh");
   await withoutWriting(stage, (lifecycle) => refresh(lifecycle, stage.stack));
 }
 
 /** The finished cluster must be healthy, with nothing pending, and another run must write nothing. */
-async function playAfterwards(stage: Stage): Promise<void> {
+async function checkFinalState(stage: Stage): Promise<void> {
   const { sim, scenario, stack } = stage;
   stage.repair();
   stage.clock.advance(settleMs);
@@ -270,7 +266,7 @@ async function playAfterwards(stage: Stage): Promise<void> {
   if (scenario.destroys) await withoutWriting(stage, (lifecycle) => destroy(lifecycle, stack));
 }
 
-/** Plays a command that must not write: preview, refresh, destroy, or `up` on a finished cluster. */
+/** Runs a command that must not write: preview, refresh, destroy, or `up` on a finished cluster. */
 async function withoutWriting<T>(stage: Stage, work: Work<T>): Promise<T> {
   const options = { ...invariantOptions(stage.request), readOnly: true };
   const checker = attachChecker(stage.sim, invariants, options);
@@ -278,7 +274,7 @@ async function withoutWriting<T>(stage: Stage, work: Work<T>): Promise<T> {
   checker.finish();
   assertNoViolation(stage);
   if (ended.kind === "ended") return ended.value;
-  throw new Error("Nobody killed it.");
+  throw new Error("The process was killed unexpectedly.");
 }
 
 type Work<T> = (lifecycle: Lifecycle) => Promise<T>;

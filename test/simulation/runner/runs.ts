@@ -18,9 +18,9 @@ export interface Running<Result = Outcome> {
   readonly lines: readonly string[];
   /** Undefined until it has ended. A killed process never has one. */
   readonly outcome: Result | undefined;
-  /** Throws the error of the process, if it broke. */
+  /** Rethrows the error if the process crashed. */
   readonly isOver: () => boolean;
-  /** Asks it to stop, as the engine does. False if it does not listen yet. */
+  /** Requests a stop, as the engine does. False if the process is not listening yet. */
   readonly ask: (request: StopReason) => boolean;
   /** Sends it a signal. It may clean up, and then ends. */
   readonly end: (signal: string) => Promise<void>;
@@ -29,7 +29,7 @@ export interface Running<Result = Outcome> {
 
 /** How to start a process. Default: on the disk of the stage. */
 export interface Start extends Partial<Omit<Place, "name" | "sim" | "onLine">> {
-  /** Unique among all processes of the story. */
+  /** Unique among all processes of the scenario. */
   readonly name: string;
   readonly onLine?: (text: string, kind: ReportedLine["kind"]) => void;
   /** Its name in the timeline. Default: `us`. */
@@ -39,7 +39,7 @@ export interface Start extends Partial<Omit<Place, "name" | "sim" | "onLine">> {
 export interface StartUp extends Start {
   /** Changes to the request of the stage. */
   readonly request?: Properties;
-  /** Pulumi's state. Default: a new, empty stack, as in another folder. */
+  /** Pulumi's state. Default: a new, empty stack, as in another directory. */
   readonly stack?: StackState;
 }
 
@@ -52,18 +52,18 @@ export function startUp(stage: Stage, { request, stack = newStack(), ...start }:
 type Work<Result> = (lifecycle: Lifecycle) => Promise<Result>;
 
 function startWork<Result>(stage: Stage, start: Start, work: Work<Result>): Running<Result> {
-  const { onLine, subject = "us", ...place } = start;
+  const { onLine, subject = "us", ...options } = start;
   const lines: string[] = [];
-  const askers = new Set<(request: StopReason) => void>();
-  const lastWords = new Set<ShutdownHandler>();
+  const stopListeners = new Set<(request: StopReason) => void>();
+  const shutdownHandlers = new Set<ShutdownHandler>();
   const engine = startProcess({
     sim: stage.sim,
     files: stage.files,
-    stopSource: (ask) => heard(askers, ask),
-    beforeEnd: (words) => heard(lastWords, words),
-    ...place,
+    stopSource: (listener) => subscribe(stopListeners, listener),
+    beforeEnd: (handler) => subscribe(shutdownHandlers, handler),
+    ...options,
     onLine: ({ text, kind }) => {
-      stage.tell(subject, text);
+      stage.trace(subject, text);
       lines.push(text);
       onLine?.(text, kind);
     },
@@ -87,12 +87,12 @@ function startWork<Result>(stage: Stage, start: Start, work: Work<Result>): Runn
       return end.isOver;
     },
     ask: (request) => {
-      for (const ask of askers) ask(request);
-      return askers.size > 0;
+      for (const listener of stopListeners) listener(request);
+      return stopListeners.size > 0;
     },
     end: async (signal) => {
-      const spoken = Promise.all([...lastWords].map((words) => words(signal)));
-      await Promise.race([spoken, after(stage, lastWordsMs)]);
+      const handled = Promise.all([...shutdownHandlers].map((handler) => handler(signal)));
+      await Promise.race([handled, after(stage, lastWordsMs)]);
       engine.kill();
     },
     kill: engine.kill,
@@ -100,7 +100,7 @@ function startWork<Result>(stage: Stage, start: Start, work: Work<Result>): Runn
 }
 
 /** Adds a listener. Returns the function that removes it. */
-function heard<T>(listeners: Set<T>, listener: T): () => void {
+function subscribe<T>(listeners: Set<T>, listener: T): () => void {
   listeners.add(listener);
   return () => {
     listeners.delete(listener);
@@ -113,13 +113,13 @@ function after({ clock }: Stage, ms: number): Promise<void> {
   });
 }
 
-/** How a process of a story ended. */
+/** How a process of a scenario ended. */
 export type Ended<Result> =
   { readonly kind: "ended"; readonly value: Result } | { readonly kind: "killed" };
 
 /**
- * Runs a process to its end in virtual time, with the faults and deeds of the story. `killAt` is the event at
- * which it is killed: a change of the world or a call of a port.
+ * Runs a process to its end in virtual time, with the faults and actions of the scenario. `killAt` is the event at
+ * which it is killed: a change of the simulated cluster or a call of a port.
  */
 export async function playProcess<Result>(
   stage: Stage,
@@ -136,7 +136,7 @@ export async function playProcess<Result>(
     if (events !== killAt) return;
     isKilled = true;
     run.kill();
-    stage.tell("killed", `our process, at its event ${events}`);
+    stage.trace("killed", `our process, at its event ${events}`);
   };
   sim.listeners.add(onEvent);
   const start = { name: String(stage.ends.length + 1), outside: programs.outside };
@@ -177,8 +177,8 @@ export async function drive(clock: VirtualClock, isOver: () => boolean): Promise
   const latest = clock.now() + longestMs;
   await chainsEnd();
   while (!isOver()) {
-    if (!clock.advanceToNext()) throw new Error("Nothing is left to wait for.");
-    if (clock.now() > latest) throw new Error("It goes on after two days.");
+    if (!clock.advanceToNext()) throw new Error("Deadlock: no timer is left.");
+    if (clock.now() > latest) throw new Error("Still running after two days of virtual time.");
     await chainsEnd();
   }
 }

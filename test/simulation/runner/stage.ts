@@ -20,13 +20,13 @@ import { newStack, type Outcome, type StackState } from "./pulumi";
 import { startUp, type Running } from "./runs";
 import type { Tell, Told } from "./timeline";
 
-/** How one run of a story ended. */
+/** How one run of a scenario ended. */
 export interface RunEnd {
   readonly kind: Outcome["kind"] | "killed";
   readonly codes: readonly string[];
 }
 
-/** The same upgrade, started by somebody else from another folder. */
+/** The same upgrade, started by somebody else from another directory. */
 export interface Rival {
   readonly run: Running;
   readonly request: Properties;
@@ -35,7 +35,7 @@ export interface Rival {
   isJudged: boolean;
 }
 
-/** A story while it is played. */
+/** The state of a running scenario. */
 export interface Stage {
   readonly scenario: Scenario;
   readonly clock: VirtualClock;
@@ -43,7 +43,7 @@ export interface Stage {
   readonly files: MemoryFiles;
   readonly stack: StackState;
   readonly faults: FaultSchedule;
-  readonly chronicle: Chronicle;
+  readonly history: Chronicle;
   /** The runs that have ended so far. */
   readonly ends: RunEnd[];
   readonly programs: OwnPrograms;
@@ -53,45 +53,45 @@ export interface Stage {
   isCalm: boolean;
   /** Removes the defects that the cluster had from the start. */
   readonly repair: () => void;
-  readonly tell: Tell;
+  readonly trace: Tell;
   /** Our current process, or the last one. */
   running?: Running<unknown>;
   readonly rivals: Rival[];
 }
 
-/** In the memory disk, as all files of a story. */
+/** On the in-memory disk, like all files of a scenario. */
 const profilePath = join(programDirectory, "Pulumi.yaml");
 
-/** Creates the world of a story, before its first run. */
+/** Creates the simulated cluster of a scenario, before its first run. */
 export async function openStage(
   scenario: Scenario,
-  onTold: (told: Told) => void = () => undefined,
+  onTrace: (event: Told) => void = () => undefined,
 ): Promise<Stage> {
   const clock = virtualClock();
   const sim = createCluster(scenario.sim, clock);
-  // A cordon is not repaired: somebody wants it.
+  // An operator's cordon is intentional, so it is not repaired.
   const clears = scenario.defects.flatMap((defect) => {
     const clear = plantDefect(sim, defect);
     return defect.kind === "human-cordon" ? [] : [clear];
   });
   for (const name of scenario.addOns ?? []) addOns[name](sim);
   if (scenario.care !== undefined) installLonghorn(sim, scenario.care);
-  const tell: Tell = (subject, text, node) => {
-    onTold({ at: clock.now(), subject, text, node });
+  const trace: Tell = (subject, text, node) => {
+    onTrace({ at: clock.now(), subject, text, node });
   };
-  tellTheSimulated(sim, tell);
+  traceCluster(sim, trace);
   const programs = ownPrograms(() => {
     const { from, to } = scenario.care?.closed ?? { from: 0, to: 0 };
     return !stage.isCalm && clock.now() >= from && clock.now() < to;
   });
   const faults = scheduleFaults(sim, scenario, {
-    tell,
-    hands: {
+    trace,
+    controls: {
       startAnother: (waitSeconds) => {
         stage.rivals.push(startRival(stage, waitSeconds));
       },
       interrupt: () => {
-        if (stage.running?.ask(ctrlC) === true) stage.chronicle.noteInterrupt();
+        if (stage.running?.ask(ctrlC) === true) stage.history.noteInterrupt();
       },
     },
   });
@@ -100,9 +100,9 @@ export async function openStage(
     scenario,
     clock,
     sim,
-    files: withClosedFolder(diskWith(scenario), () => faults.stands("closed-folder")),
+    files: withReadOnlyBackups(diskWith(scenario), () => faults.stands("closed-folder")),
     stack: newStack(),
-    chronicle: keepChronicle(sim),
+    history: keepChronicle(sim),
     ends: [],
     programs,
     faults,
@@ -111,7 +111,7 @@ export async function openStage(
     repair: () => {
       for (const clear of clears.splice(0).toReversed()) clear();
     },
-    tell,
+    trace,
     rivals: [],
   };
   return stage;
@@ -140,22 +140,22 @@ function diskWith(scenario: Scenario): MemoryFiles {
   return files;
 }
 
-/** Adds the world's log, the faults that fired and the broken invariants to the timeline. */
-function tellTheSimulated(sim: SimulatedCluster, tell: Tell): void {
-  const struck = new Map<string, number>();
+/** Adds the simulated cluster's log, the faults that fired and the broken invariants to the timeline. */
+function traceCluster(sim: SimulatedCluster, trace: Tell): void {
+  const reported = new Map<string, number>();
   let violations = 0;
   sim.listeners.add((change) => {
     if (change.kind === "log" && change.entry.action !== "acts") {
       const { node, action, detail, by } = change.entry;
-      tell("cluster", `${action} ${detail}${by === undefined ? "" : ` (${by})`}`, node);
+      trace("cluster", `${action} ${detail}${by === undefined ? "" : ` (${by})`}`, node);
     }
     for (const [kind, times] of sim.fired) {
-      if ((struck.get(kind) ?? 0) === times) continue;
-      if (!struck.has(kind)) tell("fault fired", kind);
-      struck.set(kind, times);
+      if ((reported.get(kind) ?? 0) === times) continue;
+      if (!reported.has(kind)) trace("fault fired", kind);
+      reported.set(kind, times);
     }
     for (const { invariant, detail } of sim.violations.slice(violations)) {
-      tell("violation", `${invariant}: ${detail}`);
+      trace("violation", `${invariant}: ${detail}`);
       violations += 1;
     }
   });
@@ -170,18 +170,18 @@ function firstProfile({ sim }: Scenario): string {
   return `talos:\n  version: v${sim.talosVersion ?? ""}\n  kubernetes_version: v${sim.kubernetesVersion ?? ""}\n`;
 }
 
-/** The user's own programs in a story: the health check `is-well`, and the hooks `set` and `clear`. */
+/** The user's own programs in a scenario: the health check `is-well`, and the hooks `set` and `clear`. */
 interface OwnPrograms {
   readonly outside: OutsideSimulated;
   /** Whether `set` has run and `clear` has not run since. */
   readonly isSet: () => boolean;
-  /** A node may be started only if the last answer of `is-well` was yes. */
+  /** A node's upgrade may start only if `is-well` passed the last time it ran. */
   readonly checksHeeded: Invariant;
 }
 
 function ownPrograms(isClosed: () => boolean): OwnPrograms {
   let isSet = false;
-  let wasWell = true;
+  let hasPassed = true;
   return {
     outside: {
       run: ({ command: [name] }) => {
@@ -189,26 +189,26 @@ function ownPrograms(isClosed: () => boolean): OwnPrograms {
           isSet = name === "set";
           return undefined;
         }
-        wasWell = !isClosed();
-        return wasWell ? undefined : { exitCode: 1, outcome: "is-well exited with code 1" };
+        hasPassed = !isClosed();
+        return hasPassed ? undefined : { exitCode: 1, outcome: "is-well exited with code 1" };
       },
     },
     isSet: () => isSet,
     checksHeeded: {
       name: "checks-heeded",
-      watch: (_world, report) => ({
+      watch: (_sim, report) => ({
         onChange(change) {
           const act = ourActOf(change);
-          if (act?.action === "cordon" && !wasWell)
-            report(`${act.node ?? ""} was begun although is-well had said no`);
+          if (act?.action === "cordon" && !hasPassed)
+            report(`${act.node ?? ""} was cordoned although is-well had failed`);
         },
       }),
     },
   };
 }
 
-/** The files of our process. While the backup folder is closed, nothing can be written into it. */
-function withClosedFolder(files: MemoryFiles, isClosed: () => boolean): MemoryFiles {
+/** Rejects writes to the backup directory while `isClosed` returns true. */
+function withReadOnlyBackups(files: MemoryFiles, isClosed: () => boolean): MemoryFiles {
   return {
     ...files,
     writeText: async (path, text, mode) => {
@@ -234,7 +234,7 @@ const validity = {
 
 let made: Promise<string> | undefined;
 
-/** One talosconfig for all stories: creating keys is slow, and no story depends on them. */
+/** One talosconfig for all scenarios: creating keys is slow, and no scenario depends on them. */
 export function talosconfig(): Promise<string> {
   return (made ??= makeTalosconfig());
 }

@@ -1,4 +1,4 @@
-/** Who or what causes an event of a story. */
+/** Who or what causes an event of a scenario. */
 export type Subject =
   | "scenario"
   | "cluster"
@@ -6,13 +6,13 @@ export type Subject =
   | "rival"
   | "fault armed"
   | "fault fired"
-  | "fault lifted"
+  | "fault cleared"
   | "killed"
   | "operator"
   | "end"
   | "violation";
 
-/** An event of a story. */
+/** An event of a scenario. */
 export interface Told {
   readonly at: number;
   readonly subject: Subject;
@@ -23,14 +23,14 @@ export interface Told {
 /** Adds an event to the timeline, at the current virtual time. */
 export type Tell = (subject: Subject, text: string, node?: string) => void;
 
-const marks: Readonly<Record<Subject, string>> = {
+const labels: Readonly<Record<Subject, string>> = {
   scenario: "scenario",
   cluster: "",
   rival: "rival",
   us: "us",
   "fault armed": "FAULT",
   "fault fired": "FIRED",
-  "fault lifted": "lifted",
+  "fault cleared": "cleared",
   killed: "KILLED",
   operator: "OPERATOR",
   end: "END",
@@ -40,7 +40,7 @@ const marks: Readonly<Record<Subject, string>> = {
 /** An event as a line: virtual time, subject, node, text. */
 export function timelineOf({ at, subject, text, node }: Told): string {
   const [first = "", ...rest] = text.split("\n");
-  const head = `${timeOf(at)} ${marks[subject].padEnd(9)} ${(node ?? "").padEnd(21)} ${first}`;
+  const head = `${timeOf(at)} ${labels[subject].padEnd(9)} ${(node ?? "").padEnd(21)} ${first}`;
   return [head, ...rest.map((line) => `${" ".repeat(24)}${line}`)].join("\n").trimEnd();
 }
 

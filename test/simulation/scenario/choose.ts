@@ -6,10 +6,10 @@ export type Weighted<T> = readonly [weight: number, value: T];
 /** One of the values, by their weights. */
 export function choose<T>(random: Random, choices: readonly Weighted<T>[]): T {
   const all = choices.reduce((sum, [weight]) => sum + weight, 0);
-  let place = random.integer(all);
+  let remaining = random.integer(all);
   for (const [weight, value] of choices) {
-    if (place < weight) return value;
-    place -= weight;
+    if (remaining < weight) return value;
+    remaining -= weight;
   }
   throw new Error("There is nothing to choose from.");
 }

@@ -100,12 +100,12 @@ export function drawCluster(random: Random, seed: number, move: Move): CreateClu
   };
 }
 
-/** A budget can be kept only if evicted pods have another node to go to. */
+/** A PDB can be satisfied only if evicted pods have another node to go to. */
 function drawWorkloads(random: Random, { workers }: Shape): readonly WorkloadOptions[] {
   return Array.from({ length: 1 + random.integer(2) }, (_, index) => {
     const replicas = 2 + random.integer(3);
-    const isGuarded = workers > 1 && happens(random, 70);
-    const minAvailable = isGuarded ? 1 + random.integer(replicas - 1) : undefined;
+    const hasPdb = workers > 1 && happens(random, 70);
+    const minAvailable = hasPdb ? 1 + random.integer(replicas - 1) : undefined;
     return {
       namespace: "default",
       name: index === 0 ? "web" : `api-${index}`,
@@ -115,7 +115,7 @@ function drawWorkloads(random: Random, { workers }: Shape): readonly WorkloadOpt
   });
 }
 
-const grave: readonly Defect["kind"][] = [
+const severe: readonly Defect["kind"][] = [
   "budget-without-disruptions",
   "etcd-alarm",
   "etcd-learner",
@@ -138,7 +138,7 @@ export function drawDefects(random: Random, sim: SimulatedCluster): readonly Def
     [4, "last-replicas"],
     [3, "pinned-to-node"],
     [2, "clock-skew"],
-    [3, oneOf(random, grave)],
+    [3, oneOf(random, severe)],
   ]);
   switch (kind) {
     case undefined:
@@ -222,7 +222,7 @@ function drawParallel(random: Random, workers: number): number | string {
     : 1 + random.integer(Math.max(1, Math.min(6, workers)));
 }
 
-/** Groups of workers, by the label that a "label" deed sets. */
+/** Groups of workers, by the label that a "label" action sets. */
 function drawGroups(random: Random): readonly string[] {
   return choose(random, [
     [2, ["pool=a"]],

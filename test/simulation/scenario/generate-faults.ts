@@ -7,7 +7,7 @@ import type { CreateClusterOptions } from "../../../simulator/cluster/create-clu
 import { choose, happens, logarithmic, oneOf } from "./choose";
 import type { Deed, Occasion, PlannedDeed, PlannedFault, Scenario } from "./scenario";
 
-/** Enough faults for two or three to fire: each waits for its occasion and for its node. */
+/** Enough faults for two or three to fire: each waits for its trigger and for its node. */
 export function drawFaults(
   random: Random,
   sim: SimulatedCluster,
@@ -36,7 +36,7 @@ function drawFault(
       : entry.draw(random, sim);
   if (fault === undefined) return [];
   const lastsMs = happens(random, 50) ? 60_000 * logarithmic(random, 120) : undefined;
-  return [{ fault, begins: drawOccasion(random), ...(lastsMs === undefined ? {} : { lastsMs }) }];
+  return [{ fault, begins: drawTrigger(random), ...(lastsMs === undefined ? {} : { lastsMs }) }];
 }
 
 /** The installer image that the nodes get unless the request names another. */
@@ -62,7 +62,7 @@ const actions = [
   "apply-configuration",
 ] as const;
 
-function drawOccasion(random: Random): Occasion {
+function drawTrigger(random: Random): Occasion {
   return choose<() => Occasion>(random, [
     [30, () => ({ kind: "time", ms: 0 })],
     [15, () => ({ kind: "time", ms: random.integer(1_800_000) })],
@@ -109,7 +109,7 @@ function drawDegradation(random: Random, members: readonly string[]): PlannedFau
   ]);
 }
 
-/** What people do in this story. Mostly nothing. */
+/** The external actions of a scenario; usually none. */
 export function drawDeeds(
   random: Random,
   sim: SimulatedCluster,
@@ -118,7 +118,7 @@ export function drawDeeds(
   const labels = happens(random, 15) ? drawLabels(random, sim) : [];
   if (!happens(random, 34)) return labels;
   const deeds = drawKind(random, sim, options);
-  const begins = drawOccasionOfDeed(random);
+  const begins = drawActionTrigger(random);
   const lastsMs = happens(random, 40) ? 60_000 * logarithmic(random, 60) : undefined;
   return [
     ...labels,
@@ -148,28 +148,28 @@ function drawKind(
     random,
     nodes.filter(({ role }) => role === "controlplane"),
   ).name;
-  const place = workers.length === 0 ? node : oneOf(random, workers).name;
+  const target = workers.length === 0 ? node : oneOf(random, workers).name;
   const workload = oneOf(random, options.workloads ?? []).name;
   const afterMs = random.integer(20_000);
   return choose<readonly Deed[]>(random, [
     [12, [{ kind: "lock", node, reason: happens(random, 70) ? "a long job" : "" }]],
-    [14, [{ kind: "keep-node", node: place, by: "uncordon", afterMs }]],
+    [14, [{ kind: "keep-node", node: target, by: "uncordon", afterMs }]],
     [7, [{ kind: "keep-node", node, by: "lock", afterMs }]],
     [14, [{ kind: "budget", workload, minAvailable: 1 + random.integer(4) }]],
-    [10, [{ kind: "bare-pod", node: place }]],
-    [12, [{ kind: "sticky-pod", node: place, everyMs: 1_000 + random.integer(60_000) }]],
+    [10, [{ kind: "bare-pod", node: target }]],
+    [12, [{ kind: "sticky-pod", node: target, everyMs: 1_000 + random.integer(60_000) }]],
     [10, [{ kind: "diagnostic", node }]],
     [12, [{ kind: "leader-again", node: member, afterMs: random.integer(25_000) }]],
     [
       workers.length === 0 ? 0 : 3,
-      [{ kind: "growing-pool", worker: place, everyMs: 30_000 + random.integer(240_000) }],
+      [{ kind: "growing-pool", worker: target, everyMs: 30_000 + random.integer(240_000) }],
     ],
     [8, [{ kind: "closed-folder" }]],
   ]);
 }
 
-/** Half of the deeds happen before the first run looks at the cluster. */
-function drawOccasionOfDeed(random: Random): Occasion {
+/** Half of the actions happen before the first run observes the cluster. */
+function drawActionTrigger(random: Random): Occasion {
   return choose<Occasion>(random, [
     [40, { kind: "time", ms: 0 }],
     [25, { kind: "event", number: 1 + random.integer(4_000) }],

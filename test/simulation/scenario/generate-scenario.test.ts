@@ -8,13 +8,13 @@ import { rarities, type Rarity } from "./rare-cases";
 
 const seeds = Array.from({ length: 100 }, (_, index) => index + 1);
 
-describe("drawing a story", () => {
-  it("the same seed gives the same story", () => {
+describe("generateScenario", () => {
+  it("the same seed gives the same scenario", () => {
     for (const seed of seeds.slice(0, 40))
       assert.deepEqual(generateScenario(seed), generateScenario(seed));
   });
 
-  it("three and two nodes are the commonest, and most clusters have a quorum to lose", () => {
+  it("3+2 is the most common size, and most clusters have at least three control-plane nodes", () => {
     const shapes = seeds.map((seed) => generateScenario(seed).sim);
     const counts = new Map<string, number>();
     for (const { controlPlanes, workers } of shapes) {
@@ -35,9 +35,9 @@ const move: Move = {
   mayBePlain: true,
 };
 
-describe("rarities of stories", () => {
+describe("rare cases", () => {
   for (const [name, draw] of Object.entries<Rarity>(rarities)) {
-    it(`${name} has its place in a cluster of three and two, and is data`, () => {
+    it(`${name} applies to a 3+2 cluster and is serialisable`, () => {
       const plain = generateScenario(1);
       const scenario = {
         ...plain,

@@ -8,7 +8,7 @@ import { drawDeeds, drawFaults, drawSlowDrains } from "./generate-faults";
 import { withRarity } from "./rare-cases";
 import type { Kill, Scenario } from "./scenario";
 
-/** The same seed always gives the same story. */
+/** The same seed always gives the same scenario. */
 export function generateScenario(seed: number): Scenario {
   const random = seededRandom(seed);
   // Neighbouring seeds give similar first numbers, so these are thrown away.
@@ -16,13 +16,13 @@ export function generateScenario(seed: number): Scenario {
   const move = drawMove(random);
   const options = drawCluster(random, seed, move);
   const request = drawRequest(random, options, move);
-  // Used only for the names of nodes and objects. Playing the story creates a world of its own.
+  // Used only for the names of nodes and objects. Running the scenario creates its own cluster.
   const sim = createCluster(options, virtualClock());
   const slowDrains = drawSlowDrains(random, sim);
-  const brought = drawDefects(random, sim).filter(
+  const initial = drawDefects(random, sim).filter(
     ({ kind }) => kind !== "long-grace-period" || slowDrains.defects.length === 0,
   );
-  const defects = [...brought, ...slowDrains.defects];
+  const defects = [...initial, ...slowDrains.defects];
   for (const defect of defects) plantDefect(sim, defect);
   const scenario: Scenario = {
     seed,

@@ -15,18 +15,18 @@ const moreFaultsPercent = 15;
 const windowPercent = 2;
 const carePercent = 5;
 const addOnPercent = 12;
-// Keeps these random numbers apart from those of every other story.
+// Keeps these random numbers apart from those of every other scenario.
 const streamOffset = 7_000_003;
 
 /**
- * Adds rare events to some stories: a rarity, interference with our process, a deadline, more faults, a
- * maintenance window, hooks or add-ons. They have their own random numbers, so that all other stories stay as they are.
+ * Adds to some scenarios a rare case, interference with our process, a deadline, more faults, a maintenance window,
+ * hooks or add-ons. These use a separate random stream, so that all other scenarios are unaffected.
  */
 export function withRarity(scenario: Scenario, move: Move): Scenario {
   const random = seededRandom(scenario.seed + streamOffset);
   for (let turn = 0; turn < 4; turn += 1) random.integer(2);
   const rare = happens(random, rarePercent)
-    ? { ...scenario, ...drawRarity(random, scenario, move) }
+    ? { ...scenario, ...drawRareCase(random, scenario, move) }
     : scenario;
   const interfered = happens(random, interferencePercent) ? withInterference(random, rare) : rare;
   const limited = happens(random, deadlinePercent) ? withDeadline(random, interfered) : interfered;
@@ -34,7 +34,7 @@ export function withRarity(scenario: Scenario, move: Move): Scenario {
     ? withMoreFaults(random, limited, move)
     : limited;
   const opened = happens(random, windowPercent) ? withWindow(random, tried) : tried;
-  if (happens(random, carePercent)) return withCare(random, opened);
+  if (happens(random, carePercent)) return withChecksAndHooks(random, opened);
   return happens(random, addOnPercent)
     ? { ...opened, addOns: drawAddOns(random, scenario.sim.workers) }
     : opened;
@@ -44,7 +44,7 @@ export function withRarity(scenario: Scenario, move: Move): Scenario {
  * The user's own checks and hooks, and replicated volumes. Whatever happens to our process, `clear` must undo
  * what `set` did.
  */
-function withCare(random: Random, scenario: Scenario): Scenario {
+function withChecksAndHooks(random: Random, scenario: Scenario): Scenario {
   const hooks = { beforeRun: [{ command: ["set"] }], afterRun: [{ command: ["clear"] }] };
   const healthChecks = [{ command: ["is-well"] }];
   const from = 60_000 * random.integer(60);
@@ -56,7 +56,7 @@ function withCare(random: Random, scenario: Scenario): Scenario {
   };
 }
 
-function drawRarity(random: Random, scenario: Scenario, move: Move): Partial<Scenario> {
+function drawRareCase(random: Random, scenario: Scenario, move: Move): Partial<Scenario> {
   const draw: Rarity = rarities[oneOf(random, Object.keys(rarities) as (keyof typeof rarities)[])];
   const sim = createCluster(scenario.sim, virtualClock());
   return draw({ random, sim, move, scenario }) ?? {};
@@ -90,9 +90,9 @@ function withMoreFaults(random: Random, scenario: Scenario, move: Move): Scenari
   return { ...scenario, faults: [...scenario.faults, ...drawFaults(random, sim, move.to.talos)] };
 }
 
-/** A window that is open when the story begins, at midnight, and closes before most upgrades end. */
+/** A window that is open when the scenario begins, at midnight, and closes before most upgrades end. */
 function withWindow(random: Random, scenario: Scenario): Scenario {
-  // After a jump our clock and the referee's would disagree about when the window closes.
+  // After a jump our clock and the invariant checker's would disagree about when the window closes.
   if (scenario.faults.some(({ fault }) => fault.kind === "clock-jumps")) return scenario;
   const end = `00:${String(2 + random.integer(20)).padStart(2, "0")}`;
   return {
@@ -101,34 +101,34 @@ function withWindow(random: Random, scenario: Scenario): Scenario {
   };
 }
 
-/** What a rarity has to build on. */
-interface SearchSpace {
+/** The inputs of a rare case. */
+interface RareCaseInput {
   readonly random: Random;
-  /** The world at the beginning of the story. */
+  /** The simulated cluster at the beginning of the scenario. */
   readonly sim: SimulatedCluster;
   readonly move: Move;
   readonly scenario: Scenario;
 }
 
-/** The changes to the story. Undefined if its cluster does not suit them. */
-export type Rarity = (space: SearchSpace) => Partial<Scenario> | undefined;
+/** The changes to the scenario. Undefined if its cluster does not suit them. */
+export type Rarity = (input: RareCaseInput) => Partial<Scenario> | undefined;
 
 const atOnce: Occasion = { kind: "time", ms: 0 };
 const minute = 60_000;
 
 /**
- * Combinations that random stories hardly ever contain. Each is named after the result that it can lead to, and
+ * Combinations that random scenarios hardly ever contain. Each is named after the result that it can lead to, and
  * sets up what that needs; the result itself is not certain.
  */
 export const rarities = {
-  CLUSTER_KEEPS_CHANGING: poolThatNeverEnds,
-  DRAIN_HAS_NO_PLACE: lastPlacesCordoned,
-  GUARDED_POD_LEFT: podThatComesBack,
-  LEADER_NOT_HANDED_OFF: leaderThatStays,
-  LEASE_TAKEOVER_UNSAFE: unrestAfterKill,
-  LEASE_UNPROVEN: noProofOfLease,
+  CLUSTER_KEEPS_CHANGING: growingPool,
+  DRAIN_HAS_NO_PLACE: otherNodesCordoned,
+  GUARDED_POD_LEFT: recreatedPod,
+  LEADER_NOT_HANDED_OFF: reelectedLeader,
+  LEASE_TAKEOVER_UNSAFE: nodeDownAfterKill,
+  LEASE_UNPROVEN: leaseExpiresDuringHandOff,
   NODES_LEFT_OUT: lockedBehind,
-  STILL_PENDING: markThatStays,
+  STILL_PENDING: stuckAnnotation,
   "generic-image": imageWithoutExtensions,
   "worker-leaves": workerGoesFirst,
 } as const satisfies Readonly<Record<string, Rarity>>;
@@ -153,12 +153,12 @@ function namesOf(sim: SimulatedCluster, role: "controlplane" | "worker"): readon
 }
 
 /** New machines keep joining while the workers are upgraded. */
-function poolThatNeverEnds({
+function growingPool({
   random,
   sim,
   move,
   scenario,
-}: SearchSpace): Partial<Scenario> | undefined {
+}: RareCaseInput): Partial<Scenario> | undefined {
   const workers = namesOf(sim, "worker");
   if (workers.length === 0 || !movesTalos(move, scenario)) return undefined;
   const everyMs = 1.5 * minute + random.integer(2 * minute);
@@ -171,9 +171,9 @@ function poolThatNeverEnds({
   };
 }
 
-/** After the rehearsal all nodes but one are cordoned, and a budget protects the pods on that one. */
-function lastPlacesCordoned(space: SearchSpace): Partial<Scenario> | undefined {
-  const { random, sim, move, scenario } = space;
+/** After the preflight checks all nodes but one are cordoned, and a PDB covers the pods on that one. */
+function otherNodesCordoned(input: RareCaseInput): Partial<Scenario> | undefined {
+  const { random, sim, move, scenario } = input;
   const workers = namesOf(sim, "worker");
   if (workers.length === 0 || sim.nodes.size > 8 || !movesTalos(move, scenario)) return undefined;
   const last = oneOf(random, workers);
@@ -192,12 +192,12 @@ function lastPlacesCordoned(space: SearchSpace): Partial<Scenario> | undefined {
 }
 
 /** A program keeps starting a pod on the drained node, without the scheduler. */
-function podThatComesBack({
+function recreatedPod({
   random,
   sim,
   move,
   scenario,
-}: SearchSpace): Partial<Scenario> | undefined {
+}: RareCaseInput): Partial<Scenario> | undefined {
   if (!movesTalos(move, scenario)) return undefined;
   const node = oneOf(random, [...sim.nodes.keys()]);
   const everyMs = 4_000 + random.integer(12_000);
@@ -212,12 +212,12 @@ function podThatComesBack({
 }
 
 /** The same member is elected again right after every hand-off. */
-function leaderThatStays({
+function reelectedLeader({
   random,
   sim,
   move,
   scenario,
-}: SearchSpace): Partial<Scenario> | undefined {
+}: RareCaseInput): Partial<Scenario> | undefined {
   const leader = leaderOf(sim);
   if (leader === undefined || !movesTalos(move, scenario)) return undefined;
   const afterMs = choose(random, [
@@ -229,7 +229,7 @@ function leaderThatStays({
 }
 
 /** A node goes down and stays down while we check whether the lease of a killed run is abandoned. */
-function unrestAfterKill({ random, sim }: SearchSpace): Partial<Scenario> {
+function nodeDownAfterKill({ random, sim }: RareCaseInput): Partial<Scenario> {
   const node = oneOf(random, [...sim.nodes.keys()]);
   const begins = afterWords("which seems abandoned");
   const lastsMs = 30 * minute;
@@ -243,15 +243,15 @@ function unrestAfterKill({ random, sim }: SearchSpace): Partial<Scenario> {
 }
 
 /**
- * Kubernetes goes away while the leader is re-elected after every hand-off. Each hand-off needs a proven lease,
- * and by the second one the lease has expired.
+ * The Kubernetes API goes down while the leader is re-elected after every hand-off. Each hand-off needs a valid
+ * lease, and by the second one the lease has expired.
  */
-function noProofOfLease({
+function leaseExpiresDuringHandOff({
   random,
   sim,
   move,
   scenario,
-}: SearchSpace): Partial<Scenario> | undefined {
+}: RareCaseInput): Partial<Scenario> | undefined {
   const node = leaderOf(sim);
   if (node === undefined || !movesTalos(move, scenario)) return undefined;
   const begins = afterWords("hands its leadership to another member");
@@ -264,7 +264,12 @@ function noProofOfLease({
 }
 
 /** The cluster is outside the support matrix, and a locked node would keep it there. */
-function lockedBehind({ random, sim, move, scenario }: SearchSpace): Partial<Scenario> | undefined {
+function lockedBehind({
+  random,
+  sim,
+  move,
+  scenario,
+}: RareCaseInput): Partial<Scenario> | undefined {
   if (!move.from.talos.startsWith("1.12") || !move.to.talos.startsWith("1.13")) return undefined;
   const node = oneOf(random, [...sim.nodes.keys()]);
   const kubernetesVersion = "1.36.1";
@@ -277,7 +282,7 @@ function lockedBehind({ random, sim, move, scenario }: SearchSpace): Partial<Sce
 }
 
 /** An autoscaler removes the worker that is about to be upgraded. */
-function workerGoesFirst({ random, sim }: SearchSpace): Partial<Scenario> | undefined {
+function workerGoesFirst({ random, sim }: RareCaseInput): Partial<Scenario> | undefined {
   const workers = namesOf(sim, "worker");
   if (workers.length === 0) return undefined;
   const node = oneOf(random, workers);
@@ -288,13 +293,13 @@ function workerGoesFirst({ random, sim }: SearchSpace): Partial<Scenario> | unde
   return { faults: [{ fault: { kind: "operator-removes-worker", node }, begins }] };
 }
 
-/** Another program keeps writing a Node after its upgrade, so that our mark cannot be removed. */
-function markThatStays({
+/** Another client keeps writing a Node after its upgrade, so that our annotation cannot be removed. */
+function stuckAnnotation({
   random,
   sim,
   move,
   scenario,
-}: SearchSpace): Partial<Scenario> | undefined {
+}: RareCaseInput): Partial<Scenario> | undefined {
   if (!movesTalos(move, scenario)) return undefined;
   const node = oneOf(random, [...sim.nodes.keys()]);
   const begins = afterWords(`${node}: runs Talos`);
@@ -303,7 +308,7 @@ function markThatStays({
 }
 
 /** The operator requests the public installer although the nodes have extensions. */
-function imageWithoutExtensions({ move, scenario }: SearchSpace): Partial<Scenario> | undefined {
+function imageWithoutExtensions({ move, scenario }: RareCaseInput): Partial<Scenario> | undefined {
   if (!movesTalos(move, scenario) || move.to.talos.startsWith("1.14")) return undefined;
   const { schematic: _schematic, ...request } = scenario.request;
   return { request: { ...request, installerImage: "ghcr.io/siderolabs/installer" } };

@@ -7,11 +7,11 @@ import type { AddOn } from "./add-ons";
 export interface PlannedFault {
   readonly fault: Fault;
   readonly begins: Occasion;
-  /** Milliseconds until the fault is lifted. Left out: when the world calms down. */
+  /** Milliseconds until the fault is cleared. Default: until all faults end. */
   readonly lastsMs?: number;
 }
 
-/** Kills our process at an event: a change of the world or a call of a port. */
+/** Kills our process at an event: a change of the simulated cluster or a call of a port. */
 export interface Kill {
   /** Number of the run, from 1. */
   readonly run: number;
@@ -20,39 +20,39 @@ export interface Kill {
   readonly pauseMs: number;
 }
 
-interface Care {
-  /** When the user's health check fails, in milliseconds from the beginning of the story. */
+interface ChecksAndStorage {
+  /** When the user's health check fails, in milliseconds from the beginning of the scenario. */
   readonly closed: { readonly from: number; readonly to: number };
   /** Milliseconds until the volume copies on a node that is back are good again. */
   readonly rebuildMs: number;
 }
 
-/** One simulated life of a cluster, as data. Playing it again gives the same result. */
+/** A cluster and everything that happens to it, as data. Running it is deterministic. */
 export interface Scenario {
   readonly seed: number;
   readonly sim: CreateClusterOptions;
   readonly defects: readonly Defect[];
-  /** Arguments of the resource. Access and backup folder are added when it is played. */
+  /** Arguments of the resource. The runner adds credentials and the backup directory. */
   readonly request: Properties;
   readonly faults: readonly PlannedFault[];
-  /** What people do. Left out: nothing. */
+  /** External actions. Default: none. */
   readonly deeds?: readonly PlannedDeed[];
   readonly kills: readonly Kill[];
   /** Numbers of the runs before which the operator refreshes. */
   readonly refreshes: readonly number[];
-  /** The user's own health check and Longhorn. Left out: the cluster has neither. */
-  readonly care?: Care;
-  /** Left out: none. */
+  /** The user's own health check and Longhorn. Default: the cluster has neither. */
+  readonly care?: ChecksAndStorage;
+  /** Default: none. */
   readonly addOns?: readonly AddOn[];
-  /** Whether the story ends with `pulumi destroy`. */
+  /** Whether the scenario ends with `pulumi destroy`. */
   readonly destroys: boolean;
 }
 
-/** What people and their programs do to the cluster or to our process. None of it is a fault. */
+/** What operators and controllers do to the cluster or to our process. These are not faults. */
 export type Deed =
-  /** An operator locks the node. The lock is removed when the deed ends. */
+  /** An operator locks the node until the action ends. */
   | { readonly kind: "lock"; readonly node: string; readonly reason: string }
-  /** Each time we cordon the node, an operator objects after this many milliseconds. */
+  /** Each time we cordon the node, an operator uncordons or locks it after `afterMs`. */
   | {
       readonly kind: "keep-node";
       readonly node: string;
@@ -61,7 +61,7 @@ export type Deed =
     }
   /** The node gets the label that divides workers into groups. */
   | { readonly kind: "label"; readonly node: string; readonly pool: string }
-  /** A second budget for the pods of a workload. */
+  /** A second PDB for the pods of a workload. */
   | { readonly kind: "budget"; readonly workload: string; readonly minAvailable: number }
   /** A pod without a controller on the node. */
   | { readonly kind: "bare-pod"; readonly node: string }
@@ -69,7 +69,7 @@ export type Deed =
   | { readonly kind: "sticky-pod"; readonly node: string; readonly everyMs: number }
   /** The machine reports a diagnostic. */
   | { readonly kind: "diagnostic"; readonly node: string }
-  /** A service fails its health check until the deed ends or the node reboots. */
+  /** A service fails its health check until the action ends or the node reboots. */
   | { readonly kind: "sick-service"; readonly node: string; readonly service: string }
   /** Existing pods of kube-system with this prefix stay unready. */
   | { readonly kind: "unready-pods"; readonly prefix: string }
@@ -77,13 +77,13 @@ export type Deed =
   | { readonly kind: "leader-again"; readonly node: string; readonly afterMs: number }
   /** Machines keep joining a pool, with the system that the worker has at the beginning. */
   | { readonly kind: "growing-pool"; readonly worker: string; readonly everyMs: number }
-  /** Somebody starts the same upgrade from another folder. It waits this long for the lease. */
+  /** Somebody starts the same upgrade from another directory. It waits this long for the lease. */
   | { readonly kind: "second-engine"; readonly waitSeconds: number }
   /** The operator presses Ctrl-C once. */
   | { readonly kind: "interrupt" }
   /** Somebody removes the holder from the lease of the running upgrade, or takes the lease over. */
   | { readonly kind: "broken-lease"; readonly by: "unlock" | "theft" }
-  /** The backup folder cannot be written. */
+  /** The backup directory cannot be written. */
   | { readonly kind: "closed-folder" };
 
 export type DeedKind = Deed["kind"];
@@ -91,27 +91,27 @@ export type DeedKind = Deed["kind"];
 export interface PlannedDeed {
   readonly deed: Deed;
   readonly begins: Occasion;
-  /** Milliseconds until the deed is undone. Left out: when the world calms down. */
+  /** Milliseconds until the action is undone. Default: until all faults end. */
   readonly lastsMs?: number;
 }
 
-/** When a fault or a deed begins. Counts go on across runs. */
+/** When a fault or an action begins. Counts continue across runs. */
 export type Occasion =
-  /** Milliseconds of virtual time since the story began. */
+  /** Milliseconds of virtual time since the scenario began. */
   | { readonly kind: "time"; readonly ms: number }
-  /** When the world's log has this many entries with the action. */
+  /** When the simulated cluster's log has this many entries with the action. */
   | { readonly kind: "log"; readonly action: string; readonly times: number }
-  /** At this event, counting all calls of ports and changes of the world. */
+  /** At this event, counting all calls of ports and changes of the simulated cluster. */
   | { readonly kind: "event"; readonly number: number }
   /** When this many of our lines have contained the words. */
   | { readonly kind: "words"; readonly words: string; readonly times: number }
   /** When we have printed this many lines that end in a full stop, as the titles of steps do. */
   | { readonly kind: "line"; readonly number: number };
 
-/** A story in which only what is given happens. */
+/** A scenario with no events other than the given ones. */
 export function scenarioOf(
-  told: Pick<Scenario, "seed" | "sim" | "request"> & Partial<Scenario>,
+  parts: Pick<Scenario, "seed" | "sim" | "request"> & Partial<Scenario>,
 ): Scenario {
   const nothing = { defects: [], faults: [], kills: [], refreshes: [], destroys: false };
-  return { ...nothing, ...told, sim: { ...told.sim, seed: told.seed } };
+  return { ...nothing, ...parts, sim: { ...parts.sim, seed: parts.seed } };
 }

@@ -4,18 +4,18 @@ import { join } from "node:path";
 import type { Scenario } from "../scenario/scenario";
 import type { Tried } from "../runner/run-scenario";
 
-interface Hunt {
+interface SearchOptions {
   readonly first: number;
   readonly count: number;
-  /** Called for each finished seed. Returning false stops the hunt. */
+  /** Called for each finished seed. Returning false stops the search. */
   readonly onFound: (found: Found) => boolean;
 }
 
 /**
- * Plays `count` stories, with one process per core. Each process gets a new seed when it has finished one.
+ * Runs `count` scenarios, with one process per core. Each process gets a new seed when it has finished one.
  * Throws if a process ends too early.
  */
-export async function hunt({ first, count, onFound }: Hunt): Promise<void> {
+export async function hunt({ first, count, onFound }: SearchOptions): Promise<void> {
   const children = Array.from({ length: Math.min(count, availableParallelism()) }, startChild);
   let next = first;
   let isStopped = false;
@@ -24,9 +24,9 @@ export async function hunt({ first, count, onFound }: Hunt): Promise<void> {
     for (const child of children) child.kill();
   };
   const hasNext = (): boolean => !isStopped && next < first + count;
-  const tellSeeds = async (child: ChildProcess): Promise<void> => {
+  const runSeeds = async (child: ChildProcess): Promise<void> => {
     while (hasNext()) {
-      const found = await tell(child, next++);
+      const found = await runSeed(child, next++);
       if (isStopped) return;
       if (!onFound(found)) stop();
     }
@@ -35,7 +35,7 @@ export async function hunt({ first, count, onFound }: Hunt): Promise<void> {
     if (!isStopped) throw error;
   };
   try {
-    await Promise.all(children.map((child) => tellSeeds(child).catch(unlessStopped)));
+    await Promise.all(children.map((child) => runSeeds(child).catch(unlessStopped)));
   } finally {
     stop();
   }
@@ -48,16 +48,16 @@ function startChild(): ChildProcess {
   });
 }
 
-function tell(child: ChildProcess, seed: number): Promise<Found> {
+function runSeed(child: ChildProcess, seed: number): Promise<Found> {
   return new Promise((resolve, reject) => {
     const fail = (reason: unknown): void => {
-      reject(new Error(`A process of the hunt ended too early: ${String(reason)}`));
+      reject(new Error(`A search worker exited early: ${String(reason)}`));
     };
-    const answer = (found: unknown): void => {
+    const onMessage = (found: unknown): void => {
       child.off("error", fail).off("exit", fail);
       resolve(found as Found);
     };
-    child.once("error", fail).once("exit", fail).once("message", answer);
+    child.once("error", fail).once("exit", fail).once("message", onMessage);
     child.send(seed);
   });
 }
@@ -71,7 +71,7 @@ export interface Found {
   readonly cpuMs: number;
 }
 
-/** The outline of a story, for the histogram. */
+/** The outline of a scenario, for the histogram. */
 interface Shape {
   readonly controlPlanes: number;
   readonly workers: number;

@@ -12,7 +12,7 @@ function fails(scenario: Scenario): Promise<string | undefined> {
   return Promise.resolve(isHit && controlPlanes >= 3 && workers >= 1 ? message : undefined);
 }
 
-describe("shrinking a story that fails", () => {
+describe("shrinking a scenario that fails", () => {
   it("leaves what the failure needs, and nothing else", async () => {
     const drawn: Scenario = {
       ...generateScenario(7),
@@ -39,19 +39,19 @@ describe("shrinking a story that fails", () => {
     assert.equal(smallest.sim.workers, 1);
   });
 
-  it("a story that does not fail stays as it is", async () => {
+  it("a scenario that does not fail stays as it is", async () => {
     const scenario = { ...generateScenario(3), faults: [] };
     assert.equal(await shrink(scenario, fails), scenario);
   });
 
-  it("two tellings of one mistake have one signature", () => {
+  it("two occurrences of one failure have the same signature", () => {
     assert.equal(
       signatureOf("demo-worker-2 is lost at 17 ms\nmore"),
       signatureOf("demo-worker-11 is lost at 390 ms"),
     );
   });
 
-  it("a story is told again by one command of a shell", () => {
+  it("the replay command survives shell quoting", () => {
     const scenario = scenarioOf({
       seed: 1,
       sim: { workers: 1 },
@@ -63,7 +63,7 @@ describe("shrinking a story that fails", () => {
         },
       ],
     });
-    const words = commandFor(scenario).replace("npm run simulate -- --story", "printf %s");
+    const words = commandFor(scenario).replace("npm run simulate -- --scenario", "printf %s");
     assert.deepEqual(JSON.parse(execFileSync("sh", ["-c", words], { encoding: "utf8" })), scenario);
   });
 });

@@ -9,7 +9,7 @@ export function signatureOf(message: string): string {
     .slice(0, 80);
 }
 
-/** Simplifies a story as long as it fails in the same way. `fails` returns how a story fails, or undefined. */
+/** Simplifies a scenario as long as it fails in the same way. `fails` returns how a scenario fails, or undefined. */
 export async function shrink(
   scenario: Scenario,
   fails: (scenario: Scenario) => Promise<string | undefined>,
@@ -37,7 +37,7 @@ async function firstThatFails(
   return undefined;
 }
 
-/** Slightly simpler stories, the biggest simplification first. */
+/** Slightly simpler scenarios, the biggest simplification first. */
 function* simplerScenarios(scenario: Scenario): Generator<Scenario> {
   yield* withoutOne(scenario, "faults");
   yield* withoutOne(scenario, "deeds");
@@ -46,8 +46,8 @@ function* simplerScenarios(scenario: Scenario): Generator<Scenario> {
   yield* withoutOne(scenario, "refreshes");
   if (scenario.destroys) yield { ...scenario, destroys: false };
   yield* withFewerNodes(scenario);
-  yield* withSimplerSimulated(scenario);
-  yield* withSimplerWish(scenario);
+  yield* withSimplerCluster(scenario);
+  yield* withSimplerRequest(scenario);
   yield* withSimplerTimes(scenario, "faults");
   yield* withSimplerTimes(scenario, "deeds");
   yield* withEarlierKills(scenario);
@@ -60,7 +60,7 @@ function* withoutOne(
   const items: readonly unknown[] = scenario[part] ?? [];
   if (items.length > 1) yield { ...scenario, [part]: [] };
   for (const index of items.keys()) {
-    yield { ...scenario, [part]: items.filter((_item, place) => place !== index) };
+    yield { ...scenario, [part]: items.filter((_item, at) => at !== index) };
   }
 }
 
@@ -74,7 +74,7 @@ function* withFewerNodes(scenario: Scenario): Generator<Scenario> {
 
 const plainParts = ["durations", "workloads", "bootloader", "schematic"] as const;
 
-function* withSimplerSimulated(scenario: Scenario): Generator<Scenario> {
+function* withSimplerCluster(scenario: Scenario): Generator<Scenario> {
   for (const name of plainParts) {
     if (!(name in scenario.sim)) continue;
     yield { ...scenario, sim: without(scenario.sim, name) };
@@ -83,7 +83,7 @@ function* withSimplerSimulated(scenario: Scenario): Generator<Scenario> {
 
 const keptArguments = ["talosVersion", "kubernetesVersion"];
 
-function* withSimplerWish(scenario: Scenario): Generator<Scenario> {
+function* withSimplerRequest(scenario: Scenario): Generator<Scenario> {
   for (const name of Object.keys(scenario.request)) {
     if (keptArguments.includes(name)) continue;
     yield { ...scenario, request: without(scenario.request, name) };
@@ -92,13 +92,13 @@ function* withSimplerWish(scenario: Scenario): Generator<Scenario> {
     yield { ...scenario, request: { ...scenario.request, upgradeType: "os" } };
 }
 
-/** Faults and deeds that begin at once and last are simpler to read. */
+/** Faults and actions that begin at once and never end are simpler to read. */
 function* withSimplerTimes(scenario: Scenario, part: "faults" | "deeds"): Generator<Scenario> {
   const items = scenario[part] ?? [];
   for (const [index, each] of items.entries()) {
     const replaced = (item: typeof each): Scenario => ({
       ...scenario,
-      [part]: items.map((other, place) => (place === index ? item : other)),
+      [part]: items.map((other, at) => (at === index ? item : other)),
     });
     const { lastsMs: _lastsMs, ...lasting } = each;
     if (each.lastsMs !== undefined) yield replaced(lasting);
@@ -113,8 +113,8 @@ function* withEarlierKills(scenario: Scenario): Generator<Scenario> {
     if (kill.pauseMs > 1_000)
       yield {
         ...scenario,
-        kills: scenario.kills.map((other, place) =>
-          place === index ? { ...kill, pauseMs: 1_000 } : other,
+        kills: scenario.kills.map((other, at) =>
+          at === index ? { ...kill, pauseMs: 1_000 } : other,
         ),
       };
   }
@@ -126,8 +126,8 @@ function without<T extends object>(object: T, name: string): T {
   return kept as T;
 }
 
-/** A POSIX shell command that plays the story again. */
+/** A POSIX shell command that replays the scenario. */
 export function commandFor(scenario: Scenario): string {
   const text = JSON.stringify(scenario).replaceAll("'", String.raw`'\''`);
-  return `npm run simulate -- --story '${text}'`;
+  return `npm run simulate -- --scenario '${text}'`;
 }

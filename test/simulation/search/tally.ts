@@ -2,32 +2,32 @@ import type { Found } from "./search";
 
 export type Tally = ReturnType<typeof tallyOf>;
 
-/** Totals of the stories that succeeded. */
+/** Totals of the scenarios that succeeded. */
 export function tallyOf(found: readonly Found[]) {
-  const told = found.flatMap(({ tried: { played }, shape, cpuMs }) =>
+  const results = found.flatMap(({ tried: { played }, shape, cpuMs }) =>
     played === undefined ? [] : [{ ...played, shape, cpuMs, kinds: Object.keys(played.fired) }],
   );
-  type Told = (typeof told)[number];
-  const total = (number: (one: Told) => number): number =>
-    told.reduce((sum, one) => sum + number(one), 0);
-  const counts = (names: (one: Told) => readonly string[]): ReadonlyMap<string, number> =>
-    countsOf(told.flatMap(names));
+  type Result = (typeof results)[number];
+  const total = (number: (one: Result) => number): number =>
+    results.reduce((sum, one) => sum + number(one), 0);
+  const counts = (names: (one: Result) => readonly string[]): ReadonlyMap<string, number> =>
+    countsOf(results.flatMap(names));
   return {
-    scenarios: told.length,
+    scenarios: results.length,
     /** All runs, including killed ones. */
     runs: total(({ ends }) => ends.length),
     kills: total(({ kills }) => kills),
     virtualHours: total(({ hours }) => hours),
     cpuMs: total(({ cpuMs }) => cpuMs),
-    /** Stories in which a node went down. */
-    disrupted: told.filter(({ disruptions }) => disruptions > 0).length,
-    /** Stories with three or more control-plane nodes and two or more fired faults. */
-    fullyTried: told.filter(({ shape, kinds }) => shape.controlPlanes >= 3 && kinds.length >= 2)
+    /** Scenarios in which a node went down. */
+    disrupted: results.filter(({ disruptions }) => disruptions > 0).length,
+    /** Scenarios with three or more control-plane nodes and two or more fired faults. */
+    fullyTried: results.filter(({ shape, kinds }) => shape.controlPlanes >= 3 && kinds.length >= 2)
       .length,
     shapes: counts(({ shape }) => [`${shape.controlPlanes}+${shape.workers}`]),
     /** How runs ended, by error code. */
     ends: counts(({ ends }) => ends.flatMap(({ kind, codes }) => (codes.length ? codes : [kind]))),
-    /** Stories in which each kind of fault fired. */
+    /** Scenarios in which each kind of fault fired. */
     fired: counts(({ kinds }) => kinds),
     firedAtOnce: counts(({ kinds }) => [`${kinds.length}`]),
     steps: counts(({ covered }) => covered.steps),
@@ -45,16 +45,16 @@ export function histogram(tally: Tally, seconds: number): readonly string[] {
   const msOfRun = tally.cpuMs / Math.max(1, runs);
   const perCore = (1_000 / Math.max(msOfRun, 0.001)).toFixed(1);
   return [
-    `${scenarios} stories, ${runs} runs, ${tally.virtualHours.toFixed(0)} virtual hours, ${tally.kills} kills`,
-    `${perSecond} runs a second; ${msOfRun.toFixed(1)} ms of processor time a run: ${perCore} runs a second and core`,
+    `${scenarios} scenarios, ${runs} runs, ${tally.virtualHours.toFixed(0)} virtual hours, ${tally.kills} kills`,
+    `${perSecond} runs/s; ${msOfRun.toFixed(1)} ms of CPU time per run: ${perCore} runs/s per core`,
     `a node went down in ${percent(tally.disrupted, scenarios)}; 3 or more control-plane nodes and 2 or more fired faults in ${percent(tally.fullyTried, scenarios)}`,
     ...section("control-plane nodes + workers", tally.shapes, scenarios),
-    ...section("kinds of faults that fired in one story", tally.firedAtOnce, scenarios),
-    ...section("fired faults, by stories", tally.fired, scenarios),
+    ...section("kinds of faults that fired in one scenario", tally.firedAtOnce, scenarios),
+    ...section("fired faults, by scenarios", tally.fired, scenarios),
     ...section("how runs ended", tally.ends, sum(tally.ends)),
-    ...section("steps, by stories", tally.steps, scenarios),
-    ...section("checks that were seen failing, by stories", tally.checks, scenarios),
-    ...section("hazards named, by stories", tally.hazards, scenarios),
+    ...section("steps, by scenarios", tally.steps, scenarios),
+    ...section("checks that were seen failing, by scenarios", tally.checks, scenarios),
+    ...section("hazards named, by scenarios", tally.hazards, scenarios),
   ];
 }
 

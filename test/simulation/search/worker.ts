@@ -2,8 +2,8 @@ import { tryScenario } from "../runner/run-scenario";
 import { generateScenario } from "../scenario/generate-scenario";
 import { type Found, shapeOf } from "./search";
 
-/** A process of the hunt: plays the story of each seed that it receives, and sends the result back. */
-async function tell(seed: number): Promise<Found> {
+/** A search worker runs the scenario of each seed that it receives, and sends the result back. */
+async function runSeed(seed: number): Promise<Found> {
   const before = process.cpuUsage();
   const scenario = generateScenario(seed);
   const tried = await tryScenario(scenario);
@@ -12,7 +12,7 @@ async function tell(seed: number): Promise<Found> {
 }
 
 process.on("message", (seed: number) => {
-  tell(seed).then(
+  runSeed(seed).then(
     (found) => process.send?.(found),
     (error: unknown) => {
       process.stderr.write(

@@ -20,7 +20,7 @@ const hostile = "HOSTILE\u001b[31m\u001b]0;title\u0007\r\u009b2J\u202e\nFORGED";
 /** A command line, in which `%` stands for the hostile text, and its exit code. */
 type Case = readonly [line: string, exitCode: number];
 
-/** Run in a project whose selected stack leads to the cluster. */
+/** Run in a project whose selected stack points to the cluster. */
 const outcomes: readonly Case[] = [
   ["versions --offline --json", 2],
   ["versions --offline --write patch", 0],
@@ -56,7 +56,7 @@ const fromFiles: readonly Case[] = [
   ["status --talosconfig talosconfig", 1],
 ];
 
-/** The text is the holder of the Lease, who has recorded that it was terminated. In this order. */
+/** The text is the Lease's holder, which has recorded that it was terminated. The order matters. */
 const fromCluster: readonly Case[] = [
   ["status", 0],
   ["status --json", 0],
@@ -83,9 +83,9 @@ const tooLarge = [
 ];
 
 describe("every command", () => {
-  const folder = mkdtempSync(join(tmpdir(), "all-commands-"));
+  const directory = mkdtempSync(join(tmpdir(), "all-commands-"));
   const write = (name: string, content: string | Uint8Array): void => {
-    writeFileSync(join(folder, name), content, { mode: 0o700 });
+    writeFileSync(join(directory, name), content, { mode: 0o700 });
   };
   let simulator: Simulator;
   let stored: StoredSnapshot;
@@ -93,7 +93,7 @@ describe("every command", () => {
 
   before(async () => {
     const sim = { controlPlanes: 3, workers: 0, workloads: [] };
-    simulator = await startSimulator({ directory: join(folder, "sandbox"), sim });
+    simulator = await startSimulator({ directory: join(directory, "sandbox"), sim });
     stored = await storeSnapshot();
     talosctl = await findTalosctl("1.13.0");
     writeProject();
@@ -103,7 +103,7 @@ describe("every command", () => {
   after(() => {
     simulator.stop();
     stored.remove();
-    rmSync(folder, { recursive: true });
+    rmSync(directory, { recursive: true });
   });
 
   function writeProject(): void {
@@ -117,7 +117,7 @@ describe("every command", () => {
       "Pulumi.prod.yaml",
       "config:\n  infra:talosVersion: 1.12.0\n  infra:kubernetesVersion: 1.34.1\n",
     );
-    mkdirSync(join(folder, "bin"));
+    mkdirSync(join(directory, "bin"));
     write(
       "bin/pulumi",
       `#!/bin/sh\n[ "$1" = config ] && echo '${JSON.stringify(settings)}' || echo prod\n`,
@@ -132,26 +132,26 @@ describe("every command", () => {
     write("unfinished.json", JSON.stringify({ ...report, runs: report.runs.slice(0, 1) }));
     write("report.json", JSON.stringify(report).replace(/production|w-1|checkout/g, quoted));
     write("cluster.json", JSON.stringify(copy).replace(/production|checkout/g, quoted));
-    mkdirSync(join(folder, "stored"));
+    mkdirSync(join(directory, "stored"));
     write("stored/demo-1.snapshot", stored.file);
     write("stored/demo-1.manifest.json", manifestText({ ...stored.manifest, cluster }));
     write(`${hostile}.snapshot`, stored.file);
     write("talosconfig", JSON.stringify({ context: hostile, contexts: { a: {}, b: {} } }));
     write("huge", "");
-    truncateSync(join(folder, "huge"), 200_000_000);
+    truncateSync(join(directory, "huge"), 200_000_000);
   }
 
   function run(line: string) {
     const env = {
-      PATH: [join(folder, "bin"), process.env["PATH"]].join(delimiter),
-      HOME: folder,
-      XDG_CACHE_HOME: folder,
+      PATH: [join(directory, "bin"), process.env["PATH"]].join(delimiter),
+      HOME: directory,
+      XDG_CACHE_HOME: directory,
       TALOSCONFIG: "",
       PULUMI_TALOS_UPGRADE_MIRRORS: simulator.mirrors,
       PULUMI_TALOS_UPGRADE_TALOSCTL: talosctl,
     };
     const words = line.split(" ").map((word) => word.replace("%", hostile));
-    return runProgram({ cwd: folder, env }, ...words);
+    return runProgram({ cwd: directory, env }, ...words);
   }
 
   async function check([line, expected]: Case): Promise<string> {
@@ -163,7 +163,7 @@ describe("every command", () => {
     return output;
   }
 
-  function keepsText(cases: readonly Case[]): void {
+  function itEscapes(cases: readonly Case[]): void {
     for (const each of cases) {
       it(each[0], async () => {
         assert.match(await check(each), /HOSTILE/);
@@ -183,12 +183,12 @@ describe("every command", () => {
     for (const each of outcomes) it(each[0], async () => void (await check(each)));
   });
 
-  describe("prints text from a file as text:", () => {
-    keepsText(fromFiles);
+  describe("escapes untrusted text from a file:", () => {
+    itEscapes(fromFiles);
   });
 
-  describe("prints text from its command line as text:", () => {
-    keepsText(fromCommandLine);
+  describe("escapes untrusted text from its command line:", () => {
+    itEscapes(fromCommandLine);
   });
 
   describe("refuses a file above its limit:", () => {
@@ -201,7 +201,7 @@ describe("every command", () => {
     }
   });
 
-  describe("prints text from the cluster as text:", () => {
+  describe("escapes untrusted text from the cluster:", () => {
     before(async () => {
       const now = systemClock.now();
       await kubernetesLeases(simulator.kubeconfig, { clock: systemClock }).create({
@@ -211,6 +211,6 @@ describe("every command", () => {
       });
     });
 
-    keepsText(fromCluster);
+    itEscapes(fromCluster);
   });
 });

@@ -11,7 +11,7 @@ import { projectRoot } from "../../../scripts/project-root";
 const page = readFileSync(join(projectRoot(process.cwd()), "docs", "command-line.md"), "utf8");
 const program = { commands, version: "1.2.3", columns: 80 };
 
-/** The words behind the program's name, without what the shell takes for itself. */
+/** The arguments after the executable's name, without shell redirections. */
 function wordsOf(line: string): readonly string[] {
   return line.replace(/ >.*$/, "").split(" ").slice(2);
 }
@@ -21,8 +21,8 @@ const validationErrorsOf = (words: readonly string[]) => {
   return parsed.kind === "text" ? [] : parsed.validationErrors;
 };
 
-describe("the page of the command line", () => {
-  it("holds only lines that can be typed", () => {
+describe("the command-line reference", () => {
+  it("contains only valid command lines", () => {
     const lines = page.split("\n").filter((line) => line.startsWith("npx pulumi-talos-upgrade"));
     assert.ok(lines.length >= 5);
     for (const line of lines) assert.deepEqual(validationErrorsOf(wordsOf(line)), [], line);
@@ -60,7 +60,7 @@ describe("the help of each command", () => {
     }
   });
 
-  it("holds only examples that can be typed", () => {
+  it("contains only valid examples", () => {
     for (const { name, examples } of commands) {
       assert.ok(examples.length > 0, name);
       for (const [line] of examples) {

@@ -12,40 +12,40 @@ import { startSimulator, type Simulator } from "../../../simulator/start-simulat
 const program = resolve(__dirname, "../../../cli/pulumi-talos-upgrade.js");
 const key = { namespace: "kube-system", name: "pulumi-talos-upgrade" };
 
-describe("the commands of the lease, on a cluster", function () {
-  const folder = mkdtempSync(join(tmpdir(), "lease-commands-"));
+describe("stop and unlock, on a cluster", function () {
+  const directory = mkdtempSync(join(tmpdir(), "lease-commands-"));
   let simulator: Simulator;
   let leases: Leases;
 
   before(async () => {
     const sim = { controlPlanes: 1, workers: 0, workloads: [] };
-    simulator = await startSimulator({ directory: join(folder, "sandbox"), sim });
+    simulator = await startSimulator({ directory: join(directory, "sandbox"), sim });
     leases = kubernetesLeases(simulator.kubeconfig, { clock: systemClock });
   });
 
   after(() => {
     simulator.stop();
-    rmSync(folder, { recursive: true });
+    rmSync(directory, { recursive: true });
   });
 
   const run = (...words: readonly string[]) =>
     execa("node", [program, ...words, "--talosconfig", simulator.talosconfigPath], {
-      cwd: folder,
+      cwd: directory,
       reject: false,
       stdin: "ignore",
     });
 
-  it("say that nobody runs", async () => {
+  it("report that the lease is not held", async () => {
     for (const words of [["stop"], ["unlock"], ["unlock", "--yes"]]) {
       const { exitCode, stdout, stderr } = await run(...words);
       assert.deepEqual(
         [exitCode, stdout, stderr],
-        [0, "Nobody holds the lease kube-system/pulumi-talos-upgrade.", ""],
+        [0, "The lease kube-system/pulumi-talos-upgrade is not held.", ""],
       );
     }
   });
 
-  it("ask the holder to stop, show him, and break his lease", async () => {
+  it("request a stop, show the holder and break the lease", async () => {
     const now = systemClock.now();
     await leases.create({
       ...key,
@@ -57,8 +57,8 @@ describe("the commands of the lease, on a cluster", function () {
       annotations: {},
     });
     assert.equal((await run("stop")).exitCode, 0);
-    const asked = await leases.read(key);
-    assert.ok(asked !== undefined && stopRequestedOn(asked) !== undefined);
+    const lease = await leases.read(key);
+    assert.ok(lease !== undefined && stopRequestedOn(lease) !== undefined);
 
     const shown = await run("unlock");
     assert.equal(shown.exitCode, 1);

@@ -26,31 +26,31 @@ import { heldLease, holder } from "./lease/held-lease";
 const yes = () => Promise.resolve(true);
 
 describe("breakLease", () => {
-  it("breaks nothing that nobody holds", async () => {
+  it("does nothing if the lease is not held", async () => {
     for (const how of [undefined, { holder: "" }]) {
       const access = await heldLease(how);
       const { exitCode, stdout } = await breakLease(access, yes);
       assert.equal(exitCode, 0);
-      assert.match(stdout, /^Nobody holds/);
+      assert.match(stdout, /is not held/);
       assert.deepEqual(access.leases.writes, []);
     }
   });
 
-  it("shows the lease in its question, and takes its holder off on a yes: what he left stays", async () => {
+  it("shows the lease in the prompt, then clears the holder and keeps the run record", async () => {
     const annotations = { [inFlightMark]: "demo-worker-1", [recordMark]: "kept" };
     const access = await heldLease({ annotations });
-    let asked = "";
+    let prompt = "";
     const answer = await breakLease(access, (question) => {
-      asked = question;
+      prompt = question;
       return yes();
     });
-    assert.match(asked, /held by alice@laptop[^]*In flight: demo-worker-1[^]*Break the lease\?$/);
+    assert.match(prompt, /held by alice@laptop[^]*In flight: demo-worker-1[^]*Break the lease\?$/);
     assert.equal(answer.exitCode, 0);
     const left = await access.leases.read(access.request);
     assert.deepEqual([left?.holder, left?.annotations], ["", { [recordMark]: "kept" }]);
   });
 
-  it("changes nothing on a no, and where nobody can be asked, but shows it there", async () => {
+  it("changes nothing if declined or without a terminal", async () => {
     const access = await heldLease({});
     const no = await breakLease(access, () => Promise.resolve(false));
     assert.deepEqual(no, { exitCode: 1, stdout: "", stderr: "Nothing was changed.\n" });
@@ -61,7 +61,7 @@ describe("breakLease", () => {
     assert.deepEqual(access.leases.writes, []);
   });
 
-  it("breaks the lease of a holder who renews it meanwhile", async () => {
+  it("breaks a lease that is renewed during the prompt", async () => {
     const access = await heldLease({});
     const { leases, request } = access;
     const renew = async (): Promise<boolean> => {
@@ -73,7 +73,7 @@ describe("breakLease", () => {
     assert.equal((await leases.read(request))?.holder, "");
   });
 
-  it("breaks nobody else's lease", async () => {
+  it("does not break a lease that another run acquired during the prompt", async () => {
     const access = await heldLease({});
     const { leases, request } = access;
     const change = async (): Promise<boolean> => {
@@ -96,18 +96,18 @@ async function leaseOf(how: Parameters<typeof heldLease>[0]) {
 }
 
 describe("describeLease", () => {
-  it("tells holder, age, renewal and what is in flight", async () => {
+  it("shows the holder, age, last renewal and operations in flight", async () => {
     assert.equal(
       describeLease(await leaseOf({}), 600_000),
       `The lease kube-system/pulumi-talos-upgrade is held by ${holder.replace(", run 8f2a", "")}.
-  Since 10 min.
+  Held for 10 min.
   Renewed 30 s ago; without a renewal it counts as abandoned after 2 min.
   In flight: demo-worker-1.
 `,
     );
   });
 
-  it("tells what a foreign lease leaves out, and a stop that was asked for", async () => {
+  it("handles missing fields, and shows a stop request", async () => {
     const bare = { acquiredAt: undefined, renewedAt: undefined, durationMs: undefined };
     const lease = await leaseOf({ ...bare, holder: "x\u001b[2J", annotations: {} });
     const text = describeLease(withStopRequest(lease, { by: "bob", at: 5 }), 0);
@@ -115,29 +115,30 @@ describe("describeLease", () => {
     assert.match(text, /nothing reported\.\n {2}bob has asked it to stop\.\n$/);
   });
 
-  it("tells by the record where its holder is, and nothing of another run's", async () => {
+  it("shows the step from the holder's record, and ignores another run's record", async () => {
     const run = { who: "alice", host: "laptop", stack: "dev", processId: 4711, runId: "8f2a" };
-    const tell = async (record: LeaseRecord) =>
+    const describeWith = async (record: LeaseRecord) =>
       describeLease(await leaseOf({ annotations: { [recordMark]: recordText(record) } }), 600_000);
     assert.match(
-      await tell(buildRecord({ run })),
+      await describeWith(buildRecord({ run })),
       /At step "Upgrade the workers" since .*\n {2}Its etcd backup is \/srv\/.* on laptop\.\n$/,
     );
     const others = buildRecord({ run: { ...run, runId: "other" } });
     const bare = buildRecord({ run, step: undefined, backup: undefined });
-    for (const record of [others, bare]) assert.match(await tell(record), /nothing reported\.\n$/);
+    for (const record of [others, bare])
+      assert.match(await describeWith(record), /nothing reported\.\n$/);
   });
 
-  it("knows a lease that nobody holds", async () => {
+  it("recognises a lease that is not held", async () => {
     assert.equal(isHeld(undefined), false);
     assert.equal(isHeld(await leaseOf({ holder: "" })), false);
     assert.equal(isHeld(await leaseOf({})), true);
-    assert.match(describeFree({ namespace: "a", name: "b" }), /^Nobody holds the lease a\/b\.\n$/);
+    assert.equal(describeFree({ namespace: "a", name: "b" }), "The lease a/b is not held.\n");
   });
 });
 
 describe("leaseFlags", () => {
-  it("are the ways to a cluster, and no request", () => {
+  it("select a cluster and take no versions", () => {
     assert.deepEqual(Object.keys(leaseFlags), [
       "stack",
       "stack-file",
@@ -149,8 +150,8 @@ describe("leaseFlags", () => {
 });
 
 describe("prepareForLease", () => {
-  it("opens no cluster and asks nothing while there are mistakes", async () => {
-    let asked = 0;
+  it("does not connect or run the action if there are validation errors", async () => {
+    let calls = 0;
     const command = {
       name: "look",
       summary: "look at the lease",
@@ -158,7 +159,7 @@ describe("prepareForLease", () => {
       examples: [],
       prepare: (given: Parameters<typeof prepareForLease>[0]) =>
         prepareForLease(given, plainTerminal(tmpdir()), () => {
-          asked += 1;
+          calls += 1;
           return Promise.resolve({ exitCode: 0, stdout: "", stderr: "" });
         }),
     };
@@ -169,19 +170,19 @@ describe("prepareForLease", () => {
     );
     assert.equal(exitCode, 1);
     assert.match(stderr, /--talosconfig is required/);
-    assert.equal(asked, 0);
+    assert.equal(calls, 0);
   });
 });
 
 describe("requestStop", () => {
-  it("asks nobody where nobody runs", async () => {
+  it("does nothing if no upgrade is running", async () => {
     const access = await heldLease(undefined);
     const { exitCode, stdout } = await requestStop(access, "bob@desk");
     assert.equal(exitCode, 0);
-    assert.match(stdout, /^Nobody holds/);
+    assert.match(stdout, /is not held/);
   });
 
-  it("writes the request on the lease and leaves the rest as it is", async () => {
+  it("adds the stop request and leaves the rest of the lease unchanged", async () => {
     const access = await heldLease({});
     const { exitCode, stdout } = await requestStop(access, "bob@desk");
     assert.equal(exitCode, 0);
@@ -195,7 +196,7 @@ describe("requestStop", () => {
     assert.deepEqual(access.leases.writes, [`replace ${holder}`]);
   });
 
-  it("asks again when the lease is renewed beside it, and gives up where that never ends", async () => {
+  it("retries on a conflict, a limited number of times", async () => {
     const access = await heldLease({});
     const { leases, request } = access;
     let conflicts = 2;
@@ -213,8 +214,8 @@ describe("requestStop", () => {
     await requestStop(contested, "bob@desk");
     assert.ok(stopRequestedOn((await leases.read(request)) ?? { annotations: {} }) !== undefined);
     conflicts = Infinity;
-    const { leases: unasked } = await heldLease({});
-    const read: typeof leases.read = (key) => unasked.read(key);
+    const { leases: fresh } = await heldLease({});
+    const read: typeof leases.read = (key) => fresh.read(key);
     const other = { ...contested, leases: { ...contested.leases, read } };
     await assert.rejects(requestStop(other, "bob@desk"), { kind: "conflict" });
   });

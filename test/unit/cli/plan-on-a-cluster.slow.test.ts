@@ -9,9 +9,9 @@ import { z } from "zod";
 import { startSimulator, type Simulator } from "../../../simulator/start-simulator";
 import { refusal, runProgram, version } from "./run-program";
 
-const folder = mkdtempSync(join(tmpdir(), "plan-on-a-cluster-"));
+const root = mkdtempSync(join(tmpdir(), "plan-on-a-cluster-"));
 
-/** What is asked of them stays unknown, wherever the test runs. */
+/** Always unavailable, so that image checks have the same result on every machine. */
 const registries = createServer((_request, response) => {
   response.writeHead(503).end();
 });
@@ -22,7 +22,7 @@ function run(...words: readonly string[]) {
     (host) => `${host}=http://127.0.0.1:${String(port)}`,
   );
   const env = { PULUMI_TALOS_UPGRADE_MIRRORS: mirrors.join(",") };
-  return runProgram({ cwd: folder, env }, ...words);
+  return runProgram({ cwd: root, env }, ...words);
 }
 
 const planSchema = z.strictObject({
@@ -53,7 +53,7 @@ const planSchema = z.strictObject({
   ),
 });
 
-describe("the command plan, on a cluster", () => {
+describe("plan, on a cluster", () => {
   let simulator: Simulator;
   const request = (talos: string, kubernetes: string) => [
     "--talos",
@@ -64,7 +64,7 @@ describe("the command plan, on a cluster", () => {
 
   before(async () => {
     await once(registries.listen(0, "127.0.0.1"), "listening");
-    const directory = join(folder, "sandbox");
+    const directory = join(root, "sandbox");
     simulator = await startSimulator({
       directory,
       sim: { talosVersion: "1.12.0", kubernetesVersion: "1.34.1" },
@@ -74,7 +74,7 @@ describe("the command plan, on a cluster", () => {
   after(() => {
     simulator.stop();
     registries.close();
-    rmSync(folder, { recursive: true });
+    rmSync(root, { recursive: true });
   });
 
   afterEach("has changed nothing", () => {
@@ -105,7 +105,7 @@ hop 2 of 2: Talos 1.12.0 → 1.13.0 (the requested version), ~10 min
     );
   });
 
-  it("says that nothing is to be done", async () => {
+  it("reports that there is nothing to do", async () => {
     const { exitCode, stdout, stderr } = await plan(...request("1.12.0", "1.34.1"));
     assert.deepEqual(
       [exitCode, stdout, stderr],
@@ -113,7 +113,7 @@ hop 2 of 2: Talos 1.12.0 → 1.13.0 (the requested version), ~10 min
     );
   });
 
-  it("tells programs everything, findings among it", async () => {
+  it("prints the plan and its findings as JSON", async () => {
     const { exitCode, stdout, stderr } = await plan(...request("1.13.0", "1.35.1"), "--json");
     assert.deepEqual([exitCode, stderr], [2, ""]);
     const { verdict, hops, findings } = planSchema.parse(JSON.parse(stdout));
@@ -128,18 +128,18 @@ hop 2 of 2: Talos 1.12.0 → 1.13.0 (the requested version), ~10 min
     assert.ok(findings.some(({ code }) => code === "image-unknown"));
   });
 
-  it("refuses with the nearest that can be reached", async () => {
+  it("refuses a downgrade and suggests the nearest versions", async () => {
     const { exitCode, stderr } = await plan(...request("1.12.0", "1.33.0"));
     assert.equal(exitCode, 1);
     assert.match(stderr, /\[KUBERNETES_DOWNGRADE\]/);
-    assert.match(stderr, /Write: --talos 1\.12\.0 --kubernetes 1\.34\.1$/);
+    assert.match(stderr, /Use: --talos 1\.12\.0 --kubernetes 1\.34\.1$/);
   });
 
   it("reads the settings of a stack's file", async () => {
-    mkdirSync(join(folder, "stacks"), { recursive: true });
-    writeFileSync(join(folder, "Pulumi.yaml"), "name: cluster\nruntime: nodejs\n");
+    mkdirSync(join(root, "stacks"), { recursive: true });
+    writeFileSync(join(root, "Pulumi.yaml"), "name: cluster\nruntime: nodejs\n");
     writeFileSync(
-      join(folder, "stacks", "Pulumi.dev.yaml"),
+      join(root, "stacks", "Pulumi.dev.yaml"),
       `config:
   cluster:talosVersion: 1.13.0
   cluster:kubernetesVersion: 1.34.1
@@ -162,7 +162,7 @@ hop 2 of 2: Talos 1.12.0 → 1.13.0 (the requested version), ~10 min
     );
   });
 
-  it("tells no secret of the access it was given", async () => {
+  it("never prints credentials", async () => {
     const shown = [
       await plan(...request("1.13.0", "1.35.1"), "--json"),
       await plan(...request("1.13.0", "1.35.1"), "--context", "elsewhere"),
@@ -177,8 +177,8 @@ hop 2 of 2: Talos 1.12.0 → 1.13.0 (the requested version), ~10 min
     }
   });
 
-  it("ends with 1 where the cluster does not answer", async () => {
-    const gone = await startSimulator({ directory: join(folder, "gone") });
+  it("exits with 1 if the cluster is unreachable", async () => {
+    const gone = await startSimulator({ directory: join(root, "gone") });
     gone.stop();
     const line = ["--talosconfig", gone.talosconfigPath, ...request("1.13.0", "1.35.1"), "--json"];
     const { exitCode, stdout, stderr } = await run("plan", ...line);

@@ -6,8 +6,8 @@ import { join } from "node:path";
 import { z } from "zod";
 import { program, refusal, runProgram, version } from "./run-program";
 
-const folder = mkdtempSync(join(tmpdir(), "pulumi-talos-upgrade-"));
-const run = (...words: readonly string[]) => runProgram({ cwd: folder }, ...words);
+const directory = mkdtempSync(join(tmpdir(), "pulumi-talos-upgrade-"));
+const run = (...words: readonly string[]) => runProgram({ cwd: directory }, ...words);
 
 const pathSchema = z.strictObject({
   hops: z.array(z.strictObject({ talos: version, kubernetes: version, reason: z.string() })),
@@ -26,15 +26,15 @@ const pathSchema = z.strictObject({
   ),
 });
 
-describe("the program pulumi-talos-upgrade", () => {
+describe("the pulumi-talos-upgrade executable", () => {
   after(() => {
-    rmSync(folder, { recursive: true });
+    rmSync(directory, { recursive: true });
   });
 
-  it("tells a path to programs, and how long that took", async () => {
+  it("prints a path as JSON", async () => {
     const line = ["path", "--from", "1.9.5/1.30.4", "--to", "1.13.0/1.36.1", "--json"];
     const { exitCode, stdout, stderr, durationMs } = await run(...line);
-    console.log(`      path answered in ${durationMs.toFixed(0)} ms, the start of node included`);
+    console.log(`      path took ${durationMs.toFixed(0)} ms, including Node.js startup`);
     assert.deepEqual([exitCode, stderr], [2, ""]);
     const { hops } = pathSchema.parse(JSON.parse(stdout));
     assert.deepEqual(hops[0], { talos: "1.9.5", kubernetes: "1.30.4", reason: "the start" });
@@ -42,7 +42,7 @@ describe("the program pulumi-talos-upgrade", () => {
     assert.equal(hops.at(-1)?.kubernetes, "1.36.1");
   });
 
-  it("ends with 0, 1 or 2", async () => {
+  it("exits with 0, 1 or 2", async () => {
     const codeOf = async (from: string, to: string) =>
       (await run("path", "--from", from, "--to", to)).exitCode;
     assert.equal(await codeOf("1.13.0/1.35.1", "1.13.0/1.35.1"), 0);
@@ -50,7 +50,7 @@ describe("the program pulumi-talos-upgrade", () => {
     assert.equal(await codeOf("1.12.0/1.35.1", "1.13.0/1.35.1"), 2);
   });
 
-  it("tells mistakes on stderr, without colours in a pipe", async () => {
+  it("prints validation errors to stderr, without colours in a pipe", async () => {
     const { exitCode, stdout, stderr } = await run("path", "--form", "1.12.0/1.34.1");
     assert.deepEqual([exitCode, stdout], [1, ""]);
     assert.match(stderr, /^The command line is wrong\.\n/);
@@ -73,9 +73,9 @@ describe("the program pulumi-talos-upgrade", () => {
     },
   ];
   for (const { command, line, needed, unneeded } of loading) {
-    it(`loads for a ${command} only what that needs`, async () => {
+    it(`loads only the modules that ${command} needs`, async () => {
       const list = `process.on("exit", () => console.error(Object.keys(require.cache).join("\\n")))`;
-      const preload = join(folder, "list-modules.js");
+      const preload = join(directory, "list-modules.js");
       writeFileSync(preload, list);
       const { stderr } = await execa("node", ["--require", preload, program, ...line], {
         reject: false,
@@ -86,10 +86,10 @@ describe("the program pulumi-talos-upgrade", () => {
   }
 
   it("completes commands, flags and hazards in bash", async () => {
-    const script = join(folder, "completion.sh");
+    const script = join(directory, "completion.sh");
     writeFileSync(script, (await run("completion", "bash")).stdout);
     // The script calls the program by the name that was typed.
-    const called = join(folder, "pulumi-talos-upgrade");
+    const called = join(directory, "pulumi-talos-upgrade");
     const call = [process.execPath, program].map((path) => JSON.stringify(path)).join(" ");
     writeFileSync(called, `#!/bin/sh\nexec ${call} "$@"\n`, { mode: 0o755 });
     const complete = async (...words: readonly string[]) => {

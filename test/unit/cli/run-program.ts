@@ -4,13 +4,13 @@ import { z } from "zod";
 
 export const program = resolve(__dirname, "../../../cli/pulumi-talos-upgrade.js");
 
-interface Place {
+interface RunOptions {
   readonly cwd: string;
   readonly env?: Readonly<Record<string, string>>;
 }
 
-/** Runs our program where colours would be shown, if it were a terminal. */
-export function runProgram({ cwd, env }: Place, ...words: readonly string[]) {
+/** Runs the CLI in a pipe with FORCE_COLOR set, which must not enable colours. */
+export function runProgram({ cwd, env }: RunOptions, ...words: readonly string[]) {
   return execa("node", [program, ...words], {
     cwd,
     reject: false,

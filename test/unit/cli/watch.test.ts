@@ -58,11 +58,11 @@ describe("status --watch", () => {
       const lease = await sim.leases.read(request.lease);
       if (lease !== undefined) await sim.leases.replace(change(lease, passedMs));
     });
-    const openCluster: typeof sim.dependencies.openCluster = async (asked) => {
+    const openCluster: typeof sim.dependencies.openCluster = async (options) => {
       if (isDown(0)) throw new UpgradeError("CLUSTER_UNREACHABLE", { values: {} });
       const read: typeof sim.leases.read = (key) =>
         isDown(sim.now - began) ? Promise.reject(unreachable()) : sim.leases.read(key);
-      return { ...(await sim.dependencies.openCluster(asked)), leases: { ...sim.leases, read } };
+      return { ...(await sim.dependencies.openCluster(options)), leases: { ...sim.leases, read } };
     };
     const frames: Frame[] = [];
     const last = await watchUpgrade(request, { openCluster, clock }, (frame) => frames.push(frame));

@@ -12,7 +12,7 @@ const hints = {
 
 const downtime: Refusal = {
   code: "CONTROL_PLANE_DOWNTIME",
-  message: "It would stand still.",
+  message: "The API would be down.",
   hazard: "control-plane-downtime",
 };
 
@@ -24,18 +24,18 @@ const unknown: Refusal = {
 };
 
 describe("describeRefusals", () => {
-  it("says nothing where nothing is refused", () => {
+  it("prints nothing without refusals", () => {
     assert.equal(describeRefusals([], hints, plainPaint), "");
   });
 
-  it("names the flags that would lift hazards, those already given among them", () => {
+  it("suggests --allow flags, including those already given", () => {
     assert.equal(
       describeRefusals([downtime], hints, plainPaint),
-      "Refused.\n[CONTROL_PLANE_DOWNTIME] It would stand still.\nOn this command line: --allow downgrade --allow control-plane-downtime\n",
+      "Refused.\n[CONTROL_PLANE_DOWNTIME] The API would be down.\nOn this command line: --allow downgrade --allow control-plane-downtime\n",
     );
   });
 
-  it("names the flags that let nodes be tried again that fell back", () => {
+  it("suggests retry-fallback for nodes that fell back", () => {
     const fellBack: Refusal = { ...downtime, code: "A", message: "B.", hazard: undefined };
     const refusals = [{ ...fellBack, retry: "cp-2" }, downtime];
     assert.match(
@@ -49,15 +49,15 @@ describe("describeRefusals", () => {
     assert.equal(
       describeRefusals([downtime, unknown, unknown], hints, plainPaint),
       `Refused.
-[CONTROL_PLANE_DOWNTIME] It would stand still.
+[CONTROL_PLANE_DOWNTIME] The API would be down.
 [TALOS_UNKNOWN] It is not known.
 [TALOS_UNKNOWN] It is not known.
-Nearest: Talos 1.14.0, Kubernetes 1.36.1. Write: --to 1.14.0/1.36.1
+Nearest: Talos 1.14.0, Kubernetes 1.36.1. Use: --to 1.14.0/1.36.1
 `,
     );
   });
 
-  it("is red where there are colours", () => {
+  it("is red if colours are enabled", () => {
     assert.ok(
       describeRefusals([downtime], hints, colouredPaint).startsWith("\u001b[31mRefused.\u001b[39m"),
     );
@@ -65,11 +65,11 @@ Nearest: Talos 1.14.0, Kubernetes 1.36.1. Write: --to 1.14.0/1.36.1
 });
 
 describe("readHazards", () => {
-  it("knows every hazard, each once", () => {
+  it("accepts every hazard and removes duplicates", () => {
     assert.deepEqual(readHazards([...hazards, ...hazards]), { hazards, validationErrors: [] });
   });
 
-  it("names every text that is no hazard, with what was meant or what there is", () => {
+  it("reports each unknown name with a suggestion or the list of hazards", () => {
     assert.deepEqual(readHazards(["downgrad", "downgrade", "luck"]), {
       hazards: ["downgrade"],
       validationErrors: [

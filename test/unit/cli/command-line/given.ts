@@ -1,6 +1,6 @@
 import type { Given } from "../../../../cli/command-line/command";
 
-/** What a command is given, by the flags' names. */
+/** Builds the parsed arguments of a command. */
 export function given(parts: {
   readonly texts?: Readonly<Record<string, string>>;
   readonly lists?: Readonly<Record<string, readonly string[]>>;

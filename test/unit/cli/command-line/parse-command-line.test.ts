@@ -11,7 +11,7 @@ import { given } from "./given";
 
 const nothing = () => Promise.resolve({ kind: "invalid", validationErrors: [] } as const);
 
-const way: Command = {
+const path: Command = {
   name: "path",
   summary: "show the way",
   flags: {
@@ -32,7 +32,7 @@ const completion: Command = {
   prepare: nothing,
 };
 
-const program: Program = { commands: [way, completion], version: "1.2.3", columns: 80 };
+const program: Program = { commands: [path, completion], version: "1.2.3", columns: 80 };
 
 const parse = (line: string) => parseCommandLine(line.split(" "), program);
 
@@ -58,7 +58,7 @@ describe("parseCommandLine", () => {
       "--json path --allow a,b,,c",
       given({ lists: { allow: ["a", "b", "c"] }, switches: ["json"] }),
     ],
-    // Choices are advice: the command itself judges them.
+    // Choices are only for completion; the command validates the value.
     ["path --allow luck", given({ lists: { allow: ["luck"] } })],
     ["completion zsh", given({ positional: "zsh" })],
     ["completion", given({})],
@@ -85,12 +85,12 @@ describe("parseCommandLine", () => {
     --json              | a command is missing: the commands are path, completion
   `);
   for (const [line = "", ...validationErrors] of wrong) {
-    it(`tells all that is wrong with ${line}`, () => {
+    it(`reports every error in ${line}`, () => {
       assert.deepEqual(validationErrorsOf(line), validationErrors);
     });
   }
 
-  it("knows no flag that every object inherits", () => {
+  it("rejects properties of Object.prototype as flags", () => {
     for (const name of Object.getOwnPropertyNames(Object.prototype)) {
       const [invalid = "", ...others] = validationErrorsOf(`path --from 1 --${name} --json`);
       assert.ok(invalid.startsWith(`--${name} is not a flag`), invalid);
@@ -98,7 +98,7 @@ describe("parseCommandLine", () => {
     }
   });
 
-  it("never throws, whatever is written", () => {
+  it("never throws for any input", () => {
     const known = "path completion constructor --from --allow --json --help -- - --__proto__";
     const words = fc.oneof(fc.string(), fc.constantFrom(...known.split(" ")));
     fc.assert(
@@ -109,7 +109,7 @@ describe("parseCommandLine", () => {
     );
   });
 
-  it("tells its version", () => {
+  it("prints the version", () => {
     assert.deepEqual(textOf("--version"), ["1.2.3", ""]);
     assert.deepEqual(textOf("path --version"), ["1.2.3", ""]);
   });
@@ -125,7 +125,7 @@ describe("parseCommandLine", () => {
       "  path                show the way",
       "  completion <shell>  print a script",
       "",
-      "Flags and examples of a command: pulumi-talos-upgrade <command> --help",
+      "For flags and examples, run: pulumi-talos-upgrade <command> --help",
       "",
     ]);
   });
@@ -140,7 +140,7 @@ describe("parseCommandLine", () => {
       "  --from <text>   what runs",
       "  --allow <name>  accept a hazard",
       "  --json          print JSON",
-      "  --help          show this",
+      "  --help          show this help",
       "",
       "Examples:",
       "  # the way from 1",
@@ -154,7 +154,7 @@ describe("parseCommandLine", () => {
 });
 
 describe("completion", () => {
-  // What was typed up to the cursor, and what could follow.
+  // The input up to the cursor, and the expected candidates.
   const offers: readonly [string, string][] = [
     ["", "path completion verify"],
     ["path --from 1 --", "--allow --json --help"],
@@ -162,7 +162,7 @@ describe("completion", () => {
     ["path --allow for", "force-drain"],
     ["completion ", "bash zsh"],
     ["completion z", "zsh"],
-    // Files are known to the shell.
+    // The shell completes file names.
     ["path --from ", ""],
     ["path --json --from sta", ""],
     ["verify ", ""],
@@ -173,7 +173,7 @@ describe("completion", () => {
   for (const [typed, offered] of offers) {
     it(`offers ${offered || "nothing"} after "${typed}"`, () => {
       const line = [completionKey, "pulumi-talos-upgrade", ...typed.split(" ")];
-      const parsed = parseCommandLine(line, { ...program, commands: [way, completion, verify] });
+      const parsed = parseCommandLine(line, { ...program, commands: [path, completion, verify] });
       assert.equal(parsed.kind, "text");
       assert.equal(parsed.text.trimEnd().replaceAll("\n", " "), offered);
     });

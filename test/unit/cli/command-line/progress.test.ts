@@ -4,31 +4,31 @@ import { logProgress, terminalProgress } from "../../../../cli/command-line/prog
 
 let time = 0;
 
-function paper(columns?: number) {
+function fakeStream(columns?: number) {
   const written: string[] = [];
   const write = (text: string) => written.push(text);
   return { written, write, ...(columns === undefined ? {} : { columns }) };
 }
 
-describe("telling", () => {
-  it("lets no secret through", () => {
-    rememberSecrets("password: only-told-1");
-    const stream = paper();
+describe("progress output", () => {
+  it("redacts secrets", () => {
+    rememberSecrets("password: only-here-1");
+    const stream = fakeStream();
     for (const progress of [
       terminalProgress(stream),
       logProgress(stream, () => (time += 60_000)),
     ]) {
-      progress.line("line only-told-1");
-      progress.status("status only-told-1");
+      progress.line("line only-here-1");
+      progress.status("status only-here-1");
     }
     assert.equal(stream.written.join().match(/\[redacted\]/g)?.length, 4);
-    assert.doesNotMatch(stream.written.join(), /only-told/);
+    assert.doesNotMatch(stream.written.join(), /only-here/);
   });
 });
 
-describe("tellingOnTerminal", () => {
-  it("shows what goes on in one line, and leaves what is to stay", () => {
-    const stream = paper(10);
+describe("terminalProgress", () => {
+  it("updates the status line in place and keeps permanent lines", () => {
+    const stream = fakeStream(10);
     const { line, status, end } = terminalProgress(stream);
     status("taking a snapshot");
     status("reading");
@@ -45,16 +45,16 @@ describe("tellingOnTerminal", () => {
 });
 
 describe("a table", () => {
-  it("is drawn in the place of the one before it, as far as the screen goes", () => {
-    const stream = { ...paper(6), rows: 3 };
+  it("replaces the previous table and is clipped to the screen", () => {
+    const stream = { ...fakeStream(6), rows: 3 };
     const { table } = terminalProgress(stream);
     table(["a row of it", "b", "c"]);
     table(["a"]);
     assert.deepEqual(stream.written, ["\u001B[Ja row\nb\n", "\u001B[2A\u001B[Ja\n"]);
   });
 
-  it("leaves only news in a log", () => {
-    const stream = paper();
+  it("logs only the rows that changed", () => {
+    const stream = fakeStream();
     const { table } = logProgress(stream, () => 0);
     table(["a", "", "b"]);
     table(["a", "", "c"]);
@@ -62,9 +62,9 @@ describe("a table", () => {
   });
 });
 
-describe("tellingInLog", () => {
-  it("tells every warning at once, and once a minute what goes on", () => {
-    const stream = paper();
+describe("logProgress", () => {
+  it("logs lines immediately and the status once a minute", () => {
+    const stream = fakeStream();
     let now = 0;
     const { line, status, end } = logProgress(stream, () => now);
     status("begins");

@@ -11,7 +11,7 @@ import { UpgradeError } from "../../../../provider/errors/upgrade-error";
 
 const built = resolve(__dirname, "../../../../cli/command-line/run-command-line.js");
 
-/** Its commands give a long answer and leave a timer behind, hang until a deadline, and crash. */
+/** Three commands: one prints a lot and leaks a timer, one hangs until a deadline, and one crashes. */
 const program = `
 const { runCommandLine } = require(${JSON.stringify(built)});
 const answer = { exitCode: 2, stdout: "x".repeat(1_000_000) + "\\n", stderr: "beside\\n" };
@@ -44,22 +44,22 @@ void runCommandLine([command, hanging, crashing]);
 `;
 
 describe("runCommandLine", () => {
-  const folder = mkdtempSync(join(tmpdir(), "run-command-line-"));
-  const path = join(folder, "program.js");
+  const directory = mkdtempSync(join(tmpdir(), "run-command-line-"));
+  const path = join(directory, "program.js");
 
   before(() => {
     writeFileSync(path, program);
   });
 
   after(() => {
-    rmSync(folder, { recursive: true });
+    rmSync(directory, { recursive: true });
   });
 
   const ends: readonly [string, string, number, RegExp][] = [
-    ["says everything and ends at once", "long", 2, /^beside$/],
-    ["waits for the deadline of what hangs", "hang", 1, /^no answer$/],
+    ["flushes all output and exits despite a pending timer", "long", 2, /^beside$/],
+    ["waits for the deadline of a command that hangs", "hang", 1, /^no answer$/],
     [
-      "tells without secrets and stack what breaks off beside the command",
+      "reports an unhandled rejection without secrets or a stack trace",
       "crash",
       1,
       /^The command crashed\.\nWhy: no answer from https:..\[redacted\]@example(?![^]*(?:hunter|abcdef|\n\s+at ))/,
@@ -74,7 +74,7 @@ describe("runCommandLine", () => {
     });
   }
 
-  it("ends quietly where its reader ends first", async () => {
+  it("exits quietly when the pipe is closed", async () => {
     const line = `${JSON.stringify(process.execPath)} ${JSON.stringify(path)} long | head -c 10`;
     const { stdout, stderr } = await execa("sh", ["-c", line]);
     assert.equal(stdout, "xxxxxxxxxx");
@@ -96,7 +96,7 @@ function commandWith(prepare: () => Promise<Prepared>): Command {
   };
 }
 
-const answering = (answer: Partial<Answer>) =>
+const returning = (answer: Partial<Answer>) =>
   commandWith(() =>
     Promise.resolve({
       kind: "ready",
@@ -107,7 +107,7 @@ const answering = (answer: Partial<Answer>) =>
 const failing = (error: Error) =>
   commandWith(() => Promise.resolve({ kind: "ready", answer: () => Promise.reject(error) }));
 
-const two = answering({ exitCode: 2, stdout: "two\n" });
+const two = returning({ exitCode: 2, stdout: "two\n" });
 const wrong = commandWith(() =>
   Promise.resolve({
     kind: "invalid",
@@ -118,10 +118,10 @@ const unusable = new UpgradeError("STACK_FILE_UNUSABLE", {
   values: { path: "Pulumi.dev.yaml", problem: "there is no such file" },
 });
 
-const ask = (command: Command, line: string) =>
+const run = (command: Command, line: string) =>
   answerTo(line.split(" "), { commands: [command], version: "1.2.3" }, plainTerminal("/"));
 
-describe("answerTo", () => {
+describe("executeCommandLine", () => {
   const all = `The command line is wrong.
 Why: 
   --form is not a flag of look: its flags are --from, --json, --help, --version
@@ -134,15 +134,22 @@ Code: COMMAND_LINE_WRONG
 `;
   const unknownCommand = /^The command line is wrong[^]*"loko" is not a com[^]*-upgrade --help\n/;
   const cases: readonly [string, Command, string, number, string | RegExp, string | RegExp][] = [
-    ["gives the command's own answer", two, "look", 2, "two\n", ""],
-    ["gives its version", two, "--version", 0, "1.2.3\n", ""],
-    ["gives help", two, "look --help", 0, /^pulumi-talos-upgrade look \[flags\]\n/, ""],
-    ["tells mistakes of writing and of meaning", wrong, "look --from --form 1", 1, "", all],
-    ["runs no command that is written wrong", two, "look a", 1, "", /"a" is not expected after/],
-    ["tells of a command that is not known", two, "loko", 1, "", unknownCommand],
-    ["tells errors of the catalogue", failing(unusable), "look", 1, "", `${unusable.message}\n`],
+    ["returns the command's result", two, "look", 2, "two\n", ""],
+    ["prints the version", two, "--version", 0, "1.2.3\n", ""],
+    ["prints help", two, "look --help", 0, /^pulumi-talos-upgrade look \[flags\]\n/, ""],
+    ["merges syntax errors with the command's own", wrong, "look --from --form 1", 1, "", all],
     [
-      "tells other errors without their stack",
+      "does not run a command with a syntax error",
+      two,
+      "look a",
+      1,
+      "",
+      /"a" is not expected after/,
+    ],
+    ["reports an unknown command", two, "loko", 1, "", unknownCommand],
+    ["reports catalogued errors", failing(unusable), "look", 1, "", `${unusable.message}\n`],
+    [
+      "reports other errors without a stack trace",
       failing(new TypeError("x is not a function")),
       "look",
       1,
@@ -150,7 +157,7 @@ Code: COMMAND_LINE_WRONG
       /^The command crashed\.\nWhy: x is not a function\n(?![^]*\n\s+at )/,
     ],
     [
-      "gives programs the shape that they expect, also for errors",
+      "keeps the JSON shape on failure",
       two,
       "look --json --from",
       1,
@@ -160,40 +167,40 @@ Code: COMMAND_LINE_WRONG
   ];
   for (const [title, command, line, exitCode, stdout, stderr] of cases) {
     it(title, async () => {
-      const answer = await ask(command, line);
+      const answer = await run(command, line);
       assert.equal(answer.exitCode, exitCode);
-      for (const [told, expected] of [
+      for (const [actual, expected] of [
         [answer.stdout, stdout],
         [answer.stderr, stderr],
       ] as const) {
-        if (typeof expected === "string") assert.equal(told, expected);
-        else assert.match(told, expected);
+        if (typeof expected === "string") assert.equal(actual, expected);
+        else assert.match(actual, expected);
       }
     });
   }
 
-  it("leaves scripts as they are", async () => {
+  it("does not redact scripts", async () => {
     rememberSecrets("CLUSTER_TOKEN=north-eu-17");
-    const script = answering({ stdout: "cp /backups/north-eu-17/etcd .\n" });
-    assert.equal((await ask(script, "look")).stdout, "cp /backups/[redacted]/etcd .\n");
-    const { stdout } = await ask({ ...script, printsScript: true }, "look");
+    const script = returning({ stdout: "cp /backups/north-eu-17/etcd .\n" });
+    assert.equal((await run(script, "look")).stdout, "cp /backups/[redacted]/etcd .\n");
+    const { stdout } = await run({ ...script, printsScript: true }, "look");
     assert.equal(stdout, "cp /backups/north-eu-17/etcd .\n");
   });
 
-  it("says no secret, and JSON stays JSON", async () => {
-    // A password in an address, and a key that a library cut off.
+  it("redacts secrets and keeps JSON valid", async () => {
+    // A password in a URL, and a key that a library truncated.
     const line = "look --from https://me:hunter-two@example.org/";
-    const said = "hunter-two is wrong, and -----BEGIN KEY-----\nAbCd";
+    const message = "hunter-two is wrong, and -----BEGIN KEY-----\nAbCd";
     const clean = "[redacted] is wrong, and [redacted]";
-    const { stdout, stderr } = await ask(answering({ stdout: said, stderr: said }), line);
+    const { stdout, stderr } = await run(returning({ stdout: message, stderr: message }), line);
     assert.deepEqual([stdout, stderr], [clean, clean]);
-    assert.doesNotMatch((await ask(two, "hunter-two")).stderr, /hunter/);
-    const json = answering({ stdout: JSON.stringify({ problems: [said], size: 3 }) });
-    const told = await ask(json, `${line} --json`);
-    assert.deepEqual(JSON.parse(told.stdout), { problems: [clean], size: 3 });
+    assert.doesNotMatch((await run(two, "hunter-two")).stderr, /hunter/);
+    const json = returning({ stdout: JSON.stringify({ problems: [message], size: 3 }) });
+    const actual = await run(json, `${line} --json`);
+    assert.deepEqual(JSON.parse(actual.stdout), { problems: [clean], size: 3 });
   });
 
-  it("shows errors in red where there are colours", async () => {
+  it("shows errors in red if colours are enabled", async () => {
     const stream = { isTTY: true };
     const terminal = openTerminal({ directory: "/", variables: {}, stdout: {}, stderr: stream });
     const { stderr } = await answerTo(["x"], { commands: [two], version: "1.2.3" }, terminal);

@@ -23,7 +23,7 @@ describe("openTerminal", () => {
     assert.equal(forTerminal(stdout.strong("x")), "\u001b[1mx\u001b[22m");
   });
 
-  it("judges each stream by itself", () => {
+  it("decides for each stream separately", () => {
     assert.deepEqual(colours({}, pipe, screen), [false, true]);
     assert.deepEqual(colours({}, screen, pipe), [true, false]);
   });
@@ -59,14 +59,14 @@ describe("plainTerminal", () => {
 async function answer(text: string): Promise<{ isYes: boolean; shown: string }> {
   const input = new PassThrough();
   const output = new PassThrough();
-  const asked = askPerson("Break it?", { input, output });
+  const pending = askPerson("Break it?", { input, output });
   input.end(text);
-  const isYes = await asked;
+  const isYes = await pending;
   return { isYes, shown: String(output.read() ?? "") };
 }
 
-describe("askPerson", () => {
-  it("takes a yes for a yes", async () => {
+describe("promptYesNo", () => {
+  it("accepts y and yes", async () => {
     for (const text of ["y\n", "yes\n", " YES \n"]) {
       const { isYes, shown } = await answer(text);
       assert.ok(isYes, text);
@@ -74,7 +74,7 @@ describe("askPerson", () => {
     }
   });
 
-  it("takes anything else for a no, the end of the input too", async () => {
+  it("treats anything else, including end of input, as no", async () => {
     for (const text of ["\n", "n\n", "yesterday\n", "", "why not\ny\n"])
       assert.equal((await answer(text)).isYes, false, JSON.stringify(text));
   });

@@ -18,7 +18,7 @@ async function scriptFor(shell: string): Promise<string> {
 }
 
 describe("completion", () => {
-  it("prints a script for each shell, which asks for completions in the form of that shell", async () => {
+  it("prints a completion script for each shell", async () => {
     const bash = await scriptFor("bash");
     assert.match(bash, /\ncomplete -o bashdefault -o default -F \S+ pulumi-talos-upgrade\n$/);
     assert.match(bash, /"\$\{COMP_WORDS\[0\]\}" --get-yargs-completions/);
@@ -27,15 +27,15 @@ describe("completion", () => {
     assert.match(zsh, /"\$\{words\[1\]\}" --get-yargs-completions/);
   });
 
-  it("asks for a shell that it knows", async () => {
+  it("rejects a missing or unsupported shell", async () => {
     assert.deepEqual(await prepare(), {
       kind: "invalid",
-      validationErrors: [{ property: "a shell", reason: "is missing: write bash or zsh" }],
+      validationErrors: [{ property: "a shell", reason: "is missing: use bash or zsh" }],
     });
     assert.deepEqual(await prepare("fish"), {
       kind: "invalid",
       validationErrors: [
-        { property: '"fish"', reason: "is not a supported shell: write bash or zsh" },
+        { property: '"fish"', reason: "is not a supported shell: use bash or zsh" },
       ],
     });
   });

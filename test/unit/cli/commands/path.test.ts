@@ -7,17 +7,17 @@ import { plainTerminal } from "../../../../cli/command-line/terminal";
 import { pathCommand } from "../../../../cli/commands/path";
 import type { PathSummaryJson } from "../../../../cli/path/path-summary";
 
-const folder = mkdtempSync(join(tmpdir(), "path-command-"));
+const directory = mkdtempSync(join(tmpdir(), "path-command-"));
 
-const ask = (line: string) =>
+const run = (line: string) =>
   answerTo(
     ["path", ...line.split(" ")],
     { commands: [pathCommand], version: "1.2.3" },
-    plainTerminal(folder),
+    plainTerminal(directory),
   );
 
-async function askForJson(line: string): Promise<PathSummaryJson & { readonly exitCode: number }> {
-  const { exitCode, stdout } = await ask(`${line} --json`);
+async function runJson(line: string): Promise<PathSummaryJson & { readonly exitCode: number }> {
+  const { exitCode, stdout } = await run(`${line} --json`);
   return { exitCode, ...(JSON.parse(stdout) as PathSummaryJson) };
 }
 
@@ -28,24 +28,24 @@ const minorOf = (version: string | undefined) => Number(version?.split(".")[1]);
 
 describe("path", () => {
   after(() => {
-    rmSync(folder, { recursive: true });
+    rmSync(directory, { recursive: true });
   });
 
   it("lists each advisory under its hop, and marks those that depend on the cluster", async () => {
     const line = "--from 1.13.9/1.35.1 --to 1.14.1/1.36.1 --allow etcd-minor-crossing";
-    const { advisories, exitCode } = await askForJson(line);
+    const { advisories, exitCode } = await runJson(line);
     const found = advisories.map((each) => `${each.hop} ${each.code} ${String(each.conditional)}`);
     assert.equal(exitCode, 2);
     assert.ok(found.includes("2 etcd-flag-denied true"), found.join());
     assert.ok(found.includes("2 etcd-metrics-port-moved false"), found.join());
-    const { stdout } = await ask(line);
+    const { stdout } = await run(line);
     assert.match(stdout, /^2\. Talos[^]*^ {3}may apply: blocker etcd-flag-denied$/m);
     assert.match(stdout, /^ {3}note etcd-metrics-port-moved$/m);
     for (const { source } of advisories) assert.ok(stdout.includes(source), source);
   });
 
   it("warns of Talos 1.13.3", async () => {
-    const { advisories } = await askForJson("--from 1.13.0/1.35.1 --to 1.13.3/1.35.1");
+    const { advisories } = await runJson("--from 1.13.0/1.35.1 --to 1.13.3/1.35.1");
     assert.deepEqual(
       advisories.map(({ code }) => code),
       ["scheduler-config-integer"],
@@ -61,18 +61,18 @@ describe("path", () => {
       hazard: "manual-step",
       ...texts,
     };
-    writeFileSync(join(folder, "blocker.json"), JSON.stringify({ advisories: [advisory] }));
+    writeFileSync(join(directory, "blocker.json"), JSON.stringify({ advisories: [advisory] }));
     const line = "--from 1.11.6/1.34.1 --to 1.13.0/1.34.1 --matrix blocker.json";
-    const blocked = await askForJson(line);
+    const blocked = await runJson(line);
     assert.equal(blocked.exitCode, 1);
     assert.deepEqual(blocked.advisories, [
       { code: "hangs", severity: "blocker", hop: 1, conditional: false, ...texts },
     ]);
-    assert.equal((await askForJson(`${line} --allow manual-step`)).exitCode, 2);
+    assert.equal((await runJson(`${line} --allow manual-step`)).exitCode, 2);
   });
 
-  it("shows the way for people and ends with 2", async () => {
-    assert.deepEqual(await ask("--from 1.12.0/v1.34.1 --to v1.13.0/1.35.1 --nodes 3+2"), {
+  it("prints the path and exits with 2", async () => {
+    assert.deepEqual(await run("--from 1.12.0/v1.34.1 --to v1.13.0/1.35.1 --nodes 3+2"), {
       exitCode: 2,
       stdout: `Talos 1.12.0 with Kubernetes 1.34.1 → Talos 1.13.0 with Kubernetes 1.35.1
 on 3 control-plane nodes and 2 workers
@@ -88,13 +88,16 @@ on 3 control-plane nodes and 2 workers
     });
   });
 
-  it("moves one component and one minor a hop, from the start to the request", async () => {
-    const way = await askForJson("--from 1.9.5/1.30.4 --to 1.13.0/1.36.1");
-    assert.equal(way.exitCode, 2);
-    assert.deepEqual([way.hazards, way.refusals], [[], []]);
-    assert.deepEqual([pairsOf(way)[0], pairsOf(way).at(-1)], ["1.9.5/1.30.4", "1.13.0/1.36.1"]);
-    way.hops.slice(1).forEach(({ talos, kubernetes, reason }, index) => {
-      const before = way.hops[index];
+  it("upgrades one component by one minor per hop", async () => {
+    const result = await runJson("--from 1.9.5/1.30.4 --to 1.13.0/1.36.1");
+    assert.equal(result.exitCode, 2);
+    assert.deepEqual([result.hazards, result.refusals], [[], []]);
+    assert.deepEqual(
+      [pairsOf(result)[0], pairsOf(result).at(-1)],
+      ["1.9.5/1.30.4", "1.13.0/1.36.1"],
+    );
+    result.hops.slice(1).forEach(({ talos, kubernetes, reason }, index) => {
+      const before = result.hops[index];
       const moved = [
         minorOf(talos) - minorOf(before?.talos),
         minorOf(kubernetes) - minorOf(before?.kubernetes),
@@ -105,37 +108,37 @@ on 3 control-plane nodes and 2 workers
     });
   });
 
-  it("ends with 0 where nothing is to be done", async () => {
-    assert.deepEqual(await ask("--from 1.13.0/1.35.1 --to 1.13.0/1.35.1"), {
+  it("exits with 0 if there is nothing to do", async () => {
+    assert.deepEqual(await run("--from 1.13.0/1.35.1 --to 1.13.0/1.35.1"), {
       exitCode: 0,
       stdout: "Nothing to do: the cluster already runs Talos 1.13.0 with Kubernetes 1.35.1.\n",
       stderr: "",
     });
-    const way = await askForJson("--from 1.13.0/1.35.1 --to 1.13.0/1.35.1");
-    assert.equal(way.exitCode, 0);
-    assert.deepEqual(pairsOf(way), ["1.13.0/1.35.1"]);
+    const result = await runJson("--from 1.13.0/1.35.1 --to 1.13.0/1.35.1");
+    assert.equal(result.exitCode, 0);
+    assert.deepEqual(pairsOf(result), ["1.13.0/1.35.1"]);
   });
 
-  it("ends with 1 where a hazard is not allowed, and with 2 where it is", async () => {
+  it("exits with 1 for a hazard, and with 2 once it is allowed", async () => {
     const line = "--from 1.12.0/1.34.1 --to 1.13.0/1.34.1 --nodes 1";
-    const { exitCode, stdout, stderr } = await ask(line);
+    const { exitCode, stdout, stderr } = await run(line);
     assert.equal(exitCode, 1);
     assert.match(stdout, /\n {3}hazard control-plane-downtime: /);
     assert.match(stderr, /^Refused\.\n\[CONTROL_PLANE_DOWNTIME\] /);
     assert.match(stderr, /\nOn this command line: --allow control-plane-downtime\n$/);
-    const allowed = await ask(`${line} --allow control-plane-downtime`);
+    const allowed = await run(`${line} --allow control-plane-downtime`);
     assert.deepEqual([allowed.exitCode, allowed.stderr], [2, ""]);
   });
 
-  it("names the nearest pair where the request cannot be reached", async () => {
+  it("suggests the nearest versions if the request is unreachable", async () => {
     const line = "--from 1.13.0/1.35.1 --to 1.13.0/1.34.1";
-    const { exitCode, stdout, stderr } = await ask(line);
+    const { exitCode, stdout, stderr } = await run(line);
     assert.deepEqual([exitCode, stdout], [1, ""]);
     assert.match(
       stderr,
-      /\nNearest: Talos 1\.13\.0, Kubernetes 1\.35\.1\. Write: --to 1\.13\.0\/1\.35\.1\n/,
+      /\nNearest: Talos 1\.13\.0, Kubernetes 1\.35\.1\. Use: --to 1\.13\.0\/1\.35\.1\n/,
     );
-    const { refusals } = await askForJson(line);
+    const { refusals } = await runJson(line);
     assert.deepEqual(
       refusals.map(({ code, nearest }) => [code, nearest]),
       [["KUBERNETES_DOWNGRADE", { talos: "1.13.0", kubernetes: "1.35.1" }]],
@@ -144,7 +147,7 @@ on 3 control-plane nodes and 2 workers
 
   it("takes entries of the support matrix from a file", async () => {
     writeFileSync(
-      join(folder, "matrix.yaml"),
+      join(directory, "matrix.yaml"),
       `talos:
   - minor: 1.99
     latest: 1.99.3
@@ -156,14 +159,14 @@ on 3 control-plane nodes and 2 workers
 `,
     );
     const line = "--from 1.99.0/1.35.1 --to 1.99.3/1.35.1";
-    assert.equal((await ask(line)).exitCode, 1);
-    const { exitCode, stdout, stderr } = await ask(`${line} --matrix matrix.yaml`);
+    assert.equal((await run(line)).exitCode, 1);
+    const { exitCode, stdout, stderr } = await run(`${line} --matrix matrix.yaml`);
     assert.deepEqual([exitCode, stderr], [2, ""]);
     assert.match(stdout, /\n1\. Talos 1\.99\.0 → 1\.99\.3\n/);
   });
 
-  it("says what is wrong with a file of the matrix", async () => {
-    const { exitCode, stderr } = await ask(
+  it("reports an unusable matrix file", async () => {
+    const { exitCode, stderr } = await run(
       "--from 1.12.0/1.34.1 --to 1.13.0/1.35.1 --matrix no.yaml",
     );
     assert.equal(exitCode, 1);
@@ -171,8 +174,8 @@ on 3 control-plane nodes and 2 workers
     assert.match(stderr, /Code: SUPPORT_MATRIX_UNUSABLE\n$/);
   });
 
-  it("tells everything that is wrong at once", async () => {
-    const { exitCode, stdout, stderr } = await ask(
+  it("reports all validation errors at once", async () => {
+    const { exitCode, stdout, stderr } = await run(
       "--from 1.12/1.34.1 --nodes 0 --allow luck,x --no",
     );
     assert.deepEqual([exitCode, stdout], [1, ""]);
@@ -180,12 +183,12 @@ on 3 control-plane nodes and 2 workers
     assert.deepEqual(flags, ["--no", "--from", "--to", "--nodes", "--allow", "--allow"]);
   });
 
-  it("gives programs the same shape for what is wrong", async () => {
-    const way = await askForJson("--from 1.12/1.34.1 --to 1.13.0/1.35.1");
-    assert.equal(way.exitCode, 1);
-    assert.deepEqual([way.hops, way.hazards], [[], []]);
+  it("keeps the JSON shape on failure", async () => {
+    const result = await runJson("--from 1.12/1.34.1 --to 1.13.0/1.35.1");
+    assert.equal(result.exitCode, 1);
+    assert.deepEqual([result.hops, result.hazards], [[], []]);
     assert.deepEqual(
-      way.refusals.map(({ code, nearest }) => [code, nearest]),
+      result.refusals.map(({ code, nearest }) => [code, nearest]),
       [["COMMAND_LINE_WRONG", null]],
     );
   });

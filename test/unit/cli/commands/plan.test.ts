@@ -7,25 +7,25 @@ import { plainTerminal } from "../../../../cli/command-line/terminal";
 import { planCommand } from "../../../../cli/commands/plan";
 import { bundledPatch } from "../../../support/releases";
 
-const folder = mkdtempSync(join(tmpdir(), "plan-command-"));
+const directory = mkdtempSync(join(tmpdir(), "plan-command-"));
 const request = ["--talos", "1.13.0", "--kubernetes", "1.35.1"];
 
-const ask = (...words: readonly string[]) =>
+const run = (...words: readonly string[]) =>
   answerTo(
     ["plan", ...words],
     { commands: [planCommand], version: "1.2.3" },
-    plainTerminal(folder),
+    plainTerminal(directory),
   );
 
-// What it shows of a cluster is tested with the program as a whole.
+// The output for a live cluster is tested in plan-on-a-cluster.slow.test.ts.
 describe("plan", () => {
   after(() => {
-    rmSync(folder, { recursive: true });
+    rmSync(directory, { recursive: true });
   });
 
-  it("tells everything that is wrong at once", async () => {
+  it("reports all validation errors at once", async () => {
     const words = ["--talos", "1.13", "--upgrade-type", "all", "--talosconfg", "x", "now"];
-    const { exitCode, stdout, stderr } = await ask(...words);
+    const { exitCode, stdout, stderr } = await run(...words);
     assert.deepEqual({ exitCode, stdout }, { exitCode: 1, stdout: "" });
     assert.deepEqual(
       stderr.split("\n").filter((line) => line.startsWith("  ")),
@@ -34,22 +34,22 @@ describe("plan", () => {
         "  --talosconfg is not a flag of plan: did you mean --talosconfig?",
         `  --talos "1.13" names a minor release line, not a version: write a full version such as "${bundledPatch("talos", "1.13")}"`,
         '  --upgrade-type must be "k8s", "os" or "both"',
-        "  --talosconfig is required: write --talosconfig <file>, or --stack with a stack that has it",
+        "  --talosconfig is required: pass --talosconfig <file>, or --stack with a stack that sets it",
       ],
     );
   });
 
-  it("renders what is wrong with a file", async () => {
-    const { exitCode, stderr } = await ask(...request, "--talosconfig", "nowhere");
+  it("reports an unusable file", async () => {
+    const { exitCode, stderr } = await run(...request, "--talosconfig", "nowhere");
     assert.equal(exitCode, 1);
     assert.match(stderr, /^The talosconfig cannot be used\.\nWhy: there is no file .*nowhere\.\n/);
     assert.match(stderr, /\nCode: TALOSCONFIG_UNUSABLE\n$/);
-    const stack = await ask(...request, "--stack-file", "Pulumi.dev.yaml");
+    const stack = await run(...request, "--stack-file", "Pulumi.dev.yaml");
     assert.match(stack.stderr, /\nWhy: Pulumi\.dev\.yaml: there is no such file\.\n/);
   });
 
-  it("gives programs the same shape for what is wrong", async () => {
-    const { exitCode, stdout } = await ask(...request, "--talosconfig", "nowhere", "--json");
+  it("keeps the JSON shape on failure", async () => {
+    const { exitCode, stdout } = await run(...request, "--talosconfig", "nowhere", "--json");
     assert.equal(exitCode, 1);
     const { verdict, refusals } = JSON.parse(stdout) as {
       verdict: string;
@@ -62,22 +62,22 @@ describe("plan", () => {
     );
   });
 
-  it("tells nothing of what a talosconfig holds", async () => {
+  it("never prints the contents of a talosconfig", async () => {
     const secret = "LS0tLS1CRUdJTiBQUklWQVRF";
     writeFileSync(
-      join(folder, "talosconfig"),
+      join(directory, "talosconfig"),
       `context: a\ncontexts:\n  a:\n    endpoints: [127.0.0.1]\n    ca: ${secret}\n    crt: ${secret}\n    key: ${secret}\n`,
     );
-    writeFileSync(join(folder, "Pulumi.yaml"), "name: cluster\n");
+    writeFileSync(join(directory, "Pulumi.yaml"), "name: cluster\n");
     writeFileSync(
-      join(folder, "Pulumi.dev.yaml"),
+      join(directory, "Pulumi.dev.yaml"),
       `config:\n  cluster:talosconfig: ${secret}\n  cluster:kubeconfig: ${secret}\n`,
     );
     for (const words of [
       ["--talosconfig", "talosconfig"],
       ["--stack-file", "Pulumi.dev.yaml"],
     ]) {
-      const { exitCode, stdout, stderr } = await ask(...request, ...words, "--json");
+      const { exitCode, stdout, stderr } = await run(...request, ...words, "--json");
       assert.equal(exitCode, 1);
       assert.ok(!`${stdout}${stderr}`.includes(secret));
     }

@@ -4,7 +4,7 @@ import { answerTo } from "../../../../cli/command-line/run-command-line";
 import { plainTerminal } from "../../../../cli/command-line/terminal";
 import { stopCommand } from "../../../../cli/commands/stop";
 
-const ask = (...words: readonly string[]) =>
+const run = (...words: readonly string[]) =>
   answerTo(
     ["stop", ...words],
     { commands: [stopCommand], version: "1.2.3" },
@@ -13,8 +13,8 @@ const ask = (...words: readonly string[]) =>
 
 // What it does to a lease is tested in test/unit/cli/lease.test.ts and lease-commands.test.ts.
 describe("stop", () => {
-  it("tells everything that is wrong at once, and needs no versions", async () => {
-    const { exitCode, stdout, stderr } = await ask("--talosconfg", "x", "now");
+  it("reports all validation errors at once, and requires no versions", async () => {
+    const { exitCode, stdout, stderr } = await run("--talosconfg", "x", "now");
     assert.deepEqual({ exitCode, stdout }, { exitCode: 1, stdout: "" });
     assert.match(stderr, /"now" is not expected after stop/);
     assert.match(stderr, /--talosconfg is not a flag of stop: did you mean --talosconfig\?/);

@@ -6,12 +6,12 @@ import { memoryLeases, type MemoryLeases } from "../../provider/lifecycle/suppor
 
 export const holder = "alice@laptop, stack dev, process 4711, run 8f2a";
 
-/** A lease ten minutes after alice took it, with what a test changes; none for undefined. */
+/** A lease that alice acquired ten minutes ago, with overrides. Undefined creates no lease. */
 export async function heldLease(
-  how: Partial<LeaseFacts> | undefined,
+  overrides: Partial<LeaseFacts> | undefined,
 ): Promise<LeaseAccess & { readonly leases: MemoryLeases }> {
   const leases = memoryLeases();
-  if (how !== undefined) {
+  if (overrides !== undefined) {
     await leases.create({
       namespace: defaultLease.namespace,
       name: defaultLease.name,
@@ -21,7 +21,7 @@ export async function heldLease(
       renewedAt: 570_000,
       transitions: 0,
       annotations: { [inFlightMark]: "demo-worker-1" },
-      ...how,
+      ...overrides,
     });
   }
   leases.writes.length = 0;

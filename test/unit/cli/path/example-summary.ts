@@ -31,7 +31,7 @@ const talos: Hop = {
 
 export const refusal: Refusal = {
   code: "CONTROL_PLANE_DOWNTIME",
-  message: "It would stand still.",
+  message: "The API would be down.",
   hazard: "control-plane-downtime",
 };
 

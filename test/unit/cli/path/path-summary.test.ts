@@ -19,12 +19,12 @@ import { summary, refusal } from "./example-summary";
 const { from, to, size, hops, hazards } = summary;
 const plan = { changes: [], hops, hazards, lines: [] };
 
-describe("journeyOf", () => {
-  it("is the way of a plan", () => {
+describe("summarizePath", () => {
+  it("takes the hops and hazards of a plan", () => {
     assert.deepEqual(summarizePath({ kind: "plan", plan }, { from, to, size }), summary);
   });
 
-  it("keeps the reasons of a refusal beside the way, as far as it is known", () => {
+  it("keeps the known hops of a refused plan", () => {
     const refused = { kind: "refused", refusals: [refusal], plan } as const;
     const expected = { ...summary, refusals: [refusal] };
     assert.deepEqual(summarizePath(refused, { from, to, size }), expected);
@@ -43,8 +43,8 @@ describe("pairsAfter", () => {
 const lines = (wanted: Partial<PathSummary> = {}) =>
   describePath({ ...summary, ...wanted }, plainPaint).split("\n");
 
-describe("describeJourney", () => {
-  it("tells every hop with its reason and its hazards, and the sum", () => {
+describe("describePath", () => {
+  it("lists every hop with its reason and hazards, then the totals", () => {
     assert.deepEqual(lines(), [
       "Talos 1.12.0 with Kubernetes 1.34.1 → Talos 1.13.0 with Kubernetes 1.35.1",
       "on 1 control-plane node",
@@ -70,33 +70,33 @@ describe("describeJourney", () => {
     assert.equal(numbered[21], "10. Kubernetes 1.34.1 → 1.35.1");
   });
 
-  it("names workers where there are some", () => {
+  it("mentions workers if there are any", () => {
     assert.equal(
       lines({ size: { controlPlaneNodes: 3, workers: 1 } })[1],
       "on 3 control-plane nodes and 1 worker",
     );
   });
 
-  it("says that nothing is to be done", () => {
+  it("reports that there is nothing to do", () => {
     assert.deepEqual(lines({ from: summary.to, hops: [], hazards: [] }), [
       "Nothing to do: the cluster already runs Talos 1.13.0 with Kubernetes 1.35.1.",
       "",
     ]);
   });
 
-  it("leaves a refusal without a way to those who tell refusals", () => {
+  it("prints nothing for a refusal without hops", () => {
     assert.equal(describePath({ ...summary, hops: [], refusals: [refusal] }, plainPaint), "");
   });
 
-  it("says the same in colours", () => {
+  it("prints the same text with colours", () => {
     const coloured = describePath(summary, colouredPaint);
     assert.notEqual(coloured, lines().join("\n"));
     assert.equal(stripVTControlCharacters(coloured), lines().join("\n"));
   });
 });
 
-describe("journeyAsJson", () => {
-  it("begins with the start and holds nothing else", () => {
+describe("pathSummaryJson", () => {
+  it("lists the initial versions first", () => {
     assert.deepEqual(pathSummaryJson(summary), {
       hops: [
         { talos: "1.12.0", kubernetes: "1.34.1", reason: "the start" },
@@ -113,18 +113,18 @@ describe("journeyAsJson", () => {
     });
   });
 
-  it("tells refusals with the nearest pair, null where there is none", () => {
+  it("lists refusals with the nearest versions, or null", () => {
     const nearest = { talos: "1.12.4", kubernetes: "1.35.1" };
     const refusals = [refusal, { ...refusal, code: "TALOS_UNKNOWN", nearest }];
     assert.deepEqual(pathSummaryJson({ ...summary, refusals }).refusals, [
-      { code: "CONTROL_PLANE_DOWNTIME", message: "It would stand still.", nearest: null },
-      { code: "TALOS_UNKNOWN", message: "It would stand still.", nearest },
+      { code: "CONTROL_PLANE_DOWNTIME", message: "The API would be down.", nearest: null },
+      { code: "TALOS_UNKNOWN", message: "The API would be down.", nearest },
     ]);
   });
 });
 
 describe("pathFailureAsJson", () => {
-  it("has the same shape, without a way", () => {
+  it("has the same shape, with no hops", () => {
     assert.deepEqual(pathFailureAsJson({ code: "COMMAND_LINE_WRONG", message: "It is wrong." }), {
       hops: [],
       hazards: [],
@@ -159,7 +159,7 @@ describe("readPair", () => {
     );
   });
 
-  it("takes what runs, however old or early it is", () => {
+  it("accepts old versions and pre-releases for --from", () => {
     assert.deepEqual(readPair("--from", "1.7.0-beta.1/1.20.0"), {
       kind: "pair",
       pair: { talos: "1.7.0-beta.1", kubernetes: "1.20.0" },
@@ -167,25 +167,25 @@ describe("readPair", () => {
     assert.deepEqual(reasonsOf("--from", "1.7.0-beta.1/1.20.0"), []);
   });
 
-  it("says what to write where nothing or no pair is written", () => {
+  it("shows the format if the value is missing or malformed", () => {
     assert.deepEqual(reasonsOf("--from"), [
-      "--from is required: write Talos/Kubernetes, such as --from 1.9.5/1.30.4",
+      "--from is required: use Talos/Kubernetes, such as --from 1.9.5/1.30.4",
     ]);
     for (const text of ["1.13.0", "1.13.0/", "/1.36.1", "1.13.0/1.36.1/3", "/"]) {
       assert.deepEqual(reasonsOf("--to", text), [
-        `--to "${text}" is not a pair of versions: write Talos/Kubernetes, such as --to 1.13.14/1.36.8`,
+        `--to "${text}" is not a pair of versions: use Talos/Kubernetes, such as --to 1.13.14/1.36.8`,
       ]);
     }
   });
 
-  it("tells of both versions at once", () => {
+  it("reports errors in both versions at once", () => {
     assert.deepEqual(reasonsOf("--from", "1.9/latest"), [
       `--from Talos "1.9" names a minor release line, not a version: write a full version such as "${bundledPatch("talos", "1.9")}"`,
       `--from Kubernetes "latest" changes its meaning over time: write a full version such as "${newestPair.kubernetes}"`,
     ]);
   });
 
-  it("holds a request to what a stack's request is held to", () => {
+  it("validates --to like a stack's request", () => {
     assert.deepEqual(reasonsOf("--to", "1.14.0-rc.1/1.36.1+k3s1"), [
       `--to Talos "1.14.0-rc.1" is a pre-release, and later releases do not promise an upgrade from it: write a released version such as "${bundledPatch("talos", "1.14")}"`,
       '--to Kubernetes "1.36.1+k3s1" has a build suffix, which no published release has: write "1.36.1"',
@@ -224,7 +224,7 @@ describe("readSize", () => {
 });
 
 describe("defaultSize", () => {
-  it("can spare a control-plane node: three members keep a quorum of two", () => {
+  it("tolerates the loss of one control-plane node", () => {
     assert.deepEqual(defaultSize, { controlPlaneNodes: 3, workers: 0 });
   });
 });

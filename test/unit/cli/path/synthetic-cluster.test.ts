@@ -6,7 +6,7 @@ import { makePlan } from "../../../../provider/plan/make-plan";
 const start = { talos: "1.12.0", kubernetes: "1.34.1" };
 const request = { talos: "1.13.0", kubernetes: "1.35.1" };
 
-describe("imaginedCluster", () => {
+describe("syntheticCluster", () => {
   it("runs the pair on every node", () => {
     const { nodes } = syntheticCluster(start, { controlPlaneNodes: 3, workers: 2 });
     assert.deepEqual(
@@ -26,7 +26,7 @@ describe("imaginedCluster", () => {
     }
   });
 
-  it("has names and addresses of its own for each node, sorted by name", () => {
+  it("gives nodes unique names and addresses, sorted by name", () => {
     const { nodes } = syntheticCluster(start, { controlPlaneNodes: 12, workers: 600 });
     for (const key of ["name", "address"] as const) {
       assert.equal(new Set(nodes.map((node) => node[key])).size, 612);
@@ -35,7 +35,7 @@ describe("imaginedCluster", () => {
     assert.deepEqual(names, names.toSorted());
   });
 
-  it("is healthy: nothing but its size is ever refused where versions fit", () => {
+  it("is refused only for its size if the versions are compatible", () => {
     const sizes = fc.record({
       controlPlaneNodes: fc.integer({ min: 1, max: 5 }),
       workers: fc.integer({ min: 0, max: 5 }),
@@ -56,8 +56,8 @@ describe("imaginedCluster", () => {
   });
 });
 
-describe("imaginedRequest", () => {
-  it("asks for the pair and accepts what is allowed", () => {
+describe("syntheticRequest", () => {
+  it("sets the versions and the allowed hazards", () => {
     const { talosVersion, kubernetesVersion, upgradeType, allow } = syntheticRequest(request, [
       "downgrade",
     ]);

@@ -6,7 +6,7 @@ export const blocker: Finding = {
   code: "drain-blocked-by-budget",
   severity: "blocker",
   node: "worker-1",
-  message: "The budget shop/web permits no disruption.",
+  message: "PodDisruptionBudget shop/web allows no disruptions.",
   remedy: "Add a replica to shop/web.",
 };
 
@@ -14,13 +14,13 @@ export const note: Finding = {
   code: "image-unknown",
   severity: "note",
   node: undefined,
-  message: "From here it cannot be told whether there is Talos 1.13.0.",
-  remedy: "Nothing: the nodes pull it first.",
+  message: "Cannot check whether the image exists.",
+  remedy: "The nodes pull it first.",
 };
 
 const changes = summary.hops.flatMap((hop) => hop.changes);
 
-/** A cluster with two hops before it and one drift, with which nothing is wrong. */
+/** Two pending hops and one drifted node, without findings. */
 export const view: View = {
   clusterUid: "0b7c9c52-5d5e-4b63-9d8e-6a5f1f3f9d11",
   plan: {
@@ -40,7 +40,7 @@ export const view: View = {
   findings: [],
 };
 
-/** The same cluster with nothing before it. */
+/** The same cluster with nothing pending. */
 export const idle: View = {
   ...view,
   plan: { changes: [], hops: [], hazards: [], lines: [] },

@@ -82,8 +82,8 @@ describe("the cluster of a command run in a Pulumi project", () => {
       if (pulumi !== "missing, without stack files")
         writeFileSync(join(directory, "Pulumi.prod.yaml"), "");
       const variables = { PATH: directory, HOME: directory, TALOSCONFIG };
-      const place = { directory, files: systemFiles, variables, ...commands[command] };
-      const result = await readRequest(given({ texts }), place).then(
+      const options = { directory, files: systemFiles, variables, ...commands[command] };
+      const result = await readRequest(given({ texts }), options).then(
         (read) =>
           read.kind === "request" && read.request.talosconfig.kind === "path"
             ? basename(read.request.talosconfig.path)

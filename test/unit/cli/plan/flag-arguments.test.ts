@@ -29,7 +29,7 @@ describe("flagArguments", () => {
     });
   });
 
-  it("gives each flag's argument, paths from the folder", () => {
+  it("maps flags to arguments and resolves relative paths", () => {
     const flags = given({
       texts: { talosconfig: "access/talosconfig", talos: "1.13.0", context: "a/b" },
       lists: { nodes: ["cp-1", "cp-2"] },
@@ -42,13 +42,13 @@ describe("flagArguments", () => {
     });
   });
 
-  it("gives nothing where nothing is given", () => {
+  it("returns no arguments without flags", () => {
     assert.deepEqual(flagArguments(given({}), "/srv"), {});
   });
 });
 
 describe("replacedArguments", () => {
-  it("names what a flag stands for", () => {
+  it("lists the arguments that flags override", () => {
     const flags = given({ texts: { talosconfig: "x", "schematic-id": "y" } });
     assert.deepEqual([...replacedArguments(flags)].sort(), [
       "clusterStack",

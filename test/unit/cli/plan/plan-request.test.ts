@@ -17,20 +17,22 @@ function withStack(config: string): Readonly<Record<string, string>> {
   return { ...project, "/srv/stacks/Pulumi.dev.yaml": config };
 }
 
-const ask = (
+const readWith = (
   texts: Readonly<Record<string, string>>,
   files: Readonly<Record<string, string>> = {},
   lists: Readonly<Record<string, readonly string[]>> = {},
 ) => readRequest(given({ texts, lists }), { directory: "/srv", files: memoryFiles(files) });
 
-async function requestOf(...parts: Parameters<typeof ask>): Promise<Request> {
-  const read = await ask(...parts);
+async function requestOf(...parts: Parameters<typeof readWith>): Promise<Request> {
+  const read = await readWith(...parts);
   if (read.kind === "invalid") throw new Error(JSON.stringify(read.validationErrors));
   return read.request;
 }
 
-async function validationErrorsOf(...parts: Parameters<typeof ask>): Promise<readonly string[]> {
-  const read = await ask(...parts);
+async function validationErrorsOf(
+  ...parts: Parameters<typeof readWith>
+): Promise<readonly string[]> {
+  const read = await readWith(...parts);
   if (read.kind === "request") return [];
   return read.validationErrors.map(({ property, reason }) => `${property} ${reason}`);
 }
@@ -62,7 +64,7 @@ describe("readRequest", () => {
     assert.equal(request.drain.timeoutMs, 60_000);
   });
 
-  it("lets a flag stand above a setting", async () => {
+  it("lets a flag override a setting", async () => {
     const texts = { ...stackFile, talos: "1.13.0", talosconfig: "mine" };
     const secret = stack.replace("access/talosconfig", "{ secure: v1:abc }");
     const request = await requestOf(texts, withStack(secret));
@@ -75,7 +77,7 @@ describe("readRequest", () => {
     assert.ok(withoutArguments("backup").settings.includes("nodes"));
   });
 
-  it("passes over settings that do not count, though they are wrong or secret", async () => {
+  it("ignores settings that the command does not need, even invalid or secret ones", async () => {
     const config = `
 config:
   cluster:talosVersion: latest
@@ -93,23 +95,23 @@ config:
     assert.deepEqual(read.request.talosconfig, { kind: "path", path: "/srv/talosconfig" });
   });
 
-  it("names what is missing, and where it may be written", async () => {
+  it("reports missing arguments and where to set them", async () => {
     assert.deepEqual(await validationErrorsOf({}), [
-      "--talos is required unless --upgrade-type is k8s: write --talos <version>, or --stack with a stack that has it",
-      "--kubernetes is required unless --upgrade-type is os: write --kubernetes <version>, or --stack with a stack that has it",
-      "--talosconfig is required: write --talosconfig <file>, or --stack with a stack that has it",
+      "--talos is required unless --upgrade-type is k8s: pass --talos <version>, or --stack with a stack that sets it",
+      "--kubernetes is required unless --upgrade-type is os: pass --kubernetes <version>, or --stack with a stack that sets it",
+      "--talosconfig is required: pass --talosconfig <file>, or --stack with a stack that sets it",
     ]);
     assert.deepEqual(await validationErrorsOf({ "upgrade-type": "os", talosconfig: "x" }), [
-      "--talos is required unless --upgrade-type is k8s: write --talos <version>, or --stack with a stack that has it",
+      "--talos is required unless --upgrade-type is k8s: pass --talos <version>, or --stack with a stack that sets it",
     ]);
     const alone = withStack("config: { cluster:talosVersion: 1.13.0 }");
     assert.deepEqual(await validationErrorsOf(stackFile, alone), [
-      "--kubernetes is required unless --upgrade-type is os: write --kubernetes <version>, or set it in stacks/Pulumi.dev.yaml",
-      "--talosconfig is required: write --talosconfig <file>, or set it in stacks/Pulumi.dev.yaml",
+      "--kubernetes is required unless --upgrade-type is os: pass --kubernetes <version>, or set it in stacks/Pulumi.dev.yaml",
+      "--talosconfig is required: pass --talosconfig <file>, or set it in stacks/Pulumi.dev.yaml",
     ]);
   });
 
-  it("names mistakes by flag or by setting, all at once", async () => {
+  it("reports all validation errors by flag or setting", async () => {
     const wrong = withStack(`
 config:
   cluster:talosVersion: 1.13
@@ -129,7 +131,7 @@ config:
     ]);
   });
 
-  it("sends whoever takes access from another stack to the flag", async () => {
+  it("requires --talosconfig if credentials come from another stack", async () => {
     const other = withStack(`
 config:
   cluster:talosVersion: 1.13.0
@@ -142,19 +144,19 @@ config:
     assert.deepEqual(await validationErrorsOf({ ...stackFile, talosconfig: "mine" }, other), []);
   });
 
-  it("says why a stack's file cannot be used", async () => {
+  it("reports why a stack file is unusable", async () => {
     const problemOf = async (files: Readonly<Record<string, string>>) => {
-      const error = await ask(stackFile, files).catch((thrown: unknown) => thrown);
+      const error = await readWith(stackFile, files).catch((thrown: unknown) => thrown);
       return error instanceof UpgradeError ? [error.code, error.values["problem"]] : error;
     };
     assert.deepEqual(await problemOf(project), ["STACK_FILE_UNUSABLE", "there is no such file"]);
     assert.deepEqual(await problemOf(withStack("config: text")), [
       "STACK_FILE_UNUSABLE",
-      "it has no section config with settings",
+      "it has no config section with settings",
     ]);
   });
 
-  it("remembers secrets that a stack has in clear text, also where they do not belong", async () => {
+  it("registers plain-text secrets for redaction, in any setting", async () => {
     const config = `${stack.replace("access/talosconfig", "https://me:stack-one@example.org/")}
   cluster:hooks: '{"afterNode":[{"webhook":"https://chat.example.org/hooks/stack-two"}]}'
 `;
@@ -163,30 +165,27 @@ config:
     assert.doesNotMatch(redact(JSON.stringify(request)), /stack-one|stack-two/);
   });
 
-  it("leaves out what the stack's program does not read, and says so", async () => {
-    const folder = mkdtempSync(join(tmpdir(), "program-"));
+  it("ignores settings that the program does not read, with a notice", async () => {
+    const directory = mkdtempSync(join(tmpdir(), "program-"));
     const program = 'import "pulumi-talos-upgrade"; config.get("talosVersion"); get("domain");';
-    writeFileSync(join(folder, "index.ts"), program);
+    writeFileSync(join(directory, "index.ts"), program);
     const lines: string[] = [];
     const read = await readRequest(given({ texts: { ...stackFile, kubernetes: "1.35.1" } }), {
-      directory: folder,
+      directory: directory,
       files: memoryFiles({
-        [join(folder, "Pulumi.yaml")]: "name: cluster",
-        [join(folder, "stacks/Pulumi.dev.yaml")]:
+        [join(directory, "Pulumi.yaml")]: "name: cluster",
+        [join(directory, "stacks/Pulumi.dev.yaml")]:
           `${stack}  cluster:domain: example.org\n  cluster:worker: {}\n`,
       }),
       progress: { line: (line) => lines.push(line) },
     });
-    rmSync(folder, { recursive: true });
+    rmSync(directory, { recursive: true });
     assert.equal(read.kind, "request");
     assert.deepEqual(
       [read.request.talosVersion, read.request.drain.timeoutMs],
       ["1.12.0", 300_000],
     );
-    assert.match(
-      lines.join("\n"),
-      /^Left out, .*: kubernetesVersion, drain, worker\. To pass on all/,
-    );
+    assert.match(lines.join("\n"), /^Ignoring settings .*: kubernetesVersion, drain, worker\. /);
   });
 
   it("finds a talosconfig where talosctl does, unless a flag or a stack names one", async () => {
@@ -196,8 +195,8 @@ config:
       texts: Readonly<Record<string, string>> = {},
     ) => {
       const files = memoryFiles({ ...withStack(stack), ...usual });
-      const asked = given({ texts: { talos: "1.13.0", kubernetes: "1.35.1", ...texts } });
-      const read = await readRequest(asked, { directory: "/srv", files, variables });
+      const parsed = given({ texts: { talos: "1.13.0", kubernetes: "1.35.1", ...texts } });
+      const read = await readRequest(parsed, { directory: "/srv", files, variables });
       assert.equal(read.kind, "request");
       return read.request.talosconfig.kind === "path" && read.request.talosconfig.path;
     };
@@ -210,9 +209,9 @@ config:
   });
 
   describe("with --stack", () => {
-    const folder = mkdtempSync(join(tmpdir(), "pulumi-"));
+    const directory = mkdtempSync(join(tmpdir(), "pulumi-"));
     const talosconfig = "contexts: { dev: { key: c2VjcmV0LWtleS1vZi1kZXY= } }";
-    const told = {
+    const config = {
       "cluster:talosVersion": { value: "1.13.0", secret: false },
       "cluster:kubernetesVersion": { value: "1.30.10", secret: false },
       "cluster:talosconfig": { value: talosconfig, secret: true },
@@ -220,24 +219,24 @@ config:
     };
     const program = `#!/bin/sh\n[ "$*" = "config --json --show-secrets --non-interactive --stack dev" ] || { echo "error: no stack" >&2; exit 1; }\n`;
     writeFileSync(
-      join(folder, "pulumi"),
-      `${program}/bin/cat <<'END'\n${JSON.stringify(told)}\nEND\n`,
+      join(directory, "pulumi"),
+      `${program}/bin/cat <<'END'\n${JSON.stringify(config)}\nEND\n`,
       { mode: 0o700 },
     );
-    const askStack = (name: string | undefined) =>
+    const readFromStack = (name: string | undefined) =>
       readRequest(given({ texts: name === undefined ? {} : { stack: name } }), {
-        directory: folder,
-        files: memoryFiles({ [join(folder, "Pulumi.yaml")]: "name: cluster" }),
-        variables: { PATH: folder },
+        directory: directory,
+        files: memoryFiles({ [join(directory, "Pulumi.yaml")]: "name: cluster" }),
+        variables: { PATH: directory },
         isStackWanted: true,
       });
 
     after(() => {
-      rmSync(folder, { recursive: true });
+      rmSync(directory, { recursive: true });
     });
 
-    it("has pulumi read the settings, secrets too", async () => {
-      const read = await askStack("dev");
+    it("reads settings and secrets through pulumi", async () => {
+      const read = await readFromStack("dev");
       assert.equal(read.kind, "request");
       const { kubernetesVersion, drain } = read.request;
       assert.deepEqual(read.request.talosconfig, { kind: "content", content: talosconfig });
@@ -245,12 +244,12 @@ config:
       assert.equal(redact("it says c2VjcmV0LWtleS1vZi1kZXY="), "it says [redacted]");
     });
 
-    it("says why pulumi fails", async () => {
-      await assert.rejects(askStack("prod"), /the stack prod: pulumi .*: error: no stack/);
+    it("reports pulumi's error", async () => {
+      await assert.rejects(readFromStack("prod"), /the stack prod: pulumi .*: error: no stack/);
     });
   });
 
-  it("says nothing of a backup folder: it takes no backup", async () => {
+  it("does not check the backup directory, because it takes no backup", async () => {
     const temporary = withStack(`${stack}  cluster:backup: { directory: /tmp/backups }\n`);
     assert.equal((await requestOf(stackFile, temporary)).backupDirectory, "/tmp/backups");
   });

@@ -9,7 +9,7 @@ import {
 import { UpgradeError } from "../../../../provider/errors/upgrade-error";
 import { memoryFiles } from "./memory-files";
 
-/** Which of the settings are what to a program that names "domain", "drain" and "worker". */
+/** Classifies some settings for a program that mentions "domain", "drain" and "worker". */
 function usesIn(program: { takesAll: boolean; own?: string } | undefined): Record<string, string> {
   const names = (setting: string) => ["domain", "drain", "worker"].includes(setting);
   const sources = program && {
@@ -24,21 +24,21 @@ function usesIn(program: { takesAll: boolean; own?: string } | undefined): Recor
 describe("useOf", () => {
   const access = { talosconfigPath: "argument" };
 
-  it("takes what nearly is an argument for one where no program tells", () => {
+  it("treats near misses as misspelt arguments if the program is unknown", () => {
     const near = { worker: "argument", drains: "argument" };
     const own = { domain: "own", region: "own" };
     const expected = { drain: "argument", timeouts: "argument", ...access, ...near, ...own };
     assert.deepEqual(usesIn(undefined), expected);
   });
 
-  it("knows what a program reads itself, and what it never reads", () => {
+  it("separates the program's own settings from those it never reads", () => {
     const never = { timeouts: "none", drains: "none" };
     const own = { domain: "own", region: "own", worker: "own" };
     const expected = { drain: "argument", ...access, ...never, ...own };
     assert.deepEqual(usesIn({ takesAll: false }), expected);
   });
 
-  it("knows what a program that takes all settings keeps for itself", () => {
+  it("recognises the own settings of a program that passes on all others", () => {
     const misspelt = { region: "argument", drains: "argument", worker: "argument" };
     const own = { drain: "own", domain: "own" };
     const expected = { timeouts: "argument", ...access, ...misspelt, ...own };
@@ -69,7 +69,7 @@ describe("findProject", () => {
     });
   });
 
-  it("counts paths from where Pulumi runs the program: the folder of main", async () => {
+  it("uses the directory of main as the program directory", async () => {
     const directoryWith = async (main: string) =>
       (await find({ "/srv/Pulumi.yaml": `name: a\nmain: ${main}` })).directory;
     assert.equal(await directoryWith("program.js"), "/srv");
@@ -79,10 +79,10 @@ describe("findProject", () => {
     assert.equal(await directoryWith('""'), "/srv");
   });
 
-  it("says when there is no project, or none that can be read", async () => {
+  it("reports a missing or unreadable project", async () => {
     assert.deepEqual(await problemOf({}), {
       path: "/srv/cluster/stacks/Pulumi.dev.yaml",
-      problem: "there is no Pulumi.yaml in its folder or above it",
+      problem: "there is no Pulumi.yaml in its directory or any parent directory",
     });
     for (const text of ["", "[", "name: 3", "main: a"]) {
       assert.deepEqual(await problemOf({ "/srv/Pulumi.yaml": text }), {
@@ -105,7 +105,7 @@ const reasonsOf = (...parts: Parameters<typeof read>) =>
   read(...parts).validationErrors.map(({ property, reason }) => `${property} ${reason}`);
 
 describe("stackArguments", () => {
-  it("counts paths from the program's folder", () => {
+  it("resolves paths against the program directory", () => {
     const settings = {
       talosconfigPath: plain("access/talosconfig"),
       kubeconfigPath: plain("/etc/kubeconfig"),
@@ -138,7 +138,7 @@ describe("stackArguments", () => {
     });
   });
 
-  it("says what to pass instead of secrets and of another stack's outputs", () => {
+  it("names the flag to pass instead of a secret or a stack reference", () => {
     const settings = { talosconfig: secure, talosVersion: secure, backup: secure };
     assert.deepEqual(reasonsOf(settings), [
       "talosconfig is a secret, which only Pulumi can read: pass --talosconfig <file>",
@@ -150,7 +150,7 @@ describe("stackArguments", () => {
     ]);
   });
 
-  it("says nothing of settings that a flag stands for, and passes over what the stack's outputs are called", () => {
+  it("skips overridden settings and clusterStackOutputs", () => {
     const settings = {
       talosconfig: secure,
       clusterStack: plain("org/project/prod"),
@@ -181,7 +181,7 @@ describe("readStackSettings", () => {
     return read.kind === "unusable" ? read.problem : undefined;
   };
 
-  it("reads the project's settings as the program gets them: single values as written, lists and objects whole", () => {
+  it("reads scalars as written, and parses lists and objects", () => {
     const text = `
 encryptionsalt: v1:abc
 config:
@@ -203,18 +203,18 @@ config:
     });
   });
 
-  it("takes names without namespace for the project's (pulumi v3.259.0 sdk/go/common/workspace/loaders.go)", () => {
+  it("assigns keys without a namespace to the project (pulumi v3.259.0 sdk/go/common/workspace/loaders.go)", () => {
     assert.deepEqual(settingsOf("config: { talosVersion: 1.13.0, aws:region: eu }"), {
       talosVersion: "1.13.0",
     });
   });
 
-  it("takes the namespace that names the versions where the project's names none", () => {
+  it("falls back to the namespace that sets the versions", () => {
     const text = "config: { project:domain: a, cluster:talosVersion: 1.13.0, cluster:nodes: [a] }";
     assert.deepEqual(settingsOf(text), { talosVersion: "1.13.0", nodes: ["a"] });
   });
 
-  it("knows secrets, also inside of lists and objects", () => {
+  it("detects secrets, including nested ones", () => {
     const text = `
 config:
   project:talosconfig: { secure: v1:xyz }
@@ -230,14 +230,14 @@ config:
     });
   });
 
-  it("says why a text is no configuration", () => {
+  it("reports why a file is not a stack configuration", () => {
     assert.equal(problemOf("config: ["), "it is not readable YAML: line 1, column 10 (bad indent)");
     for (const text of ["", "a", "other: 1", "config:", "config: text", "config: []"]) {
-      assert.equal(problemOf(text), "it has no section config with settings", text);
+      assert.equal(problemOf(text), "it has no config section with settings", text);
     }
   });
 
-  it("refuses settings that hold themselves or nest without end", () => {
+  it("rejects circular aliases and excessive nesting", () => {
     assert.equal(problemOf("config: &a [*a]"), "it is not readable YAML");
     assert.equal(problemOf("config: *nobody"), "it is not readable YAML");
     assert.equal(problemOf("[".repeat(10_000)), "it is nested too deeply");

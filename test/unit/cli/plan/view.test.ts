@@ -22,7 +22,7 @@ describe("viewOf", () => {
   const snapshot = withNode(buildSnapshot(), "demo-worker-1", { talosVersion: "1.11.6" });
   const request = buildRequest();
 
-  it("holds plan, drift and findings of a look, blockers first", () => {
+  it("contains the plan, drift and findings, blockers first", () => {
     const planned = makePlan(snapshot, request);
     const findings = [note, warning, blocker];
     assert.deepEqual(viewOf({ snapshot, planned, recorded: [], findings }, request), {
@@ -40,7 +40,7 @@ describe("viewOf", () => {
     });
   });
 
-  it("holds the reasons of a refusal", () => {
+  it("contains the refusals", () => {
     const downgrade = buildRequest({ kubernetesVersion: "1.33.0" });
     const planned = makePlan(snapshot, downgrade);
     const { refusals } = viewOf({ snapshot, planned, recorded: [], findings: [] }, downgrade);
@@ -49,7 +49,7 @@ describe("viewOf", () => {
 });
 
 describe("verdictOf", () => {
-  it("tells nothing, pending and refused apart", () => {
+  it("distinguishes nothing, pending and refused", () => {
     assert.equal(verdictOf(idle), "nothing");
     assert.equal(verdictOf({ ...idle, findings: [note, warning] }), "nothing");
     const underWay: Finding = { ...warning, code: "upgrade-under-way" };
@@ -70,9 +70,9 @@ describe("describeView", () => {
 hop 1 of 2: Kubernetes 1.34.1 → 1.35.1
 
 Findings
-blocker  [worker-1] The budget shop/web permits no disruption. Add a replica to shop/web. (drain-blocked-by-budget)
-warning  From here it cannot be told whether there is Talos 1.13.0. Nothing: the nodes pull it first. (image-unknown)
-note     From here it cannot be told whether there is Talos 1.13.0. Nothing: the nodes pull it first. (image-unknown)
+blocker  [worker-1] PodDisruptionBudget shop/web allows no disruptions. Add a replica to shop/web. (drain-blocked-by-budget)
+warning  Cannot check whether the image exists. The nodes pull it first. (image-unknown)
+note     Cannot check whether the image exists. The nodes pull it first. (image-unknown)
 `,
     );
   });
@@ -88,12 +88,12 @@ Drift
     );
   });
 
-  it("says nothing where only refusals are to be told", () => {
+  it("prints nothing if there are only refusals", () => {
     const refused = { ...idle, drift: [], refusals: [refusal] };
     assert.equal(describeView(refused, plainPaint), "");
   });
 
-  it("says the same in colours", () => {
+  it("prints the same text with colours", () => {
     const seen = { ...view, findings: [blocker, note] };
     const coloured = describeView(seen, colouredPaint);
     assert.ok(coloured.includes("\u001b[31mblocker\u001b[39m"));
@@ -102,7 +102,7 @@ Drift
 });
 
 describe("describeBlockers", () => {
-  it("counts what forbids the plan", () => {
+  it("counts the blockers", () => {
     assert.equal(describeBlockers({ ...view, findings: [note] }, plainPaint), "");
     assert.equal(
       describeBlockers(
@@ -115,7 +115,7 @@ describe("describeBlockers", () => {
 });
 
 describe("viewAsJson", () => {
-  it("tells everything that is seen", () => {
+  it("includes every field", () => {
     const nearest = { talos: "1.12.4", kubernetes: "1.35.1" };
     const seen = {
       ...view,
@@ -146,8 +146,8 @@ describe("viewAsJson", () => {
       ],
       hazards: ["control-plane-downtime"],
       refusals: [
-        { code: "CONTROL_PLANE_DOWNTIME", message: "It would stand still.", nearest: null },
-        { code: "CONTROL_PLANE_DOWNTIME", message: "It would stand still.", nearest },
+        { code: "CONTROL_PLANE_DOWNTIME", message: "The API would be down.", nearest: null },
+        { code: "CONTROL_PLANE_DOWNTIME", message: "The API would be down.", nearest },
       ],
       drift: [{ node: "worker-1", text: "lagging: Talos 1.11.6, most nodes run 1.12.0" }],
       findings: [blocker, { ...note, node: null }],

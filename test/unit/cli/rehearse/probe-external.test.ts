@@ -37,9 +37,9 @@ describe("tryOutside", () => {
     assert.deepEqual(
       tried.map(({ isGood, text, remedy }) => [isGood, text, remedy]),
       [
-        [true, "webhook chat.example has a test message", ""],
-        [false, "webhook gone.example answers 404", "correct hooks.afterRun[1]"],
-        [true, "Alertmanager alerts.example takes silences", ""],
+        [true, "webhook chat.example accepted a test message", ""],
+        [false, "webhook gone.example returned HTTP 404", "correct hooks.afterRun[1]"],
+        [true, "Alertmanager alerts.example accepts silences", ""],
       ],
     );
     assert.ok(sent.includes("DELETE http://alerts.example/api/v2/silence/7"), sent.join("\n"));

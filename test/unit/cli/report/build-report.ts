@@ -8,7 +8,7 @@ const system = (talosVersion: string, kubeletVersion: string): NodeSystem => ({
 
 const at = (minute: number): string => `2026-01-03T22:${String(minute).padStart(2, "0")}:00Z`;
 
-/** A run that was killed while w-1 rebooted, and the one that went on with it ten minutes later. */
+/** A run that was killed while w-1 rebooted, and the run that resumed ten minutes later. */
 export function buildReport(changes: Partial<UpgradeReport> = {}): UpgradeReport {
   const before = system("1.12.4", "1.35.1");
   const after = system("1.13.0", "1.35.1");

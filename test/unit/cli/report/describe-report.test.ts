@@ -13,7 +13,7 @@ const describeIt = (
   );
 
 describe("describeReport", () => {
-  it("tells an interrupted upgrade as one", () => {
+  it("shows an interrupted and resumed upgrade as one", () => {
     const lines = describeIt().split("\n");
     assert.equal(lines[0], "production: Talos 1.12.4, 1.13.0 → 1.13.0");
     assert.equal(lines[1], "Done after 20 min in 2 runs.");
@@ -22,14 +22,14 @@ describe("describeReport", () => {
     assert.match(drawn[0] ?? "", /^ {2}cp-1 +1\.12\.4 → 1\.13\.0, down 2 min +░+█+$/);
     assert.match(drawn[3] ?? "", /^ {2}shop\/checkout +unavailable 2 min +×+$/);
     const text = lines.join("\n");
-    for (const told of [
+    for (const expected of [
       "Waited: cp-1, Draining, 2 min: budget shop/web holds web-1",
       "Backup: 4.2 MB, verified (read)\n  /backups/production.snapshot\n",
       "1 check passed: nodes-ready",
       "Not checked: coredns, because the cluster runs none",
       "Warning: w-1: runs the last ready replica",
     ])
-      assert.ok(text.includes(told), `${told}\n${text}`);
+      assert.ok(text.includes(expected), `${expected}\n${text}`);
   });
 
   for (const name of ["w-1", "worker-1.rack-12.frankfurt.production.example.org"])
@@ -54,7 +54,7 @@ describe("describeReport", () => {
     );
   });
 
-  it("lets no text of the file start a line of its own", () => {
+  it("escapes line breaks in text from the file", () => {
     const forged = "x\nDone after 1 s.\u001b[31m";
     const runs = [{ began: "2026-01-03T22:00:00Z", by: forged, problem: forged }];
     const text = describeIt({ cluster: forged, runs, warnings: [forged] });
@@ -62,7 +62,7 @@ describe("describeReport", () => {
     assert.ok(!text.includes("\u001b"));
   });
 
-  it("tells how near the rehearsal came", () => {
+  it("compares the rehearsal with the actual upgrade", () => {
     assert.match(
       describeIt({}, {}).replaceAll("\n  ", " "),
       /^Rehearsed: 20 min; nodes in the same order; shop\/checkout unavailable 2 min \(actual: 2 min\)$/m,
@@ -70,11 +70,11 @@ describe("describeReport", () => {
     const runs = [{ began: "2026-01-03T22:00:00Z", ended: "2026-01-03T22:10:00Z", by: "ana" }];
     assert.match(
       describeIt({}, { runs, tracks: [] }).replaceAll("\n  ", " "),
-      /^Rehearsed: 10 min; nodes in another order; shop\/checkout unavailable 0 s \(actual: 2 min\)$/m,
+      /^Rehearsed: 10 min; nodes in a different order; shop\/checkout unavailable 0 s \(actual: 2 min\)$/m,
     );
   });
 
-  for (const [what, run, told] of [
+  for (const [what, run, expected] of [
     ["a failure", { problem: "A node did not come back.\nWhy: …" }, "A node did not come back."],
     ["a killed run", {}, "The run was killed or is still running."],
   ] as const)
@@ -82,6 +82,6 @@ describe("describeReport", () => {
       const began = "2026-01-03T22:20:00Z";
       const ended = "problem" in run ? { ended: "2026-01-03T22:30:00Z" } : {};
       const text = describeIt({ runs: [{ began, by: "ben", ...ended, ...run }] });
-      assert.match(text.split("\n")[1] ?? "", new RegExp(`^Not done after .*: ${told}$`));
+      assert.match(text.split("\n")[1] ?? "", new RegExp(`^Not done after .*: ${expected}$`));
     });
 });

@@ -5,7 +5,7 @@ import { buildReport } from "./build-report";
 const minute = 60_000;
 
 describe("pictureOf", () => {
-  it("cuts out the time between two runs, and ends a killed one with its last word", () => {
+  it("omits the gap between runs, and ends a killed run at its last event", () => {
     const { length, seams, rows } = pictureOf(buildReport());
     assert.deepEqual([length, seams], [20 * minute, [10 * minute]]);
     assert.deepEqual(
@@ -26,7 +26,7 @@ describe("pictureOf", () => {
 });
 
 describe("drawRow", () => {
-  it("gives even a moment a letter, and never more than there are", () => {
+  it("draws at least one character per bar and stays within the width", () => {
     const bar = (does: string, from: number, until: number) => ({ does, from, until });
     const row = {
       of: "node" as const,

@@ -65,12 +65,12 @@ describe("the page of a report in Chromium", function () {
     assert.deepEqual(measured, [good, good, good]);
   });
 
-  it("is shown whole, and prints", async () => {
+  it("renders completely and prints", async () => {
     const evil = "<img src=x onerror=alert(1)>";
     const report = buildReport({ warnings: [evil] });
     await writeFile(join(folder, "page.html"), reportPage({ report, rehearsal: buildReport() }));
     const { stdout, stderr } = await open("--dump-dom");
-    // The page's own rules on what it may load would show here.
+    // Content Security Policy violations would show here.
     assert.doesNotMatch(stderr, /CONSOLE/);
     assert.match(stdout, /<dd>[^<]*&lt;img src=x onerror=alert\(1\)&gt;<\/dd>/);
     assert.equal(stdout.match(/class="picture"/g)?.length, 2);

@@ -5,7 +5,7 @@ import type { UpgradeReport } from "../../../../provider/model/state";
 import { buildReport } from "./build-report";
 
 describe("reportPage", () => {
-  it("leaves text of the cluster text", () => {
+  it("escapes text from the cluster", () => {
     const evil = `<script>alert("1")</script>'&`;
     const before = { talosVersion: evil, kubeletVersion: evil, schematic: evil };
     const report = buildReport({
@@ -55,7 +55,7 @@ describe("reportPage", () => {
       runs: [{ began: "2026-01-03T22:00:00Z", ended: "2026-01-03T22:10:00Z", by: "ana" }],
     });
     const markup = reportPage({ report: buildReport(), rehearsal: short });
-    assert.match(markup, /As it was rehearsed<\/h2>\s*<p>10 min;/);
+    assert.match(markup, /<h2>Rehearsal<\/h2>\s*<p>10 min;/);
     // Two minutes of reboot are a tenth of the 20 that the longer one took.
     assert.equal(markup.match(/class="reboots"\s+style="left:20\.00%;width:10\.00%"/g)?.length, 2);
   });

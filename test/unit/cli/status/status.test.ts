@@ -47,46 +47,46 @@ describe("status", () => {
     const asked = { ...request, backupDirectory: sim.folder };
     return readStatus(asked, isAsked, dependencies);
   };
-  const tell = async (...given: Parameters<typeof read>): Promise<string> =>
+  const render = async (...given: Parameters<typeof read>): Promise<string> =>
     describeStatus(await read(...given), sim.now);
 
-  it("tells what runs, that nobody upgrades it, and what is pending", async () => {
-    const lines = (await tell()).split("\n");
+  it("shows the running versions, that no upgrade is running, and pending changes", async () => {
+    const lines = (await render()).split("\n");
     assert.match(lines[0] ?? "", /^Running: Talos 1\.12\.0, Kubernetes 1\.34\.1 on \d+ nodes\.$/);
     assert.equal(lines[1], "Nobody is upgrading it.");
     assert.match(lines[2] ?? "", /^Pending: 2 hops, .*Talos 1\.12\.0 → 1\.13\.0\.$/);
     assert.equal(lines[3], "No etcd backup of it was found.");
     assert.equal(sim.calls.closed, 1);
     const reached = buildRequest({ talosVersion: "1.12.0", kubernetesVersion: "1.34.1" });
-    assert.match(await tell(true, reached), /\nNothing is pending\.\n/);
-    assert.match(await tell(false), /\nPending: unknown without the requested versions/);
+    assert.match(await render(true, reached), /\nNothing is pending\.\n/);
+    assert.match(await render(false), /\nPending: unknown without the requested versions/);
   });
 
-  it("tells which store cannot be read, and then not that there is no backup", async () => {
+  it("reports an unreadable store instead of a missing backup", async () => {
     const request = buildRequest();
     const stores = [{ kind: "module", module: "gone", options: {} }] as const;
-    const told = await tell(true, {
+    const text = await render(true, {
       ...request,
       backupKeeping: { ...request.backupKeeping, stores },
     });
-    assert.match(told, /\nCannot tell whether it has an etcd backup\.\ngone cannot be read: /);
+    assert.match(text, /\nCannot determine whether it has an etcd backup\.\ngone cannot be read: /);
   });
 
-  it("tells who is at work, on what, and at which step", async () => {
+  it("shows the holder, its operations in flight and its step", async () => {
     const run = { who: "alice", host: "laptop", stack: "dev", processId: 4711, runId: "8f2a" };
     const record = recordText(buildRecord({ run }));
     const annotations = { [inFlightMark]: "demo-worker-1", [recordMark]: record };
     const { leases } = await heldLease({ annotations, renewedAt: sim.now });
-    const told = await tell(true, buildRequest(), leases);
-    assert.match(told, /held by alice@laptop[^]*In flight: demo-worker-1/);
-    assert.match(told, /At step "Upgrade the workers"/);
+    const text = await render(true, buildRequest(), leases);
+    assert.match(text, /held by alice@laptop[^]*In flight: demo-worker-1/);
+    assert.match(text, /At step "Upgrade the workers"/);
   });
 
-  it("tells of a run that did not end well", async () => {
+  it("reports an unfinished run", async () => {
     const { clusterUid } = sim.snapshot;
     await sim.leases.create(freeLease(buildRecord({ clusterUid })));
-    assert.match(await tell(), /Nobody is upgrading it\.\nThe previous run did not finish: /);
-    assert.doesNotMatch(await tell(), /This run/);
+    assert.match(await render(), /Nobody is upgrading it\.\nThe previous run did not finish: /);
+    assert.doesNotMatch(await render(), /This run/);
   });
 
   const progress = progressText({

@@ -90,7 +90,7 @@ describe("versions, on a cluster", () => {
     );
   });
 
-  it("names the hazard that lifts a blocking advisory, until it is allowed", async () => {
+  it("names the hazard that overrides a blocking advisory, until it is allowed", async () => {
     const fields = { to: "1.12.x", severity: "blocker", hazard: "force-drain" };
     put("matrix.json", JSON.stringify({ advisories: [advisory("liftable", fields)] }));
     put(file, `${access}  p:supportMatrix: matrix.json\n`);
