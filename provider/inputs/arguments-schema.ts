@@ -33,7 +33,7 @@ const seconds = z.unknown().transform((value, context) => {
 const parallel = z.unknown().transform((value, context) => {
   const parsed = readParallelism(value);
   if (parsed !== undefined) return parsed;
-  context.addIssue('must be a whole number from 1 on, or a share from "1%" to "100%"');
+  context.addIssue('must be a positive integer, or a percentage from "1%" to "100%"');
   return z.NEVER;
 });
 
@@ -70,7 +70,7 @@ const installerImage = text.superRefine((value, context) => {
   context.addIssue(imageError(value.trim()));
 });
 
-/** What is wrong with a text that is no image reference. */
+/** Explains why a string is not an image reference. */
 function imageError(value: string): string {
   const scheme = /^[a-z]+:\/\//i.exec(value)?.[0];
   if (scheme !== undefined) return `is a registry path, not a URL: write it without ${scheme}`;
@@ -99,18 +99,18 @@ const labelSelector = text.superRefine((value, context) => {
 
 const workerGroups = z
   .array(labelSelector, { error: "must be a list of label selectors" })
-  .min(1, "has no group: leave it out to upgrade the workers in the order of their names");
+  .min(1, "is empty: omit it to upgrade the workers in order of their names");
 
 const group = { error: "must be an object" };
 
-/** All arguments, after unknown and absent values were taken out. Unknown names are issues. */
+/** Validates the arguments after unknown and absent values are removed. Unrecognized names are errors. */
 export const argumentsSchema = z.strictObject({
   talosVersion: z.unknown().optional(),
   kubernetesVersion: z.unknown().optional(),
   upgradeType: upgradeType.optional(),
   talosconfig: accessContent("talosconfigPath").optional(),
   talosconfigPath: accessPath("talosconfig").optional(),
-  // The resource makes a talosconfig of these: what comes here stands beside one.
+  // The resource converts these to a talosconfig, so they arrive here only if they conflict with one.
   clientConfiguration: z.unknown().optional(),
   endpoints: z.unknown().optional(),
   context: text.optional(),
@@ -122,7 +122,7 @@ export const argumentsSchema = z.strictObject({
   factory: factory.optional(),
   nodes: z
     .array(text, { error: "must be a list of node names or addresses" })
-    .min(1, "has no node: leave it out to upgrade every discovered node")
+    .min(1, "is empty: omit it to upgrade every discovered node")
     .optional(),
   profile: path.optional(),
   profileSchematic: flag.optional(),
@@ -194,12 +194,12 @@ export const argumentsSchema = z.strictObject({
 
 export type Arguments = z.output<typeof argumentsSchema>;
 
-/** The arguments with the types that the schema expects. Unknown and invalid values stay as they are. */
+/** Converts the arguments to the types that the schema expects. Unknown and invalid values are unchanged. */
 export function coerceArguments(given: Known): Known {
   return coerce(argumentsSchema, given) as Known;
 }
 
-/** Names of the arguments by the path of the group, or list of groups, that holds them. The empty path is the top. */
+/** Argument names, keyed by the path of the object or list that contains them. The empty path is the top level. */
 export const argumentNames: Readonly<Record<string, readonly string[]>> = {
   "": Object.keys(argumentsSchema.shape),
   ...Object.fromEntries(
@@ -224,7 +224,7 @@ export const argumentNames: Readonly<Record<string, readonly string[]>> = {
 export function accessContent(pathName: string) {
   return (
     text
-      // What a shell passes on byte by byte of a file that PowerShell wrote.
+      // PowerShell writes UTF-16 files, which a shell passes on byte by byte.
       .refine(
         (value) => !value.includes("\0"),
         "is UTF-16: save the file as UTF-8, then set it again",
@@ -236,7 +236,7 @@ export function accessContent(pathName: string) {
   );
 }
 
-/** The path of such a file. */
+/** The path of a talosconfig or kubeconfig. `contentName` is the argument for its content. */
 export function accessPath(contentName: string) {
   return text.refine(
     (value) => !isContent(value),

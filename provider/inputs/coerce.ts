@@ -40,7 +40,7 @@ function trimLine(text: string): string {
   return text.includes("\n") ? text : trimInvisible(text);
 }
 
-/** Not a decimal, since YAML has read `1.10` as 1.1. `directory: false` does not name a directory either. */
+/** Decimals are not converted, because YAML has already read `1.10` as 1.1. A boolean is not a valid path either. */
 function coerceText(value: unknown, isPath: boolean): unknown {
   const isExact = Number.isSafeInteger(value) || (typeof value === "boolean" && !isPath);
   return isExact ? String(value) : value;
@@ -75,7 +75,7 @@ function itemsOf(value: unknown, name: string, isOfText: boolean): readonly unkn
   if (typeof value === "number") return [value];
   if (typeof value !== "string") return undefined;
   if (nameLists.has(name)) return splitNames(value);
-  // `sleep 30` is a line for a shell, and no shell reads a command.
+  // `sleep 30` is a shell command line, but commands do not run in a shell.
   const isAmbiguous = value.trimStart().startsWith("[") || (name === "command" && /\s/.test(value));
   return isAmbiguous ? undefined : [value];
 }

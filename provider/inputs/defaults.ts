@@ -9,7 +9,7 @@ import type {
 
 const minute = 60_000;
 
-/** Long enough for a large cluster to settle; `talosctl health` itself waits 20 minutes by default. */
+/** Long enough for a large cluster to stabilize. `talosctl health` waits 20 minutes by default. */
 export const defaultTimeouts: Timeouts = {
   healthMs: 5 * minute,
   backupMs: 10 * minute,
@@ -21,7 +21,7 @@ export const defaultTimeouts: Timeouts = {
   runMs: undefined,
 };
 
-/** Bridges the reboot of an API server's node, and does not block the cluster for long after a killed run. */
+/** The duration outlasts the reboot of an API server's node, but a killed run does not block the cluster for long. */
 export const defaultLease: LeaseRequest = {
   namespace: "kube-system",
   name: "pulumi-talos-upgrade",
@@ -30,8 +30,8 @@ export const defaultLease: LeaseRequest = {
 };
 
 /**
- * An evicted pod without a controller is lost for good, while a reboot would bring it back. Data of emptyDir
- * volumes is meant to be lost (Kubernetes, Volumes: emptyDir).
+ * An evicted pod without a controller is lost permanently, whereas it would restart after a reboot. emptyDir data is
+ * ephemeral by design (Kubernetes, Volumes: emptyDir).
  */
 export const defaultDrain: DrainRequest = {
   timeoutMs: 5 * minute,
@@ -42,10 +42,10 @@ export const defaultDrain: DrainRequest = {
 
 export const defaultWorkersParallel: Parallelism = { kind: "count", count: 1 };
 
-/** As talosctl's own (v1.9 to v1.14 cmd/talosctl/cmd/talos/upgrade.go). */
+/** The default of talosctl (v1.9 to v1.14 cmd/talosctl/cmd/talos/upgrade.go). */
 export const defaultRebootMode: RebootMode = "default";
 
-/** In the backup folder alone, unencrypted, and for good. */
+/** Only in the backup directory, unencrypted, and never deleted. */
 export const defaultBackupKeeping: Request["backupKeeping"] = {
   stores: [],
   required: 1,
@@ -54,15 +54,15 @@ export const defaultBackupKeeping: Request["backupKeeping"] = {
   retention: undefined,
 };
 
-/** A snapshot that opens may still be another cluster's, or of last week: it is read and compared. */
+/** A snapshot that opens may still be stale or from another cluster, so its contents are compared with the cluster. */
 export const defaultBackupProof: Request["backupProof"] = "read";
 
 export const defaultUpgradeType: Request["upgradeType"] = "both";
 
-/** A run that does not name it must not end, or wait, where it did not before. */
+/** Only warns, so that existing programs do not start to fail or wait. */
 export const defaultStorage: Request["storage"] = "warn";
 
 export const defaultOnUnreachable: Request["onUnreachable"] = "warn";
 
-/** Beside the program, so that it lives as long as the stack's own files. */
+/** Relative to the Pulumi program, so that it lasts as long as the stack's own files. */
 export const defaultBackupFolder = "talos-backups";

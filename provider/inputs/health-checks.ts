@@ -11,36 +11,36 @@ import { type LabelSelector, parseLabelSelector } from "../model/kubernetes-obje
 import { parseAlertMatcher } from "./alert-matcher";
 import { text } from "./fields";
 
-/** As the best-known upgrader inside a cluster has it, so that its checks work here as they stand. */
+/** The same default as tuppr, so that its health checks work here unchanged. */
 const defaultCheckTimeoutMs = 600_000;
 
-/** `10m`, `90s`, `1h30m`, as Go writes them; in milliseconds. */
+/** Parses a Go duration, such as `10m`, `90s` or `1h30m`, to milliseconds. */
 const duration = z.unknown().transform((value, context) => {
-  const [whole, hours = 0, minutes = 0, seconds = 0] =
+  const [match, hours = 0, minutes = 0, seconds = 0] =
     /^(?:(\d{1,4})h)?(?:(\d{1,5})m)?(?:(\d{1,6})s)?$/.exec(
       typeof value === "string" ? value : "",
     ) ?? [];
   const ms = ((Number(hours) * 60 + Number(minutes)) * 60 + Number(seconds)) * 1000;
-  if (whole !== undefined && ms > 0) return ms;
+  if (match !== undefined && ms > 0) return ms;
   context.addIssue('must be a duration such as "10m" or "90s"');
   return z.NEVER;
 });
 
-/** A program with its arguments, which no shell reads. */
+/** An executable and its arguments. It does not run in a shell. */
 const command = z
   .array(text, {
-    error: 'must be a list of a program and its arguments, such as ["sh", "-c", "…"]',
+    error: 'must be a list of an executable and its arguments, such as ["sh", "-c", "…"]',
   })
-  .min(1, "has no program");
+  .min(1, "has no executable");
 
-const webAddress = text.refine(
+const httpUrl = text.refine(
   (value) => URL.canParse(value) && /^https?:$/.test(new URL(value).protocol),
-  "must be an address that begins with https:// or http://",
+  "must be a URL that begins with https:// or http://",
 );
 
 const labels = z.record(z.string(), z.string());
 
-/** As kubectl's `-l` takes it, or as Kubernetes writes it. */
+/** A label selector, in the syntax of `kubectl -l` or as a Kubernetes LabelSelector object. */
 export const chosenLabels = z.union(
   [
     text.transform((value, context): LabelSelector => {
@@ -76,7 +76,7 @@ const limit = z.number({ error: "must be a number" });
 
 const prometheus = z.strictObject(
   {
-    url: webAddress,
+    url: httpUrl,
     query: text,
     expect: z.union(
       [
@@ -111,7 +111,7 @@ export const healthCheck = z.strictObject(
   { error: "must be an object" },
 );
 
-/** Conditions of the user's own, each of one kind. */
+/** User-defined health checks. Each has exactly one type. */
 export const healthChecks = z.array(healthCheck.transform(toHealthCheck), {
   error: "must be a list of health checks",
 });
@@ -125,8 +125,8 @@ function toHealthCheck(
     timeoutMs: given.timeout ?? defaultCheckTimeoutMs,
     skipAfterHooks: given.skipAfterPreHooks ?? false,
   };
-  const { apiVersion, kind, name, namespace, labelSelector: chosen, expr } = given;
-  const ofObject = { apiVersion, kind, name, namespace, labelSelector: chosen, expr };
+  const { apiVersion, kind, name, namespace, labelSelector: selector, expr } = given;
+  const ofObject = { apiVersion, kind, name, namespace, labelSelector: selector, expr };
   const isOfObject = Object.values(ofObject).some((part) => part !== undefined);
   const kinds = [isOfObject, given.prometheus !== undefined, given.command !== undefined];
   if (kinds.filter(Boolean).length !== 1) {
@@ -139,10 +139,10 @@ function toHealthCheck(
     (part) => given[part] === undefined,
   );
   if (apiVersion === undefined || kind === undefined || expr === undefined) {
-    context.addIssue(`lacks ${missing.join(" and ")}`);
+    context.addIssue(`is missing ${missing.join(" and ")}`);
     return z.NEVER;
   }
-  if (name !== undefined && chosen !== undefined) {
+  if (name !== undefined && selector !== undefined) {
     context.addIssue("has a name and a labelSelector: keep one of them");
     return z.NEVER;
   }
@@ -151,7 +151,7 @@ function toHealthCheck(
     objectKind: kind,
     name,
     namespace,
-    labels: chosen,
+    labels: selector,
     expression: expr,
   };
   return { kind: "object", ...object, ...common };
@@ -160,7 +160,7 @@ function toHealthCheck(
 const defaultHookTimeoutMs = 300_000;
 
 const hook = z.strictObject(
-  { command: command.optional(), timeout: duration.optional(), webhook: webAddress.optional() },
+  { command: command.optional(), timeout: duration.optional(), webhook: httpUrl.optional() },
   { error: "must be an object with command or webhook" },
 );
 
@@ -180,7 +180,7 @@ const alertMatcher = text.transform((value, context): AlertMatcher => {
 
 export const silencesArguments = z.strictObject(
   {
-    alertmanager: webAddress,
+    alertmanager: httpUrl,
     matchers: z
       .array(alertMatcher, { error: "must be a list of matchers" })
       .min(1, "has no matcher: it would silence every alert"),

@@ -34,25 +34,25 @@ import { isNeeded, versionErrors } from "./requested-versions";
 
 type ParsedInputs =
   | { readonly kind: "request"; readonly request: Request }
-  /** Everything that is wrong, in the order of the arguments. */
+  /** All validation errors, in argument order. */
   | { readonly kind: "invalid"; readonly validationErrors: readonly ValidationError[] }
-  /** A preview in which some argument is not known yet; what is known is right. */
+  /** A preview in which some argument is not known yet. The known ones are valid. */
   | { readonly kind: "unknown" };
 
 /**
- * Reads the raw inputs of the resource. Names that begin with `__` belong to the engine and `plan` is computed by us:
- * both are passed over. A version that the upgrade type does not need is accepted and ignored. Never throws.
+ * Parses the raw inputs of the resource. Ignores names that begin with `__`, which belong to the engine, and `plan`,
+ * which we compute. A version that the upgrade type does not need is accepted and ignored. Never throws.
  */
 export function parseRequest(
   raw: Readonly<Record<string, unknown>>,
   context: InputContext,
 ): ParsedInputs {
   const given = coerceArguments(
-    Object.fromEntries(Object.entries(raw).filter(([name]) => isOurs(name))),
+    Object.fromEntries(Object.entries(raw).filter(([name]) => isArgument(name))),
   );
-  const tooDeep = Object.keys(given).filter((name) => isDeeperThan(deepest, given[name]));
+  const tooDeep = Object.keys(given).filter((name) => isDeeperThan(maxDepth, given[name]));
   if (tooDeep.length > 0) {
-    const reason = `is nested in more than ${deepest} levels`;
+    const reason = `is nested in more than ${maxDepth} levels`;
     return { kind: "invalid", validationErrors: tooDeep.map((property) => ({ property, reason })) };
   }
   const known = knownPart(given) as Known;
@@ -69,7 +69,7 @@ export function parseRequest(
   if (validationErrors.length > 0)
     return {
       kind: "invalid",
-      validationErrors: inOrder(validationErrors).map((invalid) =>
+      validationErrors: sortErrors(validationErrors).map((invalid) =>
         withInvisibleCharacter(invalid, known),
       ),
     };
@@ -77,10 +77,10 @@ export function parseRequest(
   return { kind: "request", request: buildRequest(parsed.data, raw["__urn"], context) };
 }
 
-/** No argument has more than a schematic's: 32 levels. */
-const deepest = 40;
+/** The most deeply nested argument is a schematic, with at most 32 levels. */
+const maxDepth = 40;
 
-function isOurs(name: string): boolean {
+function isArgument(name: string): boolean {
   return !name.startsWith("__") && name !== "plan";
 }
 
@@ -93,13 +93,13 @@ function backupErrors(
   return validateBackup(group, backup.context);
 }
 
-function inOrder(validationErrors: readonly ValidationError[]): ValidationError[] {
+function sortErrors(validationErrors: readonly ValidationError[]): ValidationError[] {
   const names = argumentNames[""] ?? [];
-  const place = ({ property }: ValidationError): number => {
+  const position = ({ property }: ValidationError): number => {
     const index = names.indexOf(/^[^.[]*/.exec(property)?.[0] ?? "");
     return index === -1 ? names.length : index;
   };
-  return validationErrors.toSorted((left, right) => place(left) - place(right));
+  return validationErrors.toSorted((left, right) => position(left) - position(right));
 }
 
 function buildRequest(data: Arguments, urn: unknown, context: InputContext): Request {
@@ -118,7 +118,7 @@ function buildRequest(data: Arguments, urn: unknown, context: InputContext): Req
     installerImage: data.installerImage?.trim(),
     factory: data.factory,
     nodes: data.nodes === undefined ? undefined : [...new Set(data.nodes)],
-    // Not expanded: the plan names this path, and must be the same on every machine.
+    // Not expanded: the plan includes this path, and must be the same on every machine.
     profile: data.profile,
     profileCommit: data.profileCommit ?? false,
     supportMatrix: data.supportMatrix && expandHome(data.supportMatrix),
@@ -193,7 +193,7 @@ function optionalCredential(
   return content === undefined && path === undefined ? undefined : credential(content, path ?? "");
 }
 
-/** Arguments that exclude each other, and missing access. `isUnknown`: the name is given but has no value yet. */
+/** Finds mutually exclusive arguments and missing credentials. `isUnknown`: the argument is set but has no value yet. */
 function findConflicts(known: Known, isUnknown: (name: string) => boolean): ValidationError[] {
   const isGiven = (name: string): boolean => known[name] !== undefined || isUnknown(name);
   const validationErrors: ValidationError[] = [];
@@ -218,8 +218,8 @@ function findConflicts(known: Known, isUnknown: (name: string) => boolean): Vali
 const exclusions = [
   ["talosconfig", "talosconfigPath", "keep one of them"],
   ["clientConfiguration", "talosconfig", "keep one of them"],
-  ["endpoints", "talosconfig", "a talosconfig has its own; leave them out"],
-  ["endpoints", "talosconfigPath", "a talosconfig has its own; leave them out"],
+  ["endpoints", "talosconfig", "a talosconfig has its own; omit them"],
+  ["endpoints", "talosconfigPath", "a talosconfig has its own; omit them"],
   ["kubeconfig", "kubeconfigPath", "keep one of them"],
   ["schematic", "schematicId", "the customization determines the id; keep one of them"],
   ["installerImage", "schematic", "an image already includes its schematic; keep one of them"],

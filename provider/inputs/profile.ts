@@ -7,7 +7,7 @@ import type { ProfileVersions } from "../model/plan";
 import { parseVersion, type Version } from "../model/version";
 import { versionInStyleOf } from "../model/version-scalar";
 
-/** A version in the profile's text: where it stands and how it is written. */
+/** A version in the profile's text, with its position and quoting style. */
 interface WrittenVersion {
   readonly version: Version;
   /** Offsets of the scalar in the text, quotes included. */
@@ -16,14 +16,14 @@ interface WrittenVersion {
   readonly node: Scalar;
 }
 
-/** One step of a way through the document: a key, or a pattern where people spell it differently. */
+/** One segment of a key path: a key, or a pattern if its spelling varies. */
 type Key = string | RegExp;
 
 /**
- * Where files name a value; the first match wins. A cluster profile, an Omni cluster template, and at the top of a
- * file talhelper's `talconfig.yaml` and `talenv.yaml`, or versions for Renovate.
+ * The key paths of each value; the first match wins. Covers a cluster profile, an Omni cluster template, and the top-level
+ * keys of talhelper's `talconfig.yaml` and `talenv.yaml` or of a versions file for Renovate.
  */
-const places: Readonly<Record<"talosVersion" | "kubernetesVersion" | "schematicId", Key[][]>> = {
+const keyPaths: Readonly<Record<"talosVersion" | "kubernetesVersion" | "schematicId", Key[][]>> = {
   talosVersion: [["talos", "version"], [/^talos_?version$/i]],
   kubernetesVersion: [
     ["talos", "kubernetes_version"],
@@ -33,7 +33,7 @@ const places: Readonly<Record<"talosVersion" | "kubernetesVersion" | "schematicI
   schematicId: [["talos", "factory", "schematic_id"], [/^(?:talos_?)?schematic_?id$/i]],
 };
 
-/** A profile, and what errors call it. */
+/** A parsed profile. `path` is for error messages. */
 interface Profile {
   readonly text: string;
   readonly path: string;
@@ -56,8 +56,8 @@ export function readProfileSchematic(text: string, path: string): string | undef
 }
 
 /**
- * The profile's text with other versions. Every byte that belongs to neither version stays: comments, layout, quotes
- * and a leading `v`. A version that is not given stays too. Throws PROFILE_UNUSABLE as `readProfile`.
+ * Replaces the versions in a profile's text and preserves everything else: comments, layout, quotes and a leading `v`.
+ * An omitted version is unchanged. Throws PROFILE_UNUSABLE like `readProfile`.
  */
 export function updateProfile(
   text: string,
@@ -85,9 +85,9 @@ function parse(text: string, path: string): Profile {
   return { text, path, documents };
 }
 
-const called = { talosVersion: "Talos", kubernetesVersion: "Kubernetes" } as const;
+const productNames = { talosVersion: "Talos", kubernetesVersion: "Kubernetes" } as const;
 
-function findVersion(profile: Profile, name: keyof typeof called): WrittenVersion {
+function findVersion(profile: Profile, name: keyof typeof productNames): WrittenVersion {
   const { text, path } = profile;
   const node = find(profile, name);
   const written = node && readWritten(node, text);
@@ -96,10 +96,10 @@ function findVersion(profile: Profile, name: keyof typeof called): WrittenVersio
   const key = name === "talosVersion" ? keys.talosKey : keys.kubernetesKey;
   const problem =
     node === undefined
-      ? `it names no ${called[name]} version: write ${key}`
+      ? `it has no ${productNames[name]} version: write ${key}`
       : String(node.value).includes("$")
-        ? `its ${called[name]} version is filled in from elsewhere: name the file that has it`
-        : `its ${called[name]} version is not a full version such as v1.13.0`;
+        ? `its ${productNames[name]} version is a variable: use the file that defines it`
+        : `its ${productNames[name]} version is not a full version such as v1.13.0`;
   const invisible = invisibleInYaml(text);
   throw unusable(path, invisible === undefined ? problem : `${problem}; ${invisible}`, keys);
 }
@@ -116,31 +116,31 @@ function versionKeys({ path, documents }: Profile): Record<"talosKey" | "kuberne
   return { talosKey: "talos.version", kubernetesKey };
 }
 
-/** The value at the first of the places that the profile has. */
-function find({ documents }: Profile, name: keyof typeof places): Scalar | undefined {
-  for (const place of places[name]) {
+/** The value at the first key path that exists in the profile. */
+function find({ documents }: Profile, name: keyof typeof keyPaths): Scalar | undefined {
+  for (const keyPath of keyPaths[name]) {
     for (const document of documents) {
-      const found = valueAt(document, place);
+      const found = valueAt(document, keyPath);
       if (found !== undefined) return found;
     }
   }
   return undefined;
 }
 
-function valueAt(document: Document, place: readonly Key[]): Scalar | undefined {
+function valueAt(document: Document, keyPath: readonly Key[]): Scalar | undefined {
   let node: unknown = document.contents;
-  for (const key of place) {
+  for (const key of keyPath) {
     if (!isMap(node)) return undefined;
     const pair = node.items.find(
-      ({ key: name }) => isScalar(name) && fits(String(name.value), key),
+      ({ key: name }) => isScalar(name) && matchesKey(String(name.value), key),
     );
-    // Written at an anchor, a version is changed there.
+    // A version behind an alias is updated at its anchor.
     node = isAlias(pair?.value) ? pair.value.resolve(document) : pair?.value;
   }
   return isScalar(node) ? node : undefined;
 }
 
-function fits(name: string, key: Key): boolean {
+function matchesKey(name: string, key: Key): boolean {
   return typeof key === "string" ? name === key : key.test(name);
 }
 
@@ -149,7 +149,7 @@ function readWritten(node: Scalar, text: string): WrittenVersion | undefined {
   const [start, end] = node.range;
   const version = parseVersion(node.value);
   if (version === undefined) return undefined;
-  // What an escape or a line break wrote another way cannot be replaced as it is written.
+  // A scalar that uses escapes or line breaks cannot be replaced in the same style.
   if (text.slice(start, end) !== versionInStyleOf(node, version)) return undefined;
   return { version, start, end, node };
 }

@@ -6,7 +6,7 @@ import type { ValidationError } from "./validation-error";
 import type { Known } from "./unknown-values";
 import { defaultUpgradeType } from "./defaults";
 
-/** The oldest versions that a cluster can be brought to: those of the oldest supported talosctl, 1.9. */
+/** The oldest supported target versions, which are those of the oldest supported talosctl, 1.9. */
 export const oldestTargets = { talosVersion: "1.9.0", kubernetesVersion: "1.27.0" } as const;
 
 type VersionName = keyof typeof oldestTargets;
@@ -42,7 +42,7 @@ export function versionErrors(
   return (["talosVersion", "kubernetesVersion"] as const).flatMap((name) => {
     const upgradeType = requestedUpgradeType(known, isUnknown);
     if (upgradeType !== undefined && !isNeeded(name, upgradeType)) return [];
-    // An unknown profile may name it.
+    // The profile may provide it once it is known.
     if (isUnknown(name) || (known[name] === undefined && isUnknown("profile"))) return [];
     if (known[name] === undefined) {
       return upgradeType === undefined ? [] : [missingVersion(name, upgradeType)];
@@ -51,7 +51,7 @@ export function versionErrors(
   });
 }
 
-/** Undefined when it is not known or wrong, so that it cannot be told which versions are needed. */
+/** Undefined if it is unknown or invalid, in which case the required versions cannot be determined. */
 function requestedUpgradeType(
   known: Known,
   isUnknown: (name: string) => boolean,
@@ -61,18 +61,18 @@ function requestedUpgradeType(
   return (["k8s", "os", "both"] as const).find((type) => type === value);
 }
 
-/** Whether the upgrade type moves what the version is about. */
+/** Whether the upgrade type uses this version. */
 export function isNeeded(name: VersionName, upgradeType: UpgradeType): boolean {
   return upgradeType === "both" || (upgradeType === "os") === (name === "talosVersion");
 }
 
-/** What is wrong with the text of a version; a good one gives nothing. */
+/** Returns undefined for a valid version. */
 export function validateVersion(name: VersionName, value: unknown): ValidationError | undefined {
   const problem = versionProblem(name, value);
   return problem === undefined ? undefined : { property: name, reason: problem };
 }
 
-/** The mistake of a version that is absent although the upgrade type needs it. */
+/** The validation error for a missing version that the upgrade type requires. */
 function missingVersion(name: VersionName, upgradeType: UpgradeType): ValidationError {
   const other = name === "talosVersion" ? "k8s" : "os";
   return {
@@ -118,7 +118,7 @@ function rangeProblem(name: VersionName, version: Version): string | undefined {
   }
   if (version.includes("-")) {
     const patch = newestPatch(name, minorOf(version)) ?? examples[name];
-    return `"${version}" is a pre-release, and later releases do not promise an upgrade from it: write a released version such as "${patch}"`;
+    return `"${version}" is a pre-release, and upgrades from it are not guaranteed to work: write a released version such as "${patch}"`;
   }
   return undefined;
 }

@@ -11,8 +11,8 @@ const timeOfDay = z.unknown().transform((value, context) => {
   const [, hours, minutes] = /^([01]?\d|2[0-4]):([0-5]\d)$/.exec(text) ?? [];
   const minute = Number(hours) * 60 + Number(minutes);
   if (minute <= 1_440) return minute;
-  const wrong = value === undefined ? "is required" : "is wrong";
-  context.addIssue(`${wrong}: write a time of day, such as "22:00"`);
+  const problem = value === undefined ? "is required" : "is invalid";
+  context.addIssue(`${problem}: write a time of day, such as "22:00"`);
   return z.NEVER;
 });
 
@@ -24,7 +24,7 @@ export const maintenanceWindow = z.strictObject(
   {
     days: z
       .array(day, { error: 'must be a list of days, such as ["sat", "sun"]' })
-      .min(1, "has no day: leave it out to allow every day")
+      .min(1, "is empty: omit it to allow every day")
       .optional(),
     start: timeOfDay,
     end: timeOfDay,
@@ -52,10 +52,10 @@ function isTimeZone(name: string): boolean {
   }
 }
 
-// A renewal must get through more than once within the duration; a killed run must not be in the way for ever.
-const leastDuration = 15;
-const mostDuration = 3_600;
-const mostWait = 604_800;
+// The duration must allow several renewal attempts, but a killed run must not block the cluster forever.
+const minDuration = 15;
+const maxDuration = 3_600;
+const maxWait = 604_800;
 
 /** A DNS subdomain, as names of Leases are (Kubernetes: Object Names and IDs). */
 export const leaseName = z
@@ -75,32 +75,32 @@ export const leaseNamespace = z
 
 /** In milliseconds. */
 export const leaseSeconds = z.unknown().transform((value, context) => {
-  const seconds = wholeNumber(value, leastDuration, mostDuration);
+  const seconds = wholeNumber(value, minDuration, maxDuration);
   if (seconds !== undefined) return seconds * 1000;
   context.addIssue(
-    `must be a whole number of seconds from ${leastDuration} to ${mostDuration}, such as 120`,
+    `must be a whole number of seconds from ${minDuration} to ${maxDuration}, such as 120`,
   );
   return z.NEVER;
 });
 
 /** In milliseconds. */
 export const waitSeconds = z.unknown().transform((value, context) => {
-  const seconds = wholeNumber(value, 0, mostWait);
+  const seconds = wholeNumber(value, 0, maxWait);
   if (seconds !== undefined) return seconds * 1000;
   context.addIssue(
-    `must be a whole number of seconds from 0 to ${mostWait} (a week), such as 1800`,
+    `must be a whole number of seconds from 0 to ${maxWait} (a week), such as 1800`,
   );
   return z.NEVER;
 });
 
-/** One entry of `allow`: a hazard, or a node that fell back and may be tried again. */
+/** One entry of `allow`: a hazard, or a node to retry after a fallback. */
 export type Allowance =
   | { readonly kind: "hazard"; readonly hazard: Hazard }
   | { readonly kind: "retry-fallback"; readonly node: string };
 
 const retryPrefix = "retry-fallback:";
 
-/** Gives what is wrong with it as text, the end of a sentence. */
+/** Parses one entry of `allow`. Returns the reason as a string if it is invalid. */
 export function readAllowance(value: string): Allowance | string {
   if (value.startsWith(retryPrefix)) {
     const node = value.slice(retryPrefix.length).trim();
@@ -109,8 +109,8 @@ export function readAllowance(value: string): Allowance | string {
   }
   const hazard = hazards.find((name) => name === value);
   if (hazard !== undefined) return { kind: "hazard", hazard };
-  const meant = closestName(value, hazards);
-  const hint = meant === undefined ? "" : `; did you mean "${meant}"?`;
+  const suggestion = closestName(value, hazards);
+  const hint = suggestion === undefined ? "" : `; did you mean "${suggestion}"?`;
   const known = `the hazards are ${hazards.join(", ")}, and retry-fallback:<node name>`;
-  return `names no hazard: ${known}${hint}`;
+  return `is not a hazard: ${known}${hint}`;
 }

@@ -3,7 +3,7 @@ import { describeInvisible } from "../model/invisible-characters";
 import { closestName, type ValidationError, nameOfKey } from "./validation-error";
 import { argumentNames } from "./arguments-schema";
 
-/** The mistakes that the schema found, by property path. */
+/** Converts schema issues to validation errors. */
 export function schemaErrors(issues: readonly z.core.$ZodIssue[]): ValidationError[] {
   return issues.flatMap((issue) =>
     issue.code === "unrecognized_keys"
@@ -18,11 +18,11 @@ function unknownName(path: readonly PropertyKey[], key: string): ValidationError
   const invisible = describeInvisible(key);
   return {
     property: propertyPath([...path, name]),
-    reason: `is no argument${invisible === undefined ? hintFor(group, name) : `: its name contains ${invisible}`}`,
+    reason: `is not an argument${invisible === undefined ? hintFor(group, name) : `: its name contains ${invisible}`}`,
   };
 }
 
-/** Arguments of the component ClusterUpgrade, which makes access of them. */
+/** Arguments of the ClusterUpgrade component, which converts them to credentials. */
 export const argumentsOfComponent: readonly string[] = ["clusterStack", "clusterStackOutputs"];
 
 function hintFor(group: string, name: string): string {
@@ -32,29 +32,29 @@ function hintFor(group: string, name: string): string {
   const [first = ""] = name.split(".");
   if (name !== first && names.includes(first))
     return `, because of the dot in its name: set it with \`pulumi config set --path\`, so that it becomes a part of ${first}`;
-  const meant = meantArgument(name, group);
-  if (meant !== undefined) return `: did you mean "${meant}"?`;
-  // What a store takes depends on its kind.
+  const suggestion = meantArgument(name, group);
+  if (suggestion !== undefined) return `: did you mean "${suggestion}"?`;
+  // The arguments of a backup store depend on its kind.
   if (names.length === 0) return "";
   const own = `if it is a setting of your own program, write stackSettings({ own: ["${name}"] }); `;
   return `: ${group === "" ? own : ""}the arguments here are ${names.join(", ")}`;
 }
 
-/** The argument that was probably meant, of the same group or with the path of another one. */
+/** Suggests the intended argument: a name in the same group, or the full path of one in another group. */
 export function meantArgument(name: string, group = ""): string | undefined {
-  const elsewhere = Object.entries(argumentNames).flatMap(([holder, names]) =>
+  const elsewhere = Object.entries(argumentNames).flatMap(([parent, names]) =>
     names.map((each) => ({
       name: each,
-      path: propertyPath(holder === "" ? [each] : [holder, each]),
+      path: propertyPath(parent === "" ? [each] : [parent, each]),
     })),
   );
   const words = wordsOf(`${group}.${name}`);
   const reordered = elsewhere.find(({ path }) => wordsOf(path) === words);
-  const [alike, another] = elsewhere.filter((each) => each.name === name);
+  const [sameName, another] = elsewhere.filter((each) => each.name === name);
   return (
     reordered?.path ??
     closestName(name, argumentNames[group] ?? []) ??
-    (another === undefined ? alike?.path : undefined)
+    (another === undefined ? sameName?.path : undefined)
   );
 }
 

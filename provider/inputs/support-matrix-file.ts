@@ -10,8 +10,8 @@ import { invisibleInYaml } from "../model/invisible-characters";
 const property = "supportMatrix";
 
 /**
- * Reads a file with entries of the support matrix. Scalars stay as written, so that 1.30 needs no quotes. `path`
- * names the file in mistakes, and is the default source of its entries. Never throws.
+ * Parses a file with support matrix entries. Scalars are read as strings, so that 1.30 needs no quotes. `path` appears in
+ * validation errors and is the default source of the entries. Never throws.
  */
 export function parseMatrixAdditions(
   text: string,
@@ -26,7 +26,7 @@ export function parseMatrixAdditions(
   }
   const content = contentOf(document);
   if (content === undefined) {
-    return [{ property, reason: `${path}: is not readable YAML (an alias that leads nowhere)` }];
+    return [{ property, reason: `${path}: is not readable YAML (an alias cannot be resolved)` }];
   }
   const parsed = parseReleaseData(content.value, path);
   if (!Array.isArray(parsed)) return parsed;
@@ -37,7 +37,7 @@ export function parseMatrixAdditions(
   ];
 }
 
-/** Undefined where an alias names no anchor, or too many are nested: `yaml` tells that by an error of its own. */
+/** Undefined if an alias has no anchor or there are too many aliases, for which `yaml` throws. */
 function contentOf(document: Document): { readonly value: unknown } | undefined {
   try {
     return { value: document.toJS({ maxAliasCount: 100 }) };
@@ -47,9 +47,9 @@ function contentOf(document: Document): { readonly value: unknown } | undefined 
 }
 
 function validationErrors(issue: z.core.$ZodIssue, path: string): ValidationError[] {
-  const place = propertyPath(issue.path);
+  const location = propertyPath(issue.path);
   if (issue.code !== "unrecognized_keys") {
-    return [{ property, reason: `${path}: ${place === "" ? "it" : place} ${issue.message}` }];
+    return [{ property, reason: `${path}: ${location === "" ? "it" : location} ${issue.message}` }];
   }
   const known = issue.message.split(", ");
   return issue.keys.map((key) => ({
@@ -59,6 +59,6 @@ function validationErrors(issue: z.core.$ZodIssue, path: string): ValidationErro
 }
 
 function hint(key: string, known: readonly string[]): string {
-  const meant = closestName(key, known);
-  return meant === undefined ? `the names are ${known.join(", ")}` : `did you mean "${meant}"?`;
+  const suggestion = closestName(key, known);
+  return suggestion === undefined ? `the names are ${known.join(", ")}` : `did you mean "${suggestion}"?`;
 }

@@ -1,14 +1,14 @@
 /** Pulumi's placeholder for a value that a preview does not know yet (sdk/nodejs/runtime/rpc.ts, `unknownValue`). */
 export const unknownValue = "04da6b54-80e4-46f7-96ec-b56ff0331ba9";
 
-/** True when the value is unknown or holds an unknown one at any depth. */
+/** Whether the value is unknown or contains an unknown value at any depth. */
 export function holdsUnknown(value: unknown): boolean {
   if (value === unknownValue) return true;
   if (Array.isArray(value)) return value.some(holdsUnknown);
   return isObject(value) && Object.values(value).some(holdsUnknown);
 }
 
-/** The value without its unknown and absent parts. An unknown element of a list leaves its place empty. */
+/** The value without its unknown and absent parts. An unknown list element becomes undefined, to preserve indexes. */
 export function knownPart(value: unknown): unknown {
   if (value === unknownValue || value === null) return undefined;
   if (Array.isArray(value)) return value.filter((part) => part !== null).map(knownPart);
@@ -19,19 +19,19 @@ export function knownPart(value: unknown): unknown {
   return Object.fromEntries(entries);
 }
 
-/** Whether a mistake at `backup.stores[0].bucket` may only be that a value there or beside it is not known yet. */
+/** Whether an error at a path such as `backup.stores[0].bucket` may be caused by an unknown value or sibling. */
 export function mayBeUnknown(value: unknown, path: string): boolean {
   const [name, ...rest] = path.split(/[.[\]]+/).filter((part) => part !== "");
   if (name === undefined || typeof value !== "object" || value === null) return holdsUnknown(value);
   const part: unknown = (value as Readonly<Record<string, unknown>>)[name];
-  const isBeside =
+  const hasUnknownSibling =
     isObject(part) && rest.length === 1 && Object.values(part).includes(unknownValue);
-  return isBeside || mayBeUnknown(part, rest.join("."));
+  return hasUnknownSibling || mayBeUnknown(part, rest.join("."));
 }
 
 export function isObject(value: unknown): value is Record<string, unknown> {
   return typeof value === "object" && value !== null && !Array.isArray(value);
 }
 
-/** Arguments by name, the unknown and absent ones taken out. */
+/** Arguments by name, without the unknown and absent ones. */
 export type Known = Readonly<Record<string, unknown>>;

@@ -2,18 +2,18 @@ import { redact } from "../errors/redact";
 import { UpgradeError } from "../errors/upgrade-error";
 import { describeInvisible, invisibleInYaml } from "../model/invisible-characters";
 
-/** One thing that is wrong with the arguments. */
+/** One problem with the arguments. */
 export interface ValidationError {
   /** Path of the argument, such as `workers.parallel`. */
   readonly property: string;
-  /** What is wrong and what to write instead. Any value may be a secret: it is quoted only where it is nearly right. */
+  /** What is wrong and how to fix it. Any value may be a secret, so a value is quoted only if it is almost valid. */
   readonly reason: string;
 }
 
 /** Names an invisible character in the rejected value, which would otherwise look correct. */
 export function withInvisibleCharacter(invalid: ValidationError, given: unknown): ValidationError {
   const value = (invalid.property.match(/[^.[\]]+/g) ?? []).reduce<unknown>(
-    (holder, key) => (holder as Readonly<Record<string, unknown>> | undefined)?.[key],
+    (parent, key) => (parent as Readonly<Record<string, unknown>> | undefined)?.[key],
     given,
   );
   if (typeof value !== "string" || invalid.reason.includes("(U+")) return invalid;
@@ -22,27 +22,27 @@ export function withInvisibleCharacter(invalid: ValidationError, given: unknown)
   return note === undefined ? invalid : { ...invalid, reason: `${invalid.reason}; ${note}` };
 }
 
-/** With more mistakes something else than arguments was given. */
-const mostErrors = 50;
-const longestError = 300;
+/** More errors than this mean that the input is not a set of arguments at all. */
+const maxErrors = 50;
+const maxErrorLength = 300;
 
-/** All mistakes as one error, for the calls in which the engine takes no list of them. */
+/** Combines validation errors into one error, for provider calls that cannot return a list of failures. */
 export function mistakesError(validationErrors: readonly ValidationError[]): UpgradeError {
-  const told = validationErrors
-    .slice(0, mostErrors)
-    // Before it is cut: half a secret would not be known for one.
-    .map(({ property, reason }) => cut(redact(`${property} ${reason}`)));
-  const more = validationErrors.length - told.length;
-  const list = [...told, ...(more === 0 ? [] : [`and ${String(more)} more`])].join("; ");
+  const shown = validationErrors
+    .slice(0, maxErrors)
+    // Redact before truncating: a partial secret would not be recognized.
+    .map(({ property, reason }) => truncate(redact(`${property} ${reason}`)));
+  const more = validationErrors.length - shown.length;
+  const list = [...shown, ...(more === 0 ? [] : [`and ${String(more)} more`])].join("; ");
   return new UpgradeError("INPUTS_WRONG", { values: { list, count: validationErrors.length } });
 }
 
-function cut(text: string): string {
-  return text.length <= longestError ? text : `${text.slice(0, longestError)}…`;
+function truncate(text: string): string {
+  return text.length <= maxErrorLength ? text : `${text.slice(0, maxErrorLength)}…`;
 }
 
 /**
- * An unknown key as messages show it. YAML reads `{ value:hunter2 }`, without a space, as one key: it may hold a
+ * Formats an unknown key for messages. YAML reads `{ value:hunter2 }`, without a space, as one key, so it may contain a
  * secret.
  */
 export function nameOfKey(key: string): string {
@@ -50,8 +50,8 @@ export function nameOfKey(key: string): string {
 }
 
 /**
- * The one of the names that the text was probably meant to be; undefined when none is near: more than a quarter of its
- * letters would have to change, a last word that both share left out. Case is ignored.
+ * The name that the text is probably a misspelling of. Undefined if more than a quarter of the letters would have to
+ * change, not counting a shared last word. Case is ignored.
  */
 export function closestName(text: string, names: readonly string[]): string | undefined {
   return (
@@ -61,25 +61,25 @@ export function closestName(text: string, names: readonly string[]): string | un
         const end = text.endsWith(shared) ? -shared.length || undefined : undefined;
         return { name, wanted: text.slice(0, end), known: name.slice(0, end) };
       })
-      // So many letters are added or removed at least.
+      // The length difference is a lower bound of the edit distance.
       .filter(
-        ({ wanted, known }) => Math.abs(known.length - wanted.length) <= tolerated(wanted, known),
+        ({ wanted, known }) => Math.abs(known.length - wanted.length) <= maxDistance(wanted, known),
       )
       .map(({ name, wanted, known }) => ({
         name,
         distance: editDistance(wanted.toLowerCase(), known.toLowerCase()),
-        most: tolerated(wanted, known),
+        limit: maxDistance(wanted, known),
       }))
-      .filter(({ distance, most }) => distance <= most)
+      .filter(({ distance, limit }) => distance <= limit)
       .sort((left, right) => left.distance - right.distance)[0]?.name
   );
 }
 
-function tolerated(text: string, name: string): number {
+function maxDistance(text: string, name: string): number {
   return Math.max(1, Math.floor(Math.max(text.length, name.length) / 4));
 }
 
-/** How many letters must be added, removed or replaced to make one text the other (Levenshtein). */
+/** The Levenshtein distance. */
 export function editDistance(left: string, right: string): number {
   const start = Array.from({ length: right.length + 1 }, (_, index) => index);
   const last = Array.from(left).reduce((above, letter, row) => {

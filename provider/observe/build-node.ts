@@ -16,8 +16,8 @@ import type { Candidate } from "./find-candidates";
 import type { NodeIdentity, TalosNodeFacts } from "./read-node";
 import { readMarks } from "../lease/fallbacks";
 
-/** What both sides tell about one node. */
-interface NodeSides {
+/** What Talos and Kubernetes report about one node. */
+interface NodeSources {
   readonly candidate: Candidate;
   readonly facts: TalosNodeFacts;
   readonly identity: NodeIdentity;
@@ -27,8 +27,8 @@ interface NodeSides {
 }
 
 /** Joins a node's Talos and Kubernetes facts. */
-export function buildNode(sides: NodeSides): Node {
-  const { candidate, facts, identity, kubernetes, systemPods } = sides;
+export function buildNode(sources: NodeSources): Node {
+  const { candidate, facts, identity, kubernetes, systemPods } = sources;
   const schematic = readSchematic(facts.extensions);
   const { bootId } = identity;
   const { talosVersion, buildSuffix } = facts.version;
@@ -69,8 +69,8 @@ export function buildNode(sides: NodeSides): Node {
 }
 
 /**
- * Entries that are no extensions: the schematic (image-factory internal/artifacts/schematic.go) and the index of
- * kernel modules (v1.14.0-rc.1 internal/pkg/extensions/kernel_modules.go).
+ * Entries that are not real extensions: the schematic (image-factory internal/artifacts/schematic.go) and the kernel
+ * module index (v1.14.0-rc.1 internal/pkg/extensions/kernel_modules.go).
  */
 const virtualExtensions: readonly string[] = ["schematic", "modules.dep"];
 
@@ -149,7 +149,7 @@ function podsOf(systemPods: readonly PodFacts[], component: string): ComponentPo
     });
 }
 
-/** The version that the tag of the component's own image names; mirrors keep the last part of the repository. */
+/** The version in the tag of the component's image. Matches the last part of the repository, which mirrors keep. */
 function versionOf(images: readonly string[], component: string): Version | undefined {
   return images
     .map(parseImageReference)

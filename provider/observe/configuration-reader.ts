@@ -12,25 +12,25 @@ import type { TalosApi } from "../ports";
 import { type Fields, isFields } from "../model/fields";
 import { documentReader, type ReadDocuments } from "./read-documents";
 
-/** What the machine configuration of a node tells us. */
+/** The facts extracted from a node's machine configuration. */
 export interface ConfigurationReading {
-  /** What its owner made the machine; undefined where it does not say. */
+  /** From `machine.type`. Undefined if that is not set. */
   readonly role: Role | undefined;
   readonly install: InstallConfiguration;
   readonly configuration: ConfigurationFacts;
 }
 
-/** Throws PortError, which quotes nothing, where the text is no YAML. */
+/** Throws a PortError, which quotes none of the text, if the text is not valid YAML. */
 export type ReadConfiguration = (text: string) => ConfigurationReading;
 
-/** More than the nodes of any cluster that we know of; one configuration of 10 kB for each of them is 10 MB. */
-const configurationsKept = 1_000;
+/** More than the node count of any known cluster. At 10 kB per configuration, the cache holds 10 MB. */
+const maxCachedConfigurations = 1_000;
 
 const readers = new WeakMap<object, ReadConfiguration>();
 
 /**
- * The reader for the cluster behind a connection. A run reads the same configurations again and again. What it
- * remembers is secret, and goes with the connection.
+ * The caching reader for a connection, because a run reads the same configurations repeatedly. The cache contains
+ * secrets and is released with the connection.
  */
 export function configurationReader(
   connection: Pick<TalosApi, "machineConfiguration">,
@@ -49,7 +49,7 @@ function documentReaderOf(connection: object): ReadDocuments {
 }
 
 function newReader(readDocuments: ReadDocuments): ReadConfiguration {
-  return remembered(configurationsKept, (text) => {
+  return remembered(maxCachedConfigurations, (text) => {
     const documents = readDocuments(text);
     const type = textIn(mainSection(documents, "machine"), "type");
     return {
@@ -60,7 +60,7 @@ function newReader(readDocuments: ReadDocuments): ReadConfiguration {
   });
 }
 
-/** What a plan must know of a machine configuration, which is secret: only images and names go into the result. */
+/** Extracts what a plan needs. The machine configuration is secret, so the result has only images and names. */
 function readConfigurationFacts(documents: readonly Fields[]): ConfigurationFacts {
   const machine = mainSection(documents, "machine");
   const extensions = objectIn(machine, "install")?.["extensions"];
@@ -117,14 +117,14 @@ function isFalse(value: unknown): boolean {
   return value === false || (typeof value === "string" && /^(?:n|no|off)$/i.test(value));
 }
 
-/** In a document of its own from Talos 1.14 on (v1.14.0-rc.1 pkg/machinery/config/types/k8s/node.go). */
+/** Since Talos 1.14 this is in a separate document (v1.14.0-rc.1 pkg/machinery/config/types/k8s/node.go). */
 function skipsRegistration(documents: readonly Fields[]): boolean {
   const kubelet = objectIn(mainSection(documents, "machine"), "kubelet");
   const node = documents.find((document) => document["kind"] === "KubeNodeConfig");
   return [kubelet, node].some((section) => section?.["skipNodeRegistration"] === true);
 }
 
-/** The keys in the order of the alphabet, with the kind of each value; entries of a list that look alike count once. */
+/** The sorted keys with the type of each value. List entries of the same shape count once. */
 function shapeOf(value: unknown): string {
   if (Array.isArray(value)) return `[${[...new Set(value.map(shapeOf))].sort().join()}]`;
   if (!isFields(value)) return value === null ? "null" : typeof value;
@@ -155,7 +155,7 @@ function settingsIn(
   section: Fields | undefined,
 ): ComponentSettings {
   const flags = objectIn(section, "extraArgs") ?? {};
-  // Beside their flags, kubelet and kube-proxy have a configuration; `config` is its name in a document of their own.
+  // The kubelet and kube-proxy also have a configuration file, which is called `config` in their own documents.
   const configuration = objectIn(section, "extraConfig") ?? objectIn(section, "config");
   const gates = objectIn(configuration, "featureGates") ?? {};
   return {
@@ -166,7 +166,7 @@ function settingsIn(
   };
 }
 
-/** `A=true,B=false` or `A,B`, in one text or in several (v1.13 pkg/machinery/meta, ArgValue). */
+/** Parses `A=true,B=false` or `A,B` from a string or a list of strings (v1.13 pkg/machinery/meta, ArgValue). */
 function namesIn(value: unknown): string[] {
   const texts: unknown[] = Array.isArray(value) ? value : [value];
   return texts
@@ -175,15 +175,15 @@ function namesIn(value: unknown): string[] {
     .filter((name) => name !== "");
 }
 
-interface Place {
+interface ConfigLocation {
   readonly section: "machine" | "cluster";
   readonly key: string;
-  /** Of the component's own document. */
+  /** The kind of the component's own document. */
   readonly kind: string;
 }
 
 /** v1.13 pkg/machinery/config/types/v1alpha1/v1alpha1_types.go; v1.14.0-rc.1 pkg/machinery/config/types/k8s. */
-const places: Readonly<Record<ConfiguredComponent, Place>> = {
+const locations: Readonly<Record<ConfiguredComponent, ConfigLocation>> = {
   kubelet: { section: "machine", key: "kubelet", kind: "KubeletConfig" },
   "kube-apiserver": { section: "cluster", key: "apiServer", kind: "KubeAPIServerConfig" },
   "kube-controller-manager": {
@@ -195,15 +195,12 @@ const places: Readonly<Record<ConfiguredComponent, Place>> = {
   "kube-proxy": { section: "cluster", key: "proxy", kind: "KubeProxyConfig" },
 };
 
-/**
- * What a machine configuration says of a component, in the main document or, as Talos 1.14 generates it, in one of
- * its own.
- */
+/** A component's configuration, from the main document or, as Talos 1.14 generates it, from its own document. */
 function componentSection(
   documents: readonly Fields[],
   component: ConfiguredComponent,
 ): Fields | undefined {
-  const { section, key, kind } = places[component];
+  const { section, key, kind } = locations[component];
   return (
     objectIn(mainSection(documents, section), key) ??
     documents.find((document) => document["kind"] === kind)
@@ -211,9 +208,9 @@ function componentSection(
 }
 
 /**
- * What a machine configuration says about installation: `.machine.install` of the main document, and from Talos 1.14 on
- * the image of an UnattendedInstallConfig (v1.14.0-rc.1 pkg/machinery/config/types/runtime/unattended_install.go).
- * The configuration is secret: the result quotes nothing else of it.
+ * The install settings: `.machine.install` of the main document and, since Talos 1.14, the image of an
+ * UnattendedInstallConfig (v1.14.0-rc.1 pkg/machinery/config/types/runtime/unattended_install.go). The configuration is
+ * secret, so the result contains nothing else from it.
  */
 function readInstallConfiguration(documents: readonly Fields[]): InstallConfiguration {
   const install = objectIn(mainSection(documents, "machine"), "install");
@@ -227,7 +224,7 @@ function readInstallConfiguration(documents: readonly Fields[]): InstallConfigur
   };
 }
 
-/** A section of the main document: it is the one that has it. */
+/** A section of the main document, which is the only document that has one. */
 function mainSection(
   documents: readonly Fields[],
   name: "machine" | "cluster",
@@ -235,37 +232,35 @@ function mainSection(
   return documents.map((document) => objectIn(document, name)).find((section) => section);
 }
 
-function objectIn(holder: Fields | undefined, key: string): Fields | undefined {
-  const value = holder?.[key];
+function objectIn(parent: Fields | undefined, key: string): Fields | undefined {
+  const value = parent?.[key];
   return isFields(value) ? value : undefined;
 }
 
-/** Undefined where there is no text, and where it is empty. */
-function textIn(holder: Fields | undefined, key: string): string | undefined {
-  const value = holder?.[key];
+/** Undefined unless the value is a non-empty string. */
+function textIn(parent: Fields | undefined, key: string): string | undefined {
+  const value = parent?.[key];
   return typeof value === "string" && value !== "" ? value : undefined;
 }
 
 type Connection = Pick<TalosApi, "machineConfiguration">;
 
-/** By connection, and then by address. What is kept is secret, and goes with the connection. */
-const seen = new WeakMap<Connection, Map<string, string>>();
+/** Keyed by connection, then by address. The cache contains secrets and is released with the connection. */
+const cache = new WeakMap<Connection, Map<string, string>>();
 
-/** Keeps the machine configuration that a look has read of the node at this address. */
+/** Caches the machine configuration that an observation read from the node at this address. */
 export function keepConfiguration(connection: Connection, address: string, text: string): void {
-  const texts = seen.get(connection) ?? new Map<string, string>();
+  const texts = cache.get(connection) ?? new Map<string, string>();
   texts.set(address, text);
-  seen.set(connection, texts);
+  cache.set(connection, texts);
 }
 
-/**
- * The machine configuration that the last observation read, else what the node tells now. Secret. Throws PortError.
- */
+/** The cached machine configuration, or else the node's current one. Secret. Throws PortError. */
 export async function seenConfiguration(connection: Connection, address: string): Promise<string> {
-  return seen.get(connection)?.get(address) ?? connection.machineConfiguration(address);
+  return cache.get(connection)?.get(address) ?? connection.machineConfiguration(address);
 }
 
-/** The documents of `seenConfiguration`. Secret. Throws PortError. */
+/** The documents of `cachedConfiguration`. Secret. Throws PortError. */
 export async function seenDocuments(
   connection: Connection,
   address: string,

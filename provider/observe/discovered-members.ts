@@ -6,8 +6,8 @@ import {
 } from "../ports";
 
 /**
- * What all control-plane nodes discover together, where the first has not heard of every Node. Without the
- * discovery service a node names only itself, or nothing (v1.13.0
+ * Merges the members that all control-plane nodes have discovered, if the first list lacks any Node. Without the
+ * discovery service a node lists only itself, or nothing (v1.13.0
  * internal/app/machined/pkg/controllers/cluster/local_affiliate.go).
  */
 export async function allMembers(
@@ -37,8 +37,8 @@ async function membersOf(
 }
 
 /**
- * The members without those whose address another machine has by now: Talos discovery remembers a machine for
- * half an hour after it has gone (v1.13.0
+ * Removes members whose address now belongs to another machine. Talos discovery lists a machine for 30 minutes after
+ * it is gone (v1.13.0
  * internal/app/machined/pkg/controllers/cluster/discovery_service.go).
  */
 export function presentMembers(

@@ -10,16 +10,16 @@ import {
 import { parseBuildVersion, type Version } from "../model/version";
 import type { DiscoveredMember, KubernetesNodeFacts } from "../ports";
 
-/** A node that should be there, and the address under which to ask it. */
+/** An expected node and the address to query it at. */
 export interface Candidate {
   readonly name: string;
   readonly address: string;
   readonly role: Role | undefined;
-  /** Its Node, where no other has this address and Talos discovery, if it knows the machine, names it the same. */
+  /** Its Node, if no other Node has this address and Talos discovery does not know it by a different name. */
   readonly kubernetes: KubernetesNodeFacts | undefined;
-  /** Why it cannot be asked. */
+  /** Why it cannot be queried. */
   readonly problem: string | undefined;
-  /** Only discovery knows this worker: if it does not answer, it is gone. */
+  /** Only Talos discovery lists this worker. If it is unreachable, it has been removed. */
   readonly isOnlyDiscovered: boolean;
 }
 
@@ -31,8 +31,8 @@ export interface KnownNodes {
 }
 
 /**
- * Every node that either side knows, once. Its address is the one in `nodes`, else the first in Kubernetes: the
- * internal one. Talos discovery sorts addresses by number, and a firewall may close the first.
+ * Every node that Talos or Kubernetes lists, once. Its address is the one in `nodes`, or else the Node's first (internal)
+ * address. Talos discovery sorts addresses numerically, and a firewall may block its first one.
  */
 export function findCandidates(known: KnownNodes): readonly Candidate[] {
   const index = indexNodes(known.kubernetesNodes);
@@ -45,7 +45,7 @@ export function findCandidates(known: KnownNodes): readonly Candidate[] {
 }
 
 interface NodeIndex {
-  /** The host name that discovery tells may be fully qualified where the Node's name is not, so addresses count too. */
+  /** Also matches by address, because discovery may report a fully qualified host name for a Node with a short name. */
   readonly nodesOf: (member: DiscoveredMember) => readonly KubernetesNodeFacts[];
   readonly atAddress: (address: string) => readonly KubernetesNodeFacts[];
 }
@@ -83,7 +83,7 @@ function memberCandidate(
     isOnlyDiscovered:
       member.role === "worker" &&
       kubernetes === undefined &&
-      named?.some((text) => isCalled(member, text)) !== true,
+      named?.some((text) => hasNameOrAddress(member, text)) !== true,
   };
 }
 
@@ -111,10 +111,10 @@ function onlyNodeAt(
   return others.length === 0 ? node : undefined;
 }
 
-/** Throws NODE_UNKNOWN when `nodes` names what neither side knows. */
+/** Throws NODE_UNKNOWN if `nodes` has an entry that neither Talos nor Kubernetes knows. */
 export function refuseStrangers({ members, kubernetesNodes, named }: KnownNodes): void {
   const all = [...members, ...kubernetesNodes];
-  const strangers = (named ?? []).filter((text) => !all.some((node) => isCalled(node, text)));
+  const strangers = (named ?? []).filter((text) => !all.some((node) => hasNameOrAddress(node, text)));
   if (strangers.length === 0) return;
   const names = [...new Set(all.map((node) => node.name))].sort();
   throw new UpgradeError("NODE_UNKNOWN", {
@@ -122,7 +122,7 @@ export function refuseStrangers({ members, kubernetesNodes, named }: KnownNodes)
   });
 }
 
-function isCalled(
+function hasNameOrAddress(
   node: { readonly name: string; readonly addresses: readonly string[] },
   text: string,
 ): boolean {
@@ -144,22 +144,22 @@ export function talosVersionIn(osImage: string): Version | undefined {
 }
 
 /**
- * Nodes without a machine of Talos, sorted by name, at which talosctl fails. They run another operating system, or
- * are silent while a live Node has their address: the machine was renamed or replaced.
+ * Node objects without a Talos machine, sorted by name. talosctl fails on them. They either run another operating system,
+ * or are not Ready while a Ready Node has their address, because the machine was renamed or replaced.
  */
 export function strayNodes(
   nodes: readonly KubernetesNodeFacts[],
   members: readonly DiscoveredMember[],
 ): readonly StrayNode[] {
   const discovered = new Set(members.map(({ name }) => name));
-  const heard = new Map(
+  const readyByAddress = new Map(
     nodes.flatMap((node) => (node.ready ? [[node.addresses[0], node.name] as const] : [])),
   );
   return nodes
     .flatMap((node) => {
       const { name, osImage, ready } = node;
       const [address = ""] = node.addresses;
-      const successor = ready || address === "" ? undefined : heard.get(address);
+      const successor = ready || address === "" ? undefined : readyByAddress.get(address);
       const isForeign = osImage !== "" && !talosName.test(osImage) && !discovered.has(name);
       if (successor === undefined && !isForeign) return [];
       return [{ name, address, osImage, successor, takesPods: mayTakePods(node) }];
@@ -167,21 +167,21 @@ export function strayNodes(
     .sort((left, right) => (left.name < right.name ? -1 : 1));
 }
 
-/** A worker that may stay away, since `nodes` or a lock leaves it out. Undefined for any other. */
+/** An unreadable worker that can be skipped because `nodes` or a lock excludes it. Undefined for any other node. */
 export function spareNode(
   { name, role, cause, reason, address }: UnreadableNode,
   { kubernetesNodes, named }: Pick<KnownNodes, "kubernetesNodes" | "named">,
 ): StrayNode | undefined {
   const node = kubernetesNodes.find((each) => each.name === name);
   if (node?.role !== "worker" || role !== "worker" || cause === "another-machine") return undefined;
-  const isNamed = named?.some((text) => isCalled(node, text)) ?? true;
+  const isNamed = named?.some((text) => hasNameOrAddress(node, text)) ?? true;
   if (isNamed && node.annotations[lockMark] === undefined) return undefined;
   const { osImage, kubeletVersion } = node;
   const spared = { reason, talosVersion: talosVersionIn(osImage) ?? "", kubeletVersion };
   return { name, address, osImage, successor: undefined, takesPods: mayTakePods(node), spared };
 }
 
-/** Whether Kubernetes may place pods there now. */
+/** Whether Kubernetes can schedule pods on the node now. */
 export function mayTakePods({ ready, unschedulable, annotations }: KubernetesNodeFacts): boolean {
   return ready && takesPods({ unschedulable, cordonMark: annotations[cordonMark] });
 }

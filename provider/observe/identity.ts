@@ -3,38 +3,37 @@ import { UpgradeError } from "../errors/upgrade-error";
 import type { Hazard } from "../model/request";
 import type { ClusterSnapshot } from "../model/snapshot";
 
-interface ClusterSides {
+interface ClusterSources {
   /** Read through the talosconfig and the kubeconfig that is in use. */
   readonly snapshot: ClusterSnapshot;
-  /** Asked for the machines' own word: what a snapshot tells of them may come from their Nodes. */
+  /** Queried directly, because the UUIDs in a snapshot may come from the Node objects. */
   readonly talos: Pick<TalosApi, "systemUuid">;
   /** The Kubernetes API through the kubeconfig in use. */
   readonly inUse: Pick<KubernetesApi, "nodes">;
-  /** The Kubernetes API through the kubeconfig that Talos hands out; undefined when that is the one in use. */
+  /** The Kubernetes API through the kubeconfig from Talos. Undefined if that is the one in use. */
   readonly throughTalos: Pick<KubernetesApi, "clusterUid"> | undefined;
 }
 
 /**
- * Throws CLUSTER_MISMATCH unless the talosconfig and a given kubeconfig lead to one cluster: the UIDs of `kube-system`
- * are equal, or, where the endpoint that Talos names cannot be reached from here, every machine that Talos tells is the
- * machine of its Node.
+ * Throws CLUSTER_MISMATCH unless the talosconfig and the given kubeconfig point to the same cluster. Compares the UIDs of
+ * `kube-system` or, if the endpoint from Talos is unreachable, each machine's system UUID with that of its Node.
  */
-export async function assertSameCluster(sides: ClusterSides): Promise<void> {
-  if (sides.throughTalos === undefined) return;
-  const uid = await uidWhereReachable(sides.throughTalos);
+export async function assertSameCluster(sources: ClusterSources): Promise<void> {
+  if (sources.throughTalos === undefined) return;
+  const uid = await uidWhereReachable(sources.throughTalos);
   if (uid === undefined) {
-    await assertSameMachines(sides);
+    await assertSameMachines(sources);
     return;
   }
-  if (uid === sides.snapshot.clusterUid) return;
+  if (uid === sources.snapshot.clusterUid) return;
   throw new UpgradeError("CLUSTER_MISMATCH", {
     values: {
-      difference: `kube-system has the UID ${uid} through Talos and ${sides.snapshot.clusterUid} through the kubeconfig`,
+      difference: `kube-system has the UID ${uid} through Talos and ${sources.snapshot.clusterUid} through the kubeconfig`,
     },
   });
 }
 
-/** Throws CLUSTER_CHANGED when state tells of another cluster, unless the hazard `cluster-changed` is allowed. */
+/** Throws CLUSTER_CHANGED if the Pulumi state is for another cluster, unless `cluster-changed` is allowed. */
 export function assertKnownCluster(known: {
   /** From state; undefined or empty before the first run. */
   readonly storedUid: string | undefined;
@@ -60,7 +59,7 @@ async function uidWhereReachable(
   }
 }
 
-async function assertSameMachines({ snapshot, talos, inUse }: ClusterSides): Promise<void> {
+async function assertSameMachines({ snapshot, talos, inUse }: ClusterSources): Promise<void> {
   const kubernetesNodes = await inUse.nodes();
   const compared = await Promise.all(
     snapshot.nodes.map(async ({ name, address }) => {
@@ -77,14 +76,14 @@ async function assertSameMachines({ snapshot, talos, inUse }: ClusterSides): Pro
   const names = differing.map(({ name }) => name).join(", ");
   throw new UpgradeError("CLUSTER_MISMATCH", {
     values: {
-      difference: `the endpoint from Talos does not answer, and the system UUIDs of ${names} are not those of their Nodes`,
+      difference: `the endpoint from Talos is unreachable, and the system UUIDs of ${names} do not match their Nodes`,
     },
   });
 }
 
 /**
- * Whether both are the UUID of one machine. An empty one proves nothing. The first three groups may be in the other
- * byte order: SMBIOS changed it with 2.6, and not every reader knows (DMTF DSP0134, "System — UUID").
+ * Whether two UUIDs identify the same machine. An empty UUID never matches. The first three groups may be byte-swapped:
+ * SMBIOS 2.6 changed their byte order, and not every reader accounts for it (DMTF DSP0134, "System — UUID").
  */
 export function isSameUuid(left: string, right: string): boolean {
   const [wanted, seen] = [left.toLowerCase(), right.toLowerCase()];

@@ -10,7 +10,7 @@ interface BackupObservationPorts {
 }
 
 /**
- * What a backup must know of a cluster, read with no more than the Talos role os:etcd:backup allows (v1.13.0
+ * Reads what a backup needs to know about a cluster, using only the Talos role os:etcd:backup (v1.13.0
  * internal/app/machined/pkg/system/services/machined.go). Throws CLUSTER_UNREACHABLE; changes nothing.
  */
 export async function observeForBackup({
@@ -49,7 +49,7 @@ export async function observeForBackup({
   };
 }
 
-/** None where its Node has no address or no version of Talos. */
+/** Empty if the Node has no address or no Talos version. */
 function nodeOf({ name, addresses, role, osImage }: KubernetesNodeFacts) {
   const [address] = addresses;
   const talosVersion = /\(v(\d+\.\d+\.\d+[^)]*)\)/.exec(osImage)?.[1];

@@ -28,10 +28,9 @@ interface ObservePorts extends Pick<Ports, "talos" | "clock"> {
   readonly kubernetes: WholeClusterPorts["kubernetes"];
 }
 
-/** What an observation need not begin with, or tells before its end. */
 interface ObserveOptions {
   readonly onCandidates?: OnCandidates | undefined;
-  /** What was asked just now; by default it is asked here. */
+  /** Cluster-wide reads that are already in flight. By default `observe` starts them. */
   readonly whole?: WholeCluster | undefined;
 }
 
@@ -45,21 +44,22 @@ interface NodeRead {
 /** Called with the nodes before they are read. */
 export type OnCandidates = (candidates: readonly Candidate[]) => void;
 
-/** Nodes that are read at once: enough to keep every port busy. With thousands, most would only wait. */
-const nodesAtOnce = 32;
+/** Enough concurrency to keep every port busy. With thousands of reads in flight, most would only wait. */
+const maxConcurrentNodes = 32;
 
 type Reading =
   | NodeRead
   | { readonly kind: "unreadable"; readonly node: UnreadableNode }
-  /** Only Talos discovery names it. */
+  /** Only Talos discovery lists it. */
   | { readonly kind: "left-out"; readonly name: string };
 
 /**
- * The live cluster as one value. Every node that Talos discovery, Kubernetes or `nodes` knows is in it, read or
- * with the reason why not. Throws CLUSTER_UNREACHABLE, NODE_UNKNOWN, and if no node could be read CLUSTER_EMPTY or
- * its cause. Changes nothing. Calls: four for the cluster, five for each node, two more for each member of etcd,
- * one for its alarms, one for a booting node, and three for a node that its Node does not identify beyond doubt.
- * The ports limit how many are in flight.
+ * Takes a read-only snapshot of the cluster. It has every node that Talos discovery, Kubernetes or `nodes` lists, either
+ * with its state or with the reason why it is unreadable. Throws CLUSTER_UNREACHABLE or NODE_UNKNOWN, and CLUSTER_EMPTY
+ * or its cause if no node is readable.
+ *
+ * Makes four calls for the cluster, five per node, two per etcd member, one for etcd alarms, one per booting node, and
+ * three per node that its Node object does not identify reliably. The ports limit how many are in flight.
  */
 export async function observe(
   ports: ObservePorts,
@@ -68,37 +68,37 @@ export async function observe(
 ): Promise<ClusterSnapshot> {
   const { candidates, kubernetesNodes, strays, gone } = await findNodes(ports, request, whole);
   onCandidates?.(candidates);
-  const underWay = requestLimiter(nodesAtOnce);
-  const [systemPods, clusterUid, answers, views] = await Promise.all([
+  const limit = requestLimiter(maxConcurrentNodes);
+  const [systemPods, clusterUid, results, views] = await Promise.all([
     whole.systemPods,
     whole.clusterUid,
-    Promise.all(candidates.map((candidate) => underWay(() => read(ports, candidate)))),
+    Promise.all(candidates.map((candidate) => limit(() => read(ports, candidate)))),
     readEtcdViews(ports, controlPlaneAddresses(candidates)),
   ]);
   const registered = new Set(kubernetesNodes.map(({ name }) => name));
-  const readings = answers.map((answer) =>
-    isJoining(answer, registered) ? leftOut(answer) : answer,
+  const readings = results.map((result) =>
+    isJoining(result, registered) ? leftOut(result) : result,
   );
   const joined = joinAll(readings, kubernetesNodes, systemPods);
   const nodes = joined.filter((node) => "bootId" in node).sort(byName);
-  const silent = joined.filter((node) => "reason" in node).sort(byName);
-  if (nodes.length === 0) throw emptyCluster(silent);
-  const spared = silent.flatMap(
+  const unread = joined.filter((node) => "reason" in node).sort(byName);
+  if (nodes.length === 0) throw emptyCluster(unread);
+  const skipped = unread.flatMap(
     (node) => spareNode(node, { kubernetesNodes, named: request.nodes }) ?? [],
   );
-  const isSpared = (name: string) => spared.some((node) => node.name === name);
+  const isSkipped = (name: string) => skipped.some((node) => node.name === name);
   const etcd = nodes.flatMap((node) => viewsOf(node, views));
   const others = readings.filter((reading) => reading.kind === "left-out");
-  const outside = [...gone, ...others.map(({ name }) => name)].sort();
+  const excluded = [...gone, ...others.map(({ name }) => name)].sort();
   return {
     clusterUid,
     nodes,
-    unreadable: silent.filter(({ name }) => !isSpared(name)),
-    ...(strays.length + spared.length === 0 ? {} : { strays: [...strays, ...spared].sort(byName) }),
-    ...(outside.length === 0 ? {} : { leftOut: outside }),
+    unreadable: unread.filter(({ name }) => !isSkipped(name)),
+    ...(strays.length + skipped.length === 0 ? {} : { strays: [...strays, ...skipped].sort(byName) }),
+    ...(excluded.length === 0 ? {} : { leftOut: excluded }),
     etcd,
     ...splitKubeProxy(
-      systemPods.filter(({ node }) => !isSpared(node)),
+      systemPods.filter(({ node }) => !isSkipped(node)),
       nodes,
     ),
   };
@@ -108,25 +108,25 @@ interface FoundNodes {
   readonly candidates: readonly Candidate[];
   readonly kubernetesNodes: readonly KubernetesNodeFacts[];
   readonly strays: readonly StrayNode[];
-  /** Names of machines that only Talos discovery remembers. */
+  /** Names of removed machines that Talos discovery still lists. */
   readonly gone: readonly string[];
 }
 
-/** Which nodes there are, before any of them is read. */
+/** Lists the nodes without reading any of them. */
 async function findNodes(
   { talos }: ObservePorts,
   { nodes: named }: Pick<Request, "nodes">,
-  whole: WholeCluster,
+  clusterReads: WholeCluster,
 ): Promise<FoundNodes> {
-  const [first, allNodes] = await Promise.all([whole.members, whole.kubernetesNodes]);
+  const [first, allNodes] = await Promise.all([clusterReads.members, clusterReads.kubernetesNodes]);
   refuseStrangers({ members: first, kubernetesNodes: allNodes, named });
   const strays = strayNodes(allNodes, first);
   const isStray = ({ name }: { readonly name: string }) =>
     strays.some((node) => node.name === name);
   const kubernetesNodes = allNodes.filter((node) => !isStray(node));
-  const remembered = await allMembers(talos, first, kubernetesNodes);
-  const members = presentMembers(remembered, kubernetesNodes).filter((node) => !isStray(node));
-  const gone = remembered.filter((member) => !members.includes(member)).map(({ name }) => name);
+  const discovered = await allMembers(talos, first, kubernetesNodes);
+  const members = presentMembers(discovered, kubernetesNodes).filter((node) => !isStray(node));
+  const gone = discovered.filter((member) => !members.includes(member)).map(({ name }) => name);
   const candidates = findCandidates({ members, kubernetesNodes, named });
   return { candidates, kubernetesNodes, strays, gone };
 }
@@ -167,8 +167,8 @@ function unreadableNode(
 }
 
 /**
- * A machine without its configuration has a certificate of its own (v1.13.0 internal/app/maintenance/server.go);
- * the words are those of Go's TLS.
+ * A machine in maintenance mode has a self-signed certificate (v1.13.0 internal/app/maintenance/server.go). The message
+ * comes from Go's TLS library.
  */
 function causeOf({ message }: PortError): Pick<UnreadableNode, "cause"> {
   return message.includes("certificate signed by unknown authority")
@@ -191,33 +191,32 @@ function joinAll(
   const claims = claimsOf(readings);
   return readings.flatMap((reading) => {
     if (reading.kind === "left-out") return [];
-    if (reading.kind === "unreadable") return withPlace(reading.node, nodesByName);
+    if (reading.kind === "unreadable") return withKubernetesStatus(reading.node, nodesByName);
     const { nodename } = reading.identity;
     const { name } = reading.candidate;
-    // A host name may differ from the Node's name, but not where there is a Node of the one and a machine of the other.
+    // A host name may differ from the Node name, unless another Node has that name or another machine claims this Node.
     if (nodename !== name && (nodesByName.has(name) || claims.get(nodename) !== 1)) {
-      return withPlace(otherMachine(reading), nodesByName);
+      return withKubernetesStatus(otherMachine(reading), nodesByName);
     }
     return join(reading, nodesByName.get(nodename), podsByNode.get(nodename) ?? []);
   });
 }
 
-/** With what Kubernetes knows of it, which does not depend on whether Talos answers us. */
-function withPlace(
+/** Adds the node's Kubernetes status, which is available even if its Talos API is not. */
+function withKubernetesStatus(
   node: UnreadableNode,
   nodesByName: ReadonlyMap<string, KubernetesNodeFacts>,
 ): UnreadableNode {
   const known = nodesByName.get(node.name);
   if (known === undefined) return node;
   if (mayTakePods(known)) return { ...node, takesPods: true };
-  const isAway = !known.ready && node.role === "worker" && node.cause === undefined;
-  return isAway ? { ...node, cause: "away" } : node;
+  const isDown = !known.ready && node.role === "worker" && node.cause === undefined;
+  return isDown ? { ...node, cause: "away" } : node;
 }
 
 /**
- * Talos discovery names a machine from its first configuration on (v1.13.0
- * …/controllers/cluster/local_affiliate.go), minutes before it is installed and has registered its Node. An upgrade
- * does not wait for it.
+ * Talos discovery lists a machine as soon as it has a configuration (v1.13.0 …/controllers/cluster/local_affiliate.go),
+ * minutes before it is installed and registers its Node. An upgrade does not wait for it.
  */
 function isJoining(reading: Reading, registered: ReadonlySet<string>): reading is NodeRead {
   if (reading.kind !== "read" || registered.has(reading.identity.nodename)) return false;
@@ -228,7 +227,7 @@ function leftOut({ candidate }: Pick<NodeRead, "candidate">): Reading {
   return { kind: "left-out", name: candidate.name };
 }
 
-/** How many machines call themselves by each name. */
+/** How many machines report each node name. */
 function claimsOf(readings: readonly Reading[]): ReadonlyMap<string, number> {
   const claims = new Map<string, number>();
   for (const reading of readings) {
@@ -239,7 +238,7 @@ function claimsOf(readings: readonly Reading[]): ReadonlyMap<string, number> {
   return claims;
 }
 
-/** What another machine tells must never be taken for this one's: it would be left out, or counted as done. */
+/** Another machine's state must never be attributed to this node, which would then be skipped or counted as done. */
 function otherMachine({ candidate, identity }: NodeRead): UnreadableNode {
   const reason = `${identity.nodename} answers at its address ${candidate.address}`;
   return unreadableNode(candidate, reason, { cause: "another-machine" });
@@ -255,9 +254,9 @@ function join(
     return buildNode({ candidate, facts, identity, kubernetes, systemPods });
   }
   const reason = `Kubernetes has no Node "${identity.nodename}" for it`;
-  const isWanted = facts.configuration.skipsRegistration === true;
+  const isIntended = facts.configuration.skipsRegistration === true;
   return unreadableNode(candidate, reason, {
-    cause: isWanted ? "never-registers" : "unregistered",
+    cause: isIntended ? "never-registers" : "unregistered",
   });
 }
 
@@ -274,10 +273,10 @@ function viewsOf(node: Node, views: readonly EtcdViewAt[]): EtcdView[] {
 }
 
 function emptyCluster(unreadable: readonly UnreadableNode[]): UpgradeError {
-  // Where one answers, the cluster is not away, and no waiting helps.
-  const answering = unreadable.find(({ cause }) => cause !== undefined && cause !== "away");
-  if (answering !== undefined) {
-    const { code, values } = whyUnreadable(answering);
+  // If a machine responds, the cluster is not down and waiting does not help.
+  const responding = unreadable.find(({ cause }) => cause !== undefined && cause !== "away");
+  if (responding !== undefined) {
+    const { code, values } = whyUnreadable(responding);
     return new UpgradeError(code, { values });
   }
   const reasons = unreadable.map(({ name, reason }) => `${name}: ${reason}`).join("; ");

@@ -8,12 +8,12 @@ import {
 } from "../ports";
 import { UpgradeError } from "../errors/upgrade-error";
 
-/** What is asked once of a whole cluster. Each fails with CLUSTER_UNREACHABLE. */
-export interface WholeCluster extends WholeKubernetes {
+/** The cluster-wide reads of an observation. Each fails with CLUSTER_UNREACHABLE. */
+export interface WholeCluster extends KubernetesReads {
   readonly members: Promise<readonly DiscoveredMember[]>;
 }
 
-interface WholeKubernetes {
+interface KubernetesReads {
   readonly kubernetesNodes: Promise<readonly KubernetesNodeFacts[]>;
   readonly systemPods: Promise<readonly PodFacts[]>;
   readonly clusterUid: Promise<string>;
@@ -29,7 +29,7 @@ export function askWholeCluster({ talos, kubernetes }: WholeClusterPorts): Whole
   return { members, ...askWholeKubernetes(kubernetes, kubernetes.clusterUid()) };
 }
 
-/** Where its machines are, as Talos discovery tells. */
+/** The machines that Talos discovery lists. */
 export function askMembers(talos: WholeClusterPorts["talos"]): WholeCluster["members"] {
   return reachable("Talos API", talos.members());
 }
@@ -38,7 +38,7 @@ export function askMembers(talos: WholeClusterPorts["talos"]): WholeCluster["mem
 export function askWholeKubernetes(
   kubernetes: Pick<KubernetesApi, "nodes" | "systemPods">,
   clusterUid: Promise<string>,
-): WholeKubernetes {
+): KubernetesReads {
   return {
     clusterUid: reachable("Kubernetes API", clusterUid),
     kubernetesNodes: reachable("Kubernetes API", kubernetes.nodes()),
@@ -46,17 +46,17 @@ export function askWholeKubernetes(
   };
 }
 
-/** The answer, or CLUSTER_UNREACHABLE with the name of the API that did not give it. */
+/** Converts a failed call to an UpgradeError that names the API. */
 export function reachable<T>(api: string, call: Promise<T>): Promise<T> {
-  const told = call.catch((error: unknown) => {
+  const result = call.catch((error: unknown) => {
     throw error instanceof PortError ? contactError(api, error) : error;
   });
   // If one fails, the others are not awaited.
-  told.catch(() => undefined);
-  return told;
+  result.catch(() => undefined);
+  return result;
 }
 
-/** What it means that an API gave no answer: who is turned away need not wait. */
+/** Distinguishes rejected credentials from an unreachable API, because retrying does not help with the former. */
 export function contactError(api: string, error: PortError): UpgradeError {
   const code = error.kind === "not-permitted" ? "ACCESS_REJECTED" : "CLUSTER_UNREACHABLE";
   return new UpgradeError(code, { values: { api, reason: error.message }, cause: error });

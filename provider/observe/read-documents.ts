@@ -3,34 +3,34 @@ import { remembered } from "../model/memoize";
 import { PortError } from "../ports";
 import { fromYaml, longestAnswer, withoutCircles, yamlDocuments } from "../model/parse-yaml";
 
-/** Reads the documents that are maps. Throws PortError, which quotes nothing, if the text is no YAML. */
+/** Parses the documents that are maps. Throws a PortError, which quotes none of the text, for invalid YAML. */
 export type ReadDocuments = (configuration: string) => readonly Fields[];
 
-/** A configuration has about twenty; most are those of every node. */
-const sectionsKept = 5_000;
+/** A configuration has about twenty sections, and most are identical on all nodes. */
+const maxCachedSections = 5_000;
 
 /**
- * A reader for the configurations of one cluster. They differ in little, so it parses section by section and caches
- * the results. It remembers secrets: let go of it with the cluster.
+ * A parser for the machine configurations of one cluster. They are nearly identical, so it parses and caches each section
+ * separately. The cache contains secrets, so release the parser with the connection.
  */
 export function documentReader(): ReadDocuments {
-  const parseSection = remembered(sectionsKept, parseMap);
+  const parseSection = remembered(maxCachedSections, parseMap);
   return (configuration) =>
     readBySections(configuration, parseSection) ?? readAtOnce(configuration);
 }
 
 type ParseSection = (text: string) => Fields | undefined;
 
-/** Undefined where the text cannot be taken apart for sure, or where a section for itself is not good. */
+/** Undefined if the text cannot be split safely, or if a section is not valid on its own. */
 function readBySections(text: string, parse: ParseSection): Fields[] | undefined {
-  // Directives and an explicit end of a document reach over what follows.
+  // Directives and document end markers affect the text that follows them.
   if (/^(?:%|\.\.\.)/m.test(text)) return undefined;
   const documents = text.split(/^---[ \t]*$/m).filter((document) => !isBlank(document));
   const read = documents.map((document) => readSections(document, parse));
   return read.every((document) => document !== undefined) ? read : undefined;
 }
 
-/** Sections with a map of sections of their own, and nearly all that a configuration is. */
+/** These sections make up most of a configuration, so they are split into their subsections. */
 const largeSections = ["machine:", "cluster:"];
 
 function readSections(document: string, parse: ParseSection): Fields | undefined {
@@ -51,8 +51,8 @@ function readLargeSection(heading: string, body: string, parse: ParseSection): F
 }
 
 /**
- * Cuts before every line that begins a key at this indentation. Anything else in a block map is deeper, a list or a
- * comment (YAML 1.2.2, 8.2.2), so no cut goes through a value. Undefined if something stands before the first key.
+ * Splits before every line that starts a key at this indentation. Anything else in a block map is indented further, a
+ * list or a comment (YAML 1.2.2, 8.2.2), so no value is split. Undefined if there is content before the first key.
  */
 function splitSections(text: string, indent: string): string[] | undefined {
   const starts = [...text.matchAll(new RegExp(`^${indent}(?=[A-Za-z])`, "gm"))].map(
@@ -62,7 +62,7 @@ function splitSections(text: string, indent: string): string[] | undefined {
   return isBlank(before) ? starts.map((start, at) => text.slice(start, starts[at + 1])) : undefined;
 }
 
-/** One map of several; undefined where one of them is not good, or where two have the same key. */
+/** Merges single-key maps. Undefined if one is invalid or a key is duplicated. */
 function merged(maps: readonly (Fields | undefined)[] | undefined): Fields | undefined {
   if (maps === undefined || maps.length === 0) return undefined;
   const all: Record<string, unknown> = {};
@@ -91,7 +91,7 @@ function readAtOnce(configuration: string): Fields[] {
 }
 
 function parseDocuments(text: string): unknown[] | undefined {
-  // It throws for an alias whose anchor is not there, too.
+  // The parser also throws for an alias without an anchor.
   const read = fromYaml(text, longestAnswer, valuesOf);
   return read.kind === "value" ? read.value : undefined;
 }

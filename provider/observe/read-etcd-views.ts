@@ -13,32 +13,32 @@ interface EtcdViewPorts {
 export type EtcdViewAt = Omit<EtcdView, "node"> & { readonly address: string };
 
 /**
- * etcd as each of these members sees it. Alarms are asked of one member: their list goes through consensus
- * (etcd v3.6 server/etcdserver/v3_server.go, Alarm). A silent member has no view, and a learner no list.
+ * Reads each member's view of etcd. Alarms are read from one member only, because that request goes through consensus
+ * (etcd v3.6 server/etcdserver/v3_server.go, Alarm). An unreachable member has no view, and a learner no member list.
  */
 export async function readEtcdViews(
   { talos, clock }: EtcdViewPorts,
   addresses: readonly string[],
 ): Promise<readonly EtcdViewAt[]> {
-  const [alarms, answers] = await Promise.all([
+  const [alarms, results] = await Promise.all([
     readAlarms(talos, addresses),
-    Promise.all(addresses.map((address) => unlessSilent(readView(talos, address)))),
+    Promise.all(addresses.map((address) => ignorePortError(readView(talos, address)))),
   ]);
   if (alarms === undefined) return [];
-  const views = answers.flatMap((view) => (view === undefined ? [] : [{ ...view, alarms }]));
+  const views = results.flatMap((view) => (view === undefined ? [] : [{ ...view, alarms }]));
   const ask = async (view: EtcdViewAt) =>
-    (await unlessSilent(talos.etcdStatus(view.address))) ?? view;
+    (await ignorePortError(talos.etcdStatus(view.address))) ?? view;
   return letCatchUp({ clock, ask }, views);
 }
 
-/** Asks a member by its node only where those before it do not answer. */
+/** Queries the default endpoint first, then each member in turn until one responds. */
 async function readAlarms(
   talos: EtcdReads,
   addresses: readonly string[],
 ): Promise<readonly string[] | undefined> {
   if (addresses.length === 0) return undefined;
   for (const address of [undefined, ...addresses]) {
-    const alarms = await unlessSilent(talos.etcdAlarms(address));
+    const alarms = await ignorePortError(talos.etcdAlarms(address));
     if (alarms !== undefined) return alarms;
   }
   return undefined;
@@ -46,13 +46,13 @@ async function readAlarms(
 
 async function readView(talos: EtcdReads, address: string): Promise<Omit<EtcdViewAt, "alarms">> {
   const members = talos.etcdMembers(address);
-  // A learner refuses it, which its status explains.
+  // A learner rejects this request. Its status shows that it is one.
   members.catch(() => undefined);
   const status = await talos.etcdStatus(address);
   return { address, ...status, members: status.isLearner ? [] : await members };
 }
 
-async function unlessSilent<T>(read: Promise<T>): Promise<T | undefined> {
+async function ignorePortError<T>(read: Promise<T>): Promise<T | undefined> {
   try {
     return await read;
   } catch (error) {

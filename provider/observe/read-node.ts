@@ -12,27 +12,26 @@ import { isSameUuid } from "./identity";
 import { readPendingServices } from "../ports/pending-services";
 import type { ConfigurationReading, ReadConfiguration } from "./configuration-reader";
 
-/** Which machine a node is. */
+/** Identifies the machine behind a node. */
 export interface NodeIdentity {
   /** Name of the Node object that it registers. */
   readonly nodename: string;
-  /** As kubelet told it last, or as Talos tells it now. */
+  /** As last reported by the kubelet, or as Talos reports it now. */
   readonly bootId: string;
-  /** Empty where the platform tells none. */
+  /** Empty if the platform provides none. */
   readonly systemUuid: string;
 }
 
 /**
- * Which machine answers at a candidate's address. Its Node tells that without a call if it is beyond doubt; else
- * the machine itself is asked, in three calls. Guards never rely on this: they read identity, reboots and etcd from
- * Talos.
+ * Identifies the machine at a candidate's address. Uses the Node object if it is known to be current, and otherwise
+ * queries the machine with three calls. Safety checks never rely on this: they read identity, reboots and etcd from Talos.
  */
 export async function readIdentity(
   talos: Pick<TalosApi, "nodename" | "bootId" | "systemUuid">,
   { kubernetes: node, address }: Pick<Candidate, "kubernetes" | "address">,
   facts: Pick<TalosNodeFacts, "version" | "status">,
 ): Promise<NodeIdentity> {
-  if (node !== undefined && isBeyondDoubt(node, facts)) {
+  if (node !== undefined && isNodeCurrent(node, facts)) {
     return { nodename: node.name, bootId: node.bootId, systemUuid: node.systemUuid };
   }
   const [nodename, bootId, systemUuid] = await Promise.all([
@@ -40,19 +39,19 @@ export async function readIdentity(
     talos.bootId(address),
     talos.systemUuid(address),
   ]);
-  return { nodename, bootId, systemUuid: spelledAs(node?.systemUuid ?? "", systemUuid) };
+  return { nodename, bootId, systemUuid: normalizeUuid(node?.systemUuid ?? "", systemUuid) };
 }
 
-/** In kubelet's spelling, since observations are compared to the letter. */
-function spelledAs(byKubelet: string, byTalos: string): string {
+/** Prefers the kubelet's form of the UUID, because observations are compared as strings. */
+function normalizeUuid(byKubelet: string, byTalos: string): string {
   return isSameUuid(byTalos, byKubelet) ? byKubelet : byTalos;
 }
 
 /**
- * After a boot the Node tells the last boot until kubelet reports. Talos counts such a machine as not ready
+ * After a reboot the Node shows the previous boot until the kubelet reports. Until then Talos is not ready either
  * (v1.13.0 internal/app/machined/pkg/controllers/runtime/machine_status.go, nodeReady).
  */
-function isBeyondDoubt(
+function isNodeCurrent(
   node: KubernetesNodeFacts,
   { version, status }: Pick<TalosNodeFacts, "version" | "status">,
 ): boolean {
@@ -66,7 +65,7 @@ function isBeyondDoubt(
   );
 }
 
-/** What Talos itself tells about one node. */
+/** What Talos reports about one node. */
 export interface TalosNodeFacts extends ConfigurationReading {
   readonly version: TalosVersionFacts;
   readonly status: MachineStatusFacts;
@@ -81,7 +80,7 @@ type NodeReads = Pick<
   "version" | "machineStatus" | "extensions" | "machineConfiguration" | "securityState" | "services"
 >;
 
-/** Asks one node, in five calls, for what only it can tell. Throws PortError when it does not answer one of them. */
+/** Reads the facts that only the node itself has, in five calls. Throws PortError if any of them fails. */
 export async function readTalosNodeFacts(
   talos: NodeReads,
   address: string,

@@ -4,19 +4,19 @@ import { type ClusterSnapshot, kubernetesVersionsOf, talosVersionsOf } from "../
 import type { LiveState, NodeState } from "../model/state";
 import { lowestVersion, type Version } from "../model/version";
 
-/** The versions that a cluster counts as: the lowest that runs. */
+/** The version of a cluster is the lowest one that runs. */
 interface ClusterVersions {
   readonly talosVersion: Version;
   readonly kubernetesVersion: Version;
 }
 
-/** What a snapshot alone tells of the outputs. */
+/** The outputs that can be derived from a snapshot alone. */
 type ObservedState = Pick<
   LiveState,
   "clusterUid" | "systemUuids" | "talosVersion" | "kubernetesVersion" | "nodes"
 >;
 
-/** The lowest running versions. Throws CLUSTER_EMPTY for a snapshot without nodes, which `observe` never gives. */
+/** The lowest running versions. Throws CLUSTER_EMPTY for a snapshot without nodes, which `observe` never returns. */
 export function lowestVersions(snapshot: ClusterSnapshot): ClusterVersions {
   const talosVersion = lowestVersion(talosVersionsOf(snapshot));
   const kubernetesVersion = lowestVersion(kubernetesVersionsOf(snapshot));
@@ -26,7 +26,7 @@ export function lowestVersions(snapshot: ClusterSnapshot): ClusterVersions {
   return { talosVersion, kubernetesVersion };
 }
 
-/** The outputs' part that stands on the cluster, sorted by name. */
+/** The outputs that describe the live cluster, with nodes sorted by name. */
 export function toLiveState(snapshot: ClusterSnapshot): ObservedState {
   return {
     clusterUid: snapshot.clusterUid,
@@ -53,7 +53,7 @@ function stateOf(node: Node): NodeState {
   };
 }
 
-/** What an upgrade leaves out and cannot read is still there. */
+/** A skipped, unreadable worker stays in the outputs with its last known versions. */
 function lastSeen({ name, address, spared }: StrayNode): NodeState[] {
   if (spared === undefined) return [];
   const { talosVersion, kubeletVersion } = spared;

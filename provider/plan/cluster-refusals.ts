@@ -7,7 +7,7 @@ import { listed } from "../model/text";
 import { refuse } from "./refusal";
 import { requestedNodes } from "./requested";
 
-/** Nothing starts while a node cannot be read. */
+/** An upgrade does not start while any node is unreadable. */
 export function unreadableRefusals(snapshot: ClusterSnapshot): readonly Refusal[] {
   return snapshot.unreadable
     .toSorted((left, right) => (left.name < right.name ? -1 : 1))
@@ -15,18 +15,19 @@ export function unreadableRefusals(snapshot: ClusterSnapshot): readonly Refusal[
 }
 
 /**
- * talosctl fails at Nodes without a machine of Talos: at those left behind always, at others when Kubernetes moves.
+ * Refuses Node objects that have no Talos machine, because talosctl fails on them. A stale Node blocks every upgrade;
+ * any other blocks only a Kubernetes upgrade.
  */
 export function strayRefusals(
   { strays = [] }: ClusterSnapshot,
   hops: readonly Pick<Hop, "kind">[],
 ): readonly Refusal[] {
-  const movesKubernetes = hops.some(({ kind }) => kind === "kubernetes");
+  const upgradesKubernetes = hops.some(({ kind }) => kind === "kubernetes");
   return strays.flatMap(({ name: node, address, osImage: system, successor, spared }) => {
     if (successor !== undefined && hops.length > 0) {
       return refuse({ code: "NODE_LEFT_BEHIND", values: { node, address, successor } });
     }
-    if (successor !== undefined || !movesKubernetes) return [];
+    if (successor !== undefined || !upgradesKubernetes) return [];
     if (spared !== undefined) {
       const { reason } = spared;
       return refuse(
@@ -38,7 +39,7 @@ export function strayRefusals(
 }
 
 /**
- * `talosctl upgrade-k8s` gives every node another kubelet and leaves none out (v1.9 to v1.14
+ * `talosctl upgrade-k8s` upgrades the kubelet on every node and cannot skip a locked one (Talos v1.9 to v1.14
  * pkg/cluster/kubernetes/kubelet.go).
  */
 export function lockRefusals(
@@ -55,7 +56,7 @@ export function lockRefusals(
 }
 
 /**
- * Talos in a container has no disk to install on and refuses every upgrade (v1.9 to v1.14
+ * Talos in a container has no install disk and rejects every upgrade (Talos v1.9 to v1.14
  * internal/app/machined/internal/server/v1alpha1/v1alpha1_server.go).
  */
 export function containerRefusals(

@@ -4,17 +4,17 @@ import { type PendingChange, type Refusal, takesLegacyPath, type UpgradeNode } f
 import type { ClusterSnapshot } from "../model/snapshot";
 import { refuse } from "./refusal";
 
-/** Why etcd cannot spare a control-plane node, whatever is allowed. */
+/** Why etcd cannot tolerate the loss of a control-plane node. `allow` cannot override these refusals. */
 export function etcdRefusals(
   snapshot: ClusterSnapshot,
   changes: readonly PendingChange[],
 ): readonly Refusal[] {
   const controlPlane = changes.filter(isControlPlane);
   if (controlPlane.length === 0) return [];
-  return [...wholenessRefusal(snapshot), ...twoMembersRefusal(snapshot, controlPlane)];
+  return [...unhealthyRefusal(snapshot), ...twoMembersRefusal(snapshot, controlPlane)];
 }
 
-/** Whether the changes take the control plane down for a while: with one or two voters, losing one loses quorum. */
+/** Whether the changes cause control-plane downtime: with one or two voters, a reboot loses quorum. */
 export function hasControlPlaneDowntime(
   changes: readonly PendingChange[],
   snapshot: ClusterSnapshot,
@@ -27,7 +27,7 @@ function isControlPlane(change: PendingChange): change is UpgradeNode {
 }
 
 /**
- * On the legacy path Talos itself refuses a cluster of exactly two members, learners included (v1.14.0-rc.1
+ * On the legacy path Talos rejects the upgrade if etcd has exactly two members, learners included (v1.14.0-rc.1
  * internal/pkg/etcd/etcd.go ValidateForUpgrade).
  */
 function twoMembersRefusal(snapshot: ClusterSnapshot, changes: readonly UpgradeNode[]): Refusal[] {
@@ -38,7 +38,7 @@ function twoMembersRefusal(snapshot: ClusterSnapshot, changes: readonly UpgradeN
   return [refuse({ code: "ETCD_TWO_MEMBERS", values: { nodes, ...thirdWithoutEtcd(snapshot) } })];
 }
 
-/** Where there is a third control-plane node already, its etcd is to join. */
+/** If a third control-plane node exists but is not an etcd member, the advice is to join it rather than add a node. */
 function thirdWithoutEtcd({ nodes, etcd }: ClusterSnapshot): Readonly<Record<string, string>> {
   const controlPlane = nodes.filter(({ role }) => role === "controlplane");
   const third = controlPlane.find(({ name }) => !etcd.some(({ node }) => node === name));
@@ -46,8 +46,8 @@ function thirdWithoutEtcd({ nodes, etcd }: ClusterSnapshot): Readonly<Record<str
   return { cause: "third-without-etcd", third: third.name, address: third.address };
 }
 
-/** What waiting does not mend. The guard before each node asks for more, and waits for it. */
-const lasting: ReadonlySet<EtcdFact> = new Set<EtcdFact>([
+/** Problems that do not resolve by waiting. The check before each node is stricter, but waits. */
+const permanentProblems: ReadonlySet<EtcdFact> = new Set<EtcdFact>([
   "alarm",
   "error",
   "no-answer",
@@ -56,8 +56,8 @@ const lasting: ReadonlySet<EtcdFact> = new Set<EtcdFact>([
   "not-started",
 ]);
 
-function wholenessRefusal(snapshot: ClusterSnapshot): Refusal[] {
-  const problems = judgeEtcd(snapshot).filter(({ fact }) => lasting.has(fact));
+function unhealthyRefusal(snapshot: ClusterSnapshot): Refusal[] {
+  const problems = judgeEtcd(snapshot).filter(({ fact }) => permanentProblems.has(fact));
   if (problems.length === 0) return [];
   const { remedy } = summed(problems);
   const known = membersOf(snapshot.etcd).filter(({ isLearner }) => !isLearner).length;
@@ -67,8 +67,8 @@ function wholenessRefusal(snapshot: ClusterSnapshot): Refusal[] {
 }
 
 /**
- * Members that vote when a control-plane node goes down, learners included: no node goes down before they
- * vote. Where no member answers, the control-plane nodes; at least 1.
+ * The number of voting members when a control-plane node goes down. Learners count, because the run waits for their
+ * promotion. If no member responds, this is the number of control-plane nodes, and at least 1.
  */
 export function voterCount(snapshot: ClusterSnapshot): number {
   const controlPlane = snapshot.nodes.filter((node) => node.role === "controlplane").length;

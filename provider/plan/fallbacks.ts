@@ -12,37 +12,37 @@ import {
 } from "../lease/fallbacks";
 import { refuse } from "./refusal";
 
-/** The fallbacks that hold the plan back, in the order of their nodes' names. */
+/** The fallbacks that block the plan, sorted by node name. */
 export function holdingFallbacks(
   hops: readonly Hop[],
-  standing: readonly Fallback[],
+  active: readonly Fallback[],
   { retryFallback }: Pick<Request, "retryFallback">,
 ): readonly Fallback[] {
-  const changes = hops.flatMap((hop) => hop.changes.filter(isOfNode));
-  return standing.filter(
+  const changes = hops.flatMap((hop) => hop.changes.filter(isNodeUpgrade));
+  return active.filter(
     (fallback) =>
       !retryFallback.includes(fallback.node) && changes.some((change) => repeats(change, fallback)),
   );
 }
 
-function isOfNode(change: Hop["changes"][number]): change is UpgradeNode {
+function isNodeUpgrade(change: Hop["changes"][number]): change is UpgradeNode {
   return change.kind !== "upgrade-kubernetes";
 }
 
-/** An unknown image may be any. A known one is kept from other nodes too, so that a bad one does not spread. */
+/** An unknown image blocks any upgrade of that node. A known one is blocked on all nodes, so that it cannot spread. */
 function repeats({ node, image }: UpgradeNode, fallback: Fallback): boolean {
   return fallback.image === "" ? fallback.node === node : fallback.image === image;
 }
 
-/** A refusal for each of them, with the whole line that lets their nodes be tried again. */
+/** One refusal per fallback, each with the complete `allow` value that retries all of these nodes. */
 export function fallbackRefusals(
-  holding: readonly Fallback[],
+  blocking: readonly Fallback[],
   {
     nodes,
     line,
   }: { readonly nodes: readonly Pick<Node, "name" | "address">[]; readonly line: string },
 ): readonly Refusal[] {
-  return holding.map(({ node, kind, image }) =>
+  return blocking.map(({ node, kind, image }) =>
     refuse({
       code: "NODE_FELL_BACK_BEFORE",
       values: {
@@ -57,7 +57,7 @@ export function fallbackRefusals(
   );
 }
 
-/** How a node came back: clauses that the image's name ends. */
+/** Describes each kind of fallback. The image reference completes the phrase. */
 const clauses: Readonly<Record<FallbackKind, string>> = {
   "old-slot": "came back on its old system instead of",
   "other-schematic": "came back with another schematic than",
@@ -67,8 +67,8 @@ const clauses: Readonly<Record<FallbackKind, string>> = {
 };
 
 /**
- * The nodes whose mark goes, sorted by name: its upgrade ended well or was given up, or `allow` lifts it by name.
- * A node that is about to get an image keeps its mark until that image is proven.
+ * The nodes whose fallback annotation is removed, sorted by name: the upgrade has succeeded or was abandoned, or
+ * `allow` retries the node. A node that is about to be upgraded keeps its annotation until the new image is verified.
  */
 export function planFallbackClearing(
   { nodes }: Pick<ClusterSnapshot, "nodes">,
@@ -78,7 +78,7 @@ export function planFallbackClearing(
   const changed = new Set(hops.flatMap(({ changes }) => changes.flatMap(nameOf)));
   return nodes
     .filter(({ name }) => !changed.has(name))
-    .filter((node) => hasIdleMark(node, retryFallback))
+    .filter((node) => hasStaleAnnotation(node, retryFallback))
     .toSorted((left, right) => (left.name < right.name ? -1 : 1))
     .map(({ name }) => ({ kind: "lift-fallback", node: name }));
 }
@@ -87,25 +87,25 @@ function nameOf(change: Hop["changes"][number]): string[] {
   return "node" in change ? [change.node] : [];
 }
 
-function hasIdleMark(node: Node, retried: readonly string[]): boolean {
+function hasStaleAnnotation(node: Node, retried: readonly string[]): boolean {
   const { name, fallback, attempt } = node;
   if (fallback === undefined) return attempt !== undefined;
   return hasOvercome(node, fallback) || retried.includes(name);
 }
 
 /**
- * A sentence for each `retry-fallback` that lifts nothing: left there, it would have the next fallback retried at
- * once.
+ * A warning for each unused `retry-fallback` entry. Left in place, it would retry the node's next fallback
+ * immediately.
  */
 export function idleRetries(
   snapshot: NodesOf,
-  standing: readonly Fallback[],
+  active: readonly Fallback[],
   { retryFallback }: Pick<Request, "retryFallback">,
 ): readonly string[] {
   const { nodes } = snapshot;
   const known = new Set([...nodes, ...unreadNodes(snapshot)].map(({ name }) => name));
-  const marked = nodes.filter(({ fallback, attempt }) => (fallback ?? attempt) !== undefined);
-  const cleared = new Set([...standing.map(({ node }) => node), ...marked.map(({ name }) => name)]);
+  const annotated = nodes.filter(({ fallback, attempt }) => (fallback ?? attempt) !== undefined);
+  const cleared = new Set([...active.map(({ node }) => node), ...annotated.map(({ name }) => name)]);
   return retryFallback
     .filter((name) => !cleared.has(name))
     .map((name) => {
@@ -114,13 +114,13 @@ export function idleRetries(
     });
 }
 
-type Runs = Pick<Node, "talosVersion" | "schematic" | "extensions" | "fallback">;
+type RunningSystem = Pick<Node, "talosVersion" | "schematic" | "extensions" | "fallback">;
 
 /**
- * The schematic that a node was given and came back without, though it runs the version: what it runs instead is
- * not its own. Undefined where it runs what it was given, or nothing tells.
+ * The schematic that a node should run, if it came back at the target version with a different one. Undefined if it
+ * runs the installed schematic, or if that is unknown.
  */
-export function owedSchematic(node: Runs): string | undefined {
+export function owedSchematic(node: RunningSystem): string | undefined {
   const { fallback } = node;
   if (fallback === undefined || fallback.kind === "old-slot") return undefined;
   if (runsImage(node, fallback.image)) return undefined;
@@ -129,24 +129,24 @@ export function owedSchematic(node: Runs): string | undefined {
 }
 
 /**
- * Names of the extensions that a node lost with its image. Undefined where it lost none, empty where no names were
- * kept.
+ * The names of the extensions that a node lost in an upgrade. Undefined if it lost none; empty if the names were not
+ * recorded.
  */
-export function owedExtensions(node: Runs): readonly string[] | undefined {
+export function owedExtensions(node: RunningSystem): readonly string[] | undefined {
   const { fallback } = node;
   if (fallback === undefined || !lacksExtensions(node, fallback)) return undefined;
   if (!runsImage(node, fallback.image)) return undefined;
   return missingExtensions(node, fallback.extensions ?? []);
 }
 
-/** The nodes, each with the fallback that counts for it. */
+/** The snapshot with each node's active fallback attached. */
 export function withFallbacks(
   snapshot: ClusterSnapshot,
-  standing: readonly StandingFallback[],
+  active: readonly StandingFallback[],
 ): ClusterSnapshot {
-  const told = new Map(
-    standing.filter(({ isHint }) => isHint !== true).map((one) => [one.node, one]),
+  const byNode = new Map(
+    active.filter(({ isHint }) => isHint !== true).map((one) => [one.node, one]),
   );
-  const nodes = snapshot.nodes.map((node) => ({ ...node, fallback: told.get(node.name) }));
+  const nodes = snapshot.nodes.map((node) => ({ ...node, fallback: byNode.get(node.name) }));
   return { ...snapshot, nodes };
 }

@@ -39,24 +39,23 @@ import { isNamed, pathRequest } from "./requested";
 import { findPath } from "./path/find-path";
 import { planHops } from "./plan-hops";
 
-/** What a plan depends on beside the cluster and the request. */
+/** What a plan depends on, besides the cluster and the request. */
 export interface PlanContext {
   /** The versions in the profile file; absent if the request names no profile. */
   readonly profile?: ProfileVersions;
   /** The release data; the bundled data by default. */
   readonly matrix?: SupportMatrix;
-  /** What the last run measured. It changes the estimates and nothing else. */
+  /** Durations measured by the last run. They affect only the estimates. */
   readonly durations?: StepDurations;
-  /** Every fallback that counts; those that the snapshot tells by default. */
+  /** All active fallbacks. Defaults to those in the snapshot. */
   readonly fallbacks?: readonly StandingFallback[];
   /** An interrupted run did not run its afterRun hooks. */
   readonly areHooksLeft?: boolean;
 }
 
 /**
- * What is pending between the live cluster and the request, in order of execution. Pure: the order of the lists
- * given does not matter, and after each change the plan made anew is the rest of this one. A refused plan is for
- * the reader and must not run.
+ * Computes the changes from the live cluster to the request, in execution order. Pure and independent of input order:
+ * replanning after any change yields the rest of this plan. A refused plan is for display only and must not run.
  */
 export function makePlan(
   observed: ClusterSnapshot,
@@ -65,12 +64,12 @@ export function makePlan(
 ): Planned {
   const { fallbacks = standingFallbacks(observed), matrix = builtInMatrix } = context;
   const snapshot = withFallbacks(observed, fallbacks);
-  const setting = { snapshot, request };
+  const planInput = { snapshot, request };
   const path = findPath(pathRequest(snapshot, request), matrix);
-  const { hops, refusals: imageRefusals } = planHops(path.hops, { ...setting, matrix });
+  const { hops, refusals: imageRefusals } = planHops(path.hops, { ...planInput, matrix });
   const changes = changesOf(hops, { snapshot: observed, request, context });
   const hazards = inOrder(hops.flatMap((hop) => hop.hazards));
-  const lasting = [
+  const permanent = [
     ...unreadableRefusals(snapshot),
     ...containerRefusals(snapshot, request, path.hops),
     ...strayRefusals(snapshot, hops),
@@ -80,19 +79,19 @@ export function makePlan(
     ...lockRefusals(snapshot, hops),
   ];
   const refusals = [
-    ...mergeByNode(lasting, ({ message }) => message),
+    ...mergeByNode(permanent, ({ message }) => message),
     ...allowRefusals(hops, { snapshot, request, fallbacks }),
   ];
   const plan: Plan = {
     changes,
     hops,
     hazards,
-    lines: describePlan({ changes, hops }, { ...setting, ...context, fallbacks }),
+    lines: describePlan({ changes, hops }, { ...planInput, ...context, fallbacks }),
   };
   return refusals.length === 0 ? { kind: "plan", plan } : { kind: "refused", refusals, plan };
 }
 
-/** `allowRefusals` tells the hazards of the path, each with the whole line to write. */
+/** Drops the path's hazard refusals, which `allowRefusals` reports with the complete `allow` value. */
 function isNotOf(hazards: readonly Hazard[]): (refusal: Refusal) => boolean {
   return ({ hazard }) => hazard === undefined || !hazards.includes(hazard);
 }
@@ -103,21 +102,21 @@ interface PlanParts {
   readonly context: PlanContext;
 }
 
-interface FallenParts extends Omit<PlanParts, "context"> {
+interface AllowParts extends Omit<PlanParts, "context"> {
   readonly fallbacks: readonly StandingFallback[];
 }
 
-/** What `allow` could lift. Each refusal has the whole line to write. */
+/** The refusals that `allow` can override. Each includes the complete value to set. */
 function allowRefusals(
   hops: readonly Hop[],
-  { snapshot, request, fallbacks }: FallenParts,
+  { snapshot, request, fallbacks }: AllowParts,
 ): readonly Refusal[] {
   const { allow, retryFallback } = request;
-  const holding = holdingFallbacks(hops, fallbacks, request);
-  const retried = [...retryFallback, ...holding.map(({ node }) => node)];
+  const blocking = holdingFallbacks(hops, fallbacks, request);
+  const retried = [...retryFallback, ...blocking.map(({ node }) => node)];
   const line = allowLine(allow, missingHazards(hops, allow), retried);
   return [
-    ...fallbackRefusals(holding, { nodes: [...snapshot.nodes, ...snapshot.unreadable], line }),
+    ...fallbackRefusals(blocking, { nodes: [...snapshot.nodes, ...snapshot.unreadable], line }),
     ...hazardRefusals(hops, allow, retried).map((refusal) =>
       refusal.hazard === "control-plane-downtime" ? refuseDowntime(snapshot, line) : refusal,
     ),
@@ -162,7 +161,7 @@ function planHooks(
   return areHooksLeft && hooks.afterRun.length > 0 ? [{ kind: "finish-hooks" }] : [];
 }
 
-/** The profile names one Talos for all nodes: it stays while nodes that the request leaves out run another one. */
+/** The profile has one Talos version for all nodes, so it is not updated while excluded nodes run a different one. */
 export function planProfile(
   request: Request,
   profile: ProfileVersions | undefined,

@@ -21,61 +21,61 @@ import { needsLegacyPath, requestedNodes, waitsForImage } from "./requested";
 
 interface PlannedHops {
   readonly hops: readonly Hop[];
-  /** Nodes for which no installer image can be told: one a node, and none twice. */
+  /** At most one per node without a usable installer image, deduplicated. */
   readonly refusals: readonly Refusal[];
 }
 
-/** The requested nodes in their order, as they are when a hop begins, and what was found out on the way. */
-interface PathSummary {
+/** The accumulator of `planHops`: the requested nodes as they are before the next hop, and the results so far. */
+interface PlanState {
   readonly nodes: readonly Node[];
   readonly hops: readonly Hop[];
   readonly refusals: ReadonlyMap<string, Refusal>;
   readonly readImage: (reference: string) => InstalledImage;
 }
 
-/** Each hop of the path with what it changes, where `from` is what a node runs after the hops before. */
-export function planHops(path: readonly PathHop[], setting: PlanSetting): PlannedHops {
-  const start: PathSummary = {
-    nodes: requestedNodes(setting.snapshot, setting.request),
+/** Adds the changes to each hop of the path. `from` is the version that a node runs after the previous hops. */
+export function planHops(path: readonly PathHop[], context: PlanSetting): PlannedHops {
+  const start: PlanState = {
+    nodes: requestedNodes(context.snapshot, context.request),
     hops: [],
     refusals: new Map(),
     readImage: imageReader(),
   };
   const { hops, refusals } = path.reduce(
-    (journey, hop) =>
+    (state, hop) =>
       hop.kind === "kubernetes"
-        ? goKubernetes(journey, hop, setting)
-        : goTalos(journey, hop, setting),
+        ? addKubernetesHop(state, hop, context)
+        : addTalosHop(state, hop, context),
     start,
   );
-  return { hops, refusals: withoutRepeats([...refusals.values()]) };
+  return { hops, refusals: deduplicate([...refusals.values()]) };
 }
 
-function goKubernetes(journey: PathSummary, path: PathHop, setting: PlanSetting): PathSummary {
-  const changes = [planKubernetes(path, setting.request)];
-  const hazards = hopHazards({ path, changes }, new Map(), setting);
-  return { ...journey, hops: [...journey.hops, { ...path, hazards, changes }] };
+function addKubernetesHop(state: PlanState, path: PathHop, context: PlanSetting): PlanState {
+  const changes = [planKubernetes(path, context.request)];
+  const hazards = hopHazards({ path, changes }, new Map(), context);
+  return { ...state, hops: [...state.hops, { ...path, hazards, changes }] };
 }
 
-function goTalos(journey: PathSummary, hop: PathHop, setting: PlanSetting): PathSummary {
-  const { request, matrix = builtInMatrix } = setting;
+function addTalosHop(state: PlanState, hop: PathHop, context: PlanSetting): PlanState {
+  const { request, matrix = builtInMatrix } = context;
   const isDowngrade = hop.hazards.includes("downgrade");
-  const able = journey.nodes.filter(({ name }) => !journey.refusals.has(name));
-  const planned = planNodes(able, request, { to: hop.to, isDowngrade });
-  const refusals = new Map([...journey.refusals, ...planned.refusals]);
-  if (planned.changes.length === 0) return { ...journey, refusals };
-  const before = new Map(able.map((node) => [node.name, node]));
+  const eligible = state.nodes.filter(({ name }) => !state.refusals.has(name));
+  const planned = planNodes(eligible, request, { to: hop.to, isDowngrade });
+  const refusals = new Map([...state.refusals, ...planned.refusals]);
+  if (planned.changes.length === 0) return { ...state, refusals };
+  const before = new Map(eligible.map((node) => [node.name, node]));
   const changes = new Map(planned.changes.map((change) => [change.node, change]));
-  const hazards = hopHazards({ path: hop, changes: planned.changes }, before, setting);
+  const hazards = hopHazards({ path: hop, changes: planned.changes }, before, context);
   return {
-    ...journey,
-    nodes: journey.nodes.map((node) => {
+    ...state,
+    nodes: state.nodes.map((node) => {
       const change = changes.get(node.name);
       if (change === undefined) return node;
-      return nodeAfter(node, change, { request, read: journey.readImage });
+      return nodeAfter(node, change, { request, read: state.readImage });
     }),
     hops: [
-      ...journey.hops,
+      ...state.hops,
       { ...hop, hazards, changes: withReplacedExtensions(planned.changes, hop.to, matrix) },
     ],
     refusals,
@@ -98,12 +98,12 @@ function planKubernetes({ from, to }: PathHop, { allow }: Request): UpgradeKuber
   return { kind: "upgrade-kubernetes", from, to, prune: allow.includes("prune-manifests") };
 }
 
-/** A wrong argument is told once, however many nodes it concerns. */
-function withoutRepeats(refusals: readonly Refusal[]): Refusal[] {
+/** An invalid argument is reported once, however many nodes it affects. */
+function deduplicate(refusals: readonly Refusal[]): Refusal[] {
   return [...new Map(refusals.map((refusal) => [refusal.message, refusal])).values()];
 }
 
-/** What the plan is made for. */
+/** The inputs of a plan. */
 export interface PlanSetting {
   readonly snapshot: ClusterSnapshot;
   readonly request: Request;
@@ -111,7 +111,7 @@ export interface PlanSetting {
   readonly matrix?: SupportMatrix;
 }
 
-/** The hazards of a hop: those of its way, and those of what it does to these nodes, by name as they are before it. */
+/** The hazards of the path's hop plus those of its changes. `nodes` maps names to their state before the hop. */
 function hopHazards(
   hop: { readonly path: PathHop; readonly changes: Hop["changes"] },
   nodes: ReadonlyMap<string, Node>,
@@ -133,8 +133,8 @@ function hopHazards(
 }
 
 /**
- * Its image lacks extensions that it runs, or the image's contents are unknown. An image that the user names and the
- * installer of a custom build are trusted to contain them.
+ * Whether the image lacks extensions that the node runs, or has unknown contents. An `installerImage` and the installer
+ * of a custom build are trusted to contain them.
  */
 function mayLoseExtensions(
   { image }: UpgradeNode,
@@ -147,7 +147,7 @@ function mayLoseExtensions(
   return isUnknown || lostExtensions(node, image, request).length > 0;
 }
 
-/** A move of Talos, as far as it decides which nodes take part. */
+/** The properties of a Talos move that decide which nodes take part. */
 interface HopTarget {
   readonly to: Version;
   readonly isDowngrade: boolean;
@@ -155,21 +155,21 @@ interface HopTarget {
 
 interface PlannedNodes {
   readonly changes: readonly UpgradeNode[];
-  /** Nodes for which no installer image can be told, by name; they are not among the changes. */
+  /** Nodes without a usable installer image, by name. They have no entry in `changes`. */
   readonly refusals: ReadonlyMap<string, Refusal>;
 }
 
 /**
- * The nodes that take part in a move. A new schematic comes with a node's first move, or with the move to the
- * requested version if it runs that already: it never reboots for the schematic alone if a later move would do.
+ * Plans the nodes that take part in a move. A new schematic is installed with a node's first upgrade, to save a reboot.
+ * A node that already runs the requested version gets it in the move to that version.
  */
 export function planNodes(nodes: readonly Node[], request: Request, move: HopTarget): PlannedNodes {
   const changes: UpgradeNode[] = [];
   const refusals = new Map<string, Refusal>();
-  const places = placesOf(nodes, move.to);
-  const hop = hopUp(places, move.to, request);
+  const orders = compareWithTarget(nodes, move.to);
+  const hop = hopUp(orders, move.to, request);
   for (const node of nodes) {
-    if (!takesPart(node, places.get(node.talosVersion), { request, move, hop })) continue;
+    if (!takesPart(node, orders.get(node.talosVersion), { request, move, hop })) continue;
     const image = installerImage(node, request, move.to);
     if (typeof image === "string") changes.push(planNode(node, image, move.to));
     if (typeof image !== "string") refusals.set(node.name, image);
@@ -177,7 +177,7 @@ export function planNodes(nodes: readonly Node[], request: Request, move: HopTar
   return { changes, refusals };
 }
 
-/** The node after the change, as far as the next changes depend on it. */
+/** The node after the change, updated only in the fields that later changes depend on. */
 function nodeAfter(
   node: Node,
   { to, image }: UpgradeNode,
@@ -197,14 +197,14 @@ function nodeAfter(
   };
 }
 
-/** Each version compared once with the target: negative below, zero on it, positive above. */
-function placesOf(nodes: readonly Node[], to: Version): ReadonlyMap<Version, number> {
+/** Compares each distinct version with the target: negative if older, zero if equal, positive if newer. */
+function compareWithTarget(nodes: readonly Node[], to: Version): ReadonlyMap<Version, number> {
   const versions = new Set(nodes.map(({ talosVersion }) => talosVersion));
   return new Map([...versions].map((version) => [version, compareVersions(version, to)]));
 }
 
-function hopUp(places: ReadonlyMap<Version, number>, to: Version, request: Request): HopUp {
-  const below = [...places].flatMap(([version, place]) => (place < 0 ? [minor(version)] : []));
+function hopUp(orders: ReadonlyMap<Version, number>, to: Version, request: Request): HopUp {
+  const below = [...orders].flatMap(([version, order]) => (order < 0 ? [minor(version)] : []));
   const isLast = to === request.talosVersion;
   return { minor: minor(to), lowestMinor: Math.min(...below), isLast };
 }
@@ -215,16 +215,16 @@ function minor(version: Version): number {
 
 function takesPart(
   node: Node,
-  place = 0,
+  order = 0,
   { request, move, hop }: { request: Request; move: HopTarget; hop: HopUp },
 ): boolean {
-  if (move.isDowngrade) return place > 0;
-  if (place !== 0) return place < 0 && takesMinor(minor(node.talosVersion), hop);
+  if (move.isDowngrade) return order > 0;
+  if (order !== 0) return order < 0 && takesMinor(minor(node.talosVersion), hop);
   return move.to === request.talosVersion && waitsForImage(node, request);
 }
 
 function planNode(node: Node, image: string, to: Version): UpgradeNode {
-  const owed = owedSchematic(node);
+  const expected = owedSchematic(node);
   const lost = owedExtensions(node);
   return {
     kind: node.role === "controlplane" ? "upgrade-control-plane-node" : "upgrade-worker",
@@ -234,7 +234,7 @@ function planNode(node: Node, image: string, to: Version): UpgradeNode {
     to,
     image,
     legacy: needsLegacyPath(node),
-    ...(owed === undefined ? {} : { owedSchematic: owed }),
+    ...(expected === undefined ? {} : { owedSchematic: expected }),
     ...(lost === undefined ? {} : { owedExtensions: lost }),
   };
 }

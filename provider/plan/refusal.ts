@@ -8,13 +8,13 @@ import type { Hop, Refusal } from "../model/plan";
 export interface RefusalParts {
   readonly code: ErrorCode;
   readonly values: ErrorValues;
-  /** Lifts the refusal when `allow` names it. */
+  /** The hazard that overrides the refusal if `allow` lists it. */
   readonly hazard?: Hazard;
-  /** The node that fell back; lifts the refusal when `allow` names it. */
+  /** The node that fell back. `retry-fallback:<node>` in `allow` overrides the refusal. */
   readonly retry?: string;
 }
 
-/** A refusal whose message stands alone: what, why, and what to write next. */
+/** Builds a refusal with a self-contained message: what happened, why, and what to do. */
 export function refuse({ code, values, hazard, retry }: RefusalParts): Refusal {
   const entry: ErrorEntry = catalogue[code];
   const message = [entry.title, entry.why(values), entry.next(values)].join(" ");
@@ -32,11 +32,11 @@ export function refusalError(refusals: readonly Refusal[]): UpgradeError {
   return new UpgradeError("PLAN_REFUSED", { values: { list } });
 }
 
-/** What a hazard is, for people: clauses without full stop. */
+/** The user-facing description of a hazard, as clauses without a final period. */
 interface HazardMeaning {
-  /** What happens where it is allowed. Short enough for a line of a plan. */
+  /** What happens if it is allowed. Must fit on one line of a plan. */
   readonly means: string;
-  /** What should be given before it is allowed. */
+  /** The precondition for allowing it. */
   readonly needs: string;
 }
 
@@ -50,7 +50,7 @@ export const hazardMeanings: Readonly<Record<Hazard, HazardMeaning>> = {
     needs: "a window in which nobody needs the Kubernetes API, or three control-plane nodes",
   },
   "skip-talos-minor": {
-    means: "Talos goes up two minors in one reboot, which its makers do not test",
+    means: "Talos goes up two minors in one reboot, which Sidero Labs does not test",
     needs: "a reason to save the reboots, and a similar cluster that did it successfully",
   },
   downgrade: {
@@ -59,15 +59,15 @@ export const hazardMeanings: Readonly<Record<Hazard, HazardMeaning>> = {
   },
   "etcd-minor-crossing": {
     means:
-      "etcd moves to another minor with no safe way back: a fallback or an old member list can lose data",
+      "etcd moves to another minor with no safe rollback: a fallback or an old member list can lose data",
     needs: "an etcd backup that is stored elsewhere and that you have restored once",
   },
   "force-drain": {
-    means: "pods that block a drain until its deadline are deleted despite disruption budgets",
+    means: "pods that block a drain until its deadline are deleted despite PodDisruptionBudgets",
     needs: "workloads that survive the loss of these pods",
   },
   "unproven-backup": {
-    means: "the upgrade continues with an etcd backup that is not proven to be good",
+    means: "the upgrade continues with an etcd backup that could not be verified",
     needs: "another etcd backup that you have restored once",
   },
   "generic-image": {
@@ -76,7 +76,7 @@ export const hazardMeanings: Readonly<Record<Hazard, HazardMeaning>> = {
   },
   "prune-manifests": {
     means: "Kubernetes objects that Talos once installed and no longer ships are deleted",
-    needs: "nothing of your own in such objects",
+    needs: "no changes of your own in these objects",
   },
   "downgrade-manifests": {
     means: "talosctl upgrade-k8s replaces live images with older ones from the bootstrap manifests",
@@ -92,7 +92,7 @@ export const hazardMeanings: Readonly<Record<Hazard, HazardMeaning>> = {
   },
 };
 
-/** The hazards once each, in the order in which they are listed everywhere. */
+/** Deduplicates hazards and sorts them in their canonical order. */
 export function inOrder(named: Iterable<Hazard>): readonly Hazard[] {
   const names = new Set(named);
   return hazards.filter((hazard) => names.has(hazard));
@@ -119,7 +119,7 @@ export function missingHazards(
   return all.filter((hazard) => !allow.includes(hazard));
 }
 
-/** A refusal for each hazard that `allow` does not name, with the whole line to write. */
+/** A refusal for each hazard that `allow` does not list, with the complete value to set. */
 export function hazardRefusals(
   hops: readonly Pick<Hop, "kind" | "from" | "to" | "hazards">[],
   allow: readonly Hazard[],

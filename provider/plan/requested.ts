@@ -9,7 +9,6 @@ import { requestedSchematic } from "./images/installer-image";
 import type { NodeTrait } from "../model/releases";
 import type { PathNode, PathRequest } from "./path/search-space";
 
-/** Where the way begins, where it shall end, and what is allowed on it. */
 export function pathRequest(snapshot: ClusterSnapshot, request: Request): PathRequest {
   const proxies = proxyVersions(snapshot);
   return {
@@ -40,7 +39,7 @@ function proxyVersions(snapshot: ClusterSnapshot): ReadonlyMap<string, readonly 
   return versions;
 }
 
-/** What the known bad edges ask about a node, sorted. */
+/** The traits of a node that known bad edges depend on, sorted. */
 export function traitsOf(
   node: Node,
   request: Pick<Request, "installerImage" | "schematicId">,
@@ -55,7 +54,7 @@ export function traitsOf(
   return traits.flatMap(([trait, has]) => (has ? [trait] : []));
 }
 
-/** A schematic tells that the image came from a factory, whatever the configuration says. */
+/** A schematic shows that the image came from a factory, regardless of the machine configuration. */
 function runsGhcrInstaller({ schematic, install }: Node): boolean {
   const image = parseImageReference(install.image ?? "");
   return (
@@ -65,17 +64,17 @@ function runsGhcrInstaller({ schematic, install }: Node): boolean {
   );
 }
 
-/** Omni reaches its machines by SideroLink (v1.13.0 pkg/machinery/config/types/siderolink). */
+/** Omni connects to its machines through SideroLink (v1.13.0 pkg/machinery/config/types/siderolink). */
 function isLinkedToOmni({ configuration }: Node): boolean {
   return configuration?.documentKinds.includes("SideroLinkConfig") === true;
 }
 
-/** Whether the request moves the node: `nodes` names it or is absent, and it is not locked. */
+/** Whether the request upgrades the node: it is not locked, and `nodes` lists it or is unset. */
 export function isRequestedNode(node: Node, request: Pick<Request, "nodes">): boolean {
   return node.lock === undefined && isNamed(node, request);
 }
 
-/** The nodes that only a lock keeps out of the request, sorted by name. */
+/** The nodes that are excluded only because they are locked, sorted by name. */
 export function lockedNodes(
   { nodes }: Pick<ClusterSnapshot, "nodes">,
   request: Pick<Request, "nodes">,
@@ -95,7 +94,7 @@ export function isNamed(
   );
 }
 
-/** Those of them in the order of an upgrade: control-plane nodes, then workers group by group, each sorted by name. */
+/** The requested nodes in upgrade order: control-plane nodes, then workers by group, each sorted by name. */
 export function requestedNodes(
   snapshot: ClusterSnapshot,
   request: Pick<Request, "nodes" | "workerGroups">,
@@ -111,9 +110,9 @@ export function requestedNodes(
 function inGroups(workers: readonly Node[], groups: readonly string[]): readonly Node[] {
   if (groups.length === 0) return workers;
   const groupOf = groupReader(groups);
-  const places = new Map(workers.map((worker) => [worker.name, groupOf(worker)]));
-  const placeOf = ({ name }: Node): number => places.get(name) ?? 0;
-  return workers.toSorted((left, right) => placeOf(left) - placeOf(right));
+  const indexes = new Map(workers.map((worker) => [worker.name, groupOf(worker)]));
+  const indexOf = ({ name }: Node): number => indexes.get(name) ?? 0;
+  return workers.toSorted((left, right) => indexOf(left) - indexOf(right));
 }
 
 function byName(left: Node, right: Node): number {
@@ -121,8 +120,8 @@ function byName(left: Node, right: Node): number {
 }
 
 /**
- * Whether the node needs an image even at the requested version: it runs another schematic than requested or given,
- * or lost extensions.
+ * Whether the node needs an image even at the requested version: it runs a different schematic than the one requested or
+ * last installed, or it lost extensions.
  */
 export function waitsForImage(
   node: Node,
@@ -149,15 +148,15 @@ export function needsLegacyPath(node: Node): boolean {
   return !node.bootedWithUki && extraKernelArgs.length > 0 && !grubUseUkiCmdline;
 }
 
-/** Tells the place of a node's group. */
+/** Returns the index of a node's group. */
 type GroupOf = (node: Pick<Node, "labels">) => number;
 
-/** The place of a worker's group, from 0 on: that of the first label selector that selects it, else the last. */
+/** A worker's group is the index of the first label selector that matches it. Unmatched workers come last. */
 export function groupReader(groups: readonly string[]): GroupOf {
   const selectors = groups.map(selectorOf);
   return ({ labels }) => {
-    const place = selectors.findIndex((selector) => isSelected(selector, labels));
-    return place === -1 ? selectors.length : place;
+    const index = selectors.findIndex((selector) => isSelected(selector, labels));
+    return index === -1 ? selectors.length : index;
   };
 }
 

@@ -35,29 +35,29 @@ import { groupBy, nameOf } from "../model/text";
 import { isAtLeastMinor } from "../model/version";
 import { minorNumber } from "../releases/matrix";
 
-/** A read that failed: what it was for stays unknown. */
+/** A failed read. The checks that depend on it are skipped. */
 export interface Unread {
-  /** Such as `the disruption budgets`. */
+  /** Such as `the PodDisruptionBudgets`. */
   readonly what: string;
-  /** Node name, where it was a read of one node. */
+  /** The node name, if the read was for one node. */
   readonly node: string | undefined;
   readonly kind: PortFailure["kind"];
   readonly reason: string;
 }
 
-/** When kubelets renewed their leases, with our own clock before and after asking, all in milliseconds since 1970. */
+/** The kubelets' Lease renewal times, and the local time before and after the request, in Unix milliseconds. */
 export interface LeaseFacts {
   readonly askedAt: number;
   readonly answeredAt: number;
   readonly renewals: readonly { readonly node: string; readonly renewedAt: number }[];
 }
 
-/** An object of Talos beside what is live under its name. */
+/** An object from Talos' bootstrap manifests and its live counterpart. */
 export interface ManifestPair {
   readonly manifest: ManifestFacts;
-  /** Undefined where it does not exist or could not be read. */
+  /** Undefined if it does not exist or could not be read. */
   readonly live: Readonly<Record<string, unknown>> | undefined;
-  /** Why Kubernetes will not take it in the place of the live one; absent where it will, or where that is not known. */
+  /** Why the API server would reject the manifest. Absent if it would accept it, or if that is unknown. */
   readonly refusal?: string;
 }
 
@@ -73,11 +73,11 @@ export interface StaleObject {
 export interface RejectedConfiguration {
   /** Names of the nodes with a configuration of this shape, sorted. */
   readonly nodes: readonly string[];
-  /** Without any value. */
+  /** The validation error, with all values redacted. */
   readonly complaint: string;
 }
 
-/** All that the rules judge. What could not be read, or need not be, is undefined; nothing in it is secret. */
+/** The input of all preflight rules. Contains no secrets. A fact is undefined if it was unreadable or not needed. */
 export interface Facts {
   readonly snapshot: ClusterSnapshot;
   readonly plan: Plan;
@@ -85,9 +85,9 @@ export interface Facts {
   readonly matrix: SupportMatrix;
   readonly estimatedMs: number | undefined;
   readonly kubeconfigExpiresAt: number | undefined;
-  /** Undefined where this run lives in no pod. */
+  /** Undefined if this run is not in a pod. */
   readonly ownPod: OwnPod | undefined;
-  /** By our clock, in milliseconds since 1970. */
+  /** Local time in Unix milliseconds. */
   readonly now: number;
   readonly access: AccessFacts | undefined;
   readonly budgets: readonly BudgetFacts[] | undefined;
@@ -102,13 +102,13 @@ export interface Facts {
   readonly customResources: readonly string[] | undefined;
   /** Partitions by node name. */
   readonly volumes: ReadonlyMap<string, readonly VolumeFacts[]>;
-  /** Names of the nodes whose reboot brings another machine configuration. */
+  /** Names of the nodes with a staged machine configuration, which a reboot activates. */
   readonly staged: readonly string[];
   readonly manifests: readonly ManifestPair[] | undefined;
   readonly staleObjects: readonly StaleObject[] | undefined;
-  /** What the run would ask of Kubernetes and may not. */
+  /** Kubernetes API calls that the run needs but RBAC denies. */
   readonly denied: readonly ApiCall[];
-  /** Why `talosctl upgrade-k8s` does not get to the Kubernetes API; absent where it does. */
+  /** Why `talosctl upgrade-k8s` cannot reach the Kubernetes API. Absent if it can. */
   readonly unreachedByTalosctl?: string | undefined;
   readonly rejected: readonly RejectedConfiguration[];
   readonly unread: readonly Unread[];
@@ -116,14 +116,14 @@ export interface Facts {
 
 /** A read that may fail. */
 interface Attempt<Result> {
-  /** Such as `the disruption budgets`. */
+  /** Such as `the PodDisruptionBudgets`. */
   readonly what: string;
-  /** Node name, where one node is asked. */
+  /** The node name, if the read is for one node. */
   readonly node?: string;
   readonly read: () => Promise<Result> | Result;
 }
 
-/** Reads what can be read: a failure of a port is noted in `unread`, and the result is undefined. */
+/** Runs a read. If the port fails, records the failure in `unread` and returns undefined. */
 export type Attempts = <Result>(attempt: Attempt<Result>) => Promise<Result | undefined>;
 
 export function attemptsNotedIn(unread: Unread[]): Attempts {
@@ -132,7 +132,7 @@ export function attemptsNotedIn(unread: Unread[]): Attempts {
       return await read();
     } catch (error) {
       if (error instanceof PortError) {
-        unread.push({ what, node, kind: error.kind, reason: withoutStop(error.message) });
+        unread.push({ what, node, kind: error.kind, reason: withoutPeriod(error.message) });
         return undefined;
       }
       if (error instanceof UpgradeError) {
@@ -144,7 +144,7 @@ export function attemptsNotedIn(unread: Unread[]): Attempts {
   };
 }
 
-function withoutStop(message: string): string {
+function withoutPeriod(message: string): string {
   return message.replace(/\.$/, "");
 }
 
@@ -160,10 +160,7 @@ export interface DrainedNode {
   readonly pods: readonly PlacedPodFacts[];
 }
 
-/**
- * Every node that the plan drains and that has pods to lose, without those that are left there; none where
- * pods could not be read.
- */
+/** The drained nodes that have pods to evict, excluding pods in `drain.leave`. Empty if pods could not be read. */
 export function drainedNodes(facts: Facts): readonly DrainedNode[] {
   const { pods: all = [], request } = facts;
   const leaving = groupBy(
@@ -180,12 +177,12 @@ function compareNames(left: PodFacts, right: PodFacts): number {
   return nameOf(left) < nameOf(right) ? -1 : 1;
 }
 
-/** The moves of Kubernetes, in order. */
+/** The Kubernetes upgrades, in order. */
 export function kubernetesMoves({ changes }: Plan): readonly UpgradeKubernetes[] {
   return changes.filter((change) => change.kind === "upgrade-kubernetes");
 }
 
-/** The upgrades of nodes, in order; a node has one for each hop. */
+/** The node upgrades, in order. A node has one per hop. */
 export function nodeMoves({ changes }: Plan): readonly UpgradeNode[] {
   return changes.flatMap((change) =>
     change.kind === "upgrade-control-plane-node" || change.kind === "upgrade-worker"
@@ -208,7 +205,7 @@ export function rebootedNodes({
     .toSorted((left, right) => (left.name < right.name ? -1 : 1));
 }
 
-/** Whether the plan goes over, or to, a minor of Kubernetes: 32 for `1.32`. */
+/** Whether the plan enters a Kubernetes minor: 32 for `1.32`. */
 export function reachesKubernetesMinor(plan: Plan, minor: number): boolean {
   return kubernetesMoves(plan).some(
     ({ from, to }) => !isAtLeastMinor(from, minor) && isAtLeastMinor(to, minor),
@@ -224,7 +221,7 @@ export function minorsWithUnknownGates(plan: Plan, matrix: SupportMatrix): reado
     .map(({ minor }) => minor);
 }
 
-/** What a rehearsal asks of the world. It only reads. */
+/** The read-only APIs that preflight checks use. */
 export interface PreflightPorts {
   readonly talos: Pick<TalosApi, "machineConfiguration"> & TalosInspection;
   readonly kubernetes: Pick<KubernetesApi, "budgets" | "objects"> & KubernetesInspection;
@@ -232,15 +229,14 @@ export interface PreflightPorts {
 }
 
 /**
- * Has the target's talosctl validate a machine configuration, which is secret: no copy of it may be left.
- * Gives talosctl's redacted complaint, or undefined where it accepts.
+ * Validates a machine configuration with the target version's talosctl. The configuration is secret, so no copy may
+ * remain. Returns the redacted error, or undefined if it is valid.
  */
 export type ValidateConfiguration = (
   configuration: string,
   mode: ValidationMode,
 ) => Promise<string | undefined>;
 
-/** What is rehearsed. */
 export interface PreflightInput {
   readonly snapshot: ClusterSnapshot;
   readonly plan: Plan;
@@ -248,17 +244,17 @@ export interface PreflightInput {
   /** The release data; the bundled data by default. */
   readonly matrix?: SupportMatrix;
   readonly ports: PreflightPorts;
-  /** Left out, machine configurations are not validated. */
+  /** If omitted, machine configurations are not validated. */
   readonly validate?: ValidateConfiguration;
   /**
-   * Goes to the Kubernetes API as `talosctl upgrade-k8s` will. Throws PortError where it does not get there.
-   * Left out, that is not tried.
+   * Connects to the Kubernetes API the way `talosctl upgrade-k8s` does, and throws a PortError on failure. If omitted,
+   * the check is skipped.
    */
   readonly goAsTalosctl?: (() => Promise<unknown>) | undefined;
-  /** How long the plan will take, in milliseconds, where that was estimated. */
+  /** The estimated duration of the plan, if known. */
   readonly estimatedMs?: number;
-  /** When the client certificate of the kubeconfig in the request ends, in milliseconds since 1970. */
+  /** When the client certificate of the request's kubeconfig expires, in Unix milliseconds. */
   readonly kubeconfigExpiresAt?: number;
-  /** Left out where this run lives in no pod. */
+  /** Omitted if this run is not in a pod. */
   readonly ownPod?: OwnPod | undefined;
 }

@@ -53,7 +53,7 @@ const builtIn: ReadonlyMap<string, BuiltIn> = new Map([
   ],
 ]);
 
-/** A built-in add-on that nobody else has touched follows the version of Talos, in either direction. */
+/** An unmodified built-in add-on follows the Talos version in either direction, so it does not count. */
 export function isDowngrade({ object, order, isFromTalos }: ManifestChange): boolean {
   const name = describeObject(object);
   return order === "older" && name !== kubeProxy && !(isFromTalos && builtIn.has(name));
@@ -104,7 +104,7 @@ function unorderedFinding(facts: Facts, changes: readonly ManifestChange[]): Fin
 
 function describeChanges(changes: readonly ManifestChange[]): string {
   return [...groupBy(changes, ({ object }) => describeObject(object))]
-    .map(([object, its]) => `${[...new Set(its.map(({ text }) => text))].join(", ")} in ${object}`)
+    .map(([object, ofObject]) => `${[...new Set(ofObject.map(({ text }) => text))].join(", ")} in ${object}`)
     .join("; ");
 }
 
@@ -140,7 +140,7 @@ function pruningAdvice(facts: Facts): string {
   return `With prune-manifests the objects of a removed manifest are deleted, so turn that off first (${configSetCommand("allow", others)}).`;
 }
 
-/** Only the running Talos can be asked for its manifests, and the next release may ship newer add-ons. */
+/** Only the running Talos can be queried for its manifests, and the next release may ship newer add-ons. */
 function talosFirst({ plan }: Facts, changes: readonly ManifestChange[]): readonly string[] {
   const [node] = nodeMoves(plan);
   const [kubernetes] = kubernetesMoves(plan);
@@ -163,7 +163,7 @@ function unverified({ manifests = [], unread, request }: Facts): readonly Findin
   if (first === undefined || request.allow.includes(hazard)) return [];
   const retry =
     first.kind === "not-permitted"
-      ? "Use a talosconfig and kubeconfig that may read them."
+      ? "Use a talosconfig and kubeconfig with permission to read them."
       : "Run the preview again.";
   return [
     {
@@ -171,7 +171,7 @@ function unverified({ manifests = [], unread, request }: Facts): readonly Findin
       severity: "blocker",
       node: undefined,
       message: `Cannot rule out that talosctl upgrade-k8s downgrades an add-on, because ${listed(failed.map(({ what }) => what).toSorted())} could not be read: ${first.reason}.`,
-      remedy: `${retry} To go without this check: ${allowCommand(request.allow, hazard)}`,
+      remedy: `${retry} To skip this check: ${allowCommand(request.allow, hazard)}`,
     },
   ];
 }

@@ -10,12 +10,12 @@ import {
 } from "../ports/inspection";
 import type { Facts } from "./facts";
 
-/** A cordon shows as a taint, too (Kubernetes: pkg/controller/nodelifecycle); whether it lasts is another question. */
+/** A cordon also appears as this taint (Kubernetes pkg/controller/nodelifecycle). Cordons are evaluated separately. */
 const cordonTaint = "node.kubernetes.io/unschedulable";
 
 /**
- * Whether a pod's node selector and tolerations let it run on a node. What it is not known to tolerate it
- * does tolerate where it runs: those taints are `tolerated`.
+ * Whether a pod's node selector and tolerations let it run on a node. The pod is assumed to tolerate the taints of its
+ * current node, which are passed as `tolerated`.
  */
 function accepts(
   { labels, taints }: NodeCapacityFacts,
@@ -32,24 +32,24 @@ function accepts(
 
 /**
  * Returns whether another node could run a pod, going by its volumes, node selector, tolerations and requests. A node
- * that is not Ready counts: it may be back by then. Where capacities could not be read, every pod has such a node.
+ * that is not Ready counts, because it may recover in time. If capacities could not be read, the result is always true.
  */
 export function placeFinder(facts: Facts): (pod: PlacedPodFacts) => boolean {
   const { capacities, snapshot, persistentVolumes = [] } = facts;
   if (capacities === undefined) return () => true;
-  const marks = new Map(snapshot.nodes.map(({ name, cordonMark }) => [name, cordonMark]));
-  const places = placesOf(facts).filter(({ capacity: { node, unschedulable } }) =>
-    takesPods({ unschedulable, cordonMark: marks.get(node) }),
+  const cordonAnnotations = new Map(snapshot.nodes.map(({ name, cordonMark }) => [name, cordonMark]));
+  const destinations = destinationsOf(facts).filter(({ capacity: { node, unschedulable } }) =>
+    takesPods({ unschedulable, cordonMark: cordonAnnotations.get(node) }),
   );
   const taints = new Map(capacities.map((capacity) => [capacity.node, capacity.taints]));
   const localClaims = remembered(Infinity, (node) => volumesOnlyOn(node, persistentVolumes));
-  const isElastic = hasAutoscaler(facts);
+  const canScaleUp = hasAutoscaler(facts);
   return (pod) => {
     if (pod.claims.some((name) => localClaims(pod.node).has(nameOf({ ...pod, name }))))
       return false;
     return (
-      isElastic ||
-      places.some(
+      canScaleUp ||
+      destinations.some(
         ({ capacity, free }) =>
           capacity.node !== pod.node &&
           accepts(capacity, pod, taints.get(pod.node) ?? []) &&
@@ -69,33 +69,33 @@ function hasAutoscaler({ customResources = [], pods = [] }: Facts): boolean {
   );
 }
 
-/** Returns which of the pods of a node find no room on the others when they move together. */
+/** Returns a function that finds the pods of a node that do not fit on the other nodes when all are evicted together. */
 export function roomFinder(
   facts: Facts,
 ): (node: string, pods: readonly PlacedPodFacts[]) => readonly PlacedPodFacts[] {
-  const places = placesOf(facts).filter(({ capacity }) => isOpen(capacity, facts));
+  const destinations = destinationsOf(facts).filter(({ capacity }) => isSchedulable(capacity, facts));
   const taints = new Map(facts.capacities?.map((capacity) => [capacity.node, capacity.taints]));
   return (node, pods) =>
-    placeAll(pods, {
-      others: places.filter(({ capacity }) => capacity.node !== node),
+    scheduleAll(pods, {
+      others: destinations.filter(({ capacity }) => capacity.node !== node),
       taints: taints.get(node) ?? [],
     });
 }
 
-function placesOf({ capacities = [], pods = [] }: Facts): readonly Place[] {
-  const placed = groupBy(
+function destinationsOf({ capacities = [], pods = [] }: Facts): readonly Destination[] {
+  const scheduled = groupBy(
     pods.filter((pod) => !hasFinished(pod)),
     ({ node }) => node,
   );
-  return capacities.map((capacity) => ({ capacity, free: freeOn(capacity, placed) }));
+  return capacities.map((capacity) => ({ capacity, free: freeOn(capacity, scheduled) }));
 }
 
-interface Place {
+interface Destination {
   readonly capacity: NodeCapacityFacts;
   readonly free: Capacity;
 }
 
-function isOpen({ node, unschedulable }: NodeCapacityFacts, { snapshot }: Facts): boolean {
+function isSchedulable({ node, unschedulable }: NodeCapacityFacts, { snapshot }: Facts): boolean {
   const known = snapshot.nodes.find(({ name }) => name === node);
   return (
     takesPods({ unschedulable, cordonMark: known?.cordonMark }) && known?.kubernetesReady !== false
@@ -104,24 +104,24 @@ function isOpen({ node, unschedulable }: NodeCapacityFacts, { snapshot }: Facts)
 
 function freeOn(
   { node, allocatable }: NodeCapacityFacts,
-  placed: ReadonlyMap<string, readonly PlacedPodFacts[]>,
+  scheduled: ReadonlyMap<string, readonly PlacedPodFacts[]>,
 ): Capacity {
-  return (placed.get(node) ?? []).reduce((free, { requests }) => less(free, requests), allocatable);
+  return (scheduled.get(node) ?? []).reduce((free, { requests }) => subtract(free, requests), allocatable);
 }
 
-/** The pods that are left over. */
-function placeAll(
+/** Schedules the pods first-fit and returns those that do not fit. */
+function scheduleAll(
   pods: readonly PlacedPodFacts[],
-  { others, taints }: { readonly others: readonly Place[]; readonly taints: readonly string[] },
+  { others, taints }: { readonly others: readonly Destination[]; readonly taints: readonly string[] },
 ): PlacedPodFacts[] {
-  const free = others.map((place) => place.free);
-  return pods.toSorted(greediestFirst).filter((pod) => {
+  const free = others.map((destination) => destination.free);
+  return pods.toSorted(largestFirst).filter((pod) => {
     const index = others.findIndex(
       ({ capacity }, at) => fits(pod.requests, free[at]) && accepts(capacity, pod, taints),
     );
     const left = free[index];
     if (left === undefined) return true;
-    free[index] = less(left, pod.requests);
+    free[index] = subtract(left, pod.requests);
     return false;
   });
 }
@@ -131,14 +131,14 @@ function fits(requests: Capacity, free: Capacity | undefined): boolean {
   return requests.cpuMillis <= free.cpuMillis && requests.memoryBytes <= free.memoryBytes;
 }
 
-function less(free: Capacity, requests: Capacity): Capacity {
+function subtract(free: Capacity, requests: Capacity): Capacity {
   return {
     cpuMillis: free.cpuMillis - requests.cpuMillis,
     memoryBytes: free.memoryBytes - requests.memoryBytes,
   };
 }
 
-function greediestFirst(left: PlacedPodFacts, right: PlacedPodFacts): number {
+function largestFirst(left: PlacedPodFacts, right: PlacedPodFacts): number {
   return (
     right.requests.memoryBytes - left.requests.memoryBytes ||
     right.requests.cpuMillis - left.requests.cpuMillis ||
@@ -146,7 +146,7 @@ function greediestFirst(left: PlacedPodFacts, right: PlacedPodFacts): number {
   );
 }
 
-/** Claims, as `namespace/name`, whose volume is nowhere else. */
+/** The PersistentVolumeClaims, as `namespace/name`, whose volume is accessible only from this node. */
 export function volumesOnlyOn(
   node: string,
   volumes: readonly PersistentVolumeFacts[],

@@ -40,8 +40,8 @@ import { obsoleteFeatureGates, uncoveredReleases } from "./rules/release-coverag
 import { failClosedWebhooks } from "./rules/webhooks";
 
 /**
- * Finds everything that would get in the plan's way, and changes nothing. What could not be read is a finding
- * of its own. The same cluster gives the same findings in the same order; none is secret.
+ * Runs the preflight checks, which are read-only. A failed read becomes a finding. Findings are deterministic in content
+ * and order, and contain no secrets.
  */
 export async function rehearse(input: PreflightInput): Promise<readonly Finding[]> {
   const { plan } = input;
@@ -50,15 +50,15 @@ export async function rehearse(input: PreflightInput): Promise<readonly Finding[
 }
 
 /**
- * What is wrong with the access itself, told without any call: a cluster that lets us read nothing cannot be
- * rehearsed. `now` in milliseconds since 1970.
+ * Checks the credentials without calling the cluster, because invalid credentials prevent all other preflight checks.
+ * `now` is in Unix milliseconds.
  */
 export function checkAccess(access: AccessFacts, now: number): readonly Finding[] {
   const facts = { access, now, estimatedMs: undefined, kubeconfigExpiresAt: undefined };
   return sortFindings([...expiringCertificates(facts), ...weakRole(facts)]);
 }
 
-/** All that is rehearsed. */
+/** All preflight rules. */
 export const rules: readonly Rule[] = [
   closedWindows,
   weakRole,
@@ -102,7 +102,7 @@ export const rules: readonly Rule[] = [
   unreadFacts,
 ];
 
-/** What all rules find, in order. */
+/** Evaluates all rules and sorts the findings. */
 export function findingsOf(facts: Facts): readonly Finding[] {
   const findings = rules.flatMap((rule) => rule(facts));
   const { nodes } = facts.snapshot;
@@ -111,7 +111,7 @@ export function findingsOf(facts: Facts): readonly Finding[] {
   );
 }
 
-/** Blockers first, then warnings, then notes; in each those of the cluster before those of nodes by name. */
+/** Sorts blockers, then warnings, then notes. Within each, cluster-wide findings come first, then nodes by name. */
 export function sortFindings(findings: readonly Finding[]): readonly Finding[] {
   return findings.toSorted(compareFindings);
 }
@@ -127,5 +127,5 @@ function keyOf({ severity, node, code, message }: Finding): string {
   return [ranks[severity], node ?? "", code, message].join("\u0000");
 }
 
-/** Judges the facts of one matter. Pure: the same facts give the same findings. */
+/** One preflight check. Must be pure. */
 type Rule = (facts: Facts) => readonly Finding[];

@@ -25,8 +25,7 @@ import { readManifests } from "./read-manifests";
 import { readRejected } from "./read-rejected";
 
 /**
- * Reads once what the rules judge, and nothing that the plan does not need. A read that fails is noted; only
- * a bug throws.
+ * Gathers the facts that the rules need for this plan, reading each once. Failed reads are recorded; only a bug throws.
  */
 export async function readFacts(input: PreflightInput): Promise<Facts> {
   const { snapshot, plan, request, ports } = input;
@@ -38,14 +37,14 @@ export async function readFacts(input: PreflightInput): Promise<Facts> {
     minorsWithUnknownGates(plan, matrix).length === 0
       ? undefined
       : attempt({ what: "the feature gates", read: () => ports.kubernetes.featureStages() });
-  // The calls for every node come last: what stands before them is waited for longest.
+  // Per-node calls are queued last, because the calls before them take the longest.
   const [rejected, manifests, cluster, denied, unreachedByTalosctl, volumes, staged, access] =
     await Promise.all([
       readRejected(input, attempt),
       readManifests(input, attempt),
       readCluster(input, attempt),
       readDenied(input, attempt),
-      goAsTalosctl(input),
+      probeTalosctlAccess(input),
       readVolumes(input, attempt),
       readStaged(input, attempt),
       attempt({ what: "the talosconfig's certificate", read: () => ports.talos.access() }),
@@ -85,16 +84,16 @@ interface ClusterFacts {
 
 async function readCluster(input: PreflightInput, attempt: Attempts): Promise<ClusterFacts> {
   const { kubernetes } = input.ports;
-  const movesKubernetes = kubernetesMoves(input.plan).length > 0;
+  const upgradesKubernetes = kubernetesMoves(input.plan).length > 0;
   const [budgets, pods, capacities, persistentVolumes, leases, deprecatedCalls, customResources] =
     await Promise.all([
-      attempt({ what: "the disruption budgets", read: () => kubernetes.budgets() }),
+      attempt({ what: "the PodDisruptionBudgets", read: () => kubernetes.budgets() }),
       attempt({ what: "the pods", read: () => kubernetes.pods() }),
       attempt({ what: "the nodes' capacities", read: () => kubernetes.capacities() }),
       attempt({ what: "the persistent volumes", read: () => kubernetes.persistentVolumes() }),
       attempt({ what: "the node leases", read: () => readLeases(input) }),
-      movesKubernetes
-        ? attempt({ what: "the deprecated calls", read: () => kubernetes.deprecatedCalls() })
+      upgradesKubernetes
+        ? attempt({ what: "the deprecated API metrics", read: () => kubernetes.deprecatedCalls() })
         : undefined,
       attempt({ what: "the custom resources", read: () => kubernetes.customResources() }),
     ]);
@@ -120,14 +119,14 @@ async function readWebhooks(input: PreflightInput, attempt: Attempts): Promise<F
 
 async function readDenied(input: PreflightInput, attempt: Attempts): Promise<readonly ApiCall[]> {
   const { kubernetes } = input.ports;
-  const what = "what the kubeconfig's user may do";
-  const judged = await Promise.all(
+  const what = "the permissions of the kubeconfig's user";
+  const results = await Promise.all(
     neededCalls(input).map(async (call) => {
       const isPermitted = await attempt({ what, read: () => kubernetes.permits(call) });
       return isPermitted === false ? [call] : [];
     }),
   );
-  const denied = judged.flat();
+  const denied = results.flat();
   const isLeaseCreation = ({ resource, verb }: ApiCall): boolean =>
     resource === "leases" && verb === "create";
   if (!denied.some(isLeaseCreation)) return denied;
@@ -138,11 +137,11 @@ async function readDenied(input: PreflightInput, attempt: Attempts): Promise<rea
   return lease === undefined ? denied : denied.filter((call) => !isLeaseCreation(call));
 }
 
-/** Why it does not get there. */
-async function goAsTalosctl({ plan, goAsTalosctl: go }: PreflightInput) {
-  if (go === undefined || kubernetesMoves(plan).length === 0) return undefined;
+/** Returns why talosctl cannot reach the Kubernetes API, or undefined if it can. */
+async function probeTalosctlAccess({ plan, goAsTalosctl: connect }: PreflightInput) {
+  if (connect === undefined || kubernetesMoves(plan).length === 0) return undefined;
   try {
-    await go();
+    await connect();
     return undefined;
   } catch (error) {
     if (error instanceof PortError) return error.message;
@@ -176,14 +175,14 @@ async function readStaged(input: PreflightInput, attempt: Attempts): Promise<rea
   const read = await Promise.all(
     rebootedNodes(input).map(async ({ name, address }) => {
       const what = "the staged machine configuration";
-      const ask = () => talos.isConfigurationStaged(address);
-      return (await attempt({ what, node: name, read: ask })) === true ? [name] : [];
+      const readIsStaged = () => talos.isConfigurationStaged(address);
+      return (await attempt({ what, node: name, read: readIsStaged })) === true ? [name] : [];
     }),
   );
   return read.flat();
 }
 
-/** The changes that the run itself asks of the Kubernetes API: its reads have shown by then that they are permitted. */
+/** The Kubernetes API calls to check permissions for. Reads that have already succeeded are not listed. */
 export function neededCalls(
   input: Pick<PreflightInput, "snapshot" | "plan" | "request">,
 ): readonly ApiCall[] {

@@ -26,8 +26,8 @@ interface ManifestsRead {
 }
 
 /**
- * Talos' objects beside what is live, and whether `upgrade-k8s` can write them. Unlike its `--dry-run`,
- * nothing here writes.
+ * Pairs Talos' manifests with the live objects, and checks that `upgrade-k8s` can apply them. Unlike
+ * `upgrade-k8s --dry-run`, this writes nothing.
  */
 export async function readManifests(
   input: PreflightInput,
@@ -54,7 +54,7 @@ export async function readManifests(
   return { manifests, staleObjects };
 }
 
-/** Not of a Secret: Kubernetes quotes what it refuses. */
+/** Skips Secrets, because the API server quotes the values that it rejects. */
 async function refusalOf(
   { manifest, live }: Required<Pick<ManifestPair, "manifest">> & { readonly live: Fields },
   kubernetes: Pick<KubernetesInspection, "refusal">,
@@ -82,7 +82,7 @@ async function readStale(
   const stale = Object.keys(map.data ?? {})
     .flatMap((key) => parseInventoryKey(key) ?? [])
     .filter((object) => !wanted.some((manifest) => isSame(object, manifest)));
-  const there = await Promise.all(
+  const exists = await Promise.all(
     stale.map(async (object) => {
       const reference = referenceOf(object);
       if (reference === undefined) return true;
@@ -90,11 +90,11 @@ async function readStale(
       return (await attempt({ what, read: () => kubernetes.object(reference) })) !== undefined;
     }),
   );
-  return stale.filter((_, index) => there[index]);
+  return stale.filter((_, index) => exists[index]);
 }
 
 /**
- * As `upgrade-k8s` compares them, which takes no notice of a namespace where the inventory has none
+ * Compares as `upgrade-k8s` does, which ignores the namespace if the inventory has none
  * (go-kubernetes v0.2.41 kubernetes/ssa/apply.go).
  */
 function isSame({ group, kind, namespace, name }: StaleObject, manifest: ObjectReference): boolean {
@@ -110,16 +110,16 @@ function groupOf(apiVersion: string): string {
   return apiVersion.includes("/") ? (apiVersion.split("/")[0] ?? "") : "";
 }
 
-/** The inventory tells no version; Kubernetes' own groups have a v1, of others it is not known. */
+/** The inventory has no API versions. Built-in groups have a v1; the version of other groups is unknown. */
 function referenceOf({ group, kind, namespace, name }: StaleObject): ObjectReference | undefined {
-  const isOwn = !group.includes(".") || group.endsWith(".k8s.io");
-  if (!isOwn) return undefined;
+  const isBuiltIn = !group.includes(".") || group.endsWith(".k8s.io");
+  if (!isBuiltIn) return undefined;
   return { apiVersion: group === "" ? "v1" : `${group}/v1`, kind, namespace, name };
 }
 
 /**
- * Reads a key of Talos' inventory, `<namespace>_<name>_<group>_<Kind>`; undefined where it is none. A colon
- * in the name of an RBAC object is written as two underscores (fluxcd/cli-utils pkg/object/objmetadata.go).
+ * Parses a key of Talos' inventory, `<namespace>_<name>_<group>_<Kind>`, or returns undefined. A colon in the name of
+ * an RBAC object is encoded as two underscores (fluxcd/cli-utils pkg/object/objmetadata.go).
  */
 export function parseInventoryKey(key: string): StaleObject | undefined {
   const match = /^([^_]*)_(.+)_([^_]*)_([^_]+)$/.exec(key);

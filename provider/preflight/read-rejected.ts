@@ -9,12 +9,12 @@ import { requestLimiter } from "../ports/requests";
 import type { Node } from "../model/node";
 import type { ValidationMode } from "../ports";
 
-/** Processes at the same time. */
-const validationsAtOnce = 4;
+/** The maximum number of concurrent talosctl processes. */
+const maxConcurrentValidations = 4;
 
 /**
- * Has one machine configuration of each shape validated, so that many nodes cost a handful of processes.
- * Where shapes were not observed, nodes of one role and version count as alike.
+ * Validates one machine configuration per shape, so that a large cluster needs only a few processes. If shapes were not
+ * observed, nodes are grouped by role and version.
  */
 export async function readRejected(
   { snapshot, ports, validate }: PreflightInput,
@@ -22,22 +22,22 @@ export async function readRejected(
 ): Promise<readonly RejectedConfiguration[]> {
   if (validate === undefined) return [];
   const sorted = snapshot.nodes.toSorted((left, right) => (left.name < right.name ? -1 : 1));
-  const groups = [...groupBy(sorted, likenessOf).values()];
-  const inTurn = requestLimiter(validationsAtOnce);
-  const judged = await Promise.all(
-    groups.map((nodes) => inTurn(() => readComplaint(nodes, { ports, validate, attempt }))),
+  const groups = [...groupBy(sorted, groupKey).values()];
+  const limit = requestLimiter(maxConcurrentValidations);
+  const results = await Promise.all(
+    groups.map((nodes) => limit(() => validateGroup(nodes, { ports, validate, attempt }))),
   );
-  return judged.flat();
+  return results.flat();
 }
 
-interface Judges extends Pick<PreflightInput, "ports"> {
+interface ValidationContext extends Pick<PreflightInput, "ports"> {
   readonly validate: ValidateConfiguration;
   readonly attempt: Attempts;
 }
 
-async function readComplaint(
+async function validateGroup(
   nodes: readonly Node[],
-  { ports, validate, attempt }: Judges,
+  { ports, validate, attempt }: ValidationContext,
 ): Promise<RejectedConfiguration[]> {
   const [first] = nodes;
   if (first === undefined) return [];
@@ -51,7 +51,7 @@ async function readComplaint(
   return [{ nodes: nodes.map((node) => node.name), complaint: withoutValues(complaint) }];
 }
 
-function likenessOf(node: Node): string {
+function groupKey(node: Node): string {
   const { configuration, role, talosVersion } = node;
   return [modeOf(node), role, configuration?.shape ?? talosVersion].join(" ");
 }
@@ -60,43 +60,43 @@ function modeOf({ platform }: Node): ValidationMode {
   return platform === "metal" || platform === "container" ? platform : "cloud";
 }
 
-/** Long enough for what a key, a certificate or a token of Talos is made of. */
-const longRun = /[A-Za-z0-9+/=]{32,}|\b[a-z0-9]{6}\.[a-z0-9]{16}\b/g;
+/** Matches keys, certificates and Talos tokens. */
+const secretLike = /[A-Za-z0-9+/=]{32,}|\b[a-z0-9]{6}\.[a-z0-9]{16}\b/g;
 
-/** A quoted text without an end goes on to the last character. */
+/** An unterminated string extends to the end of the text. */
 const quoted = /"(?:[^"\\]|\\[^])*(?:"|\\?$)/g;
 
-/** Kind and API version of a document are no secret. */
+/** The kind and API version of a document are not secret. */
 const unknownDocument = /"([A-Z]\w*)" "(v\w+)": not registered/g;
 
 /**
- * A complaint of talosctl about a machine configuration, in one line and without its values. For unknown keys
- * it prints their part of the configuration as YAML, values included, and it quotes what it cannot parse
- * (run: talosctl 1.9.5 to 1.13.0 validate).
+ * Collapses a talosctl validation error to one line and redacts its values. For unknown keys talosctl prints that part
+ * of the configuration as YAML, including values, and it quotes what it cannot parse (observed with `talosctl validate`
+ * 1.9.5 to 1.13.0).
  */
 export function withoutValues(complaint: string): string {
-  const told: string[] = [];
+  const parts: string[] = [];
   let isYaml = false;
   for (const line of complaint.split("\n")) {
     isYaml &&= !isHeading(line);
-    told.push(isYaml ? keyIn(line) : line.trim().replace(/^\* /, ""));
+    parts.push(isYaml ? keyIn(line) : line.trim().replace(/^\* /, ""));
     isYaml ||= line.endsWith("unknown keys found during decoding:");
   }
-  return told
+  return parts
     .filter((text) => text !== "")
     .join(" ")
     .replace(unknownDocument, "$1 $2: not registered")
     .replace(quoted, '"…"')
-    .replace(longRun, "…")
+    .replace(secretLike, "…")
     .replace(/(?<![\s.:])[\s.:]+$/, "");
 }
 
-/** Lines of talosctl's own; what YAML has within a text of several lines is indented by spaces. */
+/** Matches talosctl's own lines. The lines of a multi-line YAML string are indented with spaces, so they never match. */
 function isHeading(line: string): boolean {
   return /^(?:\t+\* |\d+ errors? occurred:|error decoding document )/.test(line);
 }
 
-/** Empty for a line that is a value and nothing else. */
+/** Empty for a line that has only a value. */
 function keyIn(line: string): string {
   return /^\s*(?:- )?([\w./-]+):(?:\s|$)/.exec(line)?.[1] ?? "";
 }

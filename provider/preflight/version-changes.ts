@@ -27,7 +27,7 @@ export function hasVersions(object: Fields): boolean {
 }
 
 interface VersionField {
-  /** Field names from the outside in. A list entry goes by its name, or else by its index. */
+  /** Field names from the root down. A list entry is identified by its name, or else by its index. */
   readonly path: readonly string[];
   /** The last part of an image's repository, which mirrors keep; for other fields the object's name. */
   readonly name: string;
@@ -77,10 +77,10 @@ function counterpartsOf(
   wanted: VersionField,
   running: readonly VersionField[],
 ): readonly VersionField[] {
-  const inPlace = running.filter(({ path }) => path.join("\n") === wanted.path.join("\n"));
-  if (!wanted.isImage || inPlace.some((each) => isSameSoftware(each, wanted))) return inPlace;
+  const atSamePath = running.filter(({ path }) => path.join("\n") === wanted.path.join("\n"));
+  if (!wanted.isImage || atSamePath.some((each) => isSameSoftware(each, wanted))) return atSamePath;
   const renamed = running.filter(({ isImage, name }) => isImage && name === wanted.name);
-  return renamed.length > 0 ? renamed : inPlace;
+  return renamed.length > 0 ? renamed : atSamePath;
 }
 
 /** Some mirrors flatten the path (`mirrored-cilium-cilium`), and some builds add a suffix (`cilium-fips`). */

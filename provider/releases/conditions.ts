@@ -2,7 +2,7 @@ import { type Fields, isFields } from "../model/fields";
 import type { Role } from "../model/node";
 import type { Condition } from "../model/releases";
 
-/** What conditions can ask about a node. A field is undefined if it is not known. */
+/** The node properties that conditions can test. A field is undefined if it is not known. */
 export interface ConditionSubject {
   readonly role: Role;
   readonly extensions: readonly string[] | undefined;

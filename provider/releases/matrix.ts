@@ -35,8 +35,8 @@ function bundled(): SupportMatrix {
 }
 
 /**
- * The matrix with a user's entries. One with the same minor replaces the fields that it names, so a file that was
- * written before a field existed does not switch a check off. One with the same code replaces ours.
+ * Merges a user's entries into the matrix. An entry for a known minor overrides only the fields that it sets, so a file
+ * that predates a field does not disable a check. An entry with a known code replaces the bundled one.
  */
 export function extendMatrix(builtIn: SupportMatrix, additions: MatrixAdditions): SupportMatrix {
   const { updated = "" } = additions;
@@ -89,12 +89,12 @@ export function kubernetesMinorOf(
   return matrix.kubernetes.find(({ minor }) => minor === wanted);
 }
 
-/** By the minor alone, as Talos does: a pre-release counts as its release. */
+/** Compares only the minor, as Talos does. A pre-release counts as its release. */
 export function acceptsKubernetes(talos: TalosMinor, kubernetes: Version): boolean {
   return hasMinor(talos.kubernetes, kubernetes);
 }
 
-/** Whether the installer of a Talos minor may be run on a node with that Talos version, to go up or down. */
+/** Whether the installer of a Talos minor supports upgrading or downgrading a node from the `host` version. */
 export function installsOver(target: TalosMinor, host: Version): boolean {
   return hasMinor(target.hosts, host);
 }
@@ -104,7 +104,7 @@ function hasMinor({ from, to }: MinorRange, version: Version): boolean {
   return semver.major(version) === 1 && minor >= from && minor <= to;
 }
 
-/** Where a hop ends that only passes through the minor; undefined if no stable release is known. */
+/** The target of an intermediate hop in this minor. Undefined if no stable release is known. */
 export function passingVersion(entry: Pick<Minor, "latest">): Version | undefined {
   return isPreRelease(entry.latest) ? undefined : entry.latest;
 }

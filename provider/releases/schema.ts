@@ -4,7 +4,7 @@ import { type Condition, type MatrixAdditions, nodeTraits } from "../model/relea
 import { hazards } from "../model/request";
 import { parseVersion, type Version } from "../model/version";
 
-/** An object that refuses unknown keys. The message of that issue lists the known ones. */
+/** An object that rejects unknown keys. The message of that issue lists the known ones. */
 function object<Shape extends z.ZodRawShape>(shape: Shape, error: string) {
   return z.strictObject(shape, {
     error: ({ code }) => (code === "unrecognized_keys" ? Object.keys(shape).join(", ") : error),
@@ -34,7 +34,7 @@ const minorNumber = minor.transform((value) => Number(value.slice("1.".length)))
 const minorRange = object(
   { from: minorNumber, to: minorNumber },
   "must have from and to, such as { from: 1.33, to: 1.38 }",
-).refine(({ from, to }) => from <= to, "must not end below where it begins");
+).refine(({ from, to }) => from <= to, "must not have from greater than to");
 
 function fullVersion(what: string) {
   return z
@@ -231,7 +231,7 @@ const fileSchema = object(
     const seen = new Set<string>();
     file[list].forEach((entry, index) => {
       const [key, value] = "minor" in entry ? ["minor", entry.minor] : ["code", entry.code];
-      const issue = { path: [list, index, key], message: `${value} is there twice` };
+      const issue = { path: [list, index, key], message: `${value} is listed twice` };
       if (seen.has(value)) context.addIssue({ code: "custom", ...issue });
       seen.add(value);
     });

@@ -11,9 +11,9 @@ import {
 } from "./go-yaml";
 
 /**
- * Reads a schematic, YAML text or an object, as strictly as the factory does, and computes the id that the factory
- * will give it: SHA-256 of the content in Go's YAML (image-factory pkg/schematic/schematic.go). Gives what is wrong
- * as a clause that repeats no value, since it may be secret.
+ * Parses a schematic from YAML text or an object as strictly as the Image Factory does, and computes the ID that the
+ * factory will assign: the SHA-256 of its Go YAML encoding (image-factory pkg/schematic/schematic.go). If it is invalid,
+ * returns the reason, which quotes no values because they may be secret.
  */
 export function parseSchematic(value: unknown): SchematicCustomization | string {
   const tree = readTree(value);
@@ -28,7 +28,7 @@ export function parseSchematic(value: unknown): SchematicCustomization | string 
   };
 }
 
-/** What a schematic says (image-factory pkg/schematic/schematic.go). Left out and empty are the same. */
+/** The fields of a schematic (image-factory pkg/schematic/schematic.go). Omitted and empty are equivalent. */
 interface SchematicFields {
   readonly owner: string;
   readonly overlay: {
@@ -44,7 +44,7 @@ interface CustomizationFields {
   readonly extraKernelArgs: readonly string[];
   readonly meta: readonly { readonly key: number; readonly value: string }[];
   readonly officialExtensions: readonly string[];
-  /** Empty text for `none`, which is the same as left out. */
+  /** Empty for `none`, which is the same as omitting it. */
   readonly bootloader: string;
   readonly enrollKeys: string;
   readonly includeWellKnownCertificates: boolean;
@@ -53,7 +53,7 @@ interface CustomizationFields {
 
 interface ReadSchematic {
   readonly fields: SchematicFields;
-  /** Every mistake as a clause with the path of its field, without values. */
+  /** Every validation error as a clause with the field path and no values. */
   readonly problems: readonly string[];
 }
 
@@ -67,7 +67,7 @@ function readSchematicFields(tree: Tree): ReadSchematic {
   const overlay = parts("overlay").group(["image", "name", "options"]);
   const owner = parts("owner").text();
   if (owner !== "")
-    parts("owner").complain("works only with the enterprise edition of the factory");
+    parts("owner").report("works only with the enterprise edition of the factory");
   const fields: SchematicFields = {
     owner,
     overlay: {
@@ -100,7 +100,7 @@ function readCustomization(customization: Field): CustomizationFields {
       .list((item) => item.text()),
     bootloader: readBootloader(parts("bootloader")),
     enrollKeys: secureBoot("enrollKeys").text(),
-    includeWellKnownCertificates: secureBoot("includeWellKnownCertificates").truth(),
+    includeWellKnownCertificates: secureBoot("includeWellKnownCertificates").boolean(),
     sectorSize: parts("diskImage")
       .group(["sectorSize"])("sectorSize")
       .integer(2n ** 64n - 1n),
@@ -115,70 +115,70 @@ function readMetaValue(item: Field): { key: number; value: string } {
 function readBootloader(field: Field): string {
   const name = field.text().toLowerCase();
   if (name !== "" && !bootloaders.includes(name)) {
-    field.complain(`must be one of ${bootloaders.join(", ")}`);
+    field.report(`must be one of ${bootloaders.join(", ")}`);
   }
   return name === "none" ? "" : name;
 }
 
 /** `checkSimpleKey` of Go's YAML: longer keys need another form, which is not supported. */
-const longestKeyBytes = 128;
+const maxKeyBytes = 128;
 
-type Complain = (problem: string) => void;
+type Report = (problem: string) => void;
 
-/** What a board's overlay is told; any YAML, so that what its unquoted values mean decides how they are written. */
+/** The options of a board overlay. They can be any YAML, so the resolved type of a plain scalar decides its encoding. */
 function readOptions(field: Field): readonly (readonly [string, GoValue])[] {
   const { tree } = field;
-  const complain: Complain = (problem) => {
-    field.complain(problem);
+  const report: Report = (problem) => {
+    field.report(problem);
   };
   if (tree === undefined) return [];
-  if (tree.kind === "map") return readEntries(tree.entries, complain);
-  complain("must hold options by name");
+  if (tree.kind === "map") return readEntries(tree.entries, report);
+  report("must be a map of options");
   return [];
 }
 
 /** Maps have no order in Go: their keys are sorted. */
 function readEntries(
   entries: readonly TreeEntry[],
-  complain: Complain,
+  report: Report,
 ): (readonly [string, GoValue])[] {
   if (entries.some((entry) => !isWritableKey(entry))) {
-    complain("has a name that must be quoted, or is too long or of several lines");
+    report("has a key that must be quoted, is too long or spans several lines");
   }
   return entries
-    .map(({ key, value }) => [key, readValue(value, complain)] as const)
+    .map(({ key, value }) => [key, readValue(value, report)] as const)
     .sort(([left], [right]) => compareKeys(left, right));
 }
 
 function isWritableKey({ key, isQuoted }: TreeEntry): boolean {
   if (/[\r\n]/.test(key) || hasUnwritableCharacters(key)) return false;
-  if (Buffer.byteLength(key) > longestKeyBytes) return false;
+  if (Buffer.byteLength(key) > maxKeyBytes) return false;
   return isQuoted || plainMeaning(key).kind === "text";
 }
 
-function readValue(tree: Tree, complain: Complain): GoValue {
+function readValue(tree: Tree, report: Report): GoValue {
   switch (tree.kind) {
     case "list":
-      return { kind: "list", items: tree.items.map((item) => readValue(item, complain)) };
+      return { kind: "list", items: tree.items.map((item) => readValue(item, report)) };
     case "map":
-      return { kind: "map", entries: readEntries(tree.entries, complain) };
+      return { kind: "map", entries: readEntries(tree.entries, report) };
     case "text":
-      return readText(tree.text, complain);
+      return readText(tree.text, report);
     case "plain":
-      return readPlain(tree.text, complain);
+      return readPlain(tree.text, report);
   }
 }
 
-function readText(text: string, complain: Complain): GoValue {
-  if (hasUnwritableCharacters(text)) complain("has a character that YAML does not allow");
+function readText(text: string, report: Report): GoValue {
+  if (hasUnwritableCharacters(text)) report("has a character that YAML does not allow");
   return { kind: "text", text };
 }
 
-function readPlain(text: string, complain: Complain): GoValue {
+function readPlain(text: string, report: Report): GoValue {
   const meaning = plainMeaning(text);
   switch (meaning.kind) {
     case "text":
-      return readText(text, complain);
+      return readText(text, report);
     case "null":
       return { kind: "verbatim", text: "null" };
     case "boolean":
@@ -188,14 +188,14 @@ function readPlain(text: string, complain: Complain): GoValue {
       return { kind: "verbatim", text: goFloat(meaning.value) };
     case "timestamp":
     case "merge":
-      complain("holds a date or << that must be quoted");
+      report("contains a date or << that must be quoted");
       return { kind: "text", text };
   }
 }
 
 /**
- * The schematic as the factory writes it: fields in the order of its structures, empty ones left out, except that
- * `customization`, and name and image of an overlay, always stand there (image-factory pkg/schematic/schematic.go).
+ * Encodes the schematic as the factory does: fields in Go struct order, with empty ones omitted, except `customization`
+ * and an overlay's name and image (image-factory pkg/schematic/schematic.go).
  */
 function canonicalSchematic({ owner, overlay, customization }: SchematicFields): string {
   const hasOverlay = overlay.image !== "" || overlay.name !== "" || overlay.options.length > 0;

@@ -1,20 +1,20 @@
-/** A value as Go's encoder gets it. */
+/** A value as Go's encoder receives it. */
 export type GoValue =
   | { readonly kind: "text"; readonly text: string }
-  /** Numbers, truth values and null: written as they are. */
+  /** Numbers, booleans and null, which are written verbatim. */
   | { readonly kind: "verbatim"; readonly text: string }
   | { readonly kind: "list"; readonly items: readonly GoValue[] }
   | { readonly kind: "map"; readonly entries: readonly (readonly [string, GoValue])[] };
 
-/** Where a value stands: the column of its block, and whether that block is an item of a list. */
-interface Place {
+/** The position of a value: the column of its block, and whether that block is a list item. */
+interface Position {
   readonly column: number;
   readonly isItem: boolean;
 }
 
 /**
- * A document as `yaml.Marshal` of go.yaml.in/yaml v3 and v4 writes it: columns in steps of four, list items one step
- * below their key, the first key of an item behind its dash. Ends with a newline.
+ * Encodes a document like `yaml.Marshal` of go.yaml.in/yaml v3 and v4: four-space indentation, indented list items, and
+ * an item's first key on the line of its dash. Ends with a newline.
  */
 export function goYaml(map: GoValue & { readonly kind: "map" }): string {
   return `${block(map, 0)}\n`;
@@ -42,7 +42,7 @@ function inItem(value: GoValue, column: number): string {
   return isEmpty(value) ? emptyText(value) : block(value, inner);
 }
 
-function deeper({ column, isItem }: Place): number {
+function deeper({ column, isItem }: Position): number {
   return isItem ? column + 2 : 4 * Math.floor((column + 4) / 4);
 }
 
@@ -54,14 +54,14 @@ function emptyText({ kind }: { readonly kind: "list" | "map" }): string {
   return kind === "list" ? "[]" : "{}";
 }
 
-/** Truth values of YAML 1.1, and its numbers to base 60: still quoted, for older readers. */
+/** YAML 1.1 booleans and base-60 numbers, which Go still quotes for older parsers. */
 const oldBooleans = /^(?:y|Y|yes|Yes|YES|on|On|ON|n|N|no|No|NO|off|Off|OFF)$/;
 const base60 = /^[-+]?[0-9][0-9_]*(?::[0-5]?[0-9])+(?:\.[0-9_]*)?$/;
 
 /**
- * Text as Go's YAML writes it (go.yaml.in/yaml v3 and v4: `stringv`, `analyzeScalar`): plain where it can stay so, in
- * double quotes where it would be read as something else, in single quotes where only its form needs them, as a block
- * where it has several lines. Lines of a block get the indentation, in spaces. No line is ever folded.
+ * Encodes a string like Go's YAML (go.yaml.in/yaml v3 and v4: `stringv`, `analyzeScalar`): plain if possible,
+ * double-quoted if it would resolve to another type, single-quoted if only its syntax requires quotes, and as a literal
+ * block if it has several lines. `indentation` is the number of spaces for block lines. Lines are never folded.
  */
 export function goScalar(text: string, indentation: number): string {
   if (text.includes("\n")) {
@@ -74,7 +74,7 @@ export function goScalar(text: string, indentation: number): string {
   return isPlainAllowed(text) ? text : `'${text.replaceAll("'", "''")}'`;
 }
 
-/** Characters that Go's YAML cannot write and read again: marks of byte order and the line ends of Unicode. */
+/** Characters that do not survive a round trip through Go's YAML: byte order marks and Unicode line separators. */
 export function hasUnwritableCharacters(text: string): boolean {
   return /[\u0085\u2028\u2029\uFEFF]|\p{Surrogate}/u.test(text);
 }
@@ -86,14 +86,14 @@ function isPlainAllowed(text: string): boolean {
   return !/:(?: |$)/.test(text) && !/ #/.test(text);
 }
 
-/** Not printable for Go's YAML, so that they are only written as escapes: control characters, and all above U+FFFD. */
+/** Characters that Go's YAML always escapes: control characters, and everything above U+FFFD. */
 function hasSpecialCharacters(text: string): boolean {
   return /[^\t\n\x20-\x7E\u00A0-\uD7FF\uE000-\uFFFD]/u.test(text);
 }
 
 function isBlockAllowed(text: string): boolean {
-  const hasInk = /\S/.test(text);
-  return hasInk && !text.endsWith(" ") && !text.includes(" \n") && !hasSpecialCharacters(text);
+  const hasContent = /\S/.test(text);
+  return hasContent && !text.endsWith(" ") && !text.includes(" \n") && !hasSpecialCharacters(text);
 }
 
 function literalBlock(text: string, indentation: number): string {
@@ -131,14 +131,14 @@ function escapeOf(character: string): string {
   return code <= 0xffff ? `\\u${digits.padStart(4, "0")}` : `\\U${digits.padStart(8, "0")}`;
 }
 
-/** What Go's YAML takes an unquoted scalar for (go.yaml.in/yaml v3 and v4, `resolve`). */
-type Meaning =
+/** The type that Go's YAML resolves a plain scalar to (go.yaml.in/yaml v3 and v4, `resolve`). */
+type Resolved =
   | { readonly kind: "null" | "timestamp" | "merge" | "text" }
   | { readonly kind: "boolean"; readonly value: boolean }
   | { readonly kind: "integer"; readonly value: bigint }
   | { readonly kind: "float"; readonly value: number };
 
-const words = new Map<string, Meaning>([
+const words = new Map<string, Resolved>([
   ...["", "~", "null", "Null", "NULL"].map((word) => [word, { kind: "null" }] as const),
   ...["true", "True", "TRUE"].map((word) => [word, { kind: "boolean", value: true }] as const),
   ...["false", "False", "FALSE"].map((word) => [word, { kind: "boolean", value: false }] as const),
@@ -159,24 +159,24 @@ const integerPattern =
 const smallest = -(2n ** 63n);
 const largest = 2n ** 64n - 1n;
 
-export function plainMeaning(text: string): Meaning {
+export function plainMeaning(text: string): Resolved {
   const word = words.get(text);
   if (word !== undefined) return word;
-  if (text.startsWith(".")) return floatMeaning(text) ?? { kind: "text" };
+  if (text.startsWith(".")) return resolveFloat(text) ?? { kind: "text" };
   if (!/^[-+0-9]/.test(text)) return { kind: "text" };
   if (isTimestamp(text)) return { kind: "timestamp" };
   const digits = text.replaceAll("_", "");
-  return integerMeaning(digits) ?? floatMeaning(digits) ?? { kind: "text" };
+  return resolveInteger(digits) ?? resolveFloat(digits) ?? { kind: "text" };
 }
 
-function floatMeaning(text: string): Meaning | undefined {
+function resolveFloat(text: string): Resolved | undefined {
   const value = Number(text);
   // Go refuses a number that is too large for a float.
   if (!floatPattern.test(text) || !Number.isFinite(value)) return undefined;
   return { kind: "float", value };
 }
 
-function integerMeaning(text: string): Meaning | undefined {
+function resolveInteger(text: string): Resolved | undefined {
   const parts = integerPattern.exec(text)?.groups;
   if (parts === undefined) return undefined;
   const { sign = "", decimal, hex, octal, binary } = parts;
@@ -185,7 +185,7 @@ function integerMeaning(text: string): Meaning | undefined {
       (hex === undefined ? (octal === undefined ? `0b${binary ?? ""}` : `0o${octal}`) : `0x${hex}`),
   );
   const value = sign === "-" ? -size : size;
-  // Above the largest signed integer Go reads an unsigned one, which has no sign at all.
+  // Above the largest signed integer Go parses an unsigned one, which must have no sign.
   const isReadable = sign === "" ? value <= largest : value >= smallest && value < 2n ** 63n;
   return isReadable ? { kind: "integer", value } : undefined;
 }
@@ -243,7 +243,7 @@ export function compareKeys(left: string, right: string): number {
 }
 
 function isBefore(left: readonly string[], right: readonly string[]): boolean {
-  const index = left.findIndex((character, place) => character !== right[place]);
+  const index = left.findIndex((character, at) => character !== right[at]);
   const [first, second] = [left[index], right[index]];
   if (first === undefined) return true;
   if (second === undefined) return false;
@@ -254,7 +254,7 @@ function isBefore(left: readonly string[], right: readonly string[]): boolean {
   return isSmallerNumber(left, right, index);
 }
 
-/** Compares the digits from where both differ; a zero within a number counts by the digits in front of it. */
+/** Compares the digits from the first difference on. A zero inside a number is weighted by the digits before it. */
 function isSmallerNumber(
   left: readonly string[],
   right: readonly string[],

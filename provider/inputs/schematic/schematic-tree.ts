@@ -3,29 +3,29 @@ import { fromYaml, longestFile, unreadableYaml, yamlDocuments } from "../../mode
 import { hasUnwritableCharacters, plainMeaning } from "./go-yaml";
 import { closestName, nameOfKey } from "../validation-error";
 
-/** A schematic as given, before anything is known of its fields. */
+/** A parsed schematic before its fields are validated. */
 export type Tree =
-  /** Text that cannot mean anything else: quoted, a block, or text of an object. */
+  /** Always a string: a quoted or block scalar, or a string in an object. */
   | { readonly kind: "text"; readonly text: string }
-  /** An unquoted scalar: what it means depends on the field. */
+  /** A plain scalar, whose type depends on the field. */
   | { readonly kind: "plain"; readonly text: string }
   | { readonly kind: "list"; readonly items: readonly Tree[] }
   | { readonly kind: "map"; readonly entries: readonly TreeEntry[] };
 
 export interface TreeEntry {
   readonly key: string;
-  /** False for an unquoted key that YAML may take for a number or a truth value. */
+  /** False for a plain key, which YAML may resolve to a number or a boolean. */
   readonly isQuoted: boolean;
   readonly value: Tree;
 }
 
-const deepest = 32;
+const maxDepth = 32;
 
-const tagProblem = "uses a YAML tag (!name): leave it out";
+const tagProblem = "uses a YAML tag (!name): remove it";
 
 class Unreadable extends Error {}
 
-/** YAML text or an object as a tree; the problem where it is neither. */
+/** Parses YAML text or an object into a tree. Returns the reason as a string if that fails. */
 export function readTree(value: unknown): Tree | string {
   try {
     return typeof value === "string" ? treeOfText(value) : treeOfObject(value, 0);
@@ -36,7 +36,7 @@ export function readTree(value: unknown): Tree | string {
 }
 
 function treeOfText(text: string): Tree {
-  if (/[^\P{Cc}\t\r\n]|\r(?!\n)/u.test(text)) throw new Unreadable("holds a control character");
+  if (/[^\P{Cc}\t\r\n]|\r(?!\n)/u.test(text)) throw new Unreadable("contains a control character");
   const read = fromYaml(text, longestFile, (yaml) => yamlDocuments(yaml, { schema: "failsafe" }));
   if (read.kind === "problem") throw new Unreadable(read.problem);
   const documents = read.value;
@@ -44,12 +44,12 @@ function treeOfText(text: string): Tree {
   const error = documents.flatMap(({ errors }) => errors)[0];
   if (error !== undefined) throw new Unreadable(unreadableYaml(text, error));
   if (document?.contents == null) throw new Unreadable("is empty");
-  if (second !== undefined) throw new Unreadable("holds more than one YAML document");
+  if (second !== undefined) throw new Unreadable("contains more than one YAML document");
   return treeOfNode(document.contents, 0);
 }
 
 function treeOfNode(node: Node | null, depth: number): Tree {
-  if (depth > deepest) throw new Unreadable("is nested too deeply");
+  if (depth > maxDepth) throw new Unreadable("is nested too deeply");
   if (node === null) return { kind: "plain", text: "" };
   if (isAlias(node) || node.anchor !== undefined) {
     throw new Unreadable("uses an anchor or alias (&name, *name): write the value out");
@@ -83,7 +83,7 @@ function treeOfScalar({ tag, type, value }: Scalar): Tree & { kind: "text" | "pl
 }
 
 function treeOfObject(value: unknown, depth: number): Tree {
-  if (depth > deepest) throw new Unreadable("is nested too deeply");
+  if (depth > maxDepth) throw new Unreadable("is nested too deeply");
   if (value === null) return { kind: "plain", text: "null" };
   if (typeof value === "string") return { kind: "text", text: value };
   if (typeof value === "number" || typeof value === "boolean") {
@@ -104,21 +104,21 @@ function treeOfObject(value: unknown, depth: number): Tree {
   };
 }
 
-/** A field of a schematic. An absent or wrong one reads as empty, and what is wrong is reported. */
+/** A field of a schematic. An absent or invalid field reads as empty, and errors are reported. */
 export interface Field {
   readonly tree: Tree | undefined;
-  complain(problem: string): void;
+  report(problem: string): void;
   text(): string;
-  truth(): boolean;
-  /** A whole number from 0 to the given one. */
+  boolean(): boolean;
+  /** An integer from 0 to `largest`. */
   integer(largest: bigint): bigint;
   list<Item>(read: (item: Field) => Item): Item[];
-  /** Its fields by name; those that have another name than given are told. */
+  /** Returns an accessor for the subfields, and reports any that are not in `names`. */
   group(names: readonly string[]): (name: string) => Field;
 }
 
-/** Words that YAML 1.1 has for true and false and that a field of that type still takes, quoted or not. */
-const truths = new Map<string, boolean>([
+/** YAML 1.1 booleans that a boolean field still accepts, quoted or not. */
+const booleanWords = new Map<string, boolean>([
   ...["y", "Y", "yes", "on"].map((word) => [word, true] as const),
   ...["n", "N", "no", "off"].map((word) => [word, false] as const),
 ]);
@@ -127,28 +127,28 @@ const truths = new Map<string, boolean>([
 export function openField(
   tree: Tree | undefined,
   path: string,
-  tell: (problem: string) => void,
+  onError: (problem: string) => void,
 ): Field {
-  const complain = (problem: string): void => {
-    tell(path === "" ? problem : `${path} ${problem}`);
+  const report = (problem: string): void => {
+    onError(path === "" ? problem : `${path} ${problem}`);
   };
   const present = isNull(tree) ? undefined : tree;
   const field: Field = {
     tree: present,
-    complain,
-    text: () => textIn(present, complain),
-    truth: () => readTruth(present, complain),
-    integer: (largest) => readInteger(present, largest, complain),
+    report,
+    text: () => textIn(present, report),
+    boolean: () => readBoolean(present, report),
+    integer: (largest) => readInteger(present, largest, report),
     list: (read) => {
       if (present === undefined) return [];
-      if (present.kind !== "list") complain("must be a list");
+      if (present.kind !== "list") report("must be a list");
       // Go's decoder leaves out items that are null.
       const items = present.kind === "list" ? present.items.filter((item) => !isNull(item)) : [];
-      return items.map((item, index) => read(openField(item, `${path}[${index}]`, tell)));
+      return items.map((item, index) => read(openField(item, `${path}[${index}]`, onError)));
     },
     group: (names) => {
-      const entries = entriesIn(present, { names, path, complain, tell });
-      return (name) => openField(entries.get(name), joined(path, name), tell);
+      const entries = entriesIn(present, { names, path, report, onError });
+      return (name) => openField(entries.get(name), joined(path, name), onError);
     },
   };
   return field;
@@ -162,61 +162,61 @@ function joined(path: string, name: string): string {
   return path === "" ? name : `${path}.${name}`;
 }
 
-function textIn(tree: Tree | undefined, complain: Field["complain"]): string {
+function textIn(tree: Tree | undefined, report: Field["complain"]): string {
   if (tree === undefined) return "";
   if (tree.kind !== "text" && tree.kind !== "plain") {
-    complain("must be text");
+    report("must be text");
     return "";
   }
   if (!hasUnwritableCharacters(tree.text)) return tree.text;
-  complain("has a character that YAML does not allow (a byte order mark or a Unicode line end)");
+  report("has a character that YAML does not allow (a byte order mark or a Unicode line end)");
   return "";
 }
 
-function readTruth(tree: Tree | undefined, complain: Field["complain"]): boolean {
+function readBoolean(tree: Tree | undefined, report: Field["complain"]): boolean {
   if (tree === undefined) return false;
   if (tree.kind === "text" || tree.kind === "plain") {
     const meaning = tree.kind === "plain" ? plainMeaning(tree.text) : undefined;
-    const value = meaning?.kind === "boolean" ? meaning.value : truths.get(tree.text);
+    const value = meaning?.kind === "boolean" ? meaning.value : booleanWords.get(tree.text);
     if (value !== undefined) return value;
   }
-  complain("must be true or false");
+  report("must be true or false");
   return false;
 }
 
-function readInteger(tree: Tree | undefined, largest: bigint, complain: Field["complain"]): bigint {
+function readInteger(tree: Tree | undefined, largest: bigint, report: Field["complain"]): bigint {
   if (tree === undefined) return 0n;
   const meaning = tree.kind === "plain" ? plainMeaning(tree.text) : undefined;
   if (meaning?.kind === "integer" && meaning.value >= 0n && meaning.value <= largest) {
     return meaning.value;
   }
-  complain(`must be a whole number from 0 to ${String(largest)}, unquoted`);
+  report(`must be a whole number from 0 to ${String(largest)}, unquoted`);
   return 0n;
 }
 
 interface Group {
   readonly names: readonly string[];
   readonly path: string;
-  readonly complain: Field["complain"];
-  readonly tell: (problem: string) => void;
+  readonly report: Field["complain"];
+  readonly onError: (problem: string) => void;
 }
 
 function entriesIn(tree: Tree | undefined, group: Group): Map<string, Tree> {
   if (tree === undefined) return new Map();
   if (tree.kind !== "map") {
-    group.complain(
-      group.path === "" ? "must hold fields such as customization" : "must hold fields",
+    group.report(
+      group.path === "" ? "must be a map with fields such as customization" : "must be a map of fields",
     );
     return new Map();
   }
   for (const { key } of tree.entries) {
-    if (!group.names.includes(key)) group.tell(unknownField(key, group));
+    if (!group.names.includes(key)) group.onError(unknownField(key, group));
   }
   return new Map(tree.entries.map(({ key, value }) => [key, value]));
 }
 
 function unknownField(key: string, { names, path }: Group): string {
-  const meant = closestName(key, names);
-  const hint = meant === undefined ? `; known are ${names.join(", ")}` : `; did you mean ${meant}?`;
+  const suggestion = closestName(key, names);
+  const hint = suggestion === undefined ? `; the known fields are ${names.join(", ")}` : `; did you mean ${suggestion}?`;
   return `${joined(path, nameOfKey(key))} is an unknown field${hint}`;
 }

@@ -27,7 +27,7 @@ const publicInstaller: ImageReference = {
   digest: undefined,
 };
 
-/** The requested schematic, given by id or inside the installer image; undefined to keep each node's own. */
+/** The requested schematic, from `schematicId` or `installerImage`. Undefined means that each node keeps its own. */
 export function requestedSchematic(
   request: Pick<Request, "schematicId" | "installerImage">,
 ): string | undefined {
@@ -35,10 +35,10 @@ export function requestedSchematic(
 }
 
 /**
- * The image that brings a node to a Talos version. Unless the request says otherwise it keeps the schematic
- * (extensions, kernel arguments, a board's overlay), platform, Secure Boot and registry. A refusal if the node
- * would lose extensions without `generic-image` in `allow`, or would not boot. A custom build is replaced by an
- * official one only through `installerImage`.
+ * The installer image that upgrades a node to a Talos version. Unless the request overrides them, the node keeps its
+ * schematic (extensions, kernel arguments, board overlay), platform, Secure Boot and registry. Returns a refusal if the
+ * node would not boot, or would lose extensions and `allow` lacks `generic-image`. Only `installerImage` can replace a
+ * custom build with an official one.
  */
 export function installerImage(node: Node, request: Request, to: Version): string | Refusal {
   const image = chooseImage(node, request, to);
@@ -47,8 +47,8 @@ export function installerImage(node: Node, request: Request, to: Version): strin
 
 function chooseImage(node: Node, request: Request, to: Version): string | Refusal {
   if (request.installerImage !== undefined) {
-    const image = givenImage(request.installerImage, request, to);
-    return typeof image === "string" ? bootingImage(node, image) : image;
+    const image = requestedImage(request.installerImage, request, to);
+    return typeof image === "string" ? checkSecureBoot(node, image) : image;
   }
   if (node.buildSuffix !== undefined) return customBuildImage(node, request, to);
   const schematic = request.schematicId ?? owedSchematic(node) ?? node.schematic?.id;
@@ -56,7 +56,7 @@ function chooseImage(node: Node, request: Request, to: Version): string | Refusa
     return factoryImage({ family: factoryFamily(node, request.factory, to), schematic, to });
   }
   const image = plainImage(node, request, to);
-  // What a registry of one's own holds cannot be told, only that the node does not say where its extensions come from.
+  // The node has extensions but no schematic. The contents of a private installer are unknown, so assume the worst.
   const isRisky = node.extensions.length > 0 && !request.allow.includes("generic-image");
   if (!isRisky || typeof image !== "string") return image;
   return extensionsLost({ node, image, held: [], request });
@@ -73,7 +73,7 @@ function customBuildImage(node: Node, request: Request, to: Version): string | R
     (host) => host !== publicFactory,
   );
   if (schematic !== undefined && hasOwnFactory) return factoryImage({ family, schematic, to });
-  const own = ownInstaller(node);
+  const own = configuredInstaller(node);
   // A mirror keeps the path of the official image.
   const isCustom = own !== undefined && !own.repository.endsWith(publicInstaller.repository);
   if (isCustom && request.schematicId === undefined) return formatImageReference(retag(own, to));
@@ -107,7 +107,7 @@ function refuseCustomBuild(
     node: node.name,
     runs: `v${node.talosVersion}${node.buildSuffix ?? ""}`,
     custom: setImage(image),
-    // A requested schematic overrides what the machine configuration names.
+    // A requested schematic overrides the image in the machine configuration.
     patch:
       request.schematicId === undefined
         ? `talosctl patch machineconfig -n ${node.address} -p ${patch}`
@@ -118,8 +118,8 @@ function refuseCustomBuild(
   return refuse({ code: "INSTALLER_CUSTOM_BUILD", values });
 }
 
-/** With its own tag, else the version's. Hops before the last get their version's tag, without the digest. */
-function givenImage(
+/** Keeps the image's tag, which defaults to the version. Intermediate hops get their own version's tag and no digest. */
+function requestedImage(
   text: string,
   { talosVersion }: Pick<Request, "talosVersion">,
   to: Version,
@@ -132,7 +132,7 @@ function givenImage(
     const values = {
       image: text,
       problem: problem ?? "",
-      ...(reference && mended(reference, last)),
+      ...(reference && correctReference(reference, last)),
     };
     return refuse({ code: "INSTALLER_IMAGE_WRONG", values });
   }
@@ -140,8 +140,8 @@ function givenImage(
   return formatImageReference({ ...reference, tag: reference.tag ?? `v${to}` });
 }
 
-/** What to write in the place of a reference that `tagProblem` complains of. */
-function mended(reference: ImageReference, version: Version): { cause: string; right: string } {
+/** The corrected form of a reference that `tagProblem` rejects. */
+function correctReference(reference: ImageReference, version: Version): { cause: string; right: string } {
   const { tag, digest } = reference;
   const right = retag(reference, version);
   return tag === undefined
@@ -150,11 +150,11 @@ function mended(reference: ImageReference, version: Version): { cause: string; r
 }
 
 /**
- * The image, unless the node's firmware would refuse it. The installer does not check: from Talos 1.10 on it
- * replaces the signed kernel and boot loader (v1.10.0 pkg/imager/out.go, bootloader/sdboot/sdboot.go), and there is
- * no way back.
+ * Returns the image, or a refusal if Secure Boot would reject it. The installer does not check this: since Talos 1.10
+ * it replaces the signed kernel and boot loader (v1.10.0 pkg/imager/out.go, bootloader/sdboot/sdboot.go), so the node
+ * cannot roll back.
  */
-function bootingImage(node: Node, image: string): string | Refusal {
+function checkSecureBoot(node: Node, image: string): string | Refusal {
   const reference = parseImageReference(image);
   const isUnsigned =
     reference !== undefined && (isPublic(reference) || isUnsignedFactoryImage(reference));
@@ -163,13 +163,13 @@ function bootingImage(node: Node, image: string): string | Refusal {
   return refuse({ code: "INSTALLER_UNSIGNED", values });
 }
 
-/** An image for a node without schematic and extensions: its own registry's, else the public one. */
+/** The image for a node without a schematic: from its own registry if it has one, otherwise the public installer. */
 function plainImage(node: Node, request: Request, to: Version): string | Refusal {
-  const own = ownInstaller(node);
+  const own = configuredInstaller(node);
   if (request.factory === undefined && own !== undefined && !isPublic(own)) {
     return formatImageReference(retag(own, to));
   }
-  if (takesSigned(node) && request.factory === undefined) {
+  if (needsSignedImage(node) && request.factory === undefined) {
     return refuse({ code: "INSTALLER_UNKNOWN", values: { node: node.name, to } });
   }
   const isPublished = !isAtLeastMinor(to, 14);
@@ -186,12 +186,12 @@ function plainImage(node: Node, request: Request, to: Version): string | Refusal
  * platform (cmd/installer/pkg/install/install.go) unless it takes the image's arguments.
  */
 function wouldBecomeMetal({ platform, bootedWithUki, install }: Node, to: Version): boolean {
-  const takesArgumentsOfImage = bootedWithUki || install.grubUseUkiCmdline;
-  return platform !== "metal" && takesArgumentsOfImage && isAtLeastMinor(to, 10);
+  const usesImageArguments = bootedWithUki || install.grubUseUkiCmdline;
+  return platform !== "metal" && usesImageArguments && isAtLeastMinor(to, 10);
 }
 
 /** `.machine.install.image`, unless it names a factory image, which this node does not run. */
-function ownInstaller(node: Node): ImageReference | undefined {
+function configuredInstaller(node: Node): ImageReference | undefined {
   const reference = parseImageReference(node.install.image ?? "");
   const isBuilt = reference !== undefined && parseInstallerPath(reference).schematic !== undefined;
   return isBuilt ? undefined : reference;
@@ -204,22 +204,22 @@ function isPublic(reference: ImageReference): boolean {
   );
 }
 
-/** What `git describe` appends. It names one commit, so no other release has it. */
+/** The suffix that `git describe` appends. It identifies one commit, so no other release has it. */
 const commitSuffix = /-\d+-g[0-9a-f]+\b|-dirty\b/g;
 
 /**
- * The same image of another version. The tag keeps its form, with or without `v` and with a vendor's suffix. The
- * digest goes, since it names one version.
+ * The same image at another version. The tag keeps its format, including the `v` prefix and any vendor suffix. The
+ * digest is dropped, because it identifies one version.
  */
 export function retag(reference: ImageReference, to: Version): ImageReference {
-  const { tag: written = "" } = reference;
-  const { release, suffix = "" } = parseBuildVersion(written) ?? {};
-  const prefix = release === undefined || written.startsWith("v") ? "v" : "";
+  const { tag: configured = "" } = reference;
+  const { release, suffix = "" } = parseBuildVersion(configured) ?? {};
+  const prefix = release === undefined || configured.startsWith("v") ? "v" : "";
   const tag = `${prefix}${to}${release === to ? suffix : suffix.replace(commitSuffix, "")}`;
   return { ...reference, tag, digest: undefined };
 }
 
-/** Why a given reference is none of that version, a clause; undefined where it is, or is without tag and digest. */
+/** A clause that says why the reference does not match the version. Undefined if it matches, or has no tag or digest. */
 export function tagProblem({ tag, digest }: ImageReference, version: Version): string | undefined {
   if (tag === undefined) {
     return digest === undefined ? undefined : "a digest alone does not show the version";
@@ -250,45 +250,45 @@ function factoryImage(parts: {
 }
 
 /**
- * Where a node's factory images come from: its own `.machine.install.image`, else the factory that built the
- * running image, else the public one. A requested factory replaces the registry, and does not know a mirror's own
- * names (image-factory internal/frontend/http/registry.go).
+ * The source of a node's factory images, in order of preference: `.machine.install.image`, the factory that built the
+ * running image, the public factory. A requested factory replaces the registry, and does not serve a mirror's custom
+ * image names (image-factory internal/frontend/http/registry.go).
  */
 function factoryFamily(node: Node, factory: string | undefined, to: Version): FactoryFamily {
-  const own = ownFamily(node);
+  const own = configuredFamily(node);
   if (own === undefined) {
     return {
       registry: factory ?? node.schematic?.factory ?? publicFactory,
-      path: ownName(node),
+      path: defaultName(node),
     };
   }
-  const name = fittingName(own.parts.at(-1) ?? "", node, to);
+  const name = matchingName(own.parts.at(-1) ?? "", node, to);
   if (factory === undefined) {
     return { registry: own.registry, path: [...own.parts.slice(0, -1), name].join("/") };
   }
   const isFactoryName = parseInstallerName(name) !== undefined;
-  return { registry: factory, path: isFactoryName ? name : ownName(node) };
+  return { registry: factory, path: isFactoryName ? name : defaultName(node) };
 }
 
-function ownName(node: Node): string {
-  return formatInstallerName({ platform: node.platform, secureBoot: takesSigned(node) });
-}
-
-/**
- * Whether a node gets signed images. Any sign counts: a firmware in setup mode enforces nothing, but its disks may
- * be sealed to the measurements of a signed image.
- */
-function takesSigned({ secureBoot, bootedSigned, install }: Node): boolean {
-  const written = parseImageReference(install.image ?? "");
-  const isWritten = written !== undefined && installerNameIn(written)?.secureBoot === true;
-  return secureBoot || bootedSigned || isWritten;
+function defaultName(node: Node): string {
+  return formatInstallerName({ platform: node.platform, secureBoot: needsSignedImage(node) });
 }
 
 /**
- * Registry and path of `.machine.install.image`, if it has the running schematic or is a mirror's: an upgrade never
- * rewrites it.
+ * Whether a node needs signed images. Any indication counts: firmware in setup mode enforces nothing, but the disk
+ * encryption keys may be sealed to the TPM measurements of a signed image.
  */
-function ownFamily({ install, schematic }: Node) {
+function needsSignedImage({ secureBoot, bootedSigned, install }: Node): boolean {
+  const configured = parseImageReference(install.image ?? "");
+  const isConfigured = configured !== undefined && installerNameIn(configured)?.secureBoot === true;
+  return secureBoot || bootedSigned || isConfigured;
+}
+
+/**
+ * The registry and path of `.machine.install.image`, if it has the running schematic or points to a mirror. Upgrades
+ * never update that field, so it may be stale.
+ */
+function configuredFamily({ install, schematic }: Node) {
   const reference = parseImageReference(install.image ?? "");
   if (reference === undefined || schematic === undefined) return undefined;
   const path = parseInstallerPath(reference);
@@ -297,24 +297,24 @@ function ownFamily({ install, schematic }: Node) {
   return carriesOwn ? { registry: reference.registry, parts: path.parts } : undefined;
 }
 
-/** Whether an image is a factory's, and its name says that it is not signed for Secure Boot. */
+/** Whether the image is a factory image whose name shows that it is not signed for Secure Boot. */
 function isUnsignedFactoryImage(reference: ImageReference): boolean {
   return installerNameIn(reference)?.secureBoot === false;
 }
 
 /**
- * Keeps the written name while it fits the machine. `installer` means metal (image-factory
- * internal/frontend/http/registry.go), and from Talos 1.10 on an image is made for one platform (v1.10.0
- * hack/release.toml). An image for another platform or without the signature does not boot. A mirror's own name
- * stays.
+ * Keeps the configured image name if it matches the machine. `installer` means metal (image-factory
+ * internal/frontend/http/registry.go), and since Talos 1.10 each image is built for one platform (v1.10.0
+ * hack/release.toml). An image for another platform, or without the required signature, does not boot. A mirror's
+ * custom name is always kept.
  */
-function fittingName(written: string, node: Node, to: Version): string {
-  const name = parseInstallerName(written);
-  if (name === undefined) return written;
+function matchingName(configured: string, node: Node, to: Version): string {
+  const name = parseInstallerName(configured);
+  if (name === undefined) return configured;
   const platformFits =
     name.platform === undefined
       ? node.platform === "metal" || !isAtLeastMinor(to, 10)
       : name.platform === node.platform;
-  const fits = platformFits && name.secureBoot === takesSigned(node);
-  return fits ? written : ownName(node);
+  const fits = platformFits && name.secureBoot === needsSignedImage(node);
+  return fits ? configured : defaultName(node);
 }

@@ -11,7 +11,7 @@ import { allowLine, refuse } from "../refusal";
 
 type Requested = Pick<Request, "schematic" | "allow">;
 
-/** Names of the extensions that a node would have with an image; undefined where nothing tells. */
+/** The names of the extensions that a node would have with an image, or undefined if unknown. */
 export function heldExtensions(
   node: Node,
   image: string,
@@ -30,21 +30,21 @@ export function lostExtensions(
   image: string,
   request: Pick<Request, "schematic">,
 ): readonly string[] {
-  // The usual case, told without taking the reference apart: hundreds of nodes, each on many hops.
+  // Fast path that avoids parsing the reference: this runs for every node on every hop.
   if (node.schematic !== undefined && image.includes(`/${node.schematic.id}:`)) return [];
   const held = heldExtensions(node, image, request);
   const runs = node.extensions.map(({ name }) => name);
   return held === undefined ? [] : extensionsWithout(runs, held);
 }
 
-/** The image, unless it would lose an extension and `allow` does not name `generic-image`. */
+/** Returns the image, or a refusal if the node would lose an extension and `allow` lacks `generic-image`. */
 export function keepingExtensions(node: Node, image: string, request: Requested): string | Refusal {
   if (lostExtensions(node, image, request).length === 0) return image;
   if (request.allow.includes("generic-image")) return image;
   return extensionsLost({ node, image, held: heldExtensions(node, image, request) ?? [], request });
 }
 
-/** Tells what the node runs beside what the image holds. */
+/** The refusal that compares the node's extensions with those in the image. */
 export function extensionsLost(loss: {
   readonly node: Node;
   readonly image: string;
@@ -67,10 +67,10 @@ export function extensionsLost(loss: {
   });
 }
 
-/** What an installer image is beside its version. */
+/** The parts of an installer image other than its version. */
 export interface InstalledImage {
   readonly registry: string | undefined;
-  /** Registry and repository without schematic: `factory.talos.dev/metal-installer`; undefined where nothing tells. */
+  /** Registry and repository without the schematic, such as `factory.talos.dev/metal-installer`. Undefined if unknown. */
   readonly family: string | undefined;
   readonly schematic: string | undefined;
 }
@@ -85,7 +85,7 @@ export function readImage(reference: string): InstalledImage {
   return { registry, family, schematic };
 }
 
-/** `readImage` that reads each reference once: nodes of a kind share theirs. */
+/** A memoized `readImage`: similar nodes share one reference. */
 export function imageReader(): (reference: string) => InstalledImage {
   const known = new Map<string, InstalledImage>();
   return (reference) => {
@@ -96,13 +96,13 @@ export function imageReader(): (reference: string) => InstalledImage {
 }
 
 /**
- * What a node runs. An upgrade does not change `.machine.install.image`: it tells the family only if it names the
- * running schematic.
+ * The image that a node runs. Upgrades do not update `.machine.install.image`, so the family is taken from it only if
+ * it has the running schematic.
  */
 export function imageOf(node: Node, read = readImage): InstalledImage {
   const schematic = node.schematic?.id;
-  const written = read(node.install.image ?? "");
-  const isCurrent = written.schematic === schematic;
-  const { registry, family } = isCurrent ? written : { registry: undefined, family: undefined };
+  const configured = read(node.install.image ?? "");
+  const isCurrent = configured.schematic === schematic;
+  const { registry, family } = isCurrent ? configured : { registry: undefined, family: undefined };
   return { registry, family, schematic };
 }

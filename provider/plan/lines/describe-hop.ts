@@ -8,61 +8,61 @@ import { fitClauses, fitLine, type FittedClauses, namesOrCount, nodeLabel } from
 import type { ImageChange } from "./image-changes";
 import { counted } from "../../model/text";
 
-/** How much of a plan its lines tell: each node, equal moves as counts, or hops alone. */
+/** The level of detail of a plan: one line per node, counts of identical upgrades, or hops only. */
 export type Detail = "nodes" | "counts" | "hops";
 
-/** A hop in its place. */
+/** A hop and its position in the plan. */
 export interface HopPlace {
   readonly hop: Hop;
-  /** From 1 on. */
+  /** Starts at 1. */
   readonly number: number;
   readonly of: number;
   /** No other hop of its kind comes before it. */
   readonly isFirstOfKind: boolean;
-  /** What becomes of images and extensions in it. */
+  /** Changes to images and extensions in this hop. */
   readonly images: readonly ImageChange[];
 }
 
-/** Heading, hazards, notes, images and nodes of a hop, as far as the detail goes. */
+/** The heading, hazards, notes, images and nodes of a hop, at the given level of detail. */
 export function describeHop(
-  place: HopPlace,
-  setting: PlanSetting & { readonly pace: Pace },
+  position: HopPlace,
+  context: PlanSetting & { readonly pace: Pace },
   detail: Detail,
 ): readonly string[] {
-  const { hop, images } = place;
+  const { hop, images } = position;
   const nodes = hop.changes.filter((change) => change.kind !== "upgrade-kubernetes");
-  const who = detail === "hops" ? wholeCount(nodes) : observedParts(place, setting);
-  const heading = fitHeading(place, who, setting.pace);
+  const scope = detail === "hops" ? nodeCount(nodes) : observedParts(position, context);
+  const heading = fitHeading(position, scope, context.pace);
   const lines = [heading.line, ...hazardLines(hop), ...heading.rest.map(noteLine)];
   switch (detail) {
     case "nodes":
-      return [...lines, ...images.map(imageLine), ...describeEachNode(nodes, setting.pace)];
+      return [...lines, ...images.map(imageLine), ...describeEachNode(nodes, context.pace)];
     case "counts":
-      return [...lines, ...images.map(imageLine), ...describeEqualNodes(nodes, setting.pace)];
+      return [...lines, ...images.map(imageLine), ...describeEqualNodes(nodes, context.pace)];
     case "hops":
       return lines;
   }
 }
 
 /** `hop 3 of 10: Talos 1.9.5 → 1.10.9 (Talos 1.9 accepts Kubernetes only up to 1.32), ~10 min` */
-function fitHeading({ hop, number, of }: HopPlace, who: string, pace: Pace): FittedClauses {
-  const place = of === 1 ? "" : `hop ${String(number)} of ${String(of)}: `;
+function fitHeading({ hop, number, of }: HopPlace, scope: string, pace: Pace): FittedClauses {
+  const position = of === 1 ? "" : `hop ${String(number)} of ${String(of)}: `;
   const name = hop.kind === "talos" ? "Talos" : "Kubernetes";
   const move = hop.from === hop.to ? hop.to : `${hop.from} → ${hop.to}`;
   const time = approximately(hopDuration(hop, pace));
-  return fitClauses(`${place}${name} ${move}${who}`, clausesOf(hop.reason), `, ${time}`);
+  return fitClauses(`${position}${name} ${move}${scope}`, clausesOf(hop.reason), `, ${time}`);
 }
 
-/** What lifts a known trouble stays with it. */
+/** Keeps a known issue and its workaround in one clause. */
 function clausesOf(reason: string): readonly string[] {
-  return reason.split(/; (?!lifted by )/);
+  return reason.split(/; (?!workaround: )/);
 }
 
-function wholeCount(nodes: readonly UpgradeNode[]): string {
+function nodeCount(nodes: readonly UpgradeNode[]): string {
   return nodes.length === 0 ? "" : ` on ${counted(nodes.length, "node")}`;
 }
 
-/** Only the first hop of Kubernetes starts from what was observed; the others find the whole cluster. */
+/** Only the first Kubernetes hop can start from a partly upgraded cluster. */
 function observedParts({ hop, isFirstOfKind }: HopPlace, { snapshot }: PlanSetting): string {
   return hop.kind === "kubernetes" && isFirstOfKind ? kubernetesParts(snapshot, hop.to) : "";
 }
@@ -104,26 +104,26 @@ function describeGroup(group: readonly UpgradeNode[], pace: Pace): readonly stri
   if (first === undefined || group.length === 1) return describeEachNode(group, pace);
   const isWorker = first.kind === "upgrade-worker";
   const atOnce = isWorker ? Math.min(pace.workersAtOnce, group.length) : 1;
-  const who = counted(group.length, isWorker ? "worker" : "control-plane node");
+  const scope = counted(group.length, isWorker ? "worker" : "control-plane node");
   const order = atOnce === 1 ? "one at a time" : `${String(atOnce)} at a time`;
   const time = approximately(nodesDuration(group, pace));
-  return [fitLine(`${who}: ${move(first)}, ${order}, ${time}`)];
+  return [fitLine(`${scope}: ${move(first)}, ${order}, ${time}`)];
 }
 
 function move({ from, to, legacy, owedExtensions }: UpgradeNode): string {
-  const what = from === to ? stays(to, owedExtensions) : `Talos ${from} → ${to}`;
+  const what = from === to ? describeReinstall(to, owedExtensions) : `Talos ${from} → ${to}`;
   return `${what}, ${legacy ? "legacy path, " : ""}reboot`;
 }
 
-function stays(version: Version, owedExtensions: readonly string[] | undefined): string {
+function describeReinstall(version: Version, owedExtensions: readonly string[] | undefined): string {
   if (owedExtensions === undefined) return `Talos ${version} stays, new image`;
   const lost = owedExtensions.length === 0 ? "extensions" : owedExtensions.join(", ");
   return `Talos ${version} again, for lost ${lost}`;
 }
 
 /**
- * What of Kubernetes still runs less than a version, where it is not the whole of it: ` on 1 kubelet`. Empty when every
- * control-plane node and kubelet does.
+ * The Kubernetes components that are older than a version, such as ` on 1 kubelet`. Empty if every control-plane node
+ * and kubelet is older.
  */
 function kubernetesParts(snapshot: ClusterSnapshot, to: Version): string {
   const controlPlane = snapshot.nodes.filter(({ role }) => role === "controlplane");

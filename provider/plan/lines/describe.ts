@@ -9,47 +9,46 @@ import { fitClauses, fitLine } from "./fit-line";
 import { extensionChanges, imageChanges } from "./image-changes";
 import { counted } from "../../model/text";
 
-/** At most this many lines describe a plan; above it, equal moves become counts. */
-const mostLines = 40;
+/** Above this many lines, identical upgrades are summarized as counts. */
+const maxLines = 40;
 
-/** What lines depend on beside the plan itself. */
-interface DescribeSetting extends PlanSetting {
+/** What the description depends on, besides the plan. */
+interface DescribeContext extends PlanSetting {
   readonly durations?: StepDurations;
   readonly fallbacks?: readonly Fallback[];
 }
 
-/** What is to be described. */
 type Pending = Pick<Plan, "changes" | "hops">;
 
 /**
- * At most 40 lines of at most 150 bytes, in order of execution; empty when nothing is pending. No secrets, and
- * nothing that changes by itself: no clock, no leader, no readiness.
+ * Describes a plan in execution order, in at most 40 lines of at most 150 bytes. Empty if nothing is pending. The lines
+ * contain no secrets and nothing volatile, such as the time, the etcd leader or readiness.
  */
-export function describePlan(pending: Pending, setting: DescribeSetting): readonly string[] {
+export function describePlan(pending: Pending, context: DescribeContext): readonly string[] {
   const { changes, hops } = pending;
   if (changes.every(({ kind }) => kind === "update-profile" || kind === "finish-hooks"))
     return [...hookLines(changes), ...profileLines(changes)];
-  const scenario = { changes, hops: places(hops, setting), pace: paceOf(setting), setting };
+  const outline = { changes, hops: hopPositions(hops, context), pace: paceOf(context), context };
   const details: readonly Detail[] = ["nodes", "counts", "hops"];
-  // Each change has a line of its own in the first: it need not be tried where they are too many.
-  for (const detail of details.slice(changes.length > mostLines ? 1 : 0)) {
-    const lines = describeWith(scenario, detail);
-    if (lines.length <= mostLines) return lines;
+  // The first level prints one line per change, so skip it if there are too many changes.
+  for (const detail of details.slice(changes.length > maxLines ? 1 : 0)) {
+    const lines = describeWith(outline, detail);
+    if (lines.length <= maxLines) return lines;
   }
-  const lines = describeWith(scenario, "hops");
-  const kept = lines.slice(0, mostLines - 1);
+  const lines = describeWith(outline, "hops");
+  const kept = lines.slice(0, maxLines - 1);
   return [...kept, `and ${counted(lines.length - kept.length, "more line")}`];
 }
 
-interface Scenario {
+interface Outline {
   readonly changes: readonly PendingChange[];
   readonly hops: readonly HopPlace[];
   readonly pace: Pace;
-  readonly setting: DescribeSetting;
+  readonly context: DescribeContext;
 }
 
 function describeWith(
-  { changes, hops, pace, setting }: Scenario,
+  { changes, hops, pace, context }: Outline,
   detail: Detail,
 ): readonly string[] {
   const summary =
@@ -63,27 +62,27 @@ function describeWith(
         ];
   return [
     ...summary,
-    ...describeDrift(setting, detail),
-    ...describeLocks(setting, detail),
-    backupLine(setting.request),
+    ...describeDrift(context, detail),
+    ...describeLocks(context, detail),
+    backupLine(context.request),
     ...cordonLines(changes, detail),
     ...clearLines(changes, detail),
     ...leaderLines(hops),
-    ...hops.flatMap((place) => describeHop(place, { ...setting, pace }, detail)),
+    ...hops.flatMap((position) => describeHop(position, { ...context, pace }, detail)),
     ...hookLines(changes),
     ...profileLines(changes),
   ];
 }
 
-/** Which backup is used again is no part of a plan: it grows too old by itself, and the plan would change with it. */
-function backupLine({ backupKeeping: { maxAgeMs } }: DescribeSetting["request"]): string {
+/** Does not say which backup is reused: backups expire, and the plan must not change over time. */
+function backupLine({ backupKeeping: { maxAgeMs } }: DescribeContext["request"]): string {
   const line = "back up etcd before the first change";
   return maxAgeMs === undefined
     ? line
     : `${line}, unless a backup is younger than ${String(maxAgeMs / 1000)} s`;
 }
 
-/** Which node leads changes by itself, so the plan cannot list the nodes in the order in which they will go. */
+/** The etcd leader can change at any time, so the plan cannot list the nodes in their final order. */
 function leaderLines(hops: readonly HopPlace[]): readonly string[] {
   const hasSeveral = hops.some(
     ({ hop }) => hop.changes.filter(({ kind }) => kind === "upgrade-control-plane-node").length > 1,
@@ -91,7 +90,7 @@ function leaderLines(hops: readonly HopPlace[]): readonly string[] {
   return hasSeveral ? ["upgrade control-plane nodes one at a time, the etcd leader last"] : [];
 }
 
-function places(hops: readonly Hop[], { snapshot, request }: DescribeSetting): readonly HopPlace[] {
+function hopPositions(hops: readonly Hop[], { snapshot, request }: DescribeContext): readonly HopPlace[] {
   const images = imageChanges(hops, snapshot);
   const extensions = extensionChanges(hops, snapshot, request);
   return hops.map((hop, index) => ({
@@ -111,7 +110,7 @@ function cordonLines(changes: readonly PendingChange[], detail: Detail): readonl
 
 function describeCordon({ node, staysCordoned }: RestoreCordon): string {
   if (staysCordoned) {
-    return fitLine(`remove the mark of an interrupted run from node ${node}, which stays cordoned`);
+    return fitLine(`remove the annotation of an interrupted run from node ${node}, which stays cordoned`);
   }
   return fitLine(`uncordon node ${node}, which an interrupted run left cordoned`);
 }
@@ -120,15 +119,15 @@ function clearLines(changes: readonly PendingChange[], detail: Detail): readonly
   const clears = changes.filter((change) => change.kind === "lift-fallback");
   if (detail === "nodes" || clears.length < 2) {
     return clears.map(({ node }) =>
-      fitLine(`remove the mark of an earlier upgrade from node ${node}`),
+      fitLine(`remove the annotation of an earlier upgrade from node ${node}`),
     );
   }
-  return [`remove the marks of earlier upgrades from ${counted(clears.length, "node")}`];
+  return [`remove the annotations of earlier upgrades from ${counted(clears.length, "node")}`];
 }
 
 function hookLines(changes: readonly PendingChange[]): readonly string[] {
   return changes.some(({ kind }) => kind === "finish-hooks")
-    ? ["run your afterRun hooks, which an interrupted run left undone"]
+    ? ["run the afterRun hooks that an interrupted run did not finish"]
     : [];
 }
 
@@ -136,8 +135,8 @@ function profileLines(changes: readonly PendingChange[]): readonly string[] {
   return changes
     .filter((change) => change.kind === "update-profile")
     .map(({ path, moves }) => {
-      const told = moves.map(({ component, from, to }) => `${component} ${from} → ${to}`);
-      return fitClauses(`update the profile ${path}`, told, "").line;
+      const clauses = moves.map(({ component, from, to }) => `${component} ${from} → ${to}`);
+      return fitClauses(`update the profile ${path}`, clauses, "").line;
     });
 }
 
@@ -164,9 +163,9 @@ function rebootsOf(hops: readonly Hop[]): string[] {
 }
 
 function moveOf(hops: readonly Hop[], kind: Hop["kind"]): string[] {
-  const its = hops.filter((hop) => hop.kind === kind);
-  const from = its[0]?.from;
-  const to = its.at(-1)?.to;
+  const ofKind = hops.filter((hop) => hop.kind === kind);
+  const from = ofKind[0]?.from;
+  const to = ofKind.at(-1)?.to;
   if (from === undefined || to === undefined) return [];
   const name = kind === "talos" ? "Talos" : "Kubernetes";
   return [from === to ? `new image of ${name} ${to}` : `${name} ${from} → ${to}`];

@@ -12,20 +12,20 @@ import type { Detail } from "./describe-hop";
 import { fitLine, fitReason, nodeLabel, roleNoun, shortSchematic } from "./fit-line";
 import { counted } from "../../model/text";
 
-/** A line for each node that drifts; with less detail a count of nodes that drift alike, then of all. */
-export function describeDrift(setting: DriftSetting, detail: Detail): readonly string[] {
-  const drifts = findDrift(setting);
+/** One line per drifted node. With less detail, one count per kind of drift, or a single total. */
+export function describeDrift(context: DriftContext, detail: Detail): readonly string[] {
+  const drifts = findDrift(context);
   switch (detail) {
     case "nodes":
       return drifts.map(describeOne);
     case "counts":
-      return [...alike(drifts)].map(([text, same]) =>
+      return [...groupByText(drifts)].map(([text, same]) =>
         same.length === 1
           ? same.map(describeOne).join("")
           : fitLine(`${counted(same.length, "node")} ${text}`),
       );
     case "hops":
-      return drifts.length === 0 ? [] : [`${counted(names(drifts), "node")} drifted`];
+      return drifts.length === 0 ? [] : [`${counted(countNodes(drifts), "node")} drifted`];
   }
 }
 
@@ -33,11 +33,11 @@ function describeOne({ name, address, text }: Drift): string {
   return fitLine(`${nodeLabel(name, address)} ${text}`);
 }
 
-function names(drifts: readonly Drift[]): number {
+function countNodes(drifts: readonly Drift[]): number {
   return new Set(drifts.map(({ name }) => name)).size;
 }
 
-function alike(drifts: readonly Drift[]): ReadonlyMap<string, readonly Drift[]> {
+function groupByText(drifts: readonly Drift[]): ReadonlyMap<string, readonly Drift[]> {
   const groups = new Map<string, Drift[]>();
   for (const drift of drifts) {
     const group = groups.get(drift.text);
@@ -68,25 +68,24 @@ function describeLock({ name, address, lock, talosVersion }: Node): string {
   return fitReason(before, lock ?? "", after);
 }
 
-/** A node that is not as its peers are. */
+/** A node that differs from its peers. */
 export interface Drift {
   readonly name: string;
   readonly address: string;
-  /** What it is, the same text for nodes that drift alike: `lagging: Talos 1.11.6, most nodes run 1.12.0`. */
+  /** Identical for nodes with the same drift: `lagging: Talos 1.11.6, most nodes run 1.12.0`. */
   readonly text: string;
 }
 
-/** What drift is measured by, beside the cluster. */
-interface DriftSetting {
+interface DriftContext {
   readonly snapshot: ClusterSnapshot;
   readonly request: Pick<Request, "schematicId" | "installerImage">;
-  /** Those that the snapshot tells by default. */
+  /** Defaults to the fallbacks in the snapshot. */
   readonly fallbacks?: readonly Fallback[] | undefined;
 }
 
-/** Fallen back, lagging, ahead, foreign image, lost extension. With a requested schematic, images are no drift. */
-export function findDrift(setting: DriftSetting): readonly Drift[] {
-  const { snapshot, request, fallbacks = standingFallbacks(snapshot) } = setting;
+/** Finds fallbacks and differences in version, schematic and extensions. A requested schematic disables the last two. */
+export function findDrift(context: DriftContext): readonly Drift[] {
+  const { snapshot, request, fallbacks = standingFallbacks(snapshot) } = context;
   const fallen = new Map(fallbacks.map((fallback) => [fallback.node, fallback]));
   const peers = countPeers(snapshot);
   const isImageRequested = requestedSchematic(request) !== undefined;
@@ -107,17 +106,17 @@ function fallbackDrift(fallback: Fallback | undefined): string[] {
   if (fallback === undefined) return [];
   const { version } = installerContents(fallback.image);
   const from = version === undefined ? "its upgrade" : `Talos ${version}`;
-  return [`fell back from ${from}: no retry until you request another image or allow names it`];
+  return [`fell back from ${from}: no retry until you request another image or add it to allow`];
 }
 
 function versionDrift(node: Node, peers: Peers): string[] {
   return [
-    ...compared("Talos", node.talosVersion, peers.talosVersion),
-    ...compared("kubelet", node.kubeletVersion, peers.kubeletVersion),
+    ...describeVersionDrift("Talos", node.talosVersion, peers.talosVersion),
+    ...describeVersionDrift("kubelet", node.kubeletVersion, peers.kubeletVersion),
   ];
 }
 
-function compared(product: string, runs: string, usual: string | undefined): string[] {
+function describeVersionDrift(product: string, runs: string, usual: string | undefined): string[] {
   if (usual === undefined || usual === runs) return [];
   const word = isOlder(runs, usual) ? "lagging" : "ahead";
   return [`${word}: ${product} ${runs}, most nodes run ${usual}`];
@@ -128,7 +127,7 @@ function imageDrift(node: Node, peers: Peers): string[] {
   const usual = peers.schematic.get(node.role);
   if (usual === undefined || usual === runs) return [];
   return [
-    `foreign image: ${described(runs)}, the other ${roleNoun(node.role)}s run ${described(usual)}`,
+    `foreign image: ${describeSchematic(runs)}, the other ${roleNoun(node.role)}s run ${describeSchematic(usual)}`,
   ];
 }
 
@@ -140,18 +139,18 @@ function extensionDrift(node: Node, peers: Peers): string[] {
     .map((name) => `lost extension: ${name}, on every other ${roleNoun(node.role)}`);
 }
 
-function described(schematic: string): string {
+function describeSchematic(schematic: string): string {
   return schematic === "" ? "no schematic" : `schematic ${shortSchematic(schematic)}`;
 }
 
-/** What is usual among the nodes of a cluster. */
+/** What most nodes of a cluster run. */
 interface Peers {
-  /** What more than half of all nodes run; undefined where no version is that common. */
+  /** The version that more than half of all nodes run, if any. */
   readonly talosVersion: Version | undefined;
   readonly kubeletVersion: Version | undefined;
-  /** For each role the schematic, empty for none, that all nodes but one run, of at least three. */
+  /** By role: the schematic (empty for none) that all nodes but one run. Requires at least three nodes. */
   readonly schematic: ReadonlyMap<Role, string>;
-  /** For each role the extensions that all nodes but one have, of at least three. */
+  /** By role: the extensions that all nodes but one have. Requires at least three nodes. */
   readonly extensions: ReadonlyMap<Role, readonly string[]>;
 }
 
@@ -163,15 +162,15 @@ export function countPeers({ nodes }: ClusterSnapshot): Peers {
     talosVersion: mostCommon(nodes.map(({ talosVersion }) => talosVersion)),
     kubeletVersion: mostCommon(nodes.map(({ kubeletVersion }) => kubeletVersion)),
     schematic: new Map(
-      ofRole.flatMap(([role, its]) => {
-        const [usual] = allButOne(its, ({ schematic }) => [schematic?.id ?? ""]);
+      ofRole.flatMap(([role, members]) => {
+        const [usual] = allButOne(members, ({ schematic }) => [schematic?.id ?? ""]);
         return usual === undefined ? [] : [[role, usual] as const];
       }),
     ),
     extensions: new Map(
-      ofRole.map(([role, its]) => [
+      ofRole.map(([role, members]) => [
         role,
-        allButOne(its, ({ extensions }) => extensions.map(({ name }) => name)),
+        allButOne(members, ({ extensions }) => extensions.map(({ name }) => name)),
       ]),
     ),
   };
@@ -181,7 +180,7 @@ function mostCommon(values: readonly string[]): string | undefined {
   return [...count(values)].find(([, times]) => times * 2 > values.length)?.[0];
 }
 
-/** Nodes of one role may rightly differ, as those with a GPU do: only a single one among equals stands out. */
+/** Nodes of one role may differ on purpose, for example GPU nodes, so only a single outlier counts as drift. */
 function allButOne(nodes: readonly Node[], factsOf: (node: Node) => readonly string[]): string[] {
   if (nodes.length < 3) return [];
   const counts = count(nodes.flatMap(factsOf));

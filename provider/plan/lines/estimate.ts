@@ -12,12 +12,12 @@ export const defaultDurations: Required<StepDurations> = {
   workerMs: 2 * minute,
 };
 
-/** How long steps are expected to take, and how many workers go at once. */
+/** The expected step durations and the worker concurrency. */
 export interface Pace {
   readonly durations: Required<StepDurations>;
   /** At least 1. */
   readonly workersAtOnce: number;
-  /** The soaks between nodes of one kind: how many at most, and how long each lasts. */
+  /** Soaks between nodes of one kind: the maximum number and the duration of each. */
   readonly soaks?: {
     readonly kind: UpgradeNode["kind"];
     readonly most: number;
@@ -59,19 +59,19 @@ export function approximately(ms: number): string {
 }
 
 /** What an estimate depends on. */
-interface PaceSetting {
+interface PaceContext {
   readonly snapshot: Pick<ClusterSnapshot, "nodes">;
   readonly request: Pick<Request, "workersParallel" | "soakMs" | "workerGroups">;
   /** What the last run measured. Missing values fall back to `defaultDurations`. */
   readonly durations?: StepDurations;
 }
 
-export function paceOf({ snapshot, request, durations }: PaceSetting): Pace {
+export function paceOf({ snapshot, request, durations }: PaceContext): Pace {
   const hasWorkers = snapshot.nodes.some(({ role }) => role === "worker");
   return {
     durations: { ...defaultDurations, ...durations },
     workersAtOnce: workersAtOnce(request.workersParallel, snapshot),
-    // After the first of each group, and between two groups; workers that no selector matches are a group, too.
+    // One after the first node of each group and one between groups. Workers that match no selector form a group too.
     soaks: {
       kind: hasWorkers ? "upgrade-worker" : "upgrade-control-plane-node",
       most: hasWorkers ? 2 * request.workerGroups.length + 1 : 1,
@@ -81,12 +81,12 @@ export function paceOf({ snapshot, request, durations }: PaceSetting): Pace {
 }
 
 /** Milliseconds that a whole plan is expected to take. */
-export function planDuration({ hops }: Pick<Plan, "hops">, setting: PaceSetting): number {
-  const pace = paceOf(setting);
+export function planDuration({ hops }: Pick<Plan, "hops">, context: PaceContext): number {
+  const pace = paceOf(context);
   return hops.reduce((sum, hop) => sum + hopDuration(hop, pace), 0);
 }
 
-/** A run takes fewer down at once if the other nodes cannot take the pods. That is transient, so the estimate ignores it. */
+/** The run lowers the concurrency if the other nodes lack capacity. That is transient, so the estimate ignores it. */
 function workersAtOnce(
   parallelism: Parallelism,
   { nodes }: Pick<ClusterSnapshot, "nodes">,
@@ -119,8 +119,8 @@ export function followPlans(
 }
 
 /**
- * How much of a resumed upgrade is already done: the nodes, and Kubernetes, that have changed since the first run `found`
- * them and are no longer in the plan.
+ * Counts the completed work of a resumed upgrade: the nodes, and Kubernetes, that have changed since the first run
+ * observed them (`found`) and are no longer in the plan.
  */
 export function doneAlready(
   { hops }: Pick<Plan, "hops">,

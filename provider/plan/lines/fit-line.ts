@@ -1,59 +1,59 @@
 import { type Role } from "../../model/node";
 import { counted } from "../../model/text";
 
-/** The engine cuts a longer text in its previews (in bytes or characters: the narrower counts). */
-const longestLine = 150;
+/** Pulumi truncates longer text in previews. Counted in bytes, which is stricter than characters. */
+const maxLineBytes = 150;
 
 const ellipsis = "…";
 
-/** The line, cut where it is too long for the engine's preview. */
+/** Truncates a line that is too long for Pulumi's preview. */
 export function fitLine(line: string): string {
-  return cut(line, longestLine);
+  return truncate(line, maxLineBytes);
 }
 
-/** Clauses about what is needed in any case, and those that found no room there. */
+/** A line with the clauses that fit, and the remaining clauses. */
 export interface FittedClauses {
   readonly line: string;
   readonly rest: readonly string[];
 }
 
 /**
- * As many of the clauses as fit: `Talos 1.12.0 → 1.13.0 (the requested version), ~2 min`. A first one that is too
- * long alone is shortened.
+ * Adds as many clauses as fit: `Talos 1.12.0 → 1.13.0 (the requested version), ~2 min`. If even the first is too long,
+ * it is truncated.
  */
 export function fitClauses(
   before: string,
   clauses: readonly string[],
   after: string,
 ): FittedClauses {
-  const whole = (count: number): string =>
+  const format = (count: number): string =>
     count === 0 ? `${before}${after}` : `${before} (${clauses.slice(0, count).join("; ")})${after}`;
   const counts = clauses.map((_, index) => clauses.length - index);
-  const count = counts.find((each) => sizeOf(whole(each)) <= longestLine) ?? 0;
+  const count = counts.find((each) => sizeOf(format(each)) <= maxLineBytes) ?? 0;
   const [first = "", ...others] = clauses;
-  const room = longestLine - sizeOf(whole(0)) - sizeOf(" ()");
-  if (count > 0 || first === "" || room < leastClause) {
-    return { line: fitLine(whole(count)), rest: clauses.slice(count) };
+  const room = maxLineBytes - sizeOf(format(0)) - sizeOf(" ()");
+  if (count > 0 || first === "" || room < minClauseBytes) {
+    return { line: fitLine(format(count)), rest: clauses.slice(count) };
   }
-  return { line: `${before} (${cut(first, room)})${after}`, rest: others };
+  return { line: `${before} (${truncate(first, room)})${after}`, rest: others };
 }
 
-/** A quoted text between two of ours, as one line and cut if too long. */
+/** Puts user-supplied text between two fixed strings, collapsed to one line and truncated to fit. */
 export function fitReason(before: string, reason: string, after: string): string {
   const text = reason.replace(/[\s\p{Cc}]+/gu, " ").trim();
-  const room = Math.max(leastClause, longestLine - sizeOf(before) - sizeOf(after));
-  return fitLine(`${before}${cut(text === "" ? "no reason given" : text, room)}${after}`);
+  const room = Math.max(minClauseBytes, maxLineBytes - sizeOf(before) - sizeOf(after));
+  return fitLine(`${before}${truncate(text === "" ? "no reason given" : text, room)}${after}`);
 }
 
-/** Less of a clause than this tells nothing. */
-const leastClause = 20;
+/** A clause truncated below this length is useless. */
+const minClauseBytes = 20;
 
-/** 12 of the 64 digits of a schematic id tell it apart. */
+/** The first 12 of the 64 hex digits identify a schematic well enough. */
 export function shortSchematic(id: string): string {
   return `${id.slice(0, 12)}${ellipsis}`;
 }
 
-function cut(text: string, size: number): string {
+function truncate(text: string, size: number): string {
   if (sizeOf(text) <= size) return text;
   const letters = Array.from(text);
   let left = size - sizeOf(ellipsis);
@@ -65,8 +65,8 @@ function sizeOf(text: string): number {
   return Buffer.byteLength(text);
 }
 
-/** Longest name of a node that stands whole in a line; its address tells it apart then. */
-const longestName = 60;
+/** Longer node names are truncated. The address still identifies the node. */
+const maxNameLength = 60;
 
 /** `[cp-2 10.0.0.3]`. */
 export function nodeLabel(name: string, address: string): string {
@@ -84,5 +84,5 @@ export function roleNoun(role: Role): string {
 }
 
 function shortName(name: string): string {
-  return name.length <= longestName ? name : `${name.slice(0, longestName - 1)}…`;
+  return name.length <= maxNameLength ? name : `${name.slice(0, maxNameLength - 1)}…`;
 }

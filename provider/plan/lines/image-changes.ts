@@ -5,7 +5,7 @@ import type { ClusterSnapshot } from "../../model/snapshot";
 import { imageOf, imageReader, type InstalledImage } from "../images/lost-extensions";
 import { shortSchematic } from "./fit-line";
 
-/** Nodes whose image becomes another one beside its version, and how. */
+/** An image change other than the version, and the nodes that it affects. */
 export interface ImageChange {
   /** Names, in the order of the hop. */
   readonly nodes: readonly string[];
@@ -13,7 +13,7 @@ export interface ImageChange {
   readonly text: string;
 }
 
-/** For each hop what becomes of the images of its nodes: only families and schematics that differ from those before. */
+/** For each hop, the image families and schematics that differ from the previous ones. */
 export function imageChanges(
   hops: readonly Hop[],
   snapshot: ClusterSnapshot,
@@ -33,15 +33,15 @@ export function imageChanges(
   });
 }
 
-/** Undefined when nothing but the version changes, as far as it is known what runs. */
+/** Undefined if only the version is known to change. */
 function describeChange(before: InstalledImage, after: InstalledImage): string | undefined {
   const isOtherFamily = before.family !== undefined && before.family !== after.family;
-  if (isOtherFamily) return `image ${whole(before)} → ${whole(after)}`;
+  if (isOtherFamily) return `image ${formatImage(before)} → ${formatImage(after)}`;
   if (before.schematic === after.schematic) return undefined;
   return `schematic ${schematicOf(before)} → ${schematicOf(after)}`;
 }
 
-function whole(image: InstalledImage): string {
+function formatImage(image: InstalledImage): string {
   const schematic = image.schematic === undefined ? "" : `/${shortSchematic(image.schematic)}`;
   return `${image.family ?? "unknown"}${schematic}`;
 }
@@ -63,8 +63,8 @@ function byText(
 }
 
 /**
- * Which extensions come and go with a customized schematic, for each hop. The content of a schematic given by id is
- * not known here.
+ * For each hop, the extensions that a customized schematic adds and removes. The contents of a schematic that is given
+ * by ID are unknown.
  */
 export function extensionChanges(
   hops: readonly Hop[],
@@ -94,10 +94,10 @@ function describeExtensionChange(
   requested: readonly string[],
 ): string {
   if (has === undefined) return "";
-  const coming = extensionsWithout(requested, has).toSorted();
-  const going = extensionsWithout(has, requested).toSorted();
+  const added = extensionsWithout(requested, has).toSorted();
+  const removed = extensionsWithout(has, requested).toSorted();
   return [
-    ...coming.map((name) => `+ ${withoutPublisher(name)}`),
-    ...going.map((name) => `− ${withoutPublisher(name)}`),
+    ...added.map((name) => `+ ${withoutPublisher(name)}`),
+    ...removed.map((name) => `− ${withoutPublisher(name)}`),
   ].join(", ");
 }

@@ -1,10 +1,10 @@
 import type { Plan } from "../../model/plan";
 
-/** More rows than a terminal has lines help nobody. */
-const mostRows = 30;
+/** More rows than fit on a terminal are not useful. */
+const maxRows = 30;
 
 /** The width of the resource's own type, `pulumi-nodejs:dynamic:Talos`. A longer label would widen the table. */
-const longestLabel = 27;
+const maxLabelLength = 27;
 
 /**
  * A row of Pulumi's table. The node goes into the Type column, which is wide anyway, so that the Name column stays
@@ -23,7 +23,7 @@ export function rowNames({ changes }: Pick<Plan, "changes">): ReadonlyMap<string
   for (const change of changes)
     if (change.kind === "upgrade-control-plane-node" || change.kind === "upgrade-worker")
       targets.set(change.node, `→${change.to}`);
-  if (targets.size > mostRows) return new Map();
+  if (targets.size > maxRows) return new Map();
   const isUnique = new Set([...targets.keys()].map(shorten)).size === targets.size;
   return new Map(
     [...targets].map(([node, target]) => [
@@ -35,7 +35,7 @@ export function rowNames({ changes }: Pick<Plan, "changes">): ReadonlyMap<string
 
 /** Drops the domain, then the beginning: generated names differ at their end. */
 function shorten(node: string): string {
-  if (node.length <= longestLabel) return node;
+  if (node.length <= maxLabelLength) return node;
   const [host = node] = node.split(".");
-  return host.length <= longestLabel ? host : `…${host.slice(1 - longestLabel)}`;
+  return host.length <= maxLabelLength ? host : `…${host.slice(1 - maxLabelLength)}`;
 }

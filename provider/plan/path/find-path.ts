@@ -11,10 +11,10 @@ import { hazardRefusals } from "../refusal";
 import { search } from "./search";
 
 /**
- * The shortest safe way from what runs to what is requested, or why there is none. It never takes forbidden edges
- * and avoids bad ones; then the fewest reboots win, then the fewest moves of Kubernetes, then Kubernetes first.
- * Talos and Kubernetes always stay inside the matrix; a cluster outside gets no farther from it. Pure: the order of
- * the nodes does not matter, and the path found anew on the way is the rest of this one.
+ * Finds the shortest safe path from the running versions to the requested ones, or the reasons why there is none.
+ * Forbidden edges are never taken and bad ones are avoided. After that it minimizes reboots, then Kubernetes upgrades,
+ * and prefers Kubernetes first. Every step stays within the support matrix; an unsupported cluster never moves further
+ * from it. Pure and independent of node order: searching again from any step yields the rest of this path.
  */
 export function findPath(request: PathRequest, matrix: SupportMatrix): Path {
   if (isReached(request)) return { kind: "path", hops: [] };
@@ -33,7 +33,7 @@ export function findPath(request: PathRequest, matrix: SupportMatrix): Path {
     : { kind: "refused", refusals: missing, hops };
 }
 
-/** Whether nothing is left to move, be it known, supported or not. */
+/** Whether the cluster already runs the request, even if the versions are unknown or unsupported. */
 function isReached({ nodes, talos, kubernetes }: PathRequest): boolean {
   return nodes.every(
     (node) =>
@@ -42,23 +42,23 @@ function isReached({ nodes, talos, kubernetes }: PathRequest): boolean {
   );
 }
 
-/** A refusal for each version, requested or running, of whose minor the matrix knows nothing. */
+/** A refusal for each requested or running version whose minor is not in the support matrix. */
 export function unknownRefusals(request: PathRequest, matrix: SupportMatrix): readonly Refusal[] {
   const requested = [
     ...unknown([request.talos], (version) => talosMinorOf(matrix, version)).map((version) =>
-      refuseTalos(version, { request, matrix, otherwise: "Write a known talosVersion" }),
+      refuseTalos(version, { request, matrix, otherwise: "Set a known talosVersion" }),
     ),
     ...unknown([request.kubernetes], (version) => kubernetesMinorOf(matrix, version)).map(
       (version) =>
         refuseKubernetes(version, {
           request,
           matrix,
-          otherwise: "Write a known kubernetesVersion",
+          otherwise: "Set a known kubernetesVersion",
         }),
     ),
   ];
   if (requested.length > 0) return requested;
-  const otherwise = "The cluster runs it, so no path from there is known";
+  const otherwise = "The cluster runs this version, so no upgrade path is known";
   return [
     ...unknown(
       request.nodes.map((node) => node.talos),
@@ -71,10 +71,10 @@ export function unknownRefusals(request: PathRequest, matrix: SupportMatrix): re
   ];
 }
 
-interface Setting {
+interface AdviceContext {
   readonly request: PathRequest;
   readonly matrix: SupportMatrix;
-  /** What to say where no pair can be reached. */
+  /** The advice if no version pair is reachable. */
   readonly otherwise: string;
 }
 
@@ -87,13 +87,13 @@ function unknown(
     .toSorted(compareVersions);
 }
 
-function refuseTalos(version: Version, { request, matrix, otherwise }: Setting): Refusal {
+function refuseTalos(version: Version, { request, matrix, otherwise }: AdviceContext): Refusal {
   const { text, nearest } = adviceFor(request, matrix, otherwise);
   const values = { version, known: span(matrix.talos), advice: text };
   return refuseWith({ code: "TALOS_UNKNOWN", values }, nearest);
 }
 
-function refuseKubernetes(version: Version, { request, matrix, otherwise }: Setting): Refusal {
+function refuseKubernetes(version: Version, { request, matrix, otherwise }: AdviceContext): Refusal {
   const { text, nearest } = adviceFor(request, matrix, otherwise);
   const values = { version, known: span(matrix.kubernetes), advice: text };
   return refuseWith({ code: "KUBERNETES_UNKNOWN", values }, nearest);

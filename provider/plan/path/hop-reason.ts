@@ -13,7 +13,7 @@ import {
 import type { KubernetesMove, TalosMove } from "./moves";
 import { type Stage } from "./search";
 
-/** The moves of a way as hops for people. */
+/** Converts the moves of a path into hops with human-readable reasons. */
 export function hopsOf(stages: readonly Stage[], space: SearchSpace): readonly PathHop[] {
   return stages.map((stage, index) => ({
     kind: stage.move.kind,
@@ -24,7 +24,7 @@ export function hopsOf(stages: readonly Stage[], space: SearchSpace): readonly P
   }));
 }
 
-/** The lowest version that runs, of what moves. */
+/** The lowest running version among the components that the move upgrades. */
 function startOf({ before, move }: Stage): Version {
   const moving =
     move.kind === "kubernetes" ? before.kubernetes : move.moving.map(({ talos }) => talos);
@@ -32,7 +32,7 @@ function startOf({ before, move }: Stage): Version {
   return lowest?.version ?? move.to.version;
 }
 
-/** Why a hop comes now, and what is to be known of it: clauses joined by semicolons, without full stop. */
+/** The reason for a hop, and notes on it: clauses joined by semicolons, without a final period. */
 function hopReason(stage: Stage, rest: readonly Stage[], space: SearchSpace): string {
   const { before, move } = stage;
   if (move.kind === "kubernetes") {
@@ -50,7 +50,7 @@ function hopReason(stage: Stage, rest: readonly Stage[], space: SearchSpace): st
 }
 
 function kubernetesCause(move: KubernetesMove, { before }: Stage, rest: readonly Stage[]): string {
-  if (move.hazards.includes("downgrade")) return "the requested patch, below the one that runs";
+  if (move.hazards.includes("downgrade")) return "the requested patch, older than the running one";
   const next = rest.find((stage) => stage.move.kind === "talos")?.move.to.entry;
   const lowest = before.kubernetes[0];
   if (next !== undefined && lowest !== undefined && "kubernetes" in next) {
@@ -68,15 +68,15 @@ function talosCause(move: TalosMove, before: Stage["before"], space: SearchSpace
   const { to, moving, isDowngrade } = move;
   if (moving.every(({ talos }) => talos === to))
     return "the requested schematic; the version stays";
-  if (violationOf(before) > 0) return backCause(to, before);
+  if (violationOf(before) > 0) return unsupportedCause(to, before);
   if (isDowngrade) {
     return to === space.requestedTalos
-      ? "the requested version, below the one that runs"
+      ? "the requested version, older than the running one"
       : `one minor at a time down to ${space.request.talos ?? to.version}`;
   }
-  const cleared = clearedEdge(move, space);
-  if (cleared !== undefined)
-    return `the newest patch of ${to.entry.minor} first: ${cleared.problem}`;
+  const avoided = avoidedEdge(move, space);
+  if (avoided !== undefined)
+    return `the newest patch of ${to.entry.minor} first: ${avoided.problem}`;
   const blocked = blockedKubernetes(before, space);
   if (blocked !== undefined) return blocked;
   if (to === space.requestedTalos) return "the requested version";
@@ -84,7 +84,7 @@ function talosCause(move: TalosMove, before: Stage["before"], space: SearchSpace
 }
 
 /** The edge that a move within a minor avoids. */
-function clearedEdge({ to, moving }: TalosMove, space: SearchSpace): BadRelease | undefined {
+function avoidedEdge({ to, moving }: TalosMove, space: SearchSpace): BadRelease | undefined {
   const requested = space.requestedTalos;
   if (requested === undefined || moving.some(({ talos }) => talos.minor !== to.minor))
     return undefined;
@@ -97,7 +97,7 @@ function clearedEdge({ to, moving }: TalosMove, space: SearchSpace): BadRelease 
 }
 
 /** The cluster is outside the matrix. */
-function backCause(to: TalosPoint, { talos, kubernetes }: Stage["before"]): string {
+function unsupportedCause(to: TalosPoint, { talos, kubernetes }: Stage["before"]): string {
   const refusing = talos.flatMap((point) =>
     kubernetes.filter((version) => !accepts(point, version)).map((version) => ({ point, version })),
   );
@@ -107,10 +107,10 @@ function backCause(to: TalosPoint, { talos, kubernetes }: Stage["before"]): stri
   const pair = `Talos ${point.entry.minor} does not accept Kubernetes ${version.entry.minor}`;
   return accepts(to, version)
     ? `${pair}, ${to.entry.minor} does`
-    : `${pair}, ${to.entry.minor} is nearer to it`;
+    : `${pair}, ${to.entry.minor} is closer to it`;
 }
 
-/** Why Kubernetes cannot go on before Talos, where it wants to. */
+/** Why Talos must be upgraded before the next Kubernetes hop. */
 function blockedKubernetes({ talos, kubernetes }: Stage["before"], space: SearchSpace) {
   const requested = space.requestedKubernetes;
   const highest = kubernetes.at(-1);
@@ -129,12 +129,12 @@ function etcdNote({ moving, to }: TalosMove): readonly string[] {
     .toSorted()[0];
   if (left === undefined) return [];
   return [
-    `etcd goes from ${left} to ${to.entry.etcd}, with no way back once the last control-plane node runs it`,
+    `etcd goes from ${left} to ${to.entry.etcd}, with no rollback once the last control-plane node runs it`,
   ];
 }
 
 function edgeNotes({ edges }: TalosMove): readonly string[] {
-  return edges.map(({ problem, remedy }) => `known: ${problem}; lifted by ${remedy}`);
+  return edges.map(({ problem, remedy }) => `known: ${problem}; workaround: ${remedy}`);
 }
 
 function versionNotes(
@@ -143,9 +143,9 @@ function versionNotes(
 ): readonly string[] {
   if (!isRequested) return [];
   if (isPreRelease(version)) return [`${version} is a pre-release`];
-  if (isPreRelease(entry.latest)) return [`no stable release of ${entry.minor} is known here`];
+  if (isPreRelease(entry.latest)) return [`no stable release of ${entry.minor} is known`];
   return compareVersions(version, entry.latest) > 0
-    ? [`${version} is newer than ${entry.latest}, the newest patch known here`]
+    ? [`${version} is newer than ${entry.latest}, the newest known patch`]
     : [];
 }
 

@@ -5,8 +5,8 @@ import { findPath } from "./find-path";
 import type { PathRequest } from "./search-space";
 
 /**
- * The Talos minors in which a hop ends on the way to the requested one. Includes minors in between of which the
- * matrix knows no stable release, since one may have appeared.
+ * The Talos minors of the intermediate hops. Also includes minors in between that have no stable release in the support
+ * matrix, because one may have been published since.
  */
 export function intermediateMinors(
   request: PathRequest,

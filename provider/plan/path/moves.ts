@@ -16,9 +16,9 @@ import {
 } from "./search-space";
 
 /**
- * The next move of Kubernetes, at most one: one minor up from the lowest version, or to the end of a begun move. A
- * patch down needs the hazard `downgrade`. Every running Talos must accept the target, as `upgrade-k8s` checks from
- * 1.11 on (v1.11.0 pkg/cluster/kubernetes/compat.go).
+ * The next Kubernetes move, if any: one minor up from the lowest version, or the rest of a partial upgrade. A patch
+ * downgrade requires the `downgrade` hazard. Every running Talos version must accept the target, which `upgrade-k8s`
+ * checks since 1.11 (v1.11.0 pkg/cluster/kubernetes/compat.go).
  */
 export function kubernetesMoves(
   state: ClusterState,
@@ -54,7 +54,7 @@ function targetOf(state: ClusterState, space: SearchSpace): KubernetesPoint | un
   return space.request.allow.includes("downgrade") ? stop : undefined;
 }
 
-/** A begun move ends first. Kubelets may lag more than one minor behind it (Kubernetes, Version Skew Policy). */
+/** A partial upgrade is finished first. Kubelets may lag by more than one minor (Kubernetes Version Skew Policy). */
 function targetMinor(
   lowest: KubernetesPoint,
   highest: KubernetesPoint,
@@ -73,25 +73,25 @@ interface AnyMove {
   readonly after: ClusterState;
 }
 
-/** Every component of Kubernetes goes to one version. */
+/** Moves every Kubernetes component to one version. */
 export interface KubernetesMove extends AnyMove {
   readonly kind: "kubernetes";
   readonly to: KubernetesPoint;
 }
 
-/** Groups of nodes get another Talos, or the same with another schematic. */
+/** Moves groups of nodes to another Talos version, or to another schematic at the same version. */
 export interface TalosMove extends AnyMove {
   readonly kind: "talos";
   readonly to: TalosPoint;
   readonly moving: readonly Group[];
   readonly isDowngrade: boolean;
-  /** Known bad edges that it goes. */
+  /** The known bad edges that this move takes. */
   readonly edges: readonly BadRelease[];
 }
 
 export type Move = KubernetesMove | TalosMove;
 
-/** What a way costs, in order of weight: a later part counts only if the earlier ones are equal. */
+/** The cost of a path. Fields are compared in order: a later one only breaks ties. */
 export interface Cost {
   /** Edges that should be avoided. */
   readonly badEdges: number;
@@ -120,9 +120,9 @@ export function compareCosts(left: Cost, right: Cost): number {
 }
 
 /**
- * The moves of Talos: requested nodes below a stop go there if its installer goes over their version and no running
- * pair gets farther from the matrix. Two minors at once need `skip-talos-minor`. Down needs `downgrade`, one minor
- * at a time and never behind an etcd minor.
+ * The possible Talos moves. Requested nodes below a stop can move to it if its installer supports their version and no
+ * running pair moves further from the support matrix. Skipping a minor requires `skip-talos-minor`. A downgrade requires
+ * `downgrade`, goes one minor at a time and never crosses an etcd minor.
  */
 export function talosMoves(state: ClusterState, space: SearchSpace): readonly TalosMove[] {
   const requested = space.requestedTalos;
@@ -130,18 +130,17 @@ export function talosMoves(state: ClusterState, space: SearchSpace): readonly Ta
   const violation = violationOf(state);
   const legal: TalosMove[] = [];
   for (const to of space.talosStops) {
-    const setting = { to, state, space };
-    for (const moving of [upTo(to, requested, state), downTo(setting, requested, violation)]) {
-      if (moving === undefined || !isLegal(moving, setting, violation)) continue;
-      const move = buildMove(moving, setting);
+    const context = { to, state, space };
+    for (const moving of [upTo(to, requested, state), downTo(context, requested, violation)]) {
+      if (moving === undefined || !isLegal(moving, context, violation)) continue;
+      const move = buildMove(moving, context);
       if (move.edges.every(({ effect }) => effect !== "forbid")) legal.push(move);
     }
   }
   return legal;
 }
 
-/** Where a move goes, and from what. */
-interface Setting {
+interface MoveContext {
   readonly to: TalosPoint;
   readonly state: ClusterState;
   readonly space: SearchSpace;
@@ -165,9 +164,9 @@ function upTo(to: TalosPoint, requested: TalosPoint, { groups }: ClusterState): 
   return moving.length === 0 ? undefined : { groups: moving, isDowngrade: false };
 }
 
-/** Down to the request, or from a cluster outside the matrix below it, where that leads nearer to the matrix. */
+/** A downgrade to the request. An unsupported cluster may go lower if that moves it closer to the support matrix. */
 function downTo(
-  { to, state, space }: Setting,
+  { to, state, space }: MoveContext,
   requested: TalosPoint,
   violation: number,
 ): Moving | undefined {
@@ -184,14 +183,14 @@ function downTo(
 
 function isLegal(
   { groups, isDowngrade }: Moving,
-  { to, state, space }: Setting,
+  { to, state, space }: MoveContext,
   violation: number,
 ): boolean {
-  const farthest = !isDowngrade && space.request.allow.includes("skip-talos-minor") ? 2 : 1;
+  const maxDistance = !isDowngrade && space.request.allow.includes("skip-talos-minor") ? 2 : 1;
   return (
     groups.every(
       (group) =>
-        Math.abs(to.minor - group.talos.minor) <= farthest &&
+        Math.abs(to.minor - group.talos.minor) <= maxDistance &&
         installsOver(to.entry, group.talos.version) &&
         bootsOn(to, group) &&
         !(isDowngrade && to.entry.etcd !== group.talos.entry.etcd),
@@ -199,9 +198,9 @@ function isLegal(
   );
 }
 
-function buildMove({ groups, isDowngrade }: Moving, setting: Setting): TalosMove {
-  const { to, state, space } = setting;
-  const edges = space.edges.filter((edge) => concerns(edge, groups, setting));
+function buildMove({ groups, isDowngrade }: Moving, context: MoveContext): TalosMove {
+  const { to, state, space } = context;
+  const edges = space.edges.filter((edge) => edgeApplies(edge, groups, context));
   const avoided = edges.filter(({ effect }) => effect === "avoid");
   return {
     kind: "talos",
@@ -209,7 +208,7 @@ function buildMove({ groups, isDowngrade }: Moving, setting: Setting): TalosMove
     moving: groups,
     isDowngrade,
     edges,
-    hazards: hazardsOf({ groups, isDowngrade }, setting, avoided),
+    hazards: hazardsOf({ groups, isDowngrade }, context, avoided),
     cost: {
       badEdges: avoided.length,
       reboots: groups.reduce((sum, { count }) => sum + count, 0),
@@ -219,33 +218,33 @@ function buildMove({ groups, isDowngrade }: Moving, setting: Setting): TalosMove
   };
 }
 
-/** Whether a node of the hop goes the edge, as far as the traits can be told from what the path knows of the nodes. */
-function concerns(
+/** Whether any node of the hop takes the edge, going by the node traits that the search knows. */
+function edgeApplies(
   edge: BadRelease,
   groups: readonly Group[],
-  { to, state, space }: Setting,
+  { to, state, space }: MoveContext,
 ): boolean {
-  const goes = (group: Group) => space.goesEdge(edge, group, to);
+  const takesEdge = (group: Group) => space.goesEdge(edge, group, to);
   const { cluster } = edge;
   switch (cluster) {
     case "any":
-      return groups.some(goes);
+      return groups.some(takesEdge);
     case "etcd-members":
       return (
         groups.some((group) => isControlPlane(group) && group.talos.entry.etcd !== to.entry.etcd) &&
-        (groups.some(goes) || state.groups.some((group) => isControlPlane(group) && goes(group)))
+        (groups.some(takesEdge) || state.groups.some((group) => isControlPlane(group) && takesEdge(group)))
       );
     case "legacy-path":
     case "ghcr-installer":
     case "install-extensions":
     case "writes-meta":
-      return groups.some((group) => group.traits.includes(cluster) && goes(group));
+      return groups.some((group) => group.traits.includes(cluster) && takesEdge(group));
   }
 }
 
 function hazardsOf(
   { groups, isDowngrade }: Moving,
-  { to, state }: Setting,
+  { to, state }: MoveContext,
   avoided: readonly BadRelease[],
 ): readonly Hazard[] {
   const found: Hazard[] = [];
@@ -268,7 +267,7 @@ function isControlPlane({ role }: Group): boolean {
   return role === "controlplane";
 }
 
-/** A hop up, as far as it decides which nodes go along. Minors are numbers of major 1. */
+/** The properties of an upgrade hop that decide which nodes take part. Minors are numbers: 13 for 1.13. */
 export interface HopUp {
   readonly minor: number;
   /** The lowest minor among the requested nodes below the hop's version. */
@@ -278,8 +277,8 @@ export interface HopUp {
 }
 
 /**
- * Whether a node below the hop's version goes along: always on the last hop and on a hop within one minor, else
- * only from an older minor. The others wait and save a reboot.
+ * Whether a node below the hop's version takes part. All do on the last hop and on a hop within one minor. Otherwise
+ * only nodes on an older minor do; the others wait and save a reboot.
  */
 export function takesMinor(minor: number, hop: HopUp): boolean {
   return hop.isLast || hop.lowestMinor === hop.minor || minor < hop.minor;

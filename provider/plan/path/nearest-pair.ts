@@ -12,26 +12,26 @@ import type { Refusal, VersionPair } from "../../model/plan";
 import { search } from "./search";
 import { type RefusalParts, refuse } from "../refusal";
 
-/** What to write to get as near as can be, and the pair itself. */
+/** The nearest reachable version pair, and how to request it. */
 interface Advice {
-  /** A sentence without full stop. */
+  /** A sentence without a final period. */
   readonly text: string;
   readonly nearest: VersionPair | undefined;
 }
 
-/** The nearest pair that can be reached, in words; `otherwise` where there is none. */
+/** Recommends the nearest reachable pair, or returns `otherwise` if there is none. */
 export function adviceFor(request: PathRequest, matrix: SupportMatrix, otherwise: string): Advice {
   const nearest = nearestPair(request, matrix);
   if (nearest === undefined) return { text: otherwise, nearest };
-  const isHere =
+  const isRunning =
     request.nodes.every((node) => !node.isRequested || node.talos === nearest.talos) &&
     request.nodes.every((node) =>
       node.kubernetes.every((version) => version === nearest.kubernetes),
     );
   const commands = setCommands(nearest, request);
-  const where = isHere ? "which runs already" : "the nearest that works";
+  const qualifier = isRunning ? "which the cluster already runs" : "the nearest that works";
   return {
-    text: `Write ${writePair(nearest, request)}, ${where}${commands === "" ? "" : ` (${commands})`}`,
+    text: `Set ${writePair(nearest, request)}, ${qualifier}${commands === "" ? "" : ` (${commands})`}`,
     nearest,
   };
 }
@@ -44,7 +44,7 @@ function setCommands(pair: VersionPair, request: PathRequest): string {
     .join(" && ");
 }
 
-/** The arguments to write for a pair, only those that the request gives: `talosVersion: "1.13.9"`. */
+/** Formats a pair as arguments, limited to those that the request sets: `talosVersion: "1.13.9"`. */
 export function writePair(
   pair: VersionPair,
   request: Pick<PathRequest, "talos" | "kubernetes">,
@@ -63,8 +63,8 @@ export function refuseWith(parts: RefusalParts, nearest: VersionPair | undefined
 }
 
 /**
- * The reachable pair nearest to the request, in minors of both, then of Talos. What the request does not move
- * stays. Undefined if there is none or a running minor is unknown.
+ * The reachable pair nearest to the request, by total minor distance and then by Talos distance. A version that the
+ * request does not set stays as it is. Undefined if there is no such pair or a running minor is unknown.
  */
 export function nearestPair(request: PathRequest, matrix: SupportMatrix): VersionPair | undefined {
   const isKnown = request.nodes.every(
@@ -73,33 +73,33 @@ export function nearestPair(request: PathRequest, matrix: SupportMatrix): Versio
       node.kubernetes.every((version) => kubernetesMinorOf(matrix, version) !== undefined),
   );
   if (!isKnown) return undefined;
-  const small = { ...request, nodes: withoutRepeats(request.nodes) };
+  const small = { ...request, nodes: deduplicate(request.nodes) };
   return candidates(small, matrix)
     .filter((pair) => isPlausible(pair, small, matrix))
     .find((pair) => canReach(pair, small, matrix));
 }
 
-/** What costs little to tell before a way is sought: the pair fits, and nothing goes down that may not. */
+/** A cheap check before the search: the versions are compatible and need no forbidden downgrade. */
 function isPlausible(pair: VersionPair, { nodes, allow }: PathRequest, matrix: SupportMatrix) {
   const entry = talosMinorOf(matrix, pair.talos);
-  const mayGoDown = allow.includes("downgrade");
+  const mayDowngrade = allow.includes("downgrade");
   return (
     entry !== undefined &&
     acceptsKubernetes(entry, pair.kubernetes) &&
     nodes.every(
       (node) =>
-        (mayGoDown || !node.isRequested || !isOlder(pair.talos, node.talos)) &&
+        (mayDowngrade || !node.isRequested || !isOlder(pair.talos, node.talos)) &&
         node.kubernetes.every(
           (version) =>
             !isOlder(pair.kubernetes, version) ||
-            (mayGoDown && minorOf(version) === minorOf(pair.kubernetes)),
+            (mayDowngrade && minorOf(version) === minorOf(pair.kubernetes)),
         ),
     )
   );
 }
 
-/** Whether a pair can be reached does not depend on how many nodes are alike, beyond one of them or more. */
-function withoutRepeats(nodes: readonly PathNode[]): readonly PathNode[] {
+/** Reachability depends only on whether there is one identical node or several, so two of each are enough. */
+function deduplicate(nodes: readonly PathNode[]): readonly PathNode[] {
   const seen = new Map<string, number>();
   return nodes.filter((node) => {
     const key = JSON.stringify(Object.values(node));
@@ -126,8 +126,8 @@ function candidates(request: PathRequest, matrix: SupportMatrix): readonly Versi
     .flatMap((one) => kubernetes.map((other) => ({ talos: one, kubernetes: other })))
     .toSorted(
       (left, right) =>
-        minorsAway(left) - minorsAway(right) ||
-        left.talos.minorsAway - right.talos.minorsAway ||
+        distance(left) - distance(right) ||
+        left.talos.distance - right.talos.distance ||
         left.talos.order - right.talos.order ||
         left.kubernetes.order - right.kubernetes.order,
     )
@@ -136,34 +136,34 @@ function candidates(request: PathRequest, matrix: SupportMatrix): readonly Versi
 
 interface Candidate {
   readonly version: Version;
-  readonly minorsAway: number;
-  /** Among equally near ones the lowest is tried first. */
+  readonly distance: number;
+  /** Breaks ties: the lowest is tried first. */
   readonly order: number;
 }
 
-function minorsAway(pair: { readonly talos: Candidate; readonly kubernetes: Candidate }): number {
-  return pair.talos.minorsAway + pair.kubernetes.minorsAway;
+function distance(pair: { readonly talos: Candidate; readonly kubernetes: Candidate }): number {
+  return pair.talos.distance + pair.kubernetes.distance;
 }
 
-/** Of each minor first the requested version, then its newest patch, and below what runs the running one. */
+/** Within each minor, tries the requested version, then the newest patch. For a downgrade, the running one comes second. */
 function versionsToTry(
   requested: Version | undefined,
   entries: readonly { readonly minor: string; readonly latest: Version }[],
   running: readonly Version[],
 ): readonly Candidate[] {
-  const stays = highestVersion(running);
+  const current = highestVersion(running);
   if (requested === undefined) {
-    return stays === undefined ? [] : [{ version: stays, minorsAway: 0, order: 0 }];
+    return current === undefined ? [] : [{ version: current, distance: 0, order: 0 }];
   }
   const known = new Set(entries.map(({ minor }) => minor));
   const passing = entries.map(passingVersion).filter((version) => version !== undefined);
-  const ofRunning = stays !== undefined && isOlder(requested, stays) ? [stays] : [];
-  const versions = [requested, ...ofRunning, ...passing, ...(stays === undefined ? [] : [stays])];
+  const ofRunning = current !== undefined && isOlder(requested, current) ? [current] : [];
+  const versions = [requested, ...ofRunning, ...passing, ...(current === undefined ? [] : [current])];
   return [...new Set(versions)]
     .filter((version) => known.has(minorOf(version)))
     .map((version, order) => ({
       version,
-      minorsAway: Math.abs(minorDistance(requested, version)),
+      distance: Math.abs(minorDistance(requested, version)),
       order,
     }));
 }

@@ -18,30 +18,30 @@ import { nodesAbove, rangeOf, type RequestSetting } from "./request-refusals";
 import { counted } from "../../model/text";
 import { isInRange } from "../../model/version";
 
-/** Why no way leads to a request that is right in itself, with the way that a hazard would open. */
-export function noWayRefusals(setting: RequestSetting): Extract<Path, { kind: "refused" }> {
-  const bad = badRelease(setting);
-  const opened = bad === undefined ? withHazards(setting) : undefined;
+/** Explains why a valid request has no path, and includes the path that allowing a hazard would enable. */
+export function noWayRefusals(context: RequestSetting): Extract<Path, { kind: "refused" }> {
+  const bad = badRelease(context);
+  const opened = bad === undefined ? withHazards(context) : undefined;
   if (opened !== undefined) return opened;
   const refusal =
-    bad ?? leftOut(setting) ?? stranded(setting, []) ?? downgrade(setting) ?? noPath(setting);
+    bad ?? excludedNodes(context) ?? stranded(context, []) ?? downgrade(context) ?? noPath(context);
   return { kind: "refused", refusals: [refusal], hops: [] };
 }
 
-/** The way that more hazards would open, fewest first. */
-function withHazards(setting: RequestSetting): Extract<Path, { kind: "refused" }> | undefined {
-  const { request } = setting;
+/** The path that additional hazards would enable, trying the fewest first. */
+function withHazards(context: RequestSetting): Extract<Path, { kind: "refused" }> | undefined {
+  const { request } = context;
   const sets: readonly (readonly Hazard[])[] = [
     ["skip-talos-minor"],
     ["downgrade"],
     ["skip-talos-minor", "downgrade"],
   ];
   for (const set of sets) {
-    const way = wayOf({ ...request, allow: [...request.allow, ...set] }, setting);
-    if (way === undefined) continue;
-    const hops = hopsOf(way.stages, way.space);
+    const path = searchPath({ ...request, allow: [...request.allow, ...set] }, context);
+    if (path === undefined) continue;
+    const hops = hopsOf(path.stages, path.space);
     const missing = missingHazards(hops, request.allow);
-    const back = stranded(setting, missing);
+    const back = stranded(context, missing);
     const refusals = hazardRefusals(hops, request.allow).filter(
       ({ hazard }) => back === undefined || hazard !== back.hazard,
     );
@@ -54,7 +54,7 @@ function withHazards(setting: RequestSetting): Extract<Path, { kind: "refused" }
   return undefined;
 }
 
-function wayOf(
+function searchPath(
   request: PathRequest,
   { matrix, space }: Pick<RequestSetting, "matrix" | "space">,
 ): { readonly stages: readonly Stage[]; readonly space: SearchSpace } | undefined {
@@ -63,7 +63,7 @@ function wayOf(
   return stages === undefined ? undefined : { stages, space: other };
 }
 
-/** An edge that is never gone, where it alone is in the way. */
+/** The refusal for a forbidden edge, if that edge is the only obstacle. */
 function badRelease({ request, matrix }: RequestSetting): Refusal | undefined {
   const forbidden = matrix.badReleases.filter(({ effect }) => effect === "forbid");
   const harmless = matrix.badReleases.filter(({ effect }) => effect !== "forbid");
@@ -72,7 +72,7 @@ function badRelease({ request, matrix }: RequestSetting): Refusal | undefined {
   if (edge === undefined || talos === undefined) return undefined;
   const space = buildSearchSpace(request, matrix, harmless);
   if (search(stateOf(request.nodes, space), space) === undefined) return undefined;
-  const { text, nearest } = adviceFor(request, matrix, "Write another talosVersion");
+  const { text, nearest } = adviceFor(request, matrix, "Set a different talosVersion");
   return refuseWith(
     {
       code: "TALOS_RELEASE_BAD",
@@ -82,12 +82,12 @@ function badRelease({ request, matrix }: RequestSetting): Refusal | undefined {
   );
 }
 
-function leftOut(setting: RequestSetting): Refusal | undefined {
-  const { request, matrix, start } = setting;
+function excludedNodes(context: RequestSetting): Refusal | undefined {
+  const { request, matrix, start } = context;
   const others = start.groups.filter(({ isRequested }) => !isRequested);
   const all = { ...request, nodes: request.nodes.map((node) => ({ ...node, isRequested: true })) };
-  if (others.length === 0 || wayOf(all, setting) === undefined) return undefined;
-  const { text, nearest } = adviceFor(request, matrix, "Write versions that they accept");
+  if (others.length === 0 || searchPath(all, context) === undefined) return undefined;
+  const { text, nearest } = adviceFor(request, matrix, "Set versions that these nodes support");
   const count = others.reduce((sum, group) => sum + group.count, 0);
   const talos = [...new Set(others.map((group) => group.talos.version))].join(", ");
   return refuseWith(
@@ -100,8 +100,8 @@ function leftOut(setting: RequestSetting): Refusal | undefined {
 }
 
 /** Undefined for a cluster inside the matrix. */
-function stranded(setting: RequestSetting, missing: readonly Hazard[]): Refusal | undefined {
-  const { request, matrix, start } = setting;
+function stranded(context: RequestSetting, missing: readonly Hazard[]): Refusal | undefined {
+  const { request, matrix, start } = context;
   if (violationOf(start) === 0) return undefined;
   const refusing = start.talos.flatMap((talos) =>
     start.kubernetes
@@ -110,15 +110,15 @@ function stranded(setting: RequestSetting, missing: readonly Hazard[]): Refusal 
   );
   const [worst] = refusing;
   if (worst === undefined) return undefined;
-  const isDeaf = !start.groups.every(takesConfiguration);
-  const because = isDeaf
+  const rejectsConfiguration = !start.groups.every(takesConfiguration);
+  const because = rejectsConfiguration
     ? "from 1.11 on Talos accepts no configuration while one of its Kubernetes images is outside its range, so Kubernetes cannot go first"
     : "no version of Talos or Kubernetes brings them closer";
-  const { text, nearest } = adviceFor(request, matrix, byHand(isDeaf));
+  const { text, nearest } = adviceFor(request, matrix, manualAdvice(rejectsConfiguration));
   const advice =
     missing.length === 0
       ? text
-      : `To allow a way back, write: ${allowLine(request.allow, missing)}`;
+      : `To allow a path back to supported versions, write: ${allowLine(request.allow, missing)}`;
   return refuseWith(
     {
       code: "CLUSTER_STRANDED",
@@ -136,15 +136,15 @@ function stranded(setting: RequestSetting, missing: readonly Hazard[]): Refusal 
 }
 
 /** Talos validates a configuration as a whole, so it accepts one patch of all images but not one by one. */
-function byHand(isDeaf: boolean): string {
-  return isDeaf
+function manualAdvice(rejectsConfiguration: boolean): string {
+  return rejectsConfiguration
     ? "On each node set the images of kubelet, kube-apiserver, kube-controller-manager and kube-scheduler to versions in that range, all in one patch with talosctl patch machineconfig (see siderolabs/talos#12398)"
-    : "Move them to supported versions by hand";
+    : "Move them to supported versions manually";
 }
 
-function downgrade(setting: RequestSetting): Refusal | undefined {
-  const { request, matrix } = setting;
-  const { count, newest } = nodesAbove(setting);
+function downgrade(context: RequestSetting): Refusal | undefined {
+  const { request, matrix } = context;
+  const { count, newest } = nodesAbove(context);
   if (newest === undefined || request.talos === undefined) return undefined;
   const advice = "Talos goes down one minor at a time, and never across an etcd minor";
   return refuseWith(
@@ -157,19 +157,19 @@ function downgrade(setting: RequestSetting): Refusal | undefined {
 }
 
 function noPath({ request, matrix, start }: RequestSetting): Refusal {
-  const { text, nearest } = adviceFor(request, matrix, "Write closer versions");
+  const { text, nearest } = adviceFor(request, matrix, "Set versions closer to the running ones");
   const from = [
     `Talos ${start.talos.map(({ version }) => version).join(" and ")}`,
     `Kubernetes ${start.kubernetes.map(({ version }) => version).join(" and ")}`,
   ];
   const lowest = start.kubernetes[0];
   const highest = start.kubernetes.at(-1);
-  const isTorn =
+  const exceedsSkew =
     lowest !== undefined &&
     highest !== undefined &&
     highest.minor - lowest.minor > highest.entry.kubeletSkew;
-  const because = isTorn
-    ? "the Kubernetes versions of the nodes are farther apart than a kubelet may be from its API server"
+  const because = exceedsSkew
+    ? "the nodes' Kubernetes versions differ by more than the kubelet version skew policy allows"
     : "a minor between them has no usable release";
   return refuseWith(
     {

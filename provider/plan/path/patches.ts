@@ -26,7 +26,7 @@ export function isGoodPatch(
   );
 }
 
-/** The versions of a minor such as `1.13`, each once, newest first. */
+/** The distinct versions of a minor such as `1.13`, newest first. */
 export function patchesOf(minor: string, versions: readonly Version[]): readonly Version[] {
   return [...new Set(versions)]
     .filter((version) => minorOf(version) === minor)
@@ -39,7 +39,7 @@ export function withEarlierPatches(version: Version): readonly Version[] {
   return [...patches.map((patch) => `${minorOf(version)}.${patch}`), version];
 }
 
-/** The matrix in which hops that pass through these versions' minors end on these versions. */
+/** A copy of the matrix in which these versions are the intermediate stops of their minors. */
 export function withPatches(
   matrix: SupportMatrix,
   { talos = [], kubernetes = [] }: Partial<Record<"talos" | "kubernetes", readonly Version[]>>,

@@ -18,7 +18,7 @@ import { allowLine } from "../refusal";
 import { adviceFor, nearestPair, refuseWith, writePair } from "./nearest-pair";
 import { counted } from "../../model/text";
 
-/** A request, and what was read of it and of the cluster. */
+/** A request with its search space and start state. */
 export interface RequestSetting {
   readonly request: PathRequest;
   readonly matrix: SupportMatrix;
@@ -26,9 +26,9 @@ export interface RequestSetting {
   readonly start: ClusterState;
 }
 
-/** What is wrong with a request whatever way is sought: it points down, or its versions do not fit each other. */
-export function requestRefusals(setting: RequestSetting): readonly Refusal[] {
-  return [...talosDowngrade(setting), ...kubernetesDowngrade(setting), ...misfits(setting)];
+/** Refusals that do not depend on the path: the request is a downgrade, or its versions are incompatible. */
+export function requestRefusals(context: RequestSetting): readonly Refusal[] {
+  return [...talosDowngrade(context), ...kubernetesDowngrade(context), ...incompatibleVersions(context)];
 }
 
 /** How many requested nodes run a newer Talos than requested, and the newest of them. */
@@ -43,17 +43,17 @@ export function nodesAbove({ space, start }: RequestSetting) {
   return { count, newest: newest[0] };
 }
 
-function talosDowngrade(setting: RequestSetting): Refusal[] {
-  const { request, matrix } = setting;
-  const { count, newest } = nodesAbove(setting);
+function talosDowngrade(context: RequestSetting): Refusal[] {
+  const { request, matrix } = context;
+  const { count, newest } = nodesAbove(context);
   if (newest === undefined || request.talos === undefined || request.allow.includes("downgrade"))
     return [];
-  // A Kubernetes that cannot go down has a refusal of its own, and says nothing about Talos.
-  const kubernetes = kubernetesDowngrade(setting).length === 0 ? request.kubernetes : undefined;
+  // A Kubernetes downgrade has its own refusal and must not affect the advice for Talos.
+  const kubernetes = kubernetesDowngrade(context).length === 0 ? request.kubernetes : undefined;
   const allowed: PathRequest = { ...request, kubernetes, allow: [...request.allow, "downgrade"] };
   const space = buildSearchSpace(allowed, matrix);
-  const canBeCleared = search(stateOf(request.nodes, space), space) !== undefined;
-  const advice = canBeCleared
+  const canBeAllowed = search(stateOf(request.nodes, space), space) !== undefined;
+  const advice = canBeAllowed
     ? `To downgrade anyway, write: ${allowLine(request.allow, ["downgrade"])}`
     : "allow cannot permit this downgrade: Talos goes down one minor at a time, never across an etcd minor, and only if it accepts the running Kubernetes";
   return [
@@ -66,7 +66,7 @@ function talosDowngrade(setting: RequestSetting): Refusal[] {
           nodes: counted(count, "node"),
           advice,
         },
-        ...(canBeCleared ? { hazard: "downgrade" as const } : {}),
+        ...(canBeAllowed ? { hazard: "downgrade" as const } : {}),
       },
       adviceFor(request, matrix, "").nearest,
     ),
@@ -81,7 +81,7 @@ function kubernetesDowngrade({ request, matrix, space, start }: RequestSetting):
   if (isPatch && request.allow.includes("downgrade")) return [];
   const advice = isPatch
     ? `To downgrade within the minor anyway, write: ${allowLine(request.allow, ["downgrade"])}`
-    : "Kubernetes never goes down a minor, whatever allow says";
+    : "Kubernetes cannot be downgraded to an earlier minor version, regardless of allow";
   return [
     refuseWith(
       {
@@ -94,20 +94,20 @@ function kubernetesDowngrade({ request, matrix, space, start }: RequestSetting):
   ];
 }
 
-/** At most one: the pair in which all would end is the clearest thing to tell. */
-function misfits(setting: RequestSetting): Refusal[] {
-  const { space, start } = setting;
-  const lasting = start.groups
+/** Reports at most one incompatibility: the final version pair is the clearest to explain. */
+function incompatibleVersions(context: RequestSetting): Refusal[] {
+  const { space, start } = context;
+  const unchanged = start.groups
     .filter(({ isRequested }) => space.requestedTalos === undefined || !isRequested)
     .map(({ talos }) => talos);
   const kubernetes =
     space.requestedKubernetes === undefined ? start.kubernetes : [space.requestedKubernetes];
   for (const version of kubernetes) {
-    const refusing = lasting.find((talos) => !accepts(talos, version));
+    const refusing = unchanged.find((talos) => !accepts(talos, version));
     if (space.requestedTalos !== undefined && !accepts(space.requestedTalos, version))
-      return [refuseTalos(space.requestedTalos, version, setting)];
+      return [refuseTalos(space.requestedTalos, version, context)];
     if (refusing !== undefined && space.requestedKubernetes !== undefined)
-      return [refuseKubernetes(refusing, version, setting)];
+      return [refuseKubernetes(refusing, version, context)];
   }
   return [];
 }
@@ -117,9 +117,9 @@ function refuseTalos(
   kubernetes: KubernetesPoint,
   { request, matrix }: RequestSetting,
 ): Refusal {
-  const { text, nearest } = adviceFor(request, matrix, "Write a talosVersion that accepts it");
-  const other = { kubernetes: fitting(to.entry, kubernetes, matrix) };
-  const advice = request.kubernetes === undefined ? text + orMove(other, request, matrix) : text;
+  const { text, nearest } = adviceFor(request, matrix, "Set a talosVersion that accepts it");
+  const other = { kubernetes: closestKubernetes(to.entry, kubernetes, matrix) };
+  const advice = request.kubernetes === undefined ? text + upgradeBothAdvice(other, request, matrix) : text;
   const values = { to: to.version, kubernetes: kubernetes.version, ...rangeOf(to.entry), advice };
   return refuseWith({ code: "TALOS_REFUSES_KUBERNETES", values }, nearest);
 }
@@ -129,24 +129,24 @@ function refuseKubernetes(
   to: KubernetesPoint,
   { request, matrix }: RequestSetting,
 ): Refusal {
-  const { text, nearest } = adviceFor(request, matrix, "Write a kubernetesVersion in that range");
-  const other = { talos: accepting(to, talos, matrix) };
+  const { text, nearest } = adviceFor(request, matrix, "Set a kubernetesVersion in that range");
+  const other = { talos: firstAcceptingTalos(to, talos, matrix) };
   const [stays, advice] =
     request.talos === undefined
-      ? ['upgradeType "k8s" does not change Talos', text + orMove(other, request, matrix)]
-      : ["The argument nodes or a lock excludes nodes, whose Talos does not change", text];
+      ? ['upgradeType "k8s" does not change Talos', text + upgradeBothAdvice(other, request, matrix)]
+      : ["Nodes that are locked or not listed in nodes keep their Talos version", text];
   const values = { talos: talos.version, to: to.version, ...rangeOf(talos.entry), stays, advice };
   return refuseWith({ code: "KUBERNETES_UNSUPPORTED", values }, nearest);
 }
 
 /**
- * What to write so that the other side moves too, if that leads to the request. Only upgradeType leaves a side out.
+ * Suggests upgrading the other component too, if that makes the request reachable. Only `upgradeType` excludes one.
  */
-function orMove(other: Partial<VersionPair>, request: PathRequest, matrix: SupportMatrix): string {
+function upgradeBothAdvice(other: Partial<VersionPair>, request: PathRequest, matrix: SupportMatrix): string {
   const both = { ...request, ...other };
   const nearest = nearestPair(both, matrix);
-  const isWay = nearest?.talos === both.talos && nearest?.kubernetes === both.kubernetes;
-  if (nearest === undefined || !isWay) return "";
+  const isReachable = nearest?.talos === both.talos && nearest?.kubernetes === both.kubernetes;
+  if (nearest === undefined || !isReachable) return "";
   const { talos, kubernetes } = other;
   const commands = [
     configSetCommand("upgradeType", "both"),
@@ -154,11 +154,11 @@ function orMove(other: Partial<VersionPair>, request: PathRequest, matrix: Suppo
       ? configSetCommand("kubernetesVersion", nearest.kubernetes)
       : configSetCommand("talosVersion", nearest.talos),
   ];
-  return `, or write upgradeType: "both" and ${writePair(nearest, { talos, kubernetes })} (${commands.join(" && ")})`;
+  return `, or set upgradeType: "both" and ${writePair(nearest, { talos, kubernetes })} (${commands.join(" && ")})`;
 }
 
-/** The newest patch of the minor in the range that is nearest to what would run. */
-function fitting(
+/** The newest patch of the supported Kubernetes minor that is closest to the given one. */
+function closestKubernetes(
   { kubernetes: { from, to } }: TalosMinor,
   { minor }: KubernetesPoint,
   matrix: SupportMatrix,
@@ -168,8 +168,8 @@ function fitting(
   return entry && passingVersion(entry);
 }
 
-/** The newest patch of the first minor above the one that runs which accepts the version. */
-function accepting(
+/** The newest patch of the first Talos minor, from the running one up, that accepts the Kubernetes version. */
+function firstAcceptingTalos(
   { version }: KubernetesPoint,
   { version: running }: TalosPoint,
   matrix: SupportMatrix,

@@ -18,10 +18,10 @@ import {
   talosMinorOf,
 } from "../../releases/matrix";
 
-/** A version that a state can hold, read once so that the search only compares numbers. */
+/** A version in the search, parsed once so that the search compares only numbers. */
 interface Point<Entry> {
   readonly version: Version;
-  /** Its place among all versions that this search can meet. */
+  /** Its index among all versions of this search, in ascending order. */
   readonly rank: number;
   /** 13 of 1.13.4. */
   readonly minor: number;
@@ -31,19 +31,19 @@ interface Point<Entry> {
 export type TalosPoint = Point<TalosMinor>;
 export type KubernetesPoint = Point<KubernetesMinor>;
 
-/** What a search rests on and does not change: the request, and every version that it can come by. */
+/** The constant inputs of a search: the request and every version that a path can include. */
 export interface SearchSpace {
   readonly request: PathRequest;
   readonly talos: ReadonlyMap<Version, TalosPoint>;
   readonly kubernetes: ReadonlyMap<Version, KubernetesPoint>;
-  /** Undefined where the request does not move it. */
+  /** Undefined if the request does not change it. */
   readonly requestedTalos: TalosPoint | undefined;
   readonly requestedKubernetes: KubernetesPoint | undefined;
-  /** Where a hop may land, by minor: the requested version in its own minor, the newest patch in all others. */
+  /** Possible hop targets: the requested version in its own minor, and the newest patch in all others. */
   readonly talosStops: readonly TalosPoint[];
   readonly kubernetesStops: ReadonlyMap<number, KubernetesPoint>;
   readonly edges: readonly BadRelease[];
-  /** Whether a node that runs these goes an edge on its way to a version. */
+  /** Whether a node with these versions takes an edge when it moves to `to`. */
   readonly goesEdge: (
     edge: BadRelease,
     node: { readonly talos: TalosPoint; readonly kubernetes: readonly KubernetesPoint[] },
@@ -51,7 +51,7 @@ export interface SearchSpace {
   ) => boolean;
 }
 
-/** The ground of a request all of whose minors the matrix knows. */
+/** The support matrix must contain every requested and running minor. */
 export function buildSearchSpace(
   request: PathRequest,
   matrix: SupportMatrix,
@@ -85,7 +85,7 @@ export function buildSearchSpace(
     talosStops: [...stopsOf(matrix.talos, talos, requestedTalos).values()],
     kubernetesStops: stopsOf(matrix.kubernetes, kubernetes, requestedKubernetes),
     edges,
-    goesEdge: rememberEdges(),
+    goesEdge: memoizeEdges(),
   };
 }
 
@@ -116,39 +116,39 @@ function stopsOf<Entry extends { readonly minor: string; readonly latest: Versio
   return new Map(stops.map((stop) => [stop.minor, stop]));
 }
 
-/** Ranges are dear to test, and a search asks for the same few again and again. */
-function rememberEdges(): SearchSpace["goesEdge"] {
+/** Semver range checks are expensive, and a search repeats the same few. */
+function memoizeEdges(): SearchSpace["goesEdge"] {
   const known = new Map<string, boolean>();
   return (edge, { talos, kubernetes }, to) => {
     const components = kubernetes.map(({ version }) => version);
     const key = [edge.code, talos.version, to.version, ...components].join(" ");
-    const goes =
+    const result =
       known.get(key) ?? (isBetween(edge, talos.version, to.version) && holdsWith(edge, components));
-    known.set(key, goes);
-    return goes;
+    known.set(key, result);
+    return result;
   };
 }
 
-/** What one node runs, as far as the way to the request depends on it. */
+/** The properties of a node that affect the path. */
 export interface PathNode {
   readonly role: Role;
   readonly talos: Version;
   /** Kubelet, static pods and kube-proxy pod of this node. */
   readonly kubernetes: readonly Version[];
-  /** Whether the request moves its Talos: false for nodes that the argument `nodes` leaves out. */
+  /** Whether the request upgrades its Talos. False for nodes that the `nodes` argument excludes. */
   readonly isRequested: boolean;
   /** It needs an image even at the requested version: for another schematic, or for lost extensions. */
   readonly waitsForImage: boolean;
-  /** What known bad edges ask about it; sorted. */
+  /** Traits that known bad edges depend on, sorted. */
   readonly traits: readonly NodeTrait[];
 }
 
-/** Where the way begins, where it shall end, and what is allowed on it. */
+/** The start, the target and the allowed hazards of a path. */
 export interface PathRequest {
   readonly nodes: readonly PathNode[];
-  /** Undefined where Talos shall not move. */
+  /** Undefined if Talos is not upgraded. */
   readonly talos: Version | undefined;
-  /** Undefined where Kubernetes shall not move. */
+  /** Undefined if Kubernetes is not upgraded. */
   readonly kubernetes: Version | undefined;
   readonly allow: readonly Hazard[];
 }
@@ -161,15 +161,15 @@ export type Path =
   | {
       readonly kind: "refused";
       readonly refusals: readonly Refusal[];
-      /** As far as a way is known, for the reader. */
+      /** The path as far as it is known, for display. */
       readonly hops: readonly PathHop[];
     };
 
-/** Nodes that are alike in everything that the way depends on. */
+/** Nodes that are identical in everything that affects the path. */
 export interface Group {
   readonly role: Role;
   readonly talos: TalosPoint;
-  /** What its components run: each version once, ascending. */
+  /** The distinct versions of its components, ascending. */
   readonly kubernetes: readonly KubernetesPoint[];
   readonly isRequested: boolean;
   readonly waitsForImage: boolean;
@@ -187,7 +187,7 @@ export interface ClusterState {
   readonly kubernetes: readonly KubernetesPoint[];
 }
 
-/** The state of the nodes; versions that the ground does not know are left out. */
+/** The state of the nodes. Versions that are not in the search space are omitted. */
 export function stateOf(nodes: readonly PathNode[], space: SearchSpace): ClusterState {
   return buildState(
     nodes.flatMap((node) => {
@@ -210,7 +210,7 @@ export function stateOf(nodes: readonly PathNode[], space: SearchSpace): Cluster
   );
 }
 
-/** The state after the groups in `moving` got another Talos, and with it the requested schematic. */
+/** The state after the groups in `moving` are upgraded, which also installs the requested schematic. */
 export function withTalos(
   state: ClusterState,
   moving: ReadonlySet<Group>,
@@ -258,7 +258,7 @@ function ascending<Ranked extends { readonly rank: number }>(points: readonly Ra
   return [...new Set(points)].toSorted((left, right) => left.rank - right.rank);
 }
 
-/** How many minors the farthest running pair of Talos and Kubernetes lies outside the matrix: 0 inside. */
+/** By how many minors the worst running Talos and Kubernetes pair is outside the support matrix. 0 if supported. */
 export function violationOf({
   talos,
   kubernetes,
@@ -279,14 +279,14 @@ export function accepts(talos: TalosPoint, kubernetes: KubernetesPoint): boolean
   return kubernetes.minor >= from && kubernetes.minor <= to;
 }
 
-/** Whether a Talos accepts everything of Kubernetes that these nodes themselves run. */
+/** Whether a Talos version accepts all Kubernetes components on the nodes of this group. */
 export function acceptsOwn(talos: TalosPoint, group: Group): boolean {
   return group.kubernetes.every((kubernetes) => accepts(talos, kubernetes));
 }
 
 /**
- * From 1.11 on a node takes no configuration while one of its Kubernetes images is outside its Talos' range, so that
- * `upgrade-k8s` cannot even set the first (siderolabs/talos#12398; v1.12.0
+ * Since Talos 1.11 a node rejects any configuration with a Kubernetes image outside the supported range, so
+ * `upgrade-k8s` cannot even update the first image (siderolabs/talos#12398; v1.12.0
  * pkg/machinery/config/types/v1alpha1/v1alpha1_validation.go).
  */
 export function takesConfiguration(group: Group): boolean {

@@ -9,19 +9,19 @@ import {
   talosMoves,
 } from "./moves";
 
-/** One move with the state in which it is made. */
+/** A move and the state that it starts from. */
 export interface Stage {
   readonly before: ClusterState;
   readonly move: Move;
 }
 
 /**
- * The cheapest way from a state to the request, inside the matrix at its end; undefined if there is none. Of equal
- * ways the one that moves Kubernetes first. It depends on the state alone, so the search on the way gives the rest
- * of it.
+ * The cheapest path from a state to the request that ends within the support matrix, or undefined if there is none.
+ * Ties go to the path that upgrades Kubernetes first. The result depends only on the state, so searching again from any
+ * step yields the rest of the path.
  */
 export function search(start: ClusterState, space: SearchSpace): readonly Stage[] | undefined {
-  const remaining = createMemory(space);
+  const remaining = memoizeRemainingCost(space);
   if (remaining(start) === undefined) return undefined;
   const stages: Stage[] = [];
   let before = start;
@@ -36,11 +36,11 @@ export function search(start: ClusterState, space: SearchSpace): readonly Stage[
 
 type Remaining = (state: ClusterState) => Cost | undefined;
 
-function createMemory(space: SearchSpace): Remaining {
+function memoizeRemainingCost(space: SearchSpace): Remaining {
   const known = new Map<string, Cost | undefined>();
   return function remaining(state) {
     if (known.has(state.key)) return known.get(state.key);
-    // A state met again while its own cost is sought lies on no cheapest way.
+    // Breaks cycles: a path that revisits a state is never the cheapest.
     known.set(state.key, undefined);
     const cost = isReached(state, space)
       ? noCost
@@ -79,7 +79,7 @@ function compareMoves(left: Move, right: Move): number {
   return left.hazards.length - right.hazards.length || left.to.rank - right.to.rank;
 }
 
-/** Nothing is left to move, and what runs lies inside the matrix. */
+/** Whether the state matches the request and is within the support matrix. */
 function isReached(
   state: ClusterState,
   { requestedTalos, requestedKubernetes }: SearchSpace,

@@ -7,26 +7,25 @@ const dayMs = 24 * 3_600_000;
 const soonMs = 7 * dayMs;
 
 /**
- * Client certificates that end before the upgrade does, or within a week. That of a talosconfig lasts a year by default
- * (Talos v1.14.0-rc.1 pkg/machinery/config/generate/secrets/ca.go); Talos renews none of them.
+ * Client certificates that expire during the upgrade or within a week. A talosconfig certificate is valid for a year by
+ * default (Talos v1.14.0-rc.1 pkg/machinery/config/generate/secrets/ca.go), and Talos does not renew it.
  */
 export function expiringCertificates(facts: CertificateFacts): readonly Finding[] {
   return [
-    ...judge(facts, {
+    ...checkExpiry(facts, {
       file: "talosconfig",
       expiresAt: facts.access?.expiresAt,
       remedy:
-        "Make a new one while this one is valid: talosctl config new <file> -n <control-plane node>. Then set it as talosconfig.",
+        "Generate a new one before it expires: talosctl config new <file> -n <control-plane node>. Then set it as talosconfig.",
     }),
-    ...judge(facts, {
+    ...checkExpiry(facts, {
       file: "kubeconfig",
       expiresAt: facts.kubeconfigExpiresAt,
-      remedy: "Fetch a new one with talosctl kubeconfig, or leave kubeconfig out.",
+      remedy: "Fetch a new one with talosctl kubeconfig, or omit kubeconfig.",
     }),
   ];
 }
 
-/** What is known of certificates and time. */
 type CertificateFacts = Pick<Facts, "access" | "estimatedMs" | "kubeconfigExpiresAt" | "now">;
 
 interface Certificate {
@@ -35,7 +34,7 @@ interface Certificate {
   readonly remedy: string;
 }
 
-function judge(
+function checkExpiry(
   { now, estimatedMs = 0 }: CertificateFacts,
   { file, expiresAt, remedy }: Certificate,
 ): Finding[] {
@@ -47,14 +46,14 @@ function judge(
       code: "certificate-expires",
       severity: leftMs <= estimatedMs ? "blocker" : "warning",
       node: undefined,
-      message: `The client certificate of the ${file} ${whenEnds(leftMs, estimatedMs)}.`,
+      message: `The client certificate of the ${file} ${describeExpiry(leftMs, estimatedMs)}.`,
       remedy,
     },
   ];
 }
 
-/** In steps of days, so that two previews of one day read alike. */
-function whenEnds(leftMs: number, estimatedMs: number): string {
+/** Rounds to days, so that previews on the same day have the same text. */
+function describeExpiry(leftMs: number, estimatedMs: number): string {
   if (leftMs <= 0) return "has expired";
   if (leftMs <= estimatedMs) return "expires before the upgrade is expected to finish";
   const days = Math.floor(leftMs / dayMs);
@@ -74,14 +73,14 @@ export function weakRole({ access }: Pick<Facts, "access">): readonly Finding[] 
       code: "role-too-weak",
       severity: "blocker",
       node: undefined,
-      message: `The talosconfig has ${roles}, which may not upgrade nodes. The upgrade needs os:admin.`,
+      message: `The talosconfig has ${roles}, which is not authorized to upgrade nodes. The upgrade requires os:admin.`,
       remedy:
-        "Ask an administrator with os:admin to type: talosctl config new <file> --roles os:admin -n <control-plane node>. Talos refuses that to other roles.",
+        "Ask an administrator with os:admin to run: talosctl config new <file> --roles os:admin -n <control-plane node>. Other roles cannot run this command.",
     },
   ];
 }
 
-/** What the run would ask of the Kubernetes API, and its user may not. One finding for all verbs of a resource. */
+/** Kubernetes API calls that the run needs but RBAC denies. One finding covers all verbs of a resource. */
 export function missingPermissions({ denied }: Pick<Facts, "denied">): readonly Finding[] {
   const groups = groupBy(denied, (call) => JSON.stringify([permissionName(call), call.namespace]));
   return [...groups.values()].flatMap((calls) => {
@@ -98,19 +97,19 @@ function findingOf(first: ApiCall, calls: readonly ApiCall[]): Finding {
     code: "permission-missing",
     severity: "blocker",
     node: undefined,
-    message: `The kubeconfig's user may not ${verbs} ${permissionName(first)}${where}.`,
-    remedy: `Give that user a ${role} with ${verbs} on ${permissionName(first)}${where}, or leave kubeconfig out: the one from Talos may.`,
+    message: `The kubeconfig's user cannot ${verbs} ${permissionName(first)}${where}.`,
+    remedy: `Grant that user a ${role} with ${verbs} on ${permissionName(first)}${where}, or omit kubeconfig to use the admin kubeconfig from Talos.`,
   };
 }
 
-/** `leases.coordination.k8s.io`, as in a refusal of Kubernetes. */
+/** `leases.coordination.k8s.io`, as in the API server's Forbidden errors. */
 function permissionName({ resource, group }: ApiCall): string {
   return group === "" ? resource : `${resource}.${group}`;
 }
 
 /**
- * A run inside the cluster that it upgrades ends with its own node: the drain evicts its pod, and a backup in
- * the pod is lost (home-operations/tuppr#310).
+ * A run inside the cluster that it upgrades is killed when its own node is drained, and any backup in the pod is lost
+ * (home-operations/tuppr#310).
  */
 export function ownNode(facts: Facts): readonly Finding[] {
   const { ownPod, pods } = facts;
@@ -118,15 +117,15 @@ export function ownNode(facts: Facts): readonly Finding[] {
   const due = new Set(rebootedNodes(facts).map((node) => node.name));
   if (due.size === 0) return [];
   const { namespace, name, uid } = ownPod;
-  if (pods === undefined) return [unknown(`the pod ${name}`, "its pods could not be read")];
+  if (pods === undefined) return [unconfirmedFinding(`the pod ${name}`, "its pods could not be read")];
   const here = pods.filter((pod) => due.has(pod.node));
   if (uid === undefined) {
-    const alike = here.find(
+    const namesake = here.find(
       (pod) => pod.name === name && (namespace === undefined || pod.namespace === namespace),
     );
-    if (alike === undefined) return [];
-    const why = `a pod with that name is on ${alike.node}, which is due, and there is no service account token to confirm it`;
-    return [unknown(`the pod ${nameOf(alike)}`, why)];
+    if (namesake === undefined) return [];
+    const why = `a pod with that name is on ${namesake.node}, which will be upgraded, and there is no service account token to confirm it`;
+    return [unconfirmedFinding(`the pod ${nameOf(namesake)}`, why)];
   }
   return here
     .filter((pod) => pod.uid === uid)
@@ -139,7 +138,7 @@ export function ownNode(facts: Facts): readonly Finding[] {
     }));
 }
 
-function unknown(pod: string, why: string): Finding {
+function unconfirmedFinding(pod: string, why: string): Finding {
   return {
     code: "run-maybe-on-own-node",
     severity: "warning",
@@ -151,8 +150,8 @@ function unknown(pod: string, why: string): Finding {
 }
 
 /**
- * A Kubernetes API that we reach by the given kubeconfig, and `talosctl upgrade-k8s` does not: it would fail
- * after the backup (home-operations/tuppr#230).
+ * The Kubernetes API is reachable with the given kubeconfig but not by `talosctl upgrade-k8s`, which would fail after
+ * the backup (home-operations/tuppr#230).
  */
 export function wayOfTalosctl({ unreachedByTalosctl }: Facts): readonly Finding[] {
   if (unreachedByTalosctl === undefined) return [];
@@ -161,7 +160,7 @@ export function wayOfTalosctl({ unreachedByTalosctl }: Facts): readonly Finding[
       code: "kubernetes-out-of-talosctls-reach",
       severity: "blocker",
       node: undefined,
-      message: `talosctl upgrade-k8s uses the kubeconfig from Talos, whose server does not answer this machine: ${unreachedByTalosctl}.`,
+      message: `talosctl upgrade-k8s uses the kubeconfig from Talos, whose server is unreachable from this machine: ${unreachedByTalosctl}.`,
       remedy:
         "Set a kubeconfig whose server is the address of an API server itself, or add the name to the hosts file of this machine.",
     },

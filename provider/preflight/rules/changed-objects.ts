@@ -7,9 +7,9 @@ import { versionChanges } from "../version-changes";
 import { isDowngrade, type ManifestChange, manifestDowngrades } from "../manifest-downgrades";
 
 /**
- * Objects of Talos that were changed: `upgrade-k8s` overwrites them by force (go-kubernetes v0.2.41
- * kubernetes/manifests/sync.go, kubernetes/ssa/apply.go). Only fields that Talos sets are compared, without
- * those that an older Talos wrote last: the upgrade is to renew them.
+ * Talos-managed objects that were modified, which `upgrade-k8s` force-applies (go-kubernetes v0.2.41
+ * kubernetes/manifests/sync.go, kubernetes/ssa/apply.go). Only fields that Talos sets are compared. Fields that an older
+ * Talos wrote last are skipped, because the upgrade is meant to update them.
  */
 export function changedObjects(facts: Facts): readonly Finding[] {
   const { manifests = [] } = facts;
@@ -58,22 +58,22 @@ function rankOf(path: FieldPath): number {
 }
 
 /**
- * What comes behind such an object is not written either, and from 1.13 on nothing at all is (go-kubernetes
- * v0.2.36 kubernetes/ssa/apply.go; siderolabs/talos#12618): kube-proxy would stay old.
+ * After a rejected object the remaining ones are not applied, and since 1.13 none are (go-kubernetes v0.2.36
+ * kubernetes/ssa/apply.go; siderolabs/talos#12618), so kube-proxy would not be upgraded.
  */
 function refusedFinding(pair: ManifestPair, refusal: string): Finding {
   const { manifest } = pair;
   const { kind, name, namespace } = manifest;
-  const place = namespace === "" ? "" : ` -n ${namespace}`;
+  const namespaceFlag = namespace === "" ? "" : ` -n ${namespace}`;
   // Recreating the object would install the older version.
   const recreate = changedVersions(pair).some(isDowngrade)
     ? ""
-    : ` Or, if nothing is lost with the object, type: kubectl delete ${kind.toLowerCase()} ${name}${place}, and upgrade-k8s creates it again.`;
+    : ` Or, if the object is safe to delete, run: kubectl delete ${kind.toLowerCase()} ${name}${namespaceFlag}, and upgrade-k8s recreates it.`;
   return {
     code: "manifest-refused",
     severity: "blocker",
     node: undefined,
-    message: `Kubernetes will not let upgrade-k8s write ${kind} ${nameOf(manifest)} as Talos has it, so the upgrade could not finish: ${refusal.replace(/\.$/, "")}.`,
+    message: `The API server rejects Talos' manifest for ${kind} ${nameOf(manifest)}, so talosctl upgrade-k8s cannot finish: ${refusal.replace(/\.$/, "")}.`,
     remedy:
       name === "kube-dns"
         ? "Set cluster.coreDNS.disabled: true in the machine configuration of every control-plane node. CoreDNS keeps running as it is, and from then on you upgrade it yourself."
@@ -82,16 +82,15 @@ function refusedFinding(pair: ManifestPair, refusal: string): Finding {
 }
 
 /**
- * Field managers that are Talos: server-side apply names itself `talos` (v1.13.0 pkg/machinery/constants/constants.go,
- * KubernetesFieldManagerName); before, client-go named the program, machined or talosctl (client-go rest/config.go,
+ * Talos' field managers. Server-side apply uses `talos` (v1.13.0 pkg/machinery/constants/constants.go,
+ * KubernetesFieldManagerName). Before that, client-go used the name of the binary (client-go rest/config.go,
  * DefaultKubernetesUserAgent).
  */
 const talosManagers = ["talos", "talosctl", "machined", "init"];
 
 /**
- * Whether Talos itself wrote a field last (Kubernetes, Server-Side Apply: metadata.managedFields). False
- * where the object does not tell who wrote it; a field that is not there has no owner and counts as one that
- * a newer Talos brings.
+ * Whether Talos was the last to write a field, according to `metadata.managedFields`. False if the object has no
+ * managed fields. An absent field has no owner and is assumed to be added by a newer Talos.
  */
 export function wasWrittenByTalos(live: Fields, path: FieldPath): boolean {
   const entries = entriesOf(live);
@@ -109,7 +108,7 @@ function entriesOf(live: Fields): Fields[] {
   return Array.isArray(managed) ? managed.filter(isFields) : [];
 }
 
-/** A set of fields that ends before the path does owns all below. */
+/** A field set that ends before the path does owns everything below it. */
 function owns(fields: unknown, path: FieldPath): boolean {
   const [name, ...rest] = path;
   if (!isFields(fields)) return false;
@@ -130,29 +129,28 @@ function isEntryNamed(key: string, name: string): boolean {
 const tupprImage = /(?:^|\/)tuppr(?:[:@]|$)/;
 
 /**
- * Another tool that upgrades this cluster would undo or double our work. A blocker where it is sure to act:
- * Omni has its link in the machine configuration or its labels on Nodes, Cluster API its annotations on
- * Nodes, tuppr a pod of its controller. Only tuppr's definitions, without a controller, are a warning, and
- * only Cluster API's, without a Node of ours, a note: such a cluster manages others.
+ * Detects other tools that upgrade this cluster and would undo or duplicate the upgrade. An active one is a blocker: a
+ * SideroLink or Node labels for Omni, Node annotations for Cluster API, a controller pod for tuppr. tuppr's CRDs without
+ * a controller are a warning. Cluster API's CRDs without owned Nodes are a note, because that is a management cluster.
  */
 export function otherManagers(facts: Facts): readonly Finding[] {
   return [...omni(facts), ...tuppr(facts), ...clusterApi(facts)];
 }
 
-/** v1.13.0 pkg/machinery/config/types/siderolink: Omni reaches its machines by SideroLink. */
+/** Omni connects to its machines through SideroLink (v1.13.0 pkg/machinery/config/types/siderolink). */
 function omni(facts: Facts): Finding[] {
   const linked = facts.snapshot.nodes
     .filter(({ configuration }) => configuration?.documentKinds.includes("SideroLinkConfig"))
     .map(({ name }) => name);
-  const count = new Set([...linked, ...nodesMarked(facts, "omni.sidero.dev/")]).size;
+  const count = new Set([...linked, ...nodesWithPrefix(facts, "omni.sidero.dev/")]).size;
   if (count === 0) return [];
   return [
     {
       code: "managed-by-omni",
       severity: "blocker",
       node: undefined,
-      message: `Omni upgrades ${counted(count, "node")} of this cluster itself.`,
-      remedy: "Upgrade this cluster in Omni, or take its machines out of Omni first.",
+      message: `Omni manages the upgrades of ${counted(count, "node")} of this cluster.`,
+      remedy: "Upgrade this cluster in Omni, or remove its machines from Omni first.",
     },
   ];
 }
@@ -180,15 +178,15 @@ function tuppr({ customResources, pods }: Facts): Finding[] {
       code: "managed-by-tuppr",
       severity: "warning",
       node: undefined,
-      message: "This cluster has tuppr's resource definitions, but no running controller of it.",
-      remedy: "Do not start tuppr during the upgrade, or remove its definitions.",
+      message: "This cluster has tuppr's CustomResourceDefinitions, but its controller is not running.",
+      remedy: "Do not start tuppr during the upgrade, or remove its CustomResourceDefinitions.",
     },
   ];
 }
 
 /** cluster-api v1.7.1 api/v1beta1/common_types.go: annotations of a Node that belongs to a Machine. */
 function clusterApi(facts: Facts): Finding[] {
-  const nodes = nodesMarked(facts, "cluster.x-k8s.io/");
+  const nodes = nodesWithPrefix(facts, "cluster.x-k8s.io/");
   if (nodes.length > 0) {
     return [
       {
@@ -214,25 +212,24 @@ function clusterApi(facts: Facts): Finding[] {
 }
 
 /** Names of the Nodes that carry a label or an annotation with this prefix. */
-function nodesMarked({ capacities }: Facts, prefix: string): string[] {
-  const isMarked = (keys: Readonly<Record<string, string>>): boolean =>
+function nodesWithPrefix({ capacities }: Facts, prefix: string): string[] {
+  const hasPrefix = (keys: Readonly<Record<string, string>>): boolean =>
     Object.keys(keys).some((key) => key.startsWith(prefix));
   return (capacities ?? [])
-    .filter(({ labels, annotations }) => isMarked(labels) || isMarked(annotations))
+    .filter(({ labels, annotations }) => hasPrefix(labels) || hasPrefix(annotations))
     .map(({ node }) => node);
 }
 
-/** Names of fields from the outside in; an entry of a list is told by its name where it has one. */
+/** Field names from the root down. A list entry is identified by its name, if it has one. */
 type FieldPath = readonly string[];
 
-/** What the API server keeps by itself, or what would be secret. */
+/** Fields that the API server maintains. */
 const skippedFields = ["apiVersion", "kind", "status"];
 const comparedMetadata = ["labels", "annotations"];
 
 /**
- * The fields that a manifest sets and that are otherwise in the live object. What only the live object has is
- * not looked at, nor are empty values, which the API server drops, nor the data of a Secret, nor the version
- * of kube-proxy, which is a version like any other.
+ * The fields that a manifest sets and that differ in the live object. Ignores fields that only the live object has, empty
+ * values (the API server drops them), Secret data, and the kube-proxy version, which is part of the upgrade itself.
  */
 export function differencesOf(manifest: Fields, live: Fields): readonly FieldPath[] {
   const isSecret = manifest.kind === "Secret";
@@ -321,7 +318,7 @@ function nameIn(value: unknown): string | undefined {
   return typeof name === "string" ? name : undefined;
 }
 
-/** Kubernetes, "Quantity": suffixes of amounts. */
+/** The suffixes of a Kubernetes Quantity. */
 const factors: Readonly<Record<string, number>> = {
   "": 1,
   m: 1e-3,
@@ -335,7 +332,7 @@ const factors: Readonly<Record<string, number>> = {
   Ti: 2 ** 40,
 };
 
-/** Whether two quantities are the same amount: `1000m` and `1`. The API server rewrites them in its own way. */
+/** Whether two quantities are equal, such as `1000m` and `1`. The API server stores them in canonical form. */
 export function isSameQuantity(
   left: string | number | boolean,
   right: string | number | boolean,
@@ -344,7 +341,7 @@ export function isSameQuantity(
   return amount !== undefined && amount === amountOf(String(right));
 }
 
-/** In thousandths, so that parts of one compare exactly. */
+/** In thousandths, so that fractions compare exactly. */
 function amountOf(text: string): number | undefined {
   const [, number, suffix = ""] = /^(\d+(?:\.\d+)?)([A-Za-z]*)$/.exec(text) ?? [];
   const factor = factors[suffix];

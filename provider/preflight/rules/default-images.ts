@@ -47,7 +47,7 @@ function driftOf(node: Node, { plan, matrix }: Facts): Drift | undefined {
   for (const change of plan.changes) {
     if (unset.length === 0) return undefined;
     if (change.kind === "upgrade-kubernetes") {
-      // upgrade-k8s writes every image that does not run yet (v1.13.9 pkg/cluster/kubernetes/talos_managed.go).
+      // upgrade-k8s sets every image that is not at the target version (v1.13.9 pkg/cluster/kubernetes/talos_managed.go).
       unset = unset.filter(({ version }) => version === change.to);
     } else if ("image" in change && change.node === node.name) {
       const components = unset.filter(({ version }) => isMovedBy(change, version, matrix));
@@ -85,7 +85,7 @@ function driftFinding(first: Drift, others: readonly Drift[], matrix: SupportMat
       components.map(({ name }) => name),
       4,
     )}. Talos ${talos} would start ${effect}, without the checks of talosctl upgrade-k8s.`,
-    remedy: `Set the images that run now: talosctl patch machineconfig -n ${addresses.join(",")} -p ${shellQuote(imagePatch(components))}`,
+    remedy: `Set the images that are running now: talosctl patch machineconfig -n ${addresses.join(",")} -p ${shellQuote(imagePatch(components))}`,
   };
 }
 

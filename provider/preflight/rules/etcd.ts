@@ -7,8 +7,7 @@ import { type Facts, nodeMoves } from "../facts";
 import { listed } from "../../model/text";
 
 /**
- * What a preview tells of etcd, with the code of the finding. All else passes within seconds, or refuses the
- * plan.
+ * The etcd problems that a preview reports, with their finding codes. All others are transient or refuse the plan.
  */
 const codes: Partial<Readonly<Record<EtcdFact, string>>> = {
   alarm: "etcd-alarm",
@@ -20,22 +19,21 @@ const codes: Partial<Readonly<Record<EtcdFact, string>>> = {
   "not-started": "etcd-member-not-started",
 };
 
-/** An etcd that is not whole stops the plan where it takes a control-plane node down. */
+/** A degraded etcd is a blocker if the plan reboots a control-plane node. */
 export function etcdHealth({ snapshot, plan }: Facts): readonly Finding[] {
-  const takesOneDown = nodeMoves(plan).some(({ kind }) => kind === "upgrade-control-plane-node");
+  const rebootsControlPlane = nodeMoves(plan).some(({ kind }) => kind === "upgrade-control-plane-node");
   return judgeEtcd(snapshot).flatMap(({ fact, severity, node, what, remedy }) => {
     const code = codes[fact];
     if (code === undefined) return [];
     const message = `${what}.`;
-    return [{ code, severity: takesOneDown ? "blocker" : severity, node, message, remedy }];
+    return [{ code, severity: rebootsControlPlane ? "blocker" : severity, node, message, remedy }];
   });
 }
 
 /**
- * `cluster.etcd.image`, which keeps etcd where it is while Talos moves. Up to 1.13 Talos starts etcd with
- * flags that 3.7 has no more, and from 1.14 on with some that came with 3.6 (v1.13.9 and v1.14.0-rc.1
- * internal/app/machined/pkg/system/services/etcd.go; etcd CHANGELOG-3.7): a member that refuses them never
- * comes back.
+ * `cluster.etcd.image` pins etcd while Talos is upgraded. Talos up to 1.13 passes flags that etcd 3.7 removed, and Talos
+ * 1.14 passes flags that etcd 3.6 added (v1.13.9 and v1.14.0-rc.1 internal/app/machined/pkg/system/services/etcd.go;
+ * etcd CHANGELOG-3.7). A member that rejects its flags never starts.
  */
 export function pinnedEtcd({ snapshot, plan }: Facts): readonly Finding[] {
   const moves = nodeMoves(plan);
@@ -55,14 +53,14 @@ export function pinnedEtcd({ snapshot, plan }: Facts): readonly Finding[] {
       code: "etcd-image-pinned",
       severity: "note",
       node: undefined,
-      message: `The machine configuration sets the image of etcd, so this upgrade does not change it: ${listed(images)}.`,
+      message: `The machine configuration pins the etcd image, so this upgrade does not change it: ${listed(images)}.`,
       remedy:
-        "To get the etcd of the new Talos, remove cluster.etcd.image. The change applies at the node's next boot.",
+        "To use the etcd version of the new Talos, remove cluster.etcd.image. The change applies at the node's next boot.",
     },
   ];
 }
 
-/** Undefined where the tag tells no version, such as that of a digest alone. */
+/** Undefined if the reference has no version tag, for example only a digest. */
 function etcdIn(image: string): Version | undefined {
   return parseVersion(parseImageReference(image)?.tag ?? "");
 }
@@ -82,7 +80,7 @@ function refusal({ name }: Node, image: string, to: Version): Finding {
     code: "etcd-image-too-far",
     severity: "blocker",
     node: name,
-    message: `The machine configuration keeps etcd at ${image}, and Talos ${to} starts it with flags that this etcd rejects: the member would not come back.`,
+    message: `The machine configuration pins etcd to ${image}, which rejects the flags that Talos ${to} passes. The member would not start.`,
     remedy,
   };
 }

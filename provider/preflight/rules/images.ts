@@ -13,8 +13,8 @@ import { type Facts, kubernetesMoves, nodeMoves, rebootedNodes } from "../facts"
 import { groupBy, listed } from "../../model/text";
 
 /**
- * What `upgrade-k8s` would not keep of the images that machine configurations name. It writes one repository
- * for all nodes, and a tag that is the version alone (v1.9 to v1.14 pkg/cluster/kubernetes/talos_managed.go).
+ * Image settings in the machine configuration that `upgrade-k8s` would overwrite. It writes one repository for all
+ * nodes, with the plain version as the tag (v1.9 to v1.14 pkg/cluster/kubernetes/talos_managed.go).
  */
 export function overriddenImages({ plan, snapshot, request }: Facts): readonly Finding[] {
   if (kubernetesMoves(plan).length === 0) return [];
@@ -26,28 +26,25 @@ export function overriddenImages({ plan, snapshot, request }: Facts): readonly F
   const sources = groupBy(imageSources(nodes), ({ component }) => component);
   return [
     ...droppedTags(nodes, isKubeletSuffixKept),
-    ...[...sources].flatMap(([component, its]) =>
-      its.length > 1 ? [differingSources(component, its)] : [],
+    ...[...sources].flatMap(([component, ofComponent]) =>
+      ofComponent.length > 1 ? [differingSources(component, ofComponent)] : [],
     ),
   ];
 }
 
 function differingSources(component: string, sources: readonly ImageSource[]): Finding {
-  const places = sources.map(({ repository, nodes }) => `${repository} on ${listed(nodes)}`);
+  const descriptions = sources.map(({ repository, nodes }) => `${repository} on ${listed(nodes)}`);
   return {
     code: component === "kubelet" ? "kubelet-image-overridden" : "component-image-overridden",
     severity: "blocker",
     node: undefined,
-    message: `The nodes take the image of ${component} from different repositories: ${places.join("; ")}. talosctl upgrade-k8s would write the same one on all of them.`,
+    message: `The nodes pull the ${component} image from different repositories: ${descriptions.join("; ")}. talosctl upgrade-k8s would set the same one on all of them.`,
     remedy:
-      "Name the same repository in the machine configuration of each of these nodes: talosctl edit machineconfig -n <address>.",
+      "Set the same repository in the machine configuration of each of these nodes: talosctl edit machineconfig -n <address>.",
   };
 }
 
-/**
- * A digest names the image of one version, and the end of a tag, as in `v1.34.1-fat`, another image than the
- * version alone.
- */
+/** A digest identifies a single version, and a tag suffix, as in `v1.34.1-fat`, selects a different image. */
 function droppedTags(nodes: readonly Node[], isKubeletSuffixKept: boolean): readonly Finding[] {
   const having = (isDropped: (image: ImageReference, component: string) => boolean): string[] =>
     nodes
@@ -60,14 +57,14 @@ function droppedTags(nodes: readonly Node[], isKubeletSuffixKept: boolean): read
       .map(({ name }) => name)
       .toSorted();
   const pinned = having(({ digest }) => digest !== undefined);
-  const marked = having(({ tag = "" }, component) => {
+  const suffixed = having(({ tag = "" }, component) => {
     const isKept = isKubeletSuffixKept && component === "kubelet";
     const rest = isKept ? tag.replace(/-(?:fat|slim)$/, "") : tag;
     return /^v[\d.]+-(?!(?:alpha|beta|rc)\.\d+$)/.test(rest);
   });
   return [
     ...(pinned.length === 0 ? [] : [droppedDigest(pinned)]),
-    ...(marked.length === 0 ? [] : [droppedSuffix(marked)]),
+    ...(suffixed.length === 0 ? [] : [droppedSuffix(suffixed)]),
   ];
 }
 
@@ -76,7 +73,7 @@ function droppedDigest(names: readonly string[]): Finding {
     code: "kubernetes-digest-dropped",
     severity: "note",
     node: names.length === 1 ? names[0] : undefined,
-    message: `The machine configuration of ${listed(names)} pins images of Kubernetes by digest. A digest fits one version only, so upgrade-k8s writes the new images with a tag and no digest.`,
+    message: `The machine configuration of ${listed(names)} pins Kubernetes images by digest. A digest identifies a single version, so upgrade-k8s sets the new images by tag only.`,
     remedy: "To pin the new images too, add their digests after the upgrade.",
   };
 }
@@ -107,9 +104,9 @@ const imageBytes = 500 * mebibyte;
 const largeImageBytes = 1_000 * mebibyte;
 
 /**
- * Too little room for two images, the running one and the new one: the installer ends with "no space left on
- * device" (talos#12551, talos#8548). They are on EFI with systemd-boot, on BOOT with GRUB (v1.13.0
- * internal/pkg/partition), and neither ever grows. How full the partition is Talos does not tell.
+ * The boot partition must fit two images, the running one and the new one, or the installer fails with "no space left
+ * on device" (talos#12551, talos#8548). That partition is EFI with systemd-boot and BOOT with GRUB (v1.13.0
+ * internal/pkg/partition), and neither can grow. Talos does not report its usage.
  */
 export function bootPartition(facts: Facts): readonly Finding[] {
   return rebootedNodes(facts).flatMap((node) => {
@@ -117,7 +114,7 @@ export function bootPartition(facts: Facts): readonly Finding[] {
     const sizes = (facts.volumes.get(node.name) ?? [])
       .filter((volume) => volume.label === label)
       .map(({ sizeBytes }) => sizeBytes);
-    // Another disk may hold one of the same name, so the largest counts.
+    // Another disk may have a partition with the same label, so use the largest.
     const size = Math.max(...sizes);
     const neededBytes = 2 * (hasLargeImage(node) ? largeImageBytes : imageBytes);
     if (sizes.length === 0 || size >= neededBytes) return [];
@@ -148,9 +145,9 @@ function mebibytes(bytes: number): number {
 }
 
 /**
- * An installer of another platform than the node's. Its kernel command line names its own (v1.10.0
- * pkg/imager), so that the node looks for its network and its configuration where they are not. Only
- * `installerImage` gives a node one.
+ * An installer for a different platform than the node's. The image's kernel command line sets the platform (v1.10.0
+ * pkg/imager), so the node would look for its network and machine configuration in the wrong source. Only
+ * `installerImage` can cause this.
  */
 export function otherPlatform({ snapshot, plan, request }: Facts): readonly Finding[] {
   if (request.installerImage === undefined) return [];
@@ -165,28 +162,28 @@ export function otherPlatform({ snapshot, plan, request }: Facts): readonly Find
     const reference = parseImageReference(image ?? "");
     const built = reference && installerNameIn(reference);
     if (built === undefined) return [];
-    const meant = built.platform ?? "metal";
-    return meant === platform ? [] : [platformFinding(name, { platform, meant })];
+    const imagePlatform = built.platform ?? "metal";
+    return imagePlatform === platform ? [] : [platformFinding(name, { platform, imagePlatform })];
   });
 }
 
 function platformFinding(
   node: string,
-  { platform, meant }: { readonly platform: string; readonly meant: string },
+  { platform, imagePlatform }: { readonly platform: string; readonly imagePlatform: string },
 ): Finding {
   return {
     code: "other-platform",
     severity: "warning",
     node,
-    message: `This node runs on the platform ${platform}, but installerImage is for ${meant}. The node may come back without network.`,
-    remedy: `Set installerImage to a ${platform}-installer image, or leave it out: each node then keeps its own.`,
+    message: `This node runs on the platform ${platform}, but installerImage is for ${imagePlatform}. The node may come back without network.`,
+    remedy: `Set installerImage to a ${platform}-installer image, or omit it so that each node keeps its own.`,
   };
 }
 
 /**
- * An unsigned image for a node that has booted a signed one, while its firmware enforces nothing: it starts,
- * and cannot open disks that are sealed to the measurements of a signed one (v1.13.0 internal/pkg/uki). Only
- * `installerImage` gives a node one; where the firmware would refuse it, the plan does.
+ * An unsigned image for a node that booted a signed one without Secure Boot enforcement. It boots, but cannot unlock
+ * disks whose keys are sealed to the TPM measurements of a signed image (v1.13.0 internal/pkg/uki). Only
+ * `installerImage` can cause this. If the firmware enforces Secure Boot, the plan is refused instead.
  */
 export function unsignedImage({ snapshot, plan, request }: Facts): readonly Finding[] {
   if (request.installerImage === undefined) return [];
@@ -203,7 +200,7 @@ export function unsignedImage({ snapshot, plan, request }: Facts): readonly Find
         message:
           "This node booted an image signed for Secure Boot, but installerImage is not signed. Disks sealed to the TPM would stay locked.",
         remedy:
-          "Set installerImage to a <platform>-installer-secureboot image, or leave it out: each node then keeps its own.",
+          "Set installerImage to a <platform>-installer-secureboot image, or omit it so that each node keeps its own.",
       },
     ];
   });

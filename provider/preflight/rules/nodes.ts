@@ -16,25 +16,25 @@ const renewalIntervalMs = 10_000;
 const maxAheadMs = 5_000;
 const maxBehindMs = 30_000;
 
-/** How far a node's clock is ahead of ours, negative where it is behind. */
+/** How far a node's clock is ahead of the local one. Negative if it is behind. */
 interface Skew {
   readonly node: string;
   readonly ms: number;
 }
 
 /**
- * Clocks that differ, by the time at which each kubelet renewed its lease. TLS and etcd leases suffer from
- * it. Where every node is off alike, our own clock is probably wrong.
+ * Detects clock skew, which breaks TLS and etcd leases, from the kubelets' Lease renewal times. If all nodes have the
+ * same offset, the local clock is probably wrong.
  */
 export function clockSkew({ leases, snapshot }: Facts): readonly Finding[] {
   if (leases === undefined) return [];
   const ready = snapshot.nodes.filter((node) => node.kubernetesReady).map(({ name }) => name);
   const renewals = leases.renewals.filter(({ node }) => ready.includes(node));
   const skews = renewals.flatMap((renewal) => skewOf(renewal, leases));
-  if (skews.length >= 2 && skews.length === renewals.length && areAlike(skews)) {
-    return [ourClock(skews)];
+  if (skews.length >= 2 && skews.length === renewals.length && haveSameOffset(skews)) {
+    return [localClockFinding(skews)];
   }
-  return skews.toSorted((left, right) => (left.node < right.node ? -1 : 1)).map(nodeClock);
+  return skews.toSorted((left, right) => (left.node < right.node ? -1 : 1)).map(nodeClockFinding);
 }
 
 function skewOf(
@@ -47,13 +47,13 @@ function skewOf(
   return behind > maxBehindMs ? [{ node, ms: -behind }] : [];
 }
 
-/** Renewals are spread over an interval, so that equal clocks differ by as much. */
-function areAlike(skews: readonly Skew[]): boolean {
+/** Renewals are spread over the interval, so synchronized clocks can appear to differ by that much. */
+function haveSameOffset(skews: readonly Skew[]): boolean {
   const all = skews.map(({ ms }) => ms);
   return Math.max(...all) - Math.min(...all) <= renewalIntervalMs + maxAheadMs;
 }
 
-function nodeClock({ node, ms }: Skew): Finding {
+function nodeClockFinding({ node, ms }: Skew): Finding {
   return {
     code: "clock-skew",
     severity: "warning",
@@ -63,7 +63,7 @@ function nodeClock({ node, ms }: Skew): Finding {
   };
 }
 
-function ourClock(skews: readonly Skew[]): Finding {
+function localClockFinding(skews: readonly Skew[]): Finding {
   const ms = skews.reduce((least, skew) =>
     Math.abs(skew.ms) < Math.abs(least.ms) ? skew : least,
   ).ms;
@@ -80,7 +80,7 @@ function seconds(ms: number): string {
   return `${Math.round(Math.abs(ms) / 1_000)} s`;
 }
 
-/** Nodes that run a newer Talos than is requested: upgraded by hand, or the request went back. */
+/** Nodes that run a newer Talos than requested: they were upgraded manually, or the requested version was lowered. */
 export function nodesAhead({ request, snapshot }: Facts): readonly Finding[] {
   const { talosVersion: target, nodes: named } = request;
   if (target === undefined) return [];
@@ -97,7 +97,7 @@ export function nodesAhead({ request, snapshot }: Facts): readonly Finding[] {
       message: `It runs Talos ${talosVersion}, which is newer than the requested ${target}.`,
       remedy: isDowngrade
         ? "To keep its version, remove downgrade from allow."
-        : `Write talosVersion: "${talosVersion}" or newer, so that all nodes run the same version: ${configSetCommand("talosVersion", talosVersion)}.`,
+        : `Set talosVersion: "${talosVersion}" or newer, so that all nodes run the same version: ${configSetCommand("talosVersion", talosVersion)}.`,
     }));
 }
 
@@ -129,18 +129,18 @@ function isStuck({ pendingServices = [], attempt }: Node, now: number): boolean 
   );
 }
 
-/** Nodes that were cordoned by hand stay so (siderolabs/talos-controller-manager#31). */
+/** Manually cordoned nodes stay cordoned (siderolabs/talos-controller-manager#31). */
 export function humanCordons({ snapshot }: Facts): readonly Finding[] {
   return snapshot.nodes.filter(isCordonedByHuman).map(({ name }) => ({
     code: "cordoned-by-human",
     severity: "note",
     node: name,
-    message: "Someone cordoned this node. It stays cordoned.",
-    remedy: `To let it take pods again: kubectl uncordon ${name}.`,
+    message: "This node is already cordoned and stays cordoned after the upgrade.",
+    remedy: `To make it schedulable again: kubectl uncordon ${name}.`,
   }));
 }
 
-/** Workers that are away and that this upgrade leaves out. */
+/** Unreachable workers that this upgrade skips. */
 export function sparedNodes({ snapshot }: Facts): readonly Finding[] {
   return (snapshot.strays ?? []).flatMap(({ name, address, spared }) => {
     if (spared === undefined) return [];
@@ -148,22 +148,22 @@ export function sparedNodes({ snapshot }: Facts): readonly Finding[] {
       code: "worker-left-out",
       severity: "note",
       node: name,
-      message: `It cannot be read (${address}: ${spared.reason}) and is left out of this upgrade, so it stays at Talos ${spared.talosVersion}.`,
+      message: `It cannot be read (${address}: ${spared.reason}) and is excluded from this upgrade, so it stays at Talos ${spared.talosVersion}.`,
       remedy: "When it is back, unlock it or add it to nodes, and run pulumi up again.",
     };
   });
 }
 
-/** Our own mark remembers whether it was cordoned before; Talos' mark is that of its own drain. */
+/** Our annotation records whether the node was already cordoned. Talos annotates the nodes that it drains itself. */
 function isCordonedByHuman({ unschedulable, cordonMark, cordonedByTalos }: Node): boolean {
   if (!unschedulable || cordonedByTalos) return false;
   return cordonMark === undefined || cordonMark === "true";
 }
 
-/** Code of the finding that nothing may begin now. */
+/** The finding code for "no maintenance window is open". */
 export const windowsClosed = "windows-closed";
 
-/** A preview is welcome at any time; an upgrade is not. */
+/** A preview works at any time, so a closed window is only a note. */
 export function closedWindows({
   request,
   now,
@@ -197,8 +197,8 @@ function longRun({ maintenanceWindows }: Facts["request"], doneAt: number): read
 }
 
 /**
- * Machine configurations that come with the reboot. But `upgrade-k8s` applies the active one of every node again, and
- * so drops what is staged.
+ * A reboot activates a staged machine configuration. However, `upgrade-k8s` reapplies the active configuration of every
+ * node, which discards the staged one.
  */
 export function stagedConfigurations({ staged, plan }: Facts): readonly Finding[] {
   return staged.map((node) => {
@@ -212,8 +212,8 @@ export function stagedConfigurations({ staged, plan }: Facts): readonly Finding[
       severity: "warning",
       node,
       message: isDropped
-        ? "A machine configuration is staged on this node, and the upgrade of Kubernetes drops it."
-        : "A machine configuration is staged on this node, and the reboot makes it the active one.",
+        ? "A machine configuration is staged on this node, and the Kubernetes upgrade discards it."
+        : "A machine configuration is staged on this node, and the reboot activates it.",
       remedy: isDropped
         ? "If you want it, reboot the node before the upgrade."
         : `Check it with: talosctl get machineconfig persistent -n ${node} -o yaml. If you do not want it, apply the active one again.`,
@@ -222,8 +222,8 @@ export function stagedConfigurations({ staged, plan }: Facts): readonly Finding[
 }
 
 /**
- * What could not be read stays unrehearsed; the upgrade itself checks again what it can. One note for equal
- * failures of many nodes.
+ * Reports the preflight checks that were skipped because a read failed. The run repeats the checks that it can. Identical
+ * failures on many nodes produce one note.
  */
 export function unreadFacts({ unread }: Facts): readonly Finding[] {
   const groups = groupBy(unread, ({ what, kind, reason }) => JSON.stringify([what, kind, reason]));
@@ -246,9 +246,9 @@ function findingOf({ what, kind, reason }: Unread, group: readonly Unread[]): Fi
 }
 
 const remedies: Readonly<Record<Unread["kind"], string>> = {
-  "not-permitted": "Use a talosconfig or kubeconfig that may read it, or go without this check.",
-  unsupported: "Go without this check, or run the preview again when the cluster is newer.",
-  "not-found": "Go without this check.",
+  "not-permitted": "Use a talosconfig or kubeconfig with permission to read it, or continue without this check.",
+  unsupported: "Continue without this check, or run the preview again on a newer cluster version.",
+  "not-found": "Continue without this check.",
   unreachable: "Run the preview again.",
   conflict: "Run the preview again.",
   other: "Run the preview again. If it happens again, report it.",

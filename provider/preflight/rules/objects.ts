@@ -8,8 +8,8 @@ import { drainedNodes, type Facts, kubernetesMoves, reachesKubernetesMinor } fro
 import { listed, nameOf } from "../../model/text";
 
 /**
- * API versions that are in use and that a Kubernetes of the plan no longer serves. The API server counts such
- * calls since its start (Kubernetes, Metrics reference: apiserver_requested_deprecated_apis).
+ * API versions that are in use and that a Kubernetes version in the plan no longer serves. The API server has counted
+ * these requests since it started (Kubernetes Metrics Reference: apiserver_requested_deprecated_apis).
  */
 export function removedApis({ deprecatedCalls, plan, matrix }: Facts): readonly Finding[] {
   const target = highestVersion(kubernetesMoves(plan).map(({ to }) => to));
@@ -21,12 +21,12 @@ export function removedApis({ deprecatedCalls, plan, matrix }: Facts): readonly 
         reachesKubernetesMinor(plan, minorNumber(entry)),
     );
     if (refused !== undefined) return [refusedFinding(calls, refused.minor)];
-    return isGoneIn(target, calls) ? [removedFinding(calls)] : [];
+    return isRemovedIn(target, calls) ? [removedFinding(calls)] : [];
   });
 }
 
-/** Where the API server tells no minor, none is known. */
-function isGoneIn(target: Version, { removedIn }: DeprecatedCalls): boolean {
+/** False if the API server reports no removal release. */
+function isRemovedIn(target: Version, { removedIn }: DeprecatedCalls): boolean {
   const minor = /^1\.(\d+)$/.exec(removedIn)?.[1];
   return minor !== undefined && isAtLeastMinor(target, Number(minor));
 }
@@ -37,7 +37,7 @@ function refusedFinding({ apiVersion, resource }: DeprecatedCalls, minor: string
     severity: "blocker",
     node: undefined,
     message: `The cluster has ${resource} of ${apiVersion}. talosctl upgrade-k8s refuses Kubernetes ${minor} while one exists.`,
-    remedy: `Delete them all (list them with: kubectl get ${resource} -A). The count of calls restarts with kube-apiserver.`,
+    remedy: `Delete them all (list them with: kubectl get ${resource} -A). The request metric resets when kube-apiserver restarts.`,
   };
 }
 
@@ -46,15 +46,14 @@ function removedFinding({ apiVersion, resource, removedIn }: DeprecatedCalls): F
     code: "removed-api-in-use",
     severity: "warning",
     node: undefined,
-    message: `Someone uses ${resource} of ${apiVersion}, which Kubernetes ${removedIn} no longer serves.`,
+    message: `A client uses ${resource} of ${apiVersion}, which Kubernetes ${removedIn} no longer serves.`,
     remedy: "Find the client in the audit log, and move it to a newer API version first.",
   };
 }
 
 /**
- * Objects that Talos once installed and no longer ships: `upgrade-k8s` of talosctl 1.13 and newer deletes
- * them unless told not to, which we do where `prune-manifests` is not allowed (v1.13.0 hack/release.toml,
- * pkg/cluster/kubernetes/talos_managed.go).
+ * Objects that Talos once installed and no longer ships. Since talosctl 1.13, `upgrade-k8s` prunes them by default; we
+ * disable that unless `prune-manifests` is allowed (v1.13.0 hack/release.toml, pkg/cluster/kubernetes/talos_managed.go).
  */
 export function staleObjects(facts: Facts): readonly Finding[] {
   const isPruned = prunes(facts);
@@ -93,9 +92,9 @@ export function refusedPods(facts: Facts): readonly Finding[] {
         (localData === "refuse" && hasLocalData),
     );
     const finishing = refused.filter(({ runsToCompletion }) => runsToCompletion === true);
-    const lasting = refused.filter((pod) => !finishing.includes(pod));
-    const bare = lasting.filter(({ controller }) => controller === undefined);
-    const local = lasting.filter(({ hasLocalData }) => hasLocalData);
+    const longRunning = refused.filter((pod) => !finishing.includes(pod));
+    const bare = longRunning.filter(({ controller }) => controller === undefined);
+    const local = longRunning.filter(({ hasLocalData }) => hasLocalData);
     return [
       ...(finishing.length > 0 ? [finishingFinding(node, finishing.map(nameOf))] : []),
       ...(barePods === "refuse" && bare.length > 0 ? [bareFinding(node, bare.map(nameOf))] : []),
@@ -137,8 +136,8 @@ function localFinding(node: string, pods: readonly string[]): Finding {
 }
 
 /**
- * Machine configurations that the talosctl of the target does not accept, as the target itself would not at
- * its first boot (v1.14.0-rc.1 internal/app/machined/pkg/controllers/config/acquire.go; tf#168, tf#304).
+ * Machine configurations that the target version's talosctl rejects. The target would reject them at its first boot too
+ * (v1.14.0-rc.1 internal/app/machined/pkg/controllers/config/acquire.go; siderolabs/terraform-provider-talos#168, #304).
  */
 export function rejectedConfigurations({ rejected }: Facts): readonly Finding[] {
   return rejected.map(({ nodes, complaint }) => ({

@@ -27,23 +27,23 @@ export function blockingBudgets(facts: Facts): readonly Finding[] {
   if (isSingleNode(facts))
     return drainedNodes(facts).flatMap((node) => talosDrainDelay(node, facts));
   const byNamespace = groupBy(budgets, ({ namespace }) => namespace);
-  const hasPlace = placeFinder(facts);
+  const canReschedule = placeFinder(facts);
   return drainedNodes(facts).flatMap((drained) => {
     const { node } = drained;
     const isAlone = !hasAnotherNode(facts, node);
-    return guardsOf(drained, byNamespace).flatMap(({ budget, pods: leaving }) => {
+    return coverageOf(drained, byNamespace).flatMap(({ budget, pods: leaving }) => {
       const [pdb] = blockingPdbs(leaving, [budget], request.brokenPods);
       if (pdb?.outlook === "never" && !isAlone) return [blockedFinding(pdb, node, facts)];
-      const lasting = leaving.filter(({ runsToCompletion }) => runsToCompletion !== true);
-      const needPlace = isAlone || !isManaged(budget, leaving) ? lasting : [];
-      const homeless = needPlace.filter((pod) => isAlone || !hasPlace(pod));
-      // A closed PDB may reopen, and then lets as many pods go as it has to spare.
-      const spare = Math.max(
+      const longRunning = leaving.filter(({ runsToCompletion }) => runsToCompletion !== true);
+      const needRescheduling = isAlone || !isManaged(budget, leaving) ? longRunning : [];
+      const unschedulable = needRescheduling.filter((pod) => isAlone || !canReschedule(pod));
+      // A PDB that allows no disruptions now may recover, and then allows as many as it has surplus pods.
+      const surplus = Math.max(
         budget.disruptionsAllowed,
         budget.expectedPods - budget.desiredHealthy,
       );
-      if (homeless.length > (isAlone ? budget.disruptionsAllowed : spare))
-        return [noPlaceFinding({ budget, pods: homeless }, node, facts)];
+      if (unschedulable.length > (isAlone ? budget.disruptionsAllowed : surplus))
+        return [unschedulableFinding({ budget, pods: unschedulable }, node, facts)];
       if (pdb === undefined || pdb.outlook === "on-cordon") return [];
       return [blockedFinding(pdb, node, facts)];
     });
@@ -65,27 +65,27 @@ function talosDrainDelay({ node, pods }: DrainedNode, facts: Facts): readonly Fi
   ];
 }
 
-/** A budget with the pods of one node that it guards. */
-interface Guard {
+/** A PDB and the pods that it covers on one node. */
+interface PdbCoverage {
   readonly budget: BudgetFacts;
   readonly pods: readonly PlacedPodFacts[];
 }
 
-function guardsOf(
+function coverageOf(
   { pods }: DrainedNode,
   byNamespace: ReadonlyMap<string, readonly BudgetFacts[]>,
-): Guard[] {
-  const guards = new Map<BudgetFacts, PlacedPodFacts[]>();
+): PdbCoverage[] {
+  const coverage = new Map<BudgetFacts, PlacedPodFacts[]>();
   for (const pod of pods) {
     for (const budget of byNamespace.get(pod.namespace) ?? []) {
       if (!isHeldBy(pod, budget)) continue;
-      guards.set(budget, [...(guards.get(budget) ?? []), pod]);
+      coverage.set(budget, [...(coverage.get(budget) ?? []), pod]);
     }
   }
-  return [...guards].map(([budget, guarded]) => ({ budget, pods: guarded }));
+  return [...coverage].map(([budget, covered]) => ({ budget, pods: covered }));
 }
 
-/** The run judges in the same way before it cordons: by what Kubernetes says of every Node, taints aside. */
+/** Matches the run's check before a cordon: it uses the status of every Node and ignores taints. */
 function hasAnotherNode({ snapshot }: Facts, node: string): boolean {
   const { nodes, unreadable, strays = [] } = snapshot;
   return (
@@ -110,7 +110,7 @@ function verdict(
   };
 }
 
-function noPlaceFinding({ budget, pods }: Guard, node: string, facts: Facts): Finding {
+function unschedulableFinding({ budget, pods }: PdbCoverage, node: string, facts: Facts): Finding {
   const advice = `Add a node that these pods can run on (taints, node selector, volumes, requests), or relax the PDB. ${forceDrainAdvice(facts.request.allow)}`;
   return {
     code: "drain-has-no-place",
@@ -139,9 +139,8 @@ function blockedFinding(pdb: BlockingPdb, node: string, facts: Facts): Finding {
 }
 
 /**
- * Pods with more than one disruption budget: the eviction API answers status 500 for each until the budgets
- * are narrowed (Kubernetes: pkg/registry/core/pod/storage/eviction.go). A warning where `force-drain` is
- * allowed.
+ * Pods covered by more than one PDB. The Eviction API responds with status 500 for them until the selectors no longer
+ * overlap (Kubernetes pkg/registry/core/pod/storage/eviction.go). Only a warning if `force-drain` is allowed.
  */
 export function manyBudgets(facts: Facts): readonly Finding[] {
   if (isSingleNode(facts)) return [];
@@ -155,13 +154,13 @@ export function manyBudgets(facts: Facts): readonly Finding[] {
         ? []
         : [{ pod: nameOf(pod), budgets: budgets.toSorted().join(" and ") }];
     });
-    return [...groupBy(held, ({ budgets }) => budgets)].map(([budgets, guarded]) =>
-      manyBudgetsFinding(facts, { node, budgets, pods: guarded.map(({ pod }) => pod) }),
+    return [...groupBy(held, ({ budgets }) => budgets)].map(([budgets, covered]) =>
+      overlappingPdbsFinding(facts, { node, budgets, pods: covered.map(({ pod }) => pod) }),
     );
   });
 }
 
-function manyBudgetsFinding(
+function overlappingPdbsFinding(
   { request }: Facts,
   { node, budgets, pods }: { node: string; budgets: string; pods: readonly string[] },
 ): Finding {
@@ -169,7 +168,7 @@ function manyBudgetsFinding(
     code: "drain-has-many-budgets",
     severity: request.allow.includes("force-drain") ? "warning" : "blocker",
     node,
-    message: `Kubernetes never evicts a pod that more than one budget guards. ${budgets} guard ${listed(pods)}.`,
-    remedy: `Narrow the selectors of ${budgets} until only one guards each pod. ${forceDrainAdvice(request.allow)}`,
+    message: `Kubernetes cannot evict a pod that has more than one PodDisruptionBudget. ${budgets} cover ${listed(pods)}.`,
+    remedy: `Narrow the selectors of ${budgets} until only one covers each pod. ${forceDrainAdvice(request.allow)}`,
   };
 }

@@ -52,7 +52,7 @@ function roomFinding(node: string, pods: readonly PlacedPodFacts[]): Finding {
     code: "no-room-elsewhere",
     severity: "warning",
     node,
-    message: `The other nodes have no room for ${counted(names.length, "pod")} while this one is away: ${listed(names)}.`,
+    message: `The other nodes have no capacity for ${counted(names.length, "pod")} while this one is down: ${listed(names)}.`,
     remedy:
       "Add a node, free requested CPU and memory, or widen the pods' node selectors. Otherwise these pods wait until the node is back.",
   };
@@ -76,7 +76,7 @@ export function localVolumes(facts: Facts): readonly Finding[] {
         node,
         message: `Persistent volumes of ${listed(bound.map(nameOf))} are on this node only, so these pods are down until it is back.`,
         remedy:
-          "Make sure that their services can miss them during a reboot, or move a replica to another node first.",
+          "Make sure that their services tolerate the outage during a reboot, or move a replica to another node first.",
       },
     ];
   });
@@ -146,7 +146,7 @@ function isDisposable({ controller, runsToCompletion }: PodFacts): boolean {
   return runsToCompletion === true || ["Job", "InstanceManager"].includes(controller?.kind ?? "");
 }
 
-/** Jobs with work under way on a node that goes down, those that `drain.leave` names among them. */
+/** Running Jobs on a node that is rebooted, including those that `drain.leave` selects. */
 export function runningJobs(facts: Facts): readonly Finding[] {
   const running = (facts.pods ?? []).filter(
     (pod) => pod.controller?.kind === "Job" && !hasFinished(pod),
@@ -170,8 +170,8 @@ export function runningJobs(facts: Facts): readonly Finding[] {
 }
 
 /**
- * Pods that may take longer to end than the drain waits (omni: a pod that needs 360 s against a cap of 300 s;
- * talos#12599).
+ * Pods whose termination grace period exceeds the drain timeout (siderolabs/talos#12599; in Omni, a pod needed 360 s
+ * against a limit of 300 s).
  */
 export function longGracePeriods(facts: Facts): readonly Finding[] {
   if (isSingleNode(facts)) return [];
@@ -194,9 +194,8 @@ function gracePeriodFinding(pod: PlacedPodFacts, node: string, limitSeconds: num
 }
 
 /**
- * Pods that `drain.leave` names and that go nevertheless: up to 1.12 Talos drains a node itself when it
- * upgrades it, and no flag keeps it from that (Talos v1.12.11: v1alpha1_sequencer.go, Upgrade;
- * pkg/kubernetes/kubernetes.go, Drain).
+ * Pods that are evicted although `drain.leave` selects them. Talos up to 1.12 drains the node itself during an upgrade,
+ * and no flag disables that (Talos v1.12.11 v1alpha1_sequencer.go, Upgrade; pkg/kubernetes/kubernetes.go, Drain).
  */
 export function evictedLeftPods({ plan, pods = [], request }: Facts): readonly Finding[] {
   const nodes = new Set(
@@ -213,15 +212,15 @@ export function evictedLeftPods({ plan, pods = [], request }: Facts): readonly F
   );
   if (evicted.length === 0) return [];
   const names = evicted.map(nameOf).toSorted();
-  const places = [...new Set(evicted.map(({ node }) => node))].toSorted();
+  const nodeNames = [...new Set(evicted.map(({ node }) => node))].toSorted();
   return [
     {
       code: "left-pods-evicted",
       severity: "warning",
       node: undefined,
-      message: `drain.leave does not keep ${listed(names)} on ${listed(places)}: up to 1.12 Talos evicts such pods itself when it upgrades a node.`,
+      message: `drain.leave does not keep ${listed(names)} on ${listed(nodeNames)}: up to 1.12 Talos evicts such pods itself when it upgrades a node.`,
       remedy:
-        "Expect them to be evicted. Talos asks their disruption budgets for five minutes, then takes the node down with what is left.",
+        "Expect them to be evicted. Talos respects their PodDisruptionBudgets for five minutes, then reboots the node with any remaining pods.",
     },
   ];
 }

@@ -6,8 +6,8 @@ import { type Facts, reachesKubernetesMinor } from "../facts";
 import { listed } from "../../model/text";
 
 /**
- * Flags, feature gates and admission plugins in a machine configuration that a Kubernetes of the plan no
- * longer knows. A component that is given one does not start, and `upgrade-k8s` knows only some of them.
+ * Flags, feature gates and admission plugins in a machine configuration that a Kubernetes version in the plan has removed.
+ * They prevent the component from starting, and `upgrade-k8s` detects only some of them.
  */
 export function refusedSettings({ plan, snapshot, matrix }: Facts): readonly Finding[] {
   const reached = matrix.kubernetes.filter((entry) =>
@@ -22,7 +22,7 @@ export function refusedSettings({ plan, snapshot, matrix }: Facts): readonly Fin
   });
 }
 
-/** A worker has no static pods, and kube-proxy is as the control plane's configurations say. */
+/** Only the kubelet settings of a worker apply: it has no static pods, and the control plane configures kube-proxy. */
 export function settingsOf({ role, configuration }: Node): readonly ComponentSettings[] {
   const settings = configuration?.settings ?? [];
   return role === "worker" ? settings.filter(({ component }) => component === "kubelet") : settings;
@@ -30,17 +30,17 @@ export function settingsOf({ role, configuration }: Node): readonly ComponentSet
 
 function refusedOf(given: ComponentSettings, removed: KubernetesMinor): string[] {
   const { component } = given;
-  const told = (kind: string, name: string): string =>
-    `${kind}${name} of ${component} (gone in ${removed.minor})`;
+  const describe = (kind: string, name: string): string =>
+    `${kind}${name} of ${component} (removed in ${removed.minor})`;
   const flags = removed.removedFlags?.[component] ?? [];
   return [
-    ...given.flags.filter((name) => flags.includes(name)).map((name) => told("--", name)),
+    ...given.flags.filter((name) => flags.includes(name)).map((name) => describe("--", name)),
     ...given.featureGates
       .filter((name) => removed.removedFeatureGates?.includes(name))
-      .map((name) => told("the feature gate ", name)),
+      .map((name) => describe("the feature gate ", name)),
     ...given.admissionPlugins
       .filter((name) => removed.removedAdmissionPlugins?.includes(name))
-      .map((name) => told("the admission plugin ", name)),
+      .map((name) => describe("the admission plugin ", name)),
   ];
 }
 
@@ -49,7 +49,7 @@ function finding(node: string, refused: readonly string[]): Finding {
     code: "setting-removed",
     severity: "blocker",
     node,
-    message: `The machine configuration has settings that the new Kubernetes no longer knows. With them its components do not start: ${listed(refused.toSorted())}.`,
+    message: `The machine configuration has settings that the new Kubernetes version has removed. They prevent its components from starting: ${listed(refused.toSorted())}.`,
     remedy:
       "Remove them from extraArgs, and from the kubelet's extraConfig, in the machine configuration.",
   };

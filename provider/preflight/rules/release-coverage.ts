@@ -13,7 +13,7 @@ export function uncoveredReleases({ plan, matrix }: Facts): readonly Finding[] {
   const names = uncovered.map(
     ({ kind, to }) => `${kind === "talos" ? "Talos" : "Kubernetes"} ${to}`,
   );
-  // A patch rarely brings a breaking change. A minor does.
+  // Breaking changes come with minors, rarely with patches.
   const hasNewMinor = uncovered.some((hop) => coverageOf(hop, matrix) === undefined);
   return [
     {

@@ -48,8 +48,8 @@ function problemOn(node: Node, { webhook, ready, facts }: Served): Problem | und
   }
   if (ready.some((pod) => pod.node !== node.name)) return undefined;
   const only = `Its only ready pods (${listed(ready.map(nameOf))}) are on this node`;
-  const hasPlace = placeFinder(facts);
-  const canMove = ready.some(hasPlace);
+  const canReschedule = placeFinder(facts);
+  const canMove = ready.some(canReschedule);
   // The drain keeps one of several pods until a replacement is ready.
   if (ready.every(({ labels }) => webhook.admitsOwnPod(labels)) && (ready.length < 2 || !canMove)) {
     const consequence = `${only}, and it must admit their replacements itself, so they would never start`;
