@@ -9,7 +9,7 @@ import { hazards } from "../../../../provider/model/request";
 import { vanillaSchematicId } from "../../../support/snapshot-builder";
 
 describe("argumentsSchema", () => {
-  it("turns seconds into milliseconds, from numbers and from text", () => {
+  it("converts seconds to milliseconds, from numbers and strings", () => {
     const parsed = argumentsSchema.parse({
       timeouts: { nodeSeconds: "90", healthSeconds: 1 },
       drain: { timeoutSeconds: 30 },
@@ -18,19 +18,19 @@ describe("argumentsSchema", () => {
     assert.deepEqual(parsed.drain, { timeoutSeconds: 30_000 });
   });
 
-  it("takes a schematic id of 64 hexadecimal digits only", () => {
+  it("accepts only 64 hexadecimal digits as a schematic ID", () => {
     assert.ok(argumentsSchema.safeParse({ schematicId: "a1".repeat(32) }).success);
     assert.ok(!argumentsSchema.safeParse({ schematicId: "A1".repeat(32) }).success);
     assert.ok(!argumentsSchema.safeParse({ schematicId: "a1" }).success);
   });
 
-  it("takes a factory's host with a port, not an address of the web", () => {
+  it("accepts a factory host with a port, but not a URL", () => {
     assert.ok(argumentsSchema.safeParse({ factory: "factory.local:8443" }).success);
     assert.ok(!argumentsSchema.safeParse({ factory: "https://factory.talos.dev" }).success);
   });
 });
 
-describe("bad arguments", () => {
+describe("invalid arguments", () => {
   const reasonOf = (raw: Record<string, unknown>): string => {
     const parsed = argumentsSchema.safeParse(raw);
     assert.ok(!parsed.success);
@@ -39,7 +39,7 @@ describe("bad arguments", () => {
   };
 
   for (const parallel of [0, -1, 1.5, "101%", "0%", "all", []]) {
-    it(`refuse ${JSON.stringify(parallel)} workers at once`, () => {
+    it(`reject workers.parallel ${JSON.stringify(parallel)}`, () => {
       assert.equal(
         reasonOf({ workers: { parallel } }),
         'must be a whole number from 1 on, or a share from "1%" to "100%"',
@@ -47,7 +47,7 @@ describe("bad arguments", () => {
     });
   }
 
-  it("tell every group that is no label selector, each at its place and with all that is wrong", () => {
+  it("report every invalid label selector in groups, with its index and all errors", () => {
     const groups = ["tier=front", "pool in ()", "  ", "a>1,-b"];
     const parsed = argumentsSchema.safeParse({ workers: { groups } });
     assert.deepEqual(
@@ -64,7 +64,7 @@ describe("bad arguments", () => {
     assert.match(reasonOf({ workers: { groups: [] } }), /^has no group/);
   });
 
-  it("accept every hazard, and list them all for one that is none", () => {
+  it("accept every hazard, and list them all for an unknown one", () => {
     assert.deepEqual(
       argumentsSchema.parse({ allow: [...hazards] }).allow,
       hazards.map((hazard) => ({ kind: "hazard", hazard })),
@@ -81,15 +81,15 @@ describe("bad arguments", () => {
 });
 
 describe("a schematic", () => {
-  // The factory's id of no customization (factory.talos.dev documents it).
-  it("is read from text and from an object, to the same id", () => {
+  // The ID of the empty customization, as documented by factory.talos.dev.
+  it("has the same ID from text and from an object", () => {
     const ids = ["customization: {}\n", { customization: {} }].map(
       (schematic) => argumentsSchema.parse({ schematic }).schematic?.id,
     );
     assert.deepEqual(ids, [vanillaSchematicId, vanillaSchematicId]);
   });
 
-  it("that is none is a mistake of its argument", () => {
+  it("is reported as a validation error if it is invalid", () => {
     const parsed = argumentsSchema.safeParse({ schematic: { customisation: {} } });
     assert.ok(!parsed.success);
     const [issue, ...others] = parsed.error.issues;
@@ -115,8 +115,8 @@ describe("argumentNames", () => {
 
 const content = "context: demo\ncontexts:\n  demo:\n    key: c2VjcmV0\n";
 
-describe("arguments that lead to a cluster", () => {
-  it("tell a path where the content belongs, and which argument takes it", () => {
+describe("credential arguments", () => {
+  it("reject a path given as content, and name the right argument", () => {
     const argument = accessContent("talosconfigPath");
     const paths = [
       "~/.talos/config",
@@ -133,7 +133,7 @@ describe("arguments that lead to a cluster", () => {
     }
   });
 
-  it("tell a content whose bytes were taken for UTF-8", () => {
+  it("reject UTF-16 content", () => {
     const misread = Buffer.from(`\ufeff${content}`, "utf16le").toString("utf8");
     const { error } = accessContent("talosconfigPath").safeParse(misread);
     assert.deepEqual(
@@ -142,7 +142,7 @@ describe("arguments that lead to a cluster", () => {
     );
   });
 
-  it("tell a content where the path belongs, and nothing of what it says", () => {
+  it("reject content given as a path, without quoting it", () => {
     const argument = accessPath("talosconfig");
     const inOneLine = JSON.stringify({ key: "c2VjcmV0" });
     const encoded = Buffer.from(content.repeat(20)).toString("base64");

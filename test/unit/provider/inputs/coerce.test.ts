@@ -9,7 +9,7 @@ import { inputContext, leastInputs } from "./least-inputs";
 const read = (yaml: string) =>
   parseRequest({ ...leastInputs, ...(parse(`{ ${yaml} }`) as object) }, inputContext);
 
-// The real one may be a temporary directory, in which backups are refused.
+// The real one may be a temporary directory, which is rejected for backups.
 const homeDirectory = "/home/anna";
 const home = (path: string): string => JSON.stringify(join(homeDirectory, path));
 
@@ -51,7 +51,7 @@ const ambiguous = rowsOf(String.raw`
   "nodes\u200b": [a]                              | nodes                     | U+200B
 `);
 
-describe("arguments as people type them", () => {
+describe("argument coercion", () => {
   const { HOME } = process.env;
   before(() => {
     process.env["HOME"] = homeDirectory;
@@ -77,11 +77,11 @@ describe("arguments as people type them", () => {
     });
   }
 
-  it("waits for an unknown value in a single item", () => {
+  it("treats an unknown single item as unknown", () => {
     assert.equal(read(`hooks: { afterRun: { webhook: ${unknownValue} } }`).kind, "unknown");
   });
 
-  it("keeps the home directory out of the profile's path, which the plan names", () => {
+  it("does not expand the home directory in the profile path, which is part of the plan", () => {
     const parsed = read("profile: ~/cluster.yaml");
     assert.equal(parsed.kind === "request" && parsed.request.profile, "~/cluster.yaml");
   });

@@ -12,7 +12,7 @@ import { parseRequest } from "../../../../provider/inputs/parse-request";
 import { inputContext, leastInputs } from "./least-inputs";
 
 describe("defaults", () => {
-  it("are what a request holds that names nothing but versions and access", () => {
+  it("apply to a request with only versions and credentials", () => {
     const parsed = parseRequest(leastInputs, inputContext);
     assert.equal(parsed.kind, "request");
     const { request } = parsed;

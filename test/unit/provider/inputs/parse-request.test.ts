@@ -90,7 +90,7 @@ describe("parse request", () => {
       );
     });
 
-    it("passes over what belongs to the engine or is computed", () => {
+    it("ignores engine and computed properties", () => {
       const request = requestOf({
         ...leastInputs,
         __provider: "pointer",
@@ -101,7 +101,7 @@ describe("parse request", () => {
       assert.deepEqual(request, buildRequest());
     });
 
-    it("tells all mistakes at once, in the order of the arguments", () => {
+    it("reports all validation errors at once, in argument order", () => {
       assert.deepEqual(
         propertiesOf({
           talosVersion: "latest",
@@ -135,13 +135,13 @@ describe("parse request", () => {
       );
     });
 
-    it("takes the id of a schematic that is given as a customization", () => {
+    it("computes the ID of a schematic that is given as a customization", () => {
       const request = requestOf({ ...leastInputs, schematic: "customization: {}\n" });
       assert.equal(request.schematicId, vanillaSchematicId);
       assert.deepEqual(request.schematic?.extensions, []);
     });
 
-    it("says of each mistake what to write instead", () => {
+    it("includes a fix in each validation error", () => {
       const parsed = parseRequest(
         {
           talosVersion: "1.13.0+abc",
@@ -185,7 +185,7 @@ describe("parse request", () => {
       assert.equal(request.kubernetesVersion, "1.35.1");
     });
 
-    // Arguments beside the least that are needed (~ leaves one out), and those that are wrong.
+    // Arguments added to the minimal inputs (~ removes one), and the rejected properties.
     const wrong = rowsOf(`
       needs both versions             | talosVersion: ~, kubernetesVersion: ~ | talosVersion kubernetesVersion
       needs Talos for os              | talosVersion: ~, kubernetesVersion: ~, upgradeType: os | talosVersion
@@ -209,7 +209,7 @@ describe("parse request", () => {
     }
   });
 
-  /** Arguments whose parts need each other. */
+  /** Arguments whose fields depend on each other. */
   const demanding: Readonly<Record<string, unknown>> = {
     nodes: ["cp-1", "cp-2"],
     allow: ["downgrade"],
@@ -249,7 +249,7 @@ describe("parse request", () => {
   }
 
   describe("unknown inputs", () => {
-    it("make the request unknown, each of them and at any depth", () => {
+    it("make the request unknown, for every argument and at any depth", () => {
       for (const name of argumentNames[""] ?? []) {
         const parsed = parseRequest({ ...leastInputs, [name]: unknownValue }, inputContext);
         const isConflict = ["talosconfig", "endpoints"].includes(name);
@@ -263,13 +263,13 @@ describe("parse request", () => {
       }
     });
 
-    it("may be a profile that names the versions", () => {
+    it("may be a profile that provides the versions", () => {
       const { talosconfigPath } = leastInputs;
       const raw = { talosconfigPath, profile: unknownValue, profileSchematic: true };
       assert.equal(parseRequest(raw, inputContext).kind, "unknown");
     });
 
-    it("do not hide the mistakes beside them", () => {
+    it("do not hide validation errors in other arguments", () => {
       assert.deepEqual(
         propertiesOf({
           talosVersion: unknownValue,
@@ -281,7 +281,7 @@ describe("parse request", () => {
       );
     });
 
-    it("are no unknown where they stand in what is ours", () => {
+    it("are ignored in engine and computed properties", () => {
       assert.equal(
         parseRequest({ ...leastInputs, plan: unknownValue }, inputContext).kind,
         "request",
@@ -289,7 +289,7 @@ describe("parse request", () => {
     });
   });
 
-  describe("parseRequest on anything", () => {
+  describe("parseRequest on arbitrary input", () => {
     const names = [
       ...(argumentNames[""] ?? []),
       "plan",
@@ -309,7 +309,7 @@ describe("parse request", () => {
       ),
     })).value;
 
-    it("never throws, and every mistake has a property and a reason", () => {
+    it("never throws, and every validation error has a property and a reason", () => {
       fc.assert(
         fc.property(fc.dictionary(key, value), (raw) => {
           const parsed = parseRequest(raw, inputContext);
@@ -323,7 +323,7 @@ describe("parse request", () => {
       );
     });
 
-    it("refuses what is nested without end, by its argument", () => {
+    it("rejects unbounded nesting and names the argument", () => {
       let deep: unknown = [];
       for (let depth = 0; depth < 20_000; depth += 1) deep = [deep];
       assert.deepEqual(propertiesOf({ ...leastInputs, schematic: deep, nodes: deep }), [
@@ -333,10 +333,10 @@ describe("parse request", () => {
     });
   });
 
-  /** Wrong wherever it stands, and like nothing that `redact` would find. */
+  /** Invalid for every argument, and not recognized by `redact`. */
   const secret = "hunter2 !*";
 
-  describe("the mistakes of parseRequest", () => {
+  describe("the validation errors of parseRequest", () => {
     const misplaced = rowsOf(`
       a version               | talosVersion: SECRET
       a share                 | workers: { parallel: SECRET }
@@ -354,7 +354,7 @@ describe("parse request", () => {
       a name in a schematic   | schematic: "customization: { meta: [{ key: 10, value:hunter2!* }] }"
     `);
     for (const [place = "", given = ""] of misplaced) {
-      it(`quote no secret that stands in the place of ${place}`, () => {
+      it(`do not quote a secret given as ${place}`, () => {
         const yaml = given.replaceAll("SECRET", `"${secret}"`);
         const raw = { ...leastInputs, ...(parse(`{ ${yaml} }`) as object) };
         const parsed = parseRequest(raw, inputContext);

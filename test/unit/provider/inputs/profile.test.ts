@@ -67,7 +67,7 @@ describe("readProfile", () => {
   });
 });
 
-/** As people keep them, each with its two versions changed. */
+/** Real-world formats. Each is tested with both versions changed. */
 const layouts: Readonly<Record<string, string>> = {
   "talhelper's talconfig.yaml": `---
 clusterName: home
@@ -106,7 +106,7 @@ kubelet: *k8s
 
 for (const [name, text] of Object.entries(layouts)) {
   describe(`${name} as a profile`, () => {
-    it("is read, and keeps every byte but the versions", () => {
+    it("is parsed, and updated without changing anything but the versions", () => {
       assert.deepEqual(readProfile(text, "cluster.yaml"), {
         talosVersion: "1.12.0",
         kubernetesVersion: "1.34.1",
@@ -176,7 +176,7 @@ describe("updateProfile", () => {
     );
   });
 
-  it("throws nothing but its own error on any text", () => {
+  it("throws only its own error for arbitrary text", () => {
     fc.assert(
       fc.property(
         fc.oneof(
@@ -203,7 +203,7 @@ describe("advice for an unusable profile", () => {
     ["omni.yaml", "kind: Cluster\n", /talos\.version: v.* kubernetes\.version: v/],
     ["talconfig.yaml", "a:\n\tb: 1\n", /Do next: Correct the YAML/],
   ] as const) {
-    it(`fits ${path} with ${JSON.stringify(text)}`, () => {
+    it(`matches the format of ${path} with ${JSON.stringify(text)}`, () => {
       assert.throws(() => readProfile(text, path), advice);
     });
   }

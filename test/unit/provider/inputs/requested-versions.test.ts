@@ -8,7 +8,7 @@ import {
 import { builtInMatrix } from "../../../../provider/releases/matrix";
 import { bundledPatch, newestPair } from "../../../support/releases";
 
-describe("findVersionMistake", () => {
+describe("validateVersion", () => {
   const cases: readonly [unknown, string][] = [
     [
       "1.3.1",
@@ -44,25 +44,25 @@ describe("findVersionMistake", () => {
     ],
   ];
   for (const [value, reason] of cases) {
-    it(`refuses ${JSON.stringify(value)} for talosVersion`, () => {
+    it(`rejects ${JSON.stringify(value)} for talosVersion`, () => {
       const invalid = validateVersion("talosVersion", value);
       assert.deepEqual(invalid, { property: "talosVersion", reason });
     });
   }
 
-  it("takes a full version with or without v", () => {
+  it("accepts a full version with or without v", () => {
     for (const value of ["1.13.0", "v1.13.0", "1.14.2", oldestTargets.talosVersion])
       assert.equal(validateVersion("talosVersion", value), undefined);
   });
 
-  it("names Kubernetes where it is about Kubernetes", () => {
+  it("names Kubernetes in errors about kubernetesVersion", () => {
     const invalid = validateVersion("kubernetesVersion", "1.3.1");
     assert.match(invalid?.reason ?? "", /older than Kubernetes 1\.27\.0/);
   });
 });
 
-describe("needed versions", () => {
-  it("are those of the sides that the type moves", () => {
+describe("required versions", () => {
+  it("depend on the upgrade type", () => {
     assert.deepEqual(
       (["k8s", "os", "both"] as const).map((type) => [
         isNeeded("talosVersion", type),
@@ -76,7 +76,7 @@ describe("needed versions", () => {
     );
   });
 
-  it("are asked for with the two ways out", () => {
+  it("are reported with both possible fixes when missing", () => {
     const reasonsFor = (upgradeType: string) =>
       versionErrors({ upgradeType }, () => false).map(({ reason }) => reason);
     assert.match(

@@ -27,13 +27,13 @@ describe("maintenanceWindows", () => {
     ]);
   });
 
-  it("takes every day, and UTC, by default", () => {
+  it("defaults to every day and UTC", () => {
     assert.deepEqual(parse({ start: "00:00", end: "24:00" }).data?.maintenanceWindows, [
       { days: weekdays, start: 0, end: 1_440, timeZone: "UTC" },
     ]);
   });
 
-  it("tells every mistake by its place", () => {
+  it("reports every validation error with its path", () => {
     const wrong = { days: ["Saturday"], start: 1_320, end: "24:01", timeZone: "Berlin" };
     assert.deepEqual(validationErrorsIn({ start: "22:00", end: "05:00" }, wrong), [
       "maintenanceWindows[1].days[0] must be one of mon, tue, wed, thu, fri, sat, sun",
@@ -43,7 +43,7 @@ describe("maintenanceWindows", () => {
     ]);
   });
 
-  it("misses what must be there", () => {
+  it("reports missing required fields", () => {
     assert.deepEqual(validationErrorsIn({ days: [], begin: "22:00" }), [
       "maintenanceWindows[0].days has no day: leave it out to allow every day",
       'maintenanceWindows[0].start is required: write a time of day, such as "22:00"',
@@ -53,8 +53,8 @@ describe("maintenanceWindows", () => {
   });
 });
 
-describe("the arguments of the lease", () => {
-  it("take what Kubernetes takes as names", () => {
+describe("the lease arguments", () => {
+  it("accept valid Kubernetes names", () => {
     for (const name of ["a", "pulumi-talos-upgrade", "a.b-c.1", "x".repeat(253)])
       assert.ok(leaseName.safeParse(name).success, name);
     for (const name of ["", "A", "-a", "a-", "a..b", "a/b", "ä", "x".repeat(254), 5])
@@ -64,7 +64,7 @@ describe("the arguments of the lease", () => {
       assert.ok(!leaseNamespace.safeParse(name).success, name);
   });
 
-  it("take seconds within reason, as milliseconds", () => {
+  it("convert seconds within the limits to milliseconds", () => {
     assert.equal(leaseSeconds.parse("120"), 120_000);
     assert.equal(waitSeconds.parse(0), 0);
     for (const value of [14, 3_601, 20.5, "soon"])
@@ -74,17 +74,17 @@ describe("the arguments of the lease", () => {
 });
 
 describe("readAllowance", () => {
-  it("knows hazards", () => {
+  it("parses hazards", () => {
     assert.deepEqual(readAllowance("force-drain"), { kind: "hazard", hazard: "force-drain" });
   });
 
-  it("knows a node that may be tried again", () => {
+  it("parses retry-fallback with a node name", () => {
     const expected = { kind: "retry-fallback", node: "cp-1" };
     assert.deepEqual(readAllowance("retry-fallback:cp-1"), expected);
     assert.deepEqual(readAllowance("retry-fallback: cp-1 "), expected);
   });
 
-  it("tells what is wrong, and what was meant", () => {
+  it("explains an invalid entry and suggests a hazard", () => {
     assert.equal(readAllowance("retry-fallback:"), "has no node: write retry-fallback:<node name>");
     const told = readAllowance("force-drian");
     assert.ok(typeof told === "string");

@@ -8,8 +8,8 @@ function validationErrorsOf(raw: unknown): string[] {
   return schemaErrors(parsed.error.issues).map(({ property, reason }) => `${property} ${reason}`);
 }
 
-describe("schemaMistakes", () => {
-  it("asks what an unknown name was meant to be", () => {
+describe("schemaErrors", () => {
+  it("suggests the intended argument for an unknown name", () => {
     assert.deepEqual(
       validationErrorsOf({ talosVerison: "1.13.0", workers: { paralel: 2 } }).sort(),
       [
@@ -19,13 +19,13 @@ describe("schemaMistakes", () => {
     );
   });
 
-  it("lists what there is when nothing is near", () => {
+  it("lists the valid arguments if none is similar", () => {
     assert.deepEqual(validationErrorsOf({ backup: { bucket: "b" } }), [
       "backup.bucket is no argument: the arguments here are directory, proof, stores, storesRequired, encryption, maxAgeSeconds, retention",
     ]);
   });
 
-  it("names the place in a list", () => {
+  it("includes list indexes in the path", () => {
     assert.deepEqual(validationErrorsOf({ nodes: ["cp-1", 7] }), [
       "nodes[1] must be text: write it in quotes",
     ]);
@@ -35,7 +35,7 @@ describe("schemaMistakes", () => {
     );
   });
 
-  it("writes paths as a program does", () => {
+  it("formats paths as property accesses", () => {
     assert.equal(propertyPath(["timeouts", "nodeSeconds"]), "timeouts.nodeSeconds");
     assert.equal(propertyPath(["nodes", 2]), "nodes[2]");
     assert.equal(propertyPath([]), "");

@@ -46,7 +46,7 @@ function reasons(text: string): readonly string[] {
 }
 
 describe("parseMatrixAdditions", () => {
-  it("reads entries as they are written: 1.20 is no 1.2", () => {
+  it("reads scalars verbatim, so that 1.20 does not become 1.2", () => {
     assert.deepEqual(parseMatrixAdditions(talos + kubernetes, "matrix.yaml"), {
       badReleases: [],
       advisories: [],
@@ -87,7 +87,7 @@ describe("parseMatrixAdditions", () => {
     assert.deepEqual([read?.component, read?.from, read?.when], ["talos", "*", when]);
   });
 
-  it("needs no list", () => {
+  it("requires none of the lists", () => {
     const empty = { talos: [], kubernetes: [], badReleases: [], advisories: [] };
     assert.deepEqual(parseMatrixAdditions("{}", "m"), empty);
   });
@@ -136,32 +136,32 @@ describe("parseMatrixAdditions", () => {
       ["matrix.yaml: talos[0].latest must be a patch of the entry's minor"],
     ],
     [
-      "a minor that is none",
+      "an invalid minor",
       kubernetes.replace("minor: 1.40", "minor: 1.40.1"),
       ["matrix.yaml: kubernetes[0].minor must be a minor such as 1.15"],
     ],
     [
-      "a version that is none",
+      "an invalid version",
       kubernetes.replace("1.40.1", "newest"),
       ["matrix.yaml: kubernetes[0].latest must be a full version such as 1.15.2"],
     ],
     [
-      "a skew that is none",
+      "an invalid skew",
       kubernetes.replace("kubeletSkew: 3", "kubeletSkew: much"),
       ["matrix.yaml: kubernetes[0].kubeletSkew must be a number from 1 to 9"],
     ],
     [
-      "an installer from elsewhere",
+      "an unknown installer source",
       talos.replace("[factory]", "[quay]"),
       ["matrix.yaml: talos[0].installers[0] must be ghcr or factory"],
     ],
     [
-      "a minor twice",
+      "a duplicate minor",
       `${kubernetes}  - { minor: 1.40, latest: 1.40.2, kubeletSkew: 3 }\n`,
       ["matrix.yaml: kubernetes[1].minor 1.40 is there twice"],
     ],
     [
-      "an alias that leads nowhere",
+      "an unresolved alias",
       "*-",
       ["matrix.yaml: is not readable YAML (an alias that leads nowhere)"],
     ],
@@ -197,12 +197,12 @@ describe("parseMatrixAdditions", () => {
       ["matrix.yaml: advisories[0].fix must be remove-fields"],
     ],
     [
-      "a source that is no web address",
+      "a source that is not a URL",
       advisory("").replace("https://example.org/1", "file:///etc/hosts"),
       ["matrix.yaml: advisories[0].source must be an http or https URL"],
     ],
     [
-      "a default Kubernetes version that is none",
+      "an invalid default Kubernetes version",
       `${talos}    defaultKubernetes: { 1.20.0: newest }`,
       ["matrix.yaml: talos[0].defaultKubernetes.1.20.0 must be a full version such as 1.15.2"],
     ],
@@ -213,12 +213,12 @@ describe("parseMatrixAdditions", () => {
     ],
     ["a condition that contains itself", advisory("when: &a { all: [*a, *a] }"), [tooLarge]],
     [
-      "a condition that aliases multiply",
+      "a condition that expands exponentially through aliases",
       advisory(`when: { any: [&a { all: [${"{ kind: A }, ".repeat(50)}] }${", *a".repeat(50)}] }`),
       [tooLarge],
     ],
     [
-      "a name that is far from any",
+      "an unknown name without a close match",
       "other: []",
       [
         "matrix.yaml: other is unknown: the names are updated, talos, kubernetes, badReleases, advisories",
@@ -226,7 +226,7 @@ describe("parseMatrixAdditions", () => {
     ],
   ];
   for (const [title, text, expected] of table) {
-    it(`tells every mistake of a file with ${title}`, () => {
+    it(`reports every validation error in a file with ${title}`, () => {
       assert.deepEqual(reasons(text), expected);
     });
   }

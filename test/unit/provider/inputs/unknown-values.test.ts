@@ -14,12 +14,12 @@ describe("unknown values", () => {
     assert.ok(!holdsUnknown({ a: [{ b: "known" }], c: null }));
   });
 
-  it("leave the known part", () => {
+  it("are removed by knownPart", () => {
     const value = { a: unknownValue, b: [1, unknownValue], c: [unknownValue], d: null, e: [] };
     assert.deepEqual(knownPart(value), { b: [1, undefined], c: [undefined], e: [] });
   });
 
-  it("never stand in the known part", () => {
+  it("never appear in the known part", () => {
     const json = fc.letrec((tie) => ({
       value: fc.oneof(
         fc.constantFrom<unknown>(unknownValue, 1, "text", null, true),
@@ -34,7 +34,7 @@ describe("unknown values", () => {
     );
   });
 
-  it("tells objects from lists and null", () => {
+  it("distinguishes objects from lists and null", () => {
     assert.ok(isObject({}));
     assert.ok(!isObject([]));
     assert.ok(!isObject(null));

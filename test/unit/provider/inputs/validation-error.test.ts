@@ -8,7 +8,7 @@ import {
 } from "../../../../provider/inputs/validation-error";
 
 describe("mistakesError", () => {
-  it("tells every mistake with its property", () => {
+  it("lists every validation error with its property", () => {
     const error = mistakesError([
       { property: "talosVersion", reason: "is required" },
       { property: "workers.parallel", reason: "must be a whole number" },
@@ -20,14 +20,14 @@ describe("mistakesError", () => {
     );
   });
 
-  it("leaves no half of a secret where it cuts", () => {
+  it("does not leak part of a secret when it truncates", () => {
     rememberSecrets("password: correct-horse-battery");
     const reason = `${"x".repeat(285)} correct-horse-battery`;
     const { message } = mistakesError([{ property: "a", reason }]);
     assert.doesNotMatch(message, /correct/);
   });
 
-  it("names fifty mistakes, says how many more there are, and cuts what is long", () => {
+  it("lists fifty errors, counts the rest, and truncates long ones", () => {
     const validationErrors = Array.from({ length: 1_000 }, (_, index) => ({
       property: `k${String(index)}${"x".repeat(index === 0 ? 1_000_000 : 0)}`,
       reason: "is no argument",
@@ -41,14 +41,14 @@ describe("mistakesError", () => {
 describe("closestName", () => {
   const names = ["talosVersion", "kubernetesVersion", "profile", "workers"];
 
-  it("finds what was meant", () => {
+  it("finds the intended name", () => {
     assert.equal(closestName("talosVerison", names), "talosVersion");
     assert.equal(closestName("TALOSVERSION", names), "talosVersion");
     assert.equal(closestName("k8sVersion", names), undefined);
     assert.equal(closestName("worker", names), "workers");
   });
 
-  it("finds nothing where nothing is near or nothing is there", () => {
+  it("returns undefined if no name is similar", () => {
     assert.equal(closestName("replicas", names), undefined);
     assert.equal(closestName("profile", []), undefined);
   });
@@ -61,7 +61,7 @@ describe("editDistance", () => {
     assert.equal(editDistance("abc", ""), 3);
   });
 
-  it("is a distance", () => {
+  it("is a metric", () => {
     const word = fc.string({ maxLength: 8 });
     fc.assert(
       fc.property(word, word, word, (left, middle, right) => {
@@ -74,7 +74,7 @@ describe("editDistance", () => {
     );
   });
 
-  it("is none for a text that is much longer", () => {
+  it("matches no name for a much longer text", () => {
     assert.equal(closestName("nodes".repeat(200_000), ["nodes", "talosVersion"]), undefined);
   });
 });

@@ -40,17 +40,17 @@ describe("buildNode", () => {
     assert.equal(node.role, "worker");
   });
 
-  it("takes boot and UUID from who identified it", async () => {
+  it("takes the boot ID and UUID from the identity", async () => {
     const node = await joined("worker");
     assert.deepEqual([node.bootId, node.systemUuid], ["boot-2", "uuid-1"]);
   });
 
-  it("takes the role from the machine configuration, before discovery and labels", async () => {
+  it("prefers the role in the machine configuration to discovery and labels", async () => {
     assert.equal((await joined(undefined)).role, "worker");
     assert.equal((await joined("controlplane")).role, "worker");
   });
 
-  it("tells our cordon from that of Talos", async () => {
+  it("distinguishes our cordon from one by Talos", async () => {
     const ours = await joined("worker", { "talos-upgrade.pulumi.com/cordoned": "false" });
     assert.deepEqual([ours.cordonMark, ours.cordonedByTalos], ["false", false]);
     const theirs = await joined("worker", { "talos.dev/cordoned": "true" });
@@ -73,7 +73,7 @@ describe("controlPlaneComponents", () => {
     assert.equal(versionFrom("kube-apiserver-arm64:v1.35.0-rc.0"), "1.35.0-rc.0");
   });
 
-  it("leaves out what tells no version", () => {
+  it("omits images without a version", () => {
     assert.equal(versionFrom("registry.local:5000/kube-apiserver"), undefined);
     assert.equal(versionFrom(`registry.k8s.io/kube-apiserver@${digest}`), undefined);
     assert.equal(versionFrom("registry.local/proxy:v9.9.9"), undefined);
@@ -116,7 +116,7 @@ describe("kubeProxyPods", () => {
       { terminating },
     );
 
-  it("counts no pod that is leaving", () => {
+  it("ignores terminating pods", () => {
     assert.deepEqual(
       kubeProxyPods([pod("b", "v1.35.1"), pod("b", "v1.34.1", true), pod("a", "v1.34.1")]).map(
         ({ node, version }) => [node, version],
@@ -147,20 +147,20 @@ describe("readSchematic", () => {
     });
   });
 
-  it("knows a factory with a port, and one that does not tell its address", () => {
+  it("handles a factory with a port and one without an address", () => {
     const author = "Image Factory Enterprise (http://factory.local:8080/)";
     assert.equal(readSchematic([{ ...schematic, author }])?.factory, "factory.local:8080");
     assert.equal(readSchematic([{ ...schematic, author: "Image Factory" }])?.factory, undefined);
   });
 
-  it("finds none in an image that no factory made", () => {
+  it("returns undefined for an image that no factory built", () => {
     assert.equal(readSchematic([tools]), undefined);
     assert.equal(readSchematic([{ ...schematic, version: "" }]), undefined);
   });
 });
 
 describe("readExtensions", () => {
-  it("leaves out what is no extension and sorts the rest", () => {
+  it("omits virtual extensions and sorts the rest", () => {
     assert.deepEqual(readExtensions([tools, schematic, modules, agent]), [
       { name: "amdgpu", version: "20260101" },
       { name: "iscsi-tools", version: "v0.2.0" },

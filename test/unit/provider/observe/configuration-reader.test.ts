@@ -12,13 +12,13 @@ describe("configuration reader", () => {
   const connection = () => ({ machineConfiguration: () => Promise.resolve("") });
 
   describe("configurationReader", () => {
-    it("tells what a configuration says of installation, and its shape", () => {
+    it("returns the install settings and the shape of a configuration", () => {
       const reading = configurationReader(connection())(text("one"));
       assert.equal(reading.install.image, "one");
       assert.match(reading.configuration.shape, /^[0-9a-f]{64}$/);
     });
 
-    it("reads what has not changed once a connection, and what has changed anew", () => {
+    it("parses a configuration once per connection, and again when it changes", () => {
       const { machineConfiguration } = connection();
       const talos = { machineConfiguration };
       const first = configurationReader(talos)(text("one"));
@@ -42,7 +42,7 @@ describe("configuration reader", () => {
       });
     }
 
-    it("refuses what is no YAML", () => {
+    it("rejects invalid YAML", () => {
       assert.throws(() => configurationReader(connection())("a: [secret"), PortError);
     });
   });
@@ -100,7 +100,7 @@ image: registry.example/kube-scheduler:v1.36.0
       });
     });
 
-    it("tells whether the configuration itself installs extensions", () => {
+    it("detects extensions that the configuration itself installs", () => {
       for (const [list, expected] of [
         ["[]", false],
         ["[{ image: ghcr.io/siderolabs/iscsi-tools:v0.1.4 }]", true],
@@ -110,7 +110,7 @@ image: registry.example/kube-scheduler:v1.36.0
       }
     });
 
-    it("says nothing of an empty configuration", () => {
+    it("are empty for an empty configuration", () => {
       const { shape: _shape, ...others } = facts("");
       const nothing = { images: {}, documentKinds: [], settings: [], installsExtensions: false };
       assert.deepEqual(others, nothing);
@@ -138,7 +138,7 @@ image: registry.example/kube-scheduler:v1.36.0
       }
     });
 
-    it("tells any two keys apart", () => {
+    it("distinguishes any two keys", () => {
       fc.assert(
         fc.property(fc.string(), fc.string(), (left, right) => {
           const shapes = [left, right].map((key) => facts(JSON.stringify({ [key]: "" })).shape);
@@ -151,7 +151,7 @@ image: registry.example/kube-scheduler:v1.36.0
   const settings = (text: string) => facts(text).settings;
 
   describe("the settings of components", () => {
-    it("tells names of flags, feature gates and admission plugins, and no value", () => {
+    it("include the names of flags, feature gates and admission plugins, but no values", () => {
       const read = settings(`machine:
   kubelet:
     extraArgs:
@@ -205,14 +205,14 @@ extraArgs:
       );
     });
 
-    it("tells nothing of a configuration that gives none, and of what is no such map", () => {
+    it("are empty if the configuration has none or they are not a map", () => {
       assert.deepEqual(settings("machine: { kubelet: {} }\ncluster: { apiServer: {} }\n"), []);
       assert.deepEqual(settings("machine: { kubelet: { extraArgs: [a], extraConfig: b } }\n"), []);
       assert.deepEqual(settings(""), []);
     });
   });
 
-  describe("seenConfiguration", () => {
+  describe("cachedConfiguration", () => {
     const connectionTelling = (text: string) => {
       const asked: string[] = [];
       const machineConfiguration = (node: string): Promise<string> => {
@@ -222,7 +222,7 @@ extraArgs:
       return { connection: { machineConfiguration }, asked };
     };
 
-    it("tells what was kept last, and asks no node for it", async () => {
+    it("returns the last cached configuration without querying the node", async () => {
       const { connection, asked } = connectionTelling("now");
       keepConfiguration(connection, "10.5.0.2", "first");
       keepConfiguration(connection, "10.5.0.2", "last");
@@ -230,7 +230,7 @@ extraArgs:
       assert.deepEqual(asked, []);
     });
 
-    it("asks a node of which this connection has kept nothing", async () => {
+    it("queries a node that is not cached for this connection", async () => {
       const { connection, asked } = connectionTelling("now");
       keepConfiguration(connectionTelling("other").connection, "10.5.0.3", "of another cluster");
       keepConfiguration(connection, "10.5.0.2", "of another node");
@@ -240,7 +240,7 @@ extraArgs:
   });
 });
 
-describe("the installation in a configuration", () => {
+describe("the install settings of a configuration", () => {
   const installIn = (text: string) =>
     configurationReader({ machineConfiguration: () => Promise.resolve("") })(text).install;
 
@@ -257,7 +257,7 @@ apiVersion: v1alpha1
 kind: KmsgLogConfig
 `;
 
-  it("is read from the main document of several", () => {
+  it("are read from the main document", () => {
     assert.deepEqual(installIn(configuration), {
       image: "ghcr.io/siderolabs/installer:v1.12.0",
       extraKernelArgs: ["console=ttyS0", "net.ifnames=0"],
@@ -265,7 +265,7 @@ kind: KmsgLogConfig
     });
   });
 
-  it("is empty where the configuration says nothing", () => {
+  it("are empty if the configuration has none", () => {
     const empty = { image: undefined, extraKernelArgs: [], grubUseUkiCmdline: false };
     assert.deepEqual(installIn(""), { ...empty, impliesUkiCmdline: true });
     assert.deepEqual(installIn("machine: null"), { ...empty, impliesUkiCmdline: true });
@@ -273,7 +273,7 @@ kind: KmsgLogConfig
     assert.deepEqual(installIn(text), { ...empty, grubUseUkiCmdline: true });
   });
 
-  it("has its image where Talos 1.14 keeps it", () => {
+  it("include the image from the Talos 1.14 document", () => {
     // v1.14.0-rc.1 pkg/machinery/config/types/runtime/testdata/unattendedinstall.yaml.
     const text = `${configuration}---
 apiVersion: v1alpha1

@@ -9,7 +9,7 @@ function worker(name: string, address: string): DiscoveredMember {
 const now = worker("worker-2", "10.5.1.2");
 
 describe("presentMembers", () => {
-  it("leaves out a machine whose address another one has by now", () => {
+  it("omits a machine whose address now belongs to another", () => {
     const members = [worker("worker-1", "10.5.1.2"), now];
     assert.deepEqual(presentMembers(members, [now]), [now]);
   });

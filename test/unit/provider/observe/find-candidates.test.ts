@@ -31,7 +31,7 @@ const kubernetesNode: KubernetesNodeFacts = {
 const known = { members: [member], kubernetesNodes: [kubernetesNode], named: undefined };
 
 describe("findCandidates", () => {
-  it("joins by address where the names differ, under the address both know", () => {
+  it("matches by address if the names differ, and uses the shared address", () => {
     assert.deepEqual(findCandidates(known), [
       {
         name: "cp-1",
@@ -44,7 +44,7 @@ describe("findCandidates", () => {
     ]);
   });
 
-  it("takes a Node for the machine's where discovery names it the same and nobody else has the address", () => {
+  it("attaches a Node only if discovery has the same name and the address is unique", () => {
     const named = { ...member, name: "cp-1" };
     const nodeOf = (changes: Partial<typeof known>) =>
       findCandidates({ ...known, members: [named], ...changes })[0]?.kubernetes;
@@ -55,11 +55,11 @@ describe("findCandidates", () => {
     assert.equal(nodeOf({ members: [], kubernetesNodes: [kubernetesNode] }), kubernetesNode);
   });
 
-  it("asks at the address that nodes names", () => {
+  it("uses the address listed in nodes", () => {
     assert.equal(findCandidates({ ...known, named: ["fd00::2"] })[0]?.address, "fd00::2");
   });
 
-  it("knows a node by its name on either side", () => {
+  it("recognizes a node by its Talos or Kubernetes name", () => {
     for (const named of [["cp-1"], ["cp-1.lab.local"], ["10.5.0.2"]])
       assert.equal(findCandidates({ ...known, named }).length, 1);
     assert.throws(() => {
@@ -67,11 +67,11 @@ describe("findCandidates", () => {
     }, UpgradeError);
   });
 
-  it("asks at the member's first address when Kubernetes does not know it", () => {
+  it("uses the member's first address if it has no Node", () => {
     assert.equal(findCandidates({ ...known, kubernetesNodes: [] })[0]?.address, "fd00::2");
   });
 
-  it("does not count on a worker that only discovery knows, unless nodes names it", () => {
+  it("marks a worker without a Node as only discovered, unless nodes lists it", () => {
     const worker = { ...member, role: "worker" as const };
     const isOnlyDiscovered = (changes: Partial<KnownNodes>) =>
       findCandidates({ ...known, members: [worker], ...changes })[0]?.isOnlyDiscovered;
@@ -81,7 +81,7 @@ describe("findCandidates", () => {
     assert.equal(isOnlyDiscovered({}), false);
   });
 
-  it("cannot ask what has no address", () => {
+  it("reports a problem for a node without an address", () => {
     const [candidate] = findCandidates({
       ...known,
       members: [{ ...member, addresses: [] }],
@@ -90,12 +90,12 @@ describe("findCandidates", () => {
     assert.match(candidate?.problem ?? "", /has no address/);
   });
 
-  it("asks a node that only Kubernetes knows at its internal address", () => {
+  it("uses the internal address of a node that discovery does not list", () => {
     const [candidate] = findCandidates({ ...known, members: [] });
     assert.deepEqual([candidate?.address, candidate?.problem], ["10.5.0.2", undefined]);
   });
 
-  it("goes by the order of Kubernetes among the addresses that both know", () => {
+  it("follows the Kubernetes order among shared addresses", () => {
     const addresses = ["5.75.0.2", "10.5.0.2"];
     const kubernetesNodes = [{ ...kubernetesNode, addresses: addresses.toReversed() }];
     const members = [{ ...member, addresses }];
@@ -123,7 +123,7 @@ const namesOf = (...nodes: readonly KubernetesNodeFacts[]) =>
   strayNodes(nodes, []).map(({ name, successor }) => [name, successor]);
 
 describe("strayNodes", () => {
-  it("finds a Node of another system, unless Talos discovery has heard of it", () => {
+  it("finds a Node with another operating system, unless Talos discovery lists it", () => {
     const nas = node("nas", { osImage: "Ubuntu 22.04.5 LTS", addresses: ["10.5.0.9"] });
     assert.deepEqual(namesOf(node("a"), nas), [["nas", undefined]]);
     const members = [{ name: "nas", addresses: [], role: "worker" as const }];
@@ -131,12 +131,12 @@ describe("strayNodes", () => {
     assert.deepEqual(namesOf(node("new", { osImage: "" })), []);
   });
 
-  it("finds a silent Node whose address another kubelet tells", () => {
+  it("finds a NotReady Node whose address a Ready Node has", () => {
     const silent = node("old", { ready: false });
     assert.deepEqual(namesOf(silent, node("now")), [["old", "now"]]);
   });
 
-  it("takes no node for one that merely is away, or that shares an address while both are heard", () => {
+  it("ignores a Node that is merely down, and Ready Nodes that share an address", () => {
     assert.deepEqual(namesOf(node("away", { ready: false }), node("a", { addresses: [] })), []);
     assert.deepEqual(namesOf(node("a"), node("b")), []);
     const both = [node("a", { ready: false }), node("b", { ready: false })];

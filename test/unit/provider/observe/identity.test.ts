@@ -24,7 +24,7 @@ describe("isSameUuid", () => {
     ["two unknown ones", "", "", false],
   ];
   for (const [title, left, right, isSame] of cases) {
-    it(`${isSame ? "knows" : "does not take for the same"}: ${title}`, () => {
+    it(`${isSame ? "matches" : "does not match"}: ${title}`, () => {
       assert.deepEqual([isSameUuid(left, right), isSameUuid(right, left)], [isSame, isSame]);
     });
   }
@@ -97,17 +97,17 @@ describe("assertSameCluster", () => {
       mismatch,
     ],
     [
-      "asks the machines, since the snapshot may repeat their Nodes",
+      "queries the machines, because the snapshot may only repeat their Nodes",
       { throughTalos: away, talos: progress(another) },
       mismatch,
     ],
     [
-      "fails if a machine does not answer",
+      "fails if a machine is unreachable",
       { throughTalos: away, talos: { systemUuid: () => Promise.reject(unreachable()) } },
       (error) => error instanceof PortError,
     ],
     [
-      "does not take a refusal for an endpoint that cannot be reached",
+      "does not treat a rejected request as an unreachable endpoint",
       { throughTalos: { clusterUid: () => Promise.reject(forbidden) } },
       (error) => error === forbidden,
     ],
@@ -121,12 +121,12 @@ describe("assertSameCluster", () => {
 });
 
 describe("assertKnownCluster", () => {
-  it("lets the first run and the same cluster pass", () => {
+  it("accepts the first run and the same cluster", () => {
     for (const storedUid of [undefined, "", "a"])
       assertKnownCluster({ storedUid, liveUid: "a", allow: [] });
   });
 
-  it("refuses another cluster unless that is allowed by name", () => {
+  it("refuses another cluster unless cluster-changed is allowed", () => {
     const changed = { storedUid: "a", liveUid: "b" };
     assert.throws(
       () => {

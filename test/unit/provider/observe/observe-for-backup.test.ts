@@ -8,11 +8,11 @@ import type { TalosApi } from "../../../../provider/ports";
 import { clusterPorts, unreachable } from "../../../support/cluster-ports";
 import { buildSnapshot } from "../../../support/snapshot-builder";
 
-/** What the role os:etcd:backup may call, of what the port has. */
+/** The port's methods that the role os:etcd:backup may call. */
 const permitted: readonly (keyof TalosApi)[] = ["etcdStatus", "etcdMembers", "etcdAlarms"];
 
 describe("observeForBackup", () => {
-  it("sees for a backup what an observation sees, by what its role may ask", async () => {
+  it("matches a full observation, using only calls that its role permits", async () => {
     const ports = clusterPorts(buildSnapshot());
     const talos = new Proxy(ports.talos, {
       get: (target, name: keyof TalosApi) => {
@@ -31,7 +31,7 @@ describe("observeForBackup", () => {
     assert.deepEqual(places(seen).sort(), places(whole).sort());
   });
 
-  it("leaves out a member that does not answer, and a Node that tells no address", async () => {
+  it("omits an unreachable member and a Node without an address", async () => {
     const ports = clusterPorts(buildSnapshot());
     const { talos, kubernetes } = ports;
     const deaf = "10.5.0.3";
@@ -57,7 +57,7 @@ describe("observeForBackup", () => {
     assert.equal(seen.nodes.length, 4);
   });
 
-  it("tells which API cannot be reached", async () => {
+  it("names the unreachable API", async () => {
     const ports = clusterPorts(buildSnapshot());
     const gone = { ...ports.kubernetes, nodes: () => Promise.reject(unreachable("refused")) };
     await assert.rejects(observeForBackup({ ...ports, kubernetes: gone }), (error) => {

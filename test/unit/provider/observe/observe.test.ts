@@ -12,7 +12,7 @@ const everything = { nodes: undefined };
 const cluster = buildSnapshot();
 const ports = clusterPorts(cluster);
 
-/** What a built snapshot does not have: facts of a machine configuration. */
+/** Machine configuration facts, which a built snapshot lacks. */
 function withoutConfigurations(snapshot: ClusterSnapshot): ClusterSnapshot {
   const nodes = snapshot.nodes.map(({ configuration: _configuration, ...node }) => node);
   return { ...snapshot, nodes };
@@ -30,13 +30,13 @@ function withKubernetes(kubernetes: Partial<ClusterPorts["kubernetes"]>, from = 
   return { ...from, kubernetes: { ...from.kubernetes, ...kubernetes } };
 }
 
-/** Talos discovery names one machine more. */
+/** Talos discovery lists one additional machine. */
 function remembering(member: Partial<DiscoveredMember> & Pick<DiscoveredMember, "name">) {
   const more = { role: "worker", addresses: ["10.5.1.9"], ...member } as const;
   return withTalos({ members: async () => [more, ...(await ports.talos.members())] });
 }
 
-/** Kubernetes has no Node of the last worker. */
+/** The last worker has no Node object. */
 function unregistered(from = ports): ClusterPorts {
   return withKubernetes({ nodes: async () => (await from.kubernetes.nodes()).slice(0, -1) }, from);
 }
@@ -69,16 +69,16 @@ describe("observe", () => {
   const partial = { ...cluster, etcd: cluster.etcd.slice(1) };
   const seen: readonly (readonly [string, ClusterPorts, ClusterSnapshot, (readonly string[])?])[] =
     [
-      ["the cluster that is there", ports, cluster],
+      ["a healthy cluster", ports, cluster],
       ["every fact of a node", clusterPorts(peculiar), peculiar],
       ["a cluster without kube-proxy and without factory images", clusterPorts(plain), plain],
       [
-        "a worker once that has the address of one before it",
+        "a worker only once if it reuses an earlier worker's address",
         remembering({ name: "demo-worker-0", addresses: ["10.5.1.2"] }),
         { ...cluster, leftOut: ["demo-worker-0"] },
       ],
       [
-        "that a worker is gone which discovery still remembers",
+        "that a worker is gone although discovery still lists it",
         remembering({ name: "demo-worker-9" }),
         { ...cluster, leftOut: ["demo-worker-9"] },
       ],
@@ -93,7 +93,7 @@ describe("observe", () => {
         cluster,
         addresses,
       ],
-      ["no view of a member that does not answer", clusterPorts(partial), partial],
+      ["no view of an unreachable etcd member", clusterPorts(partial), partial],
     ];
   for (const [title, from, expected, nodes] of seen) {
     it(`sees ${title}`, async () => {
@@ -104,7 +104,7 @@ describe("observe", () => {
   const silent = { name: "demo-9" };
   const missing: readonly (readonly [string, ClusterPorts, string, (readonly string[])?])[] = [
     [
-      "a node that does not answer",
+      "an unreachable node",
       withTalos({
         version: (address) =>
           address === "10.5.1.2" ? Promise.reject(unreachable()) : ports.talos.version(address),
@@ -112,7 +112,7 @@ describe("observe", () => {
       "demo-worker-1: deadline exceeded",
     ],
     [
-      "an unknown worker that nodes names",
+      "an unknown worker that nodes lists",
       remembering(silent),
       "demo-9: deadline exceeded",
       ["demo-9"],
@@ -139,7 +139,7 @@ describe("observe", () => {
     });
   }
 
-  it("counts what all control-plane nodes discover together", async () => {
+  it("merges the members that all control-plane nodes discover", async () => {
     const alone = { name: "demo-9", addresses: ["10.5.1.9"], role: "controlplane" } as const;
     const members = async (node?: string) => {
       if (node === "10.5.0.2") throw unreachable();
@@ -150,7 +150,7 @@ describe("observe", () => {
     assert.deepEqual([nodes.length, unreadable.map(({ name }) => name)], [5, ["demo-9"]]);
   });
 
-  it("does not take what another machine answers for what a node tells", async () => {
+  it("does not attribute another machine's response to a node", async () => {
     const instead = (address: string): string => (address === "10.5.1.2" ? "10.5.1.3" : address);
     const { nodes, unreadable } = await observed(
       withTalos({
@@ -169,19 +169,19 @@ describe("observe", () => {
   });
 
   for (const stage of ["installing", "booting"] as const) {
-    it(`does not count a worker yet that is still ${stage}`, async () => {
+    it(`ignores a joining worker that is still ${stage}`, async () => {
       const joining = clusterPorts(withNode(cluster, "demo-worker-2", { stage }));
       const { nodes, unreadable, leftOut } = await observed(unregistered(joining));
       assert.deepEqual([nodes.length, unreadable, leftOut], [4, [], ["demo-worker-2"]]);
     });
   }
 
-  it("does not join a machine to a Node that contradicts it, and says so of one that cannot be asked", async () => {
+  it("does not match a machine to a Node that contradicts it, and reports one that cannot be queried", async () => {
     const swapped: Readonly<Record<string, string>> = {
       "demo-worker-1": "demo-worker-2",
       "demo-worker-2": "demo-worker-1",
     };
-    // Both Nodes tell each other's facts, and another version than the machines do.
+    // Each Node reports the other's facts, and a different version than the machines.
     const contradicting = withKubernetes({
       nodes: async () =>
         (await ports.kubernetes.nodes()).map((node) => {
@@ -200,7 +200,7 @@ describe("observe", () => {
     );
   });
 
-  it("asks each worker five questions, each control-plane node seven, and any endpoint for nodes and alarms", async () => {
+  it("makes five calls per worker and seven per control-plane node, and reads members and alarms from any endpoint", async () => {
     const asked = new Map<string, number>();
     const noting = new Proxy(ports.talos, {
       get: (target, name: keyof TalosApi) => {
@@ -222,7 +222,7 @@ describe("observe", () => {
     });
   });
 
-  it("does not ask again what it is given of the whole cluster", async () => {
+  it("reuses the cluster-wide reads that it is given", async () => {
     const whole = askWholeCluster(ports);
     const deaf = () => Promise.reject(unreachable("asked again"));
     const kubernetes = { nodes: deaf, systemPods: deaf, clusterUid: deaf };
@@ -231,7 +231,7 @@ describe("observe", () => {
     assert.deepEqual(withoutConfigurations(snapshot), cluster);
   });
 
-  it("begins the calls of 32 nodes, and those of another when one has answered", async () => {
+  it("reads at most 32 nodes concurrently", async () => {
     const large = clusterPorts(buildSnapshot({ workers: 60 }));
     const asked = new Set<string>();
     const answered = new Set<string>();
@@ -247,7 +247,7 @@ describe("observe", () => {
     assert.deepEqual([nodes.length, most], [63, 32]);
   });
 
-  it("tells the shape of each machine configuration, and no secret of it", async () => {
+  it("reports the shape of each machine configuration without secrets", async () => {
     const { nodes } = await observe(ports, everything);
     const shapes = new Set(nodes.map(({ configuration }) => configuration?.shape));
     assert.equal(shapes.size, 1);
@@ -280,7 +280,7 @@ describe("observe", () => {
     });
   }
 
-  it("lets an error of our own through", async () => {
+  it("rethrows unexpected errors", async () => {
     const version = () => Promise.reject(new TypeError("ours"));
     await assert.rejects(observe(withTalos({ version }), everything), TypeError);
   });

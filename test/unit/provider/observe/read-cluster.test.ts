@@ -5,8 +5,8 @@ import { askWholeCluster } from "../../../../provider/observe/read-cluster";
 import { clusterPorts, unreachable } from "../../../support/cluster-ports";
 import { buildSnapshot } from "../../../support/snapshot-builder";
 
-describe("what is asked of a whole cluster", () => {
-  it("is asked at once, and told as it comes", async () => {
+describe("cluster-wide reads", () => {
+  it("start together and resolve independently", async () => {
     const cluster = buildSnapshot();
     const whole = askWholeCluster(clusterPorts(cluster));
     const names = cluster.nodes.map(({ name }) => name);
@@ -16,7 +16,7 @@ describe("what is asked of a whole cluster", () => {
     assert.ok((await whole.systemPods).length > 0);
   });
 
-  it("fails where it is wanted with the API that did not answer, and nowhere else", async () => {
+  it("fail only where they are awaited, and name the unreachable API", async () => {
     const { talos, kubernetes } = clusterPorts(buildSnapshot());
     const deaf = { ...talos, members: () => Promise.reject(unreachable("refused")) };
     const whole = askWholeCluster({ talos: deaf, kubernetes });
@@ -31,7 +31,7 @@ describe("what is asked of a whole cluster", () => {
     assert.ok((await whole.kubernetesNodes).length > 0);
   });
 
-  it("lets an error of our own through", async () => {
+  it("rethrow unexpected errors", async () => {
     const { talos, kubernetes } = clusterPorts(buildSnapshot());
     const broken = { ...kubernetes, nodes: () => Promise.reject(new TypeError("ours")) };
     const whole = askWholeCluster({ talos, kubernetes: broken });

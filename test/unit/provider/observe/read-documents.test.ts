@@ -4,7 +4,7 @@ import { parseAllDocuments, stringify } from "yaml";
 import { documentReader } from "../../../../provider/observe/read-documents";
 import { PortError } from "../../../../provider/ports";
 
-/** What the whole text means to a YAML parser that takes nothing apart. */
+/** The reference result: the text parsed in one piece. */
 function atOnce(text: string): unknown[] {
   const documents = parseAllDocuments(text, { logLevel: "silent" });
   assert.ok(Array.isArray(documents));
@@ -45,7 +45,7 @@ const style = fc.record({
 });
 
 describe("documentReader", () => {
-  it("reads whatever YAML says as a parser of the whole text does", () => {
+  it("gives the same result as parsing the text in one piece", () => {
     fc.assert(
       fc.property(fc.array(document, { maxLength: 3 }), style, (documents, options) => {
         const text = documents.map((each) => stringify(each, options)).join("---\n");
@@ -68,9 +68,9 @@ describe("documentReader", () => {
       "machine:\n  a: |\n    type: worker\n    --- x\n  b: >-\n    c\n",
     "values on the next line": "machine:\n  a:\n    b\n  c:\n    - d\ncluster:\n  word\n",
     "numbers, dates and booleans": "a: 0x1f\nb: 2026-01-01\nc: yes\nd: true\ne: 1.10\n",
-    "documents that are no maps": "--- a\n---\n- b\n---\nmachine:\n  type: worker\n",
+    "documents that are not maps": "--- a\n---\n- b\n---\nmachine:\n  type: worker\n",
     "an explicit end of a document": "a: 1\n...\nb: 2\n",
-    "a section without anything": "machine:\ncluster:\n",
+    "an empty section": "machine:\ncluster:\n",
   };
   for (const [name, text] of Object.entries(texts)) {
     it(`reads ${name}`, () => {
@@ -78,7 +78,7 @@ describe("documentReader", () => {
     });
   }
 
-  it("gives sections that are the same in two configurations as one value, and so has parsed them once", () => {
+  it("parses a section that two configurations share only once", () => {
     const read = documentReader();
     const configuration = (role: string) =>
       `# made by talosctl\nversion: v1alpha1\nmachine:\n    type: ${role}\n    install:\n        disk: /dev/sda\n`;
@@ -90,7 +90,7 @@ describe("documentReader", () => {
     assert.equal(installOf(first), installOf(second));
   });
 
-  it("keeps what one configuration says apart from what another does", () => {
+  it("does not mix up different configurations", () => {
     const read = documentReader();
     const first = read("machine:\n  type: worker\n  install:\n    disk: /dev/sda\n");
     const second = read("machine:\n  type: controlplane\n  install:\n    disk: /dev/sda\n");
@@ -100,7 +100,7 @@ describe("documentReader", () => {
     ]);
   });
 
-  it("refuses what is no YAML and quotes nothing of it", () => {
+  it("rejects invalid YAML without quoting it", () => {
     const broken = [
       "machine:\n  token: hunter2\n  broken: [",
       "machine:\n  token: hunter2\n  token: hunter2\n",
@@ -121,7 +121,7 @@ describe("documentReader", () => {
     }
   });
 
-  it("throws PortError for a configuration that holds itself or nests without end", () => {
+  it("throws PortError for a circular or too deeply nested configuration", () => {
     for (const text of ["a: &a [*a, *a]", "a: &a\n  b: *a\n", "- ".repeat(12_000)]) {
       assert.throws(() => documentReader()(text), PortError, text.slice(0, 20));
     }

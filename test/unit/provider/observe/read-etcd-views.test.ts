@@ -23,7 +23,7 @@ describe("readEtcdViews", () => {
     );
   });
 
-  it("asks any endpoint for the alarms, and then the members by their nodes until one answers", async () => {
+  it("reads alarms from any endpoint, then from each member until one responds", async () => {
     const asked: (string | undefined)[] = [];
     const answering = (silent: readonly (string | undefined)[]) => ({
       ...talos,
@@ -46,11 +46,11 @@ describe("readEtcdViews", () => {
     assert.deepEqual(asked, [undefined, "10.5.0.2", "10.5.0.3"]);
   });
 
-  it("asks for no alarms of a cluster without a member", async () => {
+  it("reads no alarms if there are no members", async () => {
     assert.deepEqual(await readEtcdViews({ talos, clock }, []), []);
   });
 
-  it("has no view of a member that does not answer in full", async () => {
+  it("has no view of a member if any of its calls fails", async () => {
     const deaf = {
       ...talos,
       etcdMembers: (address: string) =>
@@ -63,7 +63,7 @@ describe("readEtcdViews", () => {
     );
   });
 
-  it("has a view without members of a learner, which refuses to list them", async () => {
+  it("has a view without members for a learner, which refuses to list them", async () => {
     const refusal = (): Promise<never> =>
       Promise.reject(
         new PortError({ kind: "other", message: "etcdserver: rpc not supported for learner" }),
@@ -86,7 +86,7 @@ describe("readEtcdViews", () => {
     );
   });
 
-  it("asks a member again that applies what came while it was asked, and no other", async () => {
+  it("polls again only a member that is still applying entries", async () => {
     const asked: string[] = [];
     const busy = {
       ...talos,
@@ -103,12 +103,12 @@ describe("readEtcdViews", () => {
     assert.deepEqual(asked, [...addresses, "10.5.0.3"]);
   });
 
-  it("has no view at all where no member tells the alarms", async () => {
+  it("has no views if no member returns the alarms", async () => {
     const deaf = { ...talos, etcdAlarms: () => Promise.reject(unreachable()) };
     assert.deepEqual(await readEtcdViews({ talos: deaf, clock }, addresses), []);
   });
 
-  it("lets an error of our own through", async () => {
+  it("rethrows unexpected errors", async () => {
     const broken = { ...talos, etcdMembers: () => Promise.reject(new RangeError("ours")) };
     await assert.rejects(readEtcdViews({ talos: broken, clock }, addresses), RangeError);
   });

@@ -38,39 +38,39 @@ describe("readIdentity", () => {
   type Row = readonly [string, Partial<KubernetesNodeFacts> | undefined, Told, typeof fromNode];
   const preRelease = "1.13.0-alpha.3";
   const rows: readonly Row[] = [
-    ["takes a Node's word that is beyond doubt", {}, {}, fromNode],
+    ["uses a Node that is known to be current", {}, {}, fromNode],
     [
       "knows pre-releases",
       { osImage: `Talos (v${preRelease})` },
       { talosVersion: preRelease },
       fromNode,
     ],
-    ["asks the machine if it has no Node", undefined, {}, unknown],
+    ["queries the machine if it has no Node", undefined, {}, unknown],
     [
-      "asks it if the Node is not Ready, and keeps kubelet's spelling",
+      "queries it if the Node is not Ready, and keeps the kubelet's form of the UUID",
       { ready: false },
       {},
       fromMachine,
     ],
-    ["if the Node tells another Talos", { osImage: "Talos (v1.11.0)" }, {}, fromMachine],
-    ["if the Node tells another system", { osImage: "Ubuntu 24.04" }, {}, fromMachine],
+    ["queries it if the Node reports another Talos version", { osImage: "Talos (v1.11.0)" }, {}, fromMachine],
+    ["queries it if the Node reports another operating system", { osImage: "Ubuntu 24.04" }, {}, fromMachine],
     [
-      "if the Node tells a long text that is no version",
+      "queries it if the Node reports a long string that is not a version",
       { osImage: "(v".repeat(300_000) },
       {},
       fromMachine,
     ],
-    ["if the Node tells no boot", { bootId: "" }, {}, fromMachine],
-    ["if the Node tells no UUID", { systemUuid: "" }, {}, unknown],
+    ["queries it if the Node has no boot ID", { bootId: "" }, {}, fromMachine],
+    ["queries it if the Node has no UUID", { systemUuid: "" }, {}, unknown],
     [
-      "if the machine is not ready: the Node may tell the boot before",
+      "queries it if it is not ready, because the Node may show the previous boot",
       {},
       { ready: false },
       fromMachine,
     ],
-    ["if the machine is booting", {}, { stage: "booting" }, fromMachine],
+    ["queries it if it is booting", {}, { stage: "booting" }, fromMachine],
     [
-      "tells a replaced machine",
+      "detects a replaced machine",
       { ready: false },
       { systemUuid: replaced },
       { ...fromMachine, systemUuid: replaced },
@@ -97,7 +97,7 @@ describe("readIdentity", () => {
 describe("readTalosNodeFacts", () => {
   const { talos } = clusterPorts(buildSnapshot());
 
-  it("asks one node for what only it can tell, in five calls", async () => {
+  it("reads one node in five calls", async () => {
     const asked: (keyof TalosApi)[] = [];
     const noting = new Proxy(talos, {
       get: (target, name: keyof TalosApi) => {
@@ -119,7 +119,7 @@ describe("readTalosNodeFacts", () => {
     ]);
   });
 
-  it("fails when one question is not answered", async () => {
+  it("fails if any call fails", async () => {
     const deaf = { ...talos, securityState: () => Promise.reject(unreachable()) };
     const facts = readTalosNodeFacts(deaf, "10.5.0.3", configurationReader(talos));
     await assert.rejects(facts, PortError);

@@ -10,7 +10,7 @@ import {
 } from "../../../support/snapshot-builder";
 
 describe("lowestVersions", () => {
-  it("tells the lowest of a mixed cluster", () => {
+  it("returns the lowest versions of a mixed cluster", () => {
     const snapshot = withNode(
       buildSnapshot({ talosVersion: "1.13.0", kubernetesVersion: "1.35.1" }),
       "demo-control-plane-3",
@@ -22,13 +22,13 @@ describe("lowestVersions", () => {
     });
   });
 
-  it("counts kube-proxy, which follows last", () => {
+  it("includes kube-proxy, which is upgraded last", () => {
     const base = buildSnapshot({ kubernetesVersion: "1.35.1" });
     const kubeProxy = base.kubeProxy.map((pod) => ({ ...pod, version: "1.35.0" }));
     assert.equal(lowestVersions({ ...base, kubeProxy }).kubernetesVersion, "1.35.0");
   });
 
-  it("has none to tell of a cluster without nodes", () => {
+  it("throws for a cluster without nodes", () => {
     assert.throws(
       () => lowestVersions({ ...buildSnapshot(), nodes: [], kubeProxy: [] }),
       UpgradeError,
@@ -37,7 +37,7 @@ describe("lowestVersions", () => {
 });
 
 describe("toLiveState", () => {
-  it("tells what a worker ran last that is away and left out", () => {
+  it("reports the last known versions of a skipped worker that is down", () => {
     const snapshot = buildSnapshot({ controlPlaneNodes: 1, workers: 1, talosVersion: "1.13.0" });
     const place = { name: "demo-a", address: "10.5.1.9" };
     const versions = { talosVersion: "1.12.0", kubeletVersion: "1.34.1" };
@@ -48,7 +48,7 @@ describe("toLiveState", () => {
     assert.equal(talosVersion, "1.13.0");
   });
 
-  it("tells what stands on the cluster", () => {
+  it("describes the live cluster", () => {
     const snapshot = withNode(
       buildSnapshot({ controlPlaneNodes: 1, workers: 1 }),
       "demo-worker-1",

@@ -36,44 +36,44 @@ const docker = buildSnapshot({ eachNode: { platform: "container" } });
 
 const cases: readonly [string, readonly Refusal[], readonly RegExp[]][] = [
   [
-    "names each locked node, its reason, and what unlocks it",
+    "names each locked node, its reason, and how to unlock it",
     lockRefusals(locked, [...talos, ...kubernetes]),
     [
       /demo-control-plane-1 is locked \(no reason given\)/,
       /disk is being replaced[^]*kubectl annotate node demo-worker-2 talos-upgrade\.pulumi\.com\/locked-/,
     ],
   ],
-  ["lets Talos move beside a lock", lockRefusals(locked, talos), []],
-  ["lets Kubernetes move without a lock", lockRefusals(whole, kubernetes), []],
+  ["allows a Talos upgrade with a locked node", lockRefusals(locked, talos), []],
+  ["allows a Kubernetes upgrade without locks", lockRefusals(whole, kubernetes), []],
   [
     "names each unreadable node with its reason, sorted",
     unreadableRefusals(unreadable),
     [/ a \(10\.5\.1\.9\): deadline exceeded/, / b \(10\.5\.1\.9\): deadline exceeded/],
   ],
-  ["has nothing against a cluster that was read", unreadableRefusals(whole), []],
+  ["accepts a fully readable cluster", unreadableRefusals(whole), []],
   [
-    "refuses Kubernetes beside another system",
+    "refuses a Kubernetes upgrade with a non-Talos node",
     strayRefusals(foreign, kubernetes),
     [/old runs Ubuntu/],
   ],
-  ["lets Talos move beside another system", strayRefusals(foreign, talos), []],
+  ["allows a Talos upgrade with a non-Talos node", strayRefusals(foreign, talos), []],
   [
-    "refuses any hop beside a Node without a machine",
+    "refuses any hop with a stale Node",
     strayRefusals(renamed, talos),
     [/new has its/],
   ],
-  ["has nothing against such a Node where nothing moves", strayRefusals(renamed, []), []],
-  ["refuses Kubernetes without a spared worker", strayRefusals(spared, kubernetes), [/no answer/]],
-  ["lets Talos move without a spared worker", strayRefusals(spared, talos), []],
+  ["accepts a stale Node if nothing is upgraded", strayRefusals(renamed, []), []],
+  ["refuses a Kubernetes upgrade with a skipped worker", strayRefusals(spared, kubernetes), [/no answer/]],
+  ["allows a Talos upgrade with a skipped worker", strayRefusals(spared, talos), []],
   [
-    "refuses another Talos for all nodes in containers at once",
+    "refuses a Talos upgrade for all container nodes in one refusal",
     containerRefusals(docker, buildRequest(), talos),
     [/demo-control-plane-1, .*demo-worker-2 run in containers/],
   ],
-  ["lets Kubernetes move there", containerRefusals(docker, buildRequest(), kubernetes), []],
+  ["allows a Kubernetes upgrade of container nodes", containerRefusals(docker, buildRequest(), kubernetes), []],
 ];
 
-describe("refusals of a cluster", () => {
+describe("cluster refusals", () => {
   for (const [title, refusals, messages] of cases) {
     it(title, () => {
       assert.equal(refusals.length, messages.length);

@@ -33,7 +33,7 @@ const from13 = { talosVersion: "1.13.0" };
 const to13 = { talosVersion: "1.13.9" };
 
 describe("a control plane that cannot lose a node", () => {
-  it("has its downtime told by how many may be lost", () => {
+  it("has downtime depending on how many members it can lose", () => {
     for (const [voters, isDown] of [
       [1, true],
       [2, true],
@@ -45,7 +45,7 @@ describe("a control plane that cannot lose a node", () => {
     }
   });
 
-  it("is refused for two members on the legacy path, where Talos itself refuses, once a node", () => {
+  it("is refused with two members on the legacy path, naming each node once", () => {
     assert.deepEqual(codesOf(buildSnapshot({ controlPlaneNodes: 2 })), ["ETCD_TWO_MEMBERS"]);
     const install = { image: undefined, extraKernelArgs: ["a=b"], grubUseUkiCmdline: false };
     const grub = withNode(buildSnapshot({ controlPlaneNodes: 2, ...from13 }), second, {
@@ -62,7 +62,7 @@ describe("a control plane that cannot lose a node", () => {
     assert.deepEqual(codesOf(buildSnapshot({ controlPlaneNodes: 2, ...from13 }), to13), []);
   });
 
-  it("is refused for two members of three with what lets the third one join", () => {
+  it("is refused with two members on three nodes, with advice to join the third", () => {
     const whole = buildSnapshot();
     const etcd = whole.etcd.slice(0, 2).map((view) => ({
       ...view,
@@ -76,7 +76,7 @@ describe("a control plane that cannot lose a node", () => {
     );
   });
 
-  it("is none with three members, with workers alone, or with Kubernetes alone", () => {
+  it("is not an issue with three members, or if only workers or Kubernetes are upgraded", () => {
     assert.deepEqual(codesOf(buildSnapshot()), []);
     const single = buildSnapshot({ controlPlaneNodes: 1 });
     assert.deepEqual(codesOf(single, { nodes: ["demo-worker-1"] }), []);
@@ -95,11 +95,11 @@ describe("a control plane that cannot lose a node", () => {
   });
 });
 
-describe("an etcd that is not whole", () => {
+describe("a degraded etcd", () => {
   const alarm = { alarms: ["NOSPACE 8e9e05c521646941"] };
   const snapshot = withEtcdView(buildSnapshot(), second, alarm);
 
-  it("refuses to spare a control-plane node and says what to do", () => {
+  it("refuses a control-plane upgrade and says what to do", () => {
     const [refusal, ...others] = refusalsOf(snapshot);
     assert.deepEqual(others, []);
     assert.deepEqual([refusal?.code, refusal?.hazard], ["ETCD_NOT_WHOLE", undefined]);
@@ -109,12 +109,12 @@ describe("an etcd that is not whole", () => {
     );
   });
 
-  it("counts the control-plane nodes where no member answers", () => {
+  it("counts the control-plane nodes if no member responds", () => {
     const [refusal] = refusalsOf({ ...buildSnapshot(), etcd: [] });
     assert.match(refusal?.message ?? "", /It has 3 voting members and needs 2/);
   });
 
-  it("does not keep a worker from being upgraded", () => {
+  it("does not block a worker upgrade", () => {
     assert.deepEqual(codesOf(snapshot, { nodes: ["demo-worker-1"] }), []);
   });
 });

@@ -26,7 +26,7 @@ describe("fallbacks", () => {
   }
 
   describe("a node that fell back", () => {
-    it("makes the whole plan be refused, with the reason and both ways out", () => {
+    it("refuses the plan, with the reason and both remedies", () => {
       const [refusal, ...others] = refusalsOf(fallbackOf(node));
       assert.deepEqual(others, []);
       assert.equal(refusal?.code, code);
@@ -38,14 +38,14 @@ describe("fallbacks", () => {
       assert.ok(message.endsWith(`pulumi config set allow '["retry-fallback:${node}"]'`), message);
     });
 
-    it("is told in words of its own for each kind", () => {
+    it("has a distinct description for each kind", () => {
       const messages = fallbackKinds.map(
         (kind) => refusalsOf(fallbackOf(node, { kind }))[0]?.message,
       );
       assert.equal(new Set(messages).size, fallbackKinds.length);
     });
 
-    it("is let in by its name, by another image, and by none where that is not known", () => {
+    it("is retried by name or with another image, and only by name if the image is unknown", () => {
       assert.deepEqual(refusalsOf(fallbackOf(node), { retryFallback: [node] }), []);
       assert.deepEqual(refusalsOf(fallbackOf(node), { talosVersion: "1.13.9" }), []);
       assert.deepEqual(refusalsOf(fallbackOf(node), { retryFallback: ["other"] }).length, 1);
@@ -54,7 +54,7 @@ describe("fallbacks", () => {
       assert.deepEqual(refusalsOf(unknown, { retryFallback: [node] }), []);
     });
 
-    it("holds the others back from its image, also where it has nothing pending itself", () => {
+    it("blocks its image for other nodes, even if it has nothing pending itself", () => {
       const lost = fallbackOf(node, { kind: "lost-extensions" });
       const here = buildSnapshot();
       const nodes = here.nodes.map((each) =>
@@ -69,13 +69,13 @@ describe("fallbacks", () => {
       assert.equal(cleared.kind, "plan");
     });
 
-    it("counts as well where only the state tells of it", () => {
+    it("also counts if only the Pulumi state records it", () => {
       const context = { fallbacks: [fallbackOf(node)] };
       const planned = makePlan(buildSnapshot(), buildRequest(), context);
       assert.equal(planned.kind === "refused" ? planned.refusals[0]?.code : "", code);
     });
 
-    it("holds the plan back where only a record tells of it, which changes nothing else of the plan", () => {
+    it("blocks the plan, and changes nothing else, if only a run record has it", () => {
       const plain = makePlan(buildSnapshot(), buildRequest());
       for (const kind of fallbackKinds) {
         const hint = {
@@ -93,12 +93,12 @@ describe("fallbacks", () => {
       }
     });
 
-    it("does not keep Kubernetes from moving, which writes to no slot", () => {
+    it("does not block a Kubernetes upgrade, which writes no boot slot", () => {
       const request = { upgradeType: "k8s", talosVersion: undefined } as const;
       assert.deepEqual(refusalsOf(fallbackOf(node), request), []);
     });
 
-    it("stands with all others, and with what is allowed and missing, in one line to write", () => {
+    it("appears in one allow value with other fallbacks and all hazards", () => {
       const snapshot = withFallbacks(
         buildSnapshot({ controlPlaneNodes: 1, workers: 2 }),
         fallbackOf("demo-worker-1"),
@@ -119,7 +119,7 @@ describe("fallbacks", () => {
       for (const { message } of planned.refusals) assert.ok(message.includes(line), message);
     });
 
-    it("has a line in the plan that says so, without its boot", () => {
+    it("has a line in the plan, without its boot ID", () => {
       const snapshot = withFallbacks(buildSnapshot(), fallbackOf(node));
       const { lines } = makePlan(snapshot, buildRequest({ talosVersion: "1.13.9" })).plan;
       const line = lines.find((each) => each.includes("fell back"));
@@ -136,7 +136,7 @@ describe("fallbacks", () => {
     readonly stored: readonly Fallback[];
   }
 
-  /** Clusters in which some nodes fell back from what they would get, from something else, or from an unknown image. */
+  /** Clusters in which some nodes fell back from the planned image, another image, or an unknown one. */
   const marked: fc.Arbitrary<Marked> = fc
     .tuple(
       snapshots,
@@ -178,7 +178,7 @@ describe("fallbacks", () => {
   }
 
   describe("plans for clusters with nodes that fell back", () => {
-    it("never write again what a node fell back from, unless its name lifts it", () => {
+    it("never reinstall an image that a node fell back from, unless allow retries the node", () => {
       let refused = 0;
       let ran = 0;
       fc.assert(
@@ -228,12 +228,12 @@ function idle(...retryFallback: readonly string[]): readonly string[] {
   return idleRetries(snapshot, standingFallbacks(snapshot), { retryFallback });
 }
 
-describe("idleRetries", () => {
-  it("says nothing of a name that lifts something", () => {
+describe("unusedRetryWarnings", () => {
+  it("does not warn of an entry that retries a fallback", () => {
     assert.deepEqual(idle("demo-worker-1"), []);
   });
 
-  it("tells a node that has not fallen back from one that does not exist", () => {
+  it("distinguishes a node without a fallback from one that does not exist", () => {
     const [known, unknown] = idle("demo-worker-2", "demo-worker-9");
     assert.match(known ?? "", /retry-fallback:demo-worker-2", but that node did not fall back/);
     assert.match(unknown ?? "", /retry-fallback:demo-worker-9", but no node has that name/);
@@ -248,7 +248,7 @@ const there = buildNode({ role: "worker", number: 1, talosVersion: "1.13.0" });
 const reached = buildSnapshot({ talosVersion: "1.13.0", kubernetesVersion: "1.35.1" });
 
 describe("owedSchematic", () => {
-  it("is the one of the image that a node did not come back with, though with its version", () => {
+  it("is the installed schematic if the node came back at the target version with another", () => {
     assert.equal(owedSchematic({ ...there, fallback: foreign }), given);
     assert.equal(owedSchematic({ ...there, talosVersion: "1.12.0", fallback: foreign }), undefined);
     assert.equal(
@@ -276,7 +276,7 @@ describe("owedExtensions", () => {
 
 describe("the plan of a cluster that runs the requested versions", () => {
   for (const fallback of [lossy, foreign]) {
-    it(`does not take ${fallback.kind} for done: it is refused until allow names the node`, () => {
+    it(`does not treat ${fallback.kind} as done: it is refused until allow lists the node`, () => {
       const snapshot = withFallbacks(reached, fallback);
       const refused = makePlan(snapshot, buildRequest());
       assert.deepEqual(refused.kind === "refused" && refused.refusals.map(({ code }) => code), [
@@ -289,12 +289,12 @@ describe("the plan of a cluster that runs the requested versions", () => {
       assert.equal(change?.kind === "upgrade-worker" && change.image, fallback.image);
     });
 
-    it(`knows ${fallback.kind} from the state alone`, () => {
+    it(`detects ${fallback.kind} from the Pulumi state alone`, () => {
       assert.equal(makePlan(reached, buildRequest(), { fallbacks: [fallback] }).kind, "refused");
     });
   }
 
-  it("brings a node that came back with another schematic what it was given, also with the next version", () => {
+  it("reinstalls the intended schematic on a node that came back with another, also at the next version", () => {
     const { plan } = makePlan(
       withFallbacks(reached, foreign),
       buildRequest({ talosVersion: "1.13.9" }),
@@ -304,7 +304,7 @@ describe("the plan of a cluster that runs the requested versions", () => {
     assert.ok(images.includes(imageOf("1.13.9", vanillaSchematicId)));
   });
 
-  it("says for what a node gets its image again", () => {
+  it("says why a node is reinstalled", () => {
     const { lines } = makePlan(
       withFallbacks(reached, lossy),
       buildRequest({ retryFallback: [name] }),

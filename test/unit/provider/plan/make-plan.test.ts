@@ -31,7 +31,7 @@ function nameOf(change: PendingChange): string {
   return "node" in change ? `${change.kind} ${change.node}` : change.kind;
 }
 
-/** The first list holds nothing that the second does not hold as often. */
+/** The first list is a sub-multiset of the second. */
 function assertPartOf(part: readonly string[], whole: readonly string[]): void {
   const left = [...whole];
   for (const each of part) {
@@ -45,7 +45,7 @@ function codesOf(planned: Planned): string[] {
   return planned.kind === "plan" ? [] : planned.refusals.map(({ code }) => code);
 }
 
-/** `cp-1` and `w-1` for the nodes, without what is told of them by their kind. */
+/** Abbreviates nodes as `cp-1` and `w-1`, without the redundant kind. */
 function changesOf(planned: Planned): string {
   return planned.plan.changes
     .map(nameOf)
@@ -100,7 +100,7 @@ describe("makePlan", () => {
 
   const away = { name: "w-9", address: "10.5.1.10", role: "worker", reason: "no answer" } as const;
 
-  it("tells of a lock where something else is pending, and else not", () => {
+  it("lists a lock only if something else is pending", () => {
     const locked = withNode(current, "demo-worker-2", { lock: "in repair" });
     const line = "[demo-worker-2 10.5.1.3] locked: in repair, stays at Talos 1.12.0";
     const { lines } = makePlan(locked, buildRequest({ allow })).plan;
@@ -111,7 +111,7 @@ describe("makePlan", () => {
     assert.deepEqual(makePlan({ ...locked, nodes: others }, buildRequest()).plan, nothing);
   });
 
-  it("says what concerns several nodes in one refusal that names them all", () => {
+  it("merges refusals for several nodes into one that names them all", () => {
     const locked = buildSnapshot({ workers: 3, eachNode: { lock: "in repair" } });
     const planned = makePlan(locked, buildRequest(k8sOnly));
     assert.deepEqual(codesOf(planned), ["NODE_LOCKED"]);
@@ -119,14 +119,14 @@ describe("makePlan", () => {
     for (const { name } of locked.nodes) assert.ok(refusal?.message.includes(name), name);
   });
 
-  it("gives every reason when it refuses, and still says what would be pending", () => {
+  it("gives every reason for a refusal, and still lists the pending changes", () => {
     const single = buildSnapshot({ controlPlaneNodes: 1, workers: 1 });
     const planned = makePlan({ ...single, unreadable: [away] }, buildRequest());
     assert.deepEqual(codesOf(planned), ["NODE_UNREADABLE", "CONTROL_PLANE_DOWNTIME"]);
     assert.deepEqual([planned.plan.hops.length, planned.plan.lines.length], [2, 7]);
   });
 
-  it("puts all hazards that are missing into the one line to write", () => {
+  it("puts all missing hazards into one allow value", () => {
     const start = { talosVersion: "1.10.9", kubernetesVersion: "1.33.6" };
     const snapshot = buildSnapshot({ ...start, controlPlaneNodes: 1 });
     const request = buildRequest({ ...start, talosVersion: "1.11.6", allow: ["prune-manifests"] });
@@ -139,7 +139,7 @@ describe("makePlan", () => {
     assert.equal(makePlan(snapshot, { ...request, allow: allowed }).kind, "plan");
   });
 
-  it("tells the arithmetic of a control plane that goes down", () => {
+  it("explains control-plane downtime with member count and quorum", () => {
     const messageOf = (controlPlaneNodes: number) => {
       const planned = makePlan(buildSnapshot({ controlPlaneNodes }), buildRequest(osOnly));
       const refusals = planned.kind === "refused" ? planned.refusals : [];
@@ -150,7 +150,7 @@ describe("makePlan", () => {
     assert.equal(messageOf(3), "");
   });
 
-  it("knows what the user's file adds to the matrix", () => {
+  it("uses the user's additions to the support matrix", () => {
     const start = buildSnapshot({ talosVersion: "1.14.0", kubernetesVersion: "1.37.0" });
     const request = buildRequest({ talosVersion: "1.16.3", kubernetesVersion: "1.37.0" });
     const entry = {
@@ -184,10 +184,10 @@ describe("makePlan", () => {
   });
 });
 
-describe("a long journey", () => {
+describe("a multi-hop upgrade", () => {
   const request = buildRequest(farRequest);
 
-  it("is planned in hops whose changes start from what the hops before leave", () => {
+  it("is planned in hops that each start from the result of the previous one", () => {
     const { plan, kind } = makePlan(buildSnapshot(farStart), request, { matrix: fixedMatrix });
     assert.equal(kind, "plan");
     assert.deepEqual(
@@ -225,7 +225,7 @@ describe("a long journey", () => {
     ],
   ];
   for (const [title, other] of requests) {
-    it(`${title}: what is left at every half-done state is exactly the rest of it`, () => {
+    it(`${title}: replanning at every intermediate state yields the rest of the plan`, () => {
       const asked = { ...request, ...other };
       const planned = makePlan(buildSnapshot(farStart), asked);
       assert.equal(planned.kind, "plan", JSON.stringify(planned));
@@ -269,7 +269,7 @@ describe("every plan", () => {
     };
   }
 
-  it("leaves nothing pending once it was carried out", () => {
+  it("leaves nothing pending after it is applied", () => {
     let ran = 0;
     fc.assert(
       fc.property(snapshots, requests, (snapshot, request) => {
@@ -287,7 +287,7 @@ describe("every plan", () => {
     assert.ok(ran > 100, `only ${String(ran)} plans could run`);
   });
 
-  it("can be carried out one change at a time: nothing is added to what is left", () => {
+  it("can be applied one change at a time without adding changes", () => {
     fc.assert(
       fc.property(snapshots, requests, (snapshot, request) => {
         const planned = makePlan(snapshot, request, { profile });
@@ -306,7 +306,7 @@ describe("every plan", () => {
     );
   });
 
-  it("goes cordons, hops, profile; in a hop control-plane nodes first, by name", () => {
+  it("orders cordons, hops, then the profile; within a hop, control-plane nodes first, by name", () => {
     fc.assert(
       fc.property(snapshots, requests, (snapshot, request) => {
         const { changes, hops } = makePlan(snapshot, request, { profile }).plan;
@@ -323,7 +323,7 @@ describe("every plan", () => {
     );
   });
 
-  it("takes no two minors at once, never goes down, never changes a node that is right", () => {
+  it("never skips a minor, downgrades, or changes an up-to-date node", () => {
     fc.assert(
       fc.property(snapshots, requests, (snapshot, request) => {
         const planned = makePlan(snapshot, request, { profile });
@@ -344,7 +344,7 @@ describe("every plan", () => {
     );
   });
 
-  it("keeps every extension, or is told the schematic", () => {
+  it("keeps every extension unless a schematic is requested", () => {
     fc.assert(
       fc.property(snapshots, requests, (snapshot, request) => {
         for (const change of makePlan(snapshot, request, { profile }).plan.changes) {
@@ -381,7 +381,7 @@ describe("every plan", () => {
     );
   });
 
-  it("says nothing that changes by itself: boot, leader, indexes, readiness", () => {
+  it("does not depend on volatile state: boot ID, leader, indexes, readiness", () => {
     fc.assert(
       fc.property(snapshots, requests, (snapshot, request) => {
         const later: ClusterSnapshot = {
@@ -414,7 +414,7 @@ describe("planCordons", () => {
     ["leaves cordons alone that are not ours", { unschedulable: true }, undefined],
     ["uncordons what was schedulable", { unschedulable: true, cordonMark: "false" }, false],
     ["keeps a cordon that was there before", { unschedulable: true, cordonMark: "true" }, true],
-    ["does not cordon again what someone has uncordoned since", { cordonMark: "true" }, false],
+    ["does not cordon a node again that was uncordoned since", { cordonMark: "true" }, false],
   ];
   for (const [title, facts, staysCordoned] of cases) {
     it(title, () => {
@@ -427,7 +427,7 @@ describe("planCordons", () => {
   }
 });
 
-describe("marks of earlier upgrades", () => {
+describe("annotations of earlier upgrades", () => {
   const node = "demo-worker-1";
   const clear = `lift-fallback ${node}`;
   const standing = { fallback: fallbackOf(node, { image: imageOf("1.14.0") }) };
@@ -435,15 +435,15 @@ describe("marks of earlier upgrades", () => {
   const attempt = { image: nextImage, bootId: "boot-6" };
   const cases: readonly [string, Partial<Node>, readonly string[], readonly string[]][] = [
     [
-      "go from a node that runs what it fell back from",
+      "are removed from a node that runs the image it fell back from",
       { fallback: fallbackOf(node) },
       [],
       [clear],
     ],
-    ["go with an attempt that ended well or was given up", { attempt }, [], [clear]],
-    ["stay while they stand", standing, [], []],
-    ["go where allow lifts them by name", standing, [node], [clear]],
-    ["stay on a node that is about to get an image", behind, [node], [`upgrade-worker ${node}`]],
+    ["are removed after an attempt that succeeded or was abandoned", { attempt }, [], [clear]],
+    ["stay while the fallback is active", standing, [], []],
+    ["are removed if allow retries the node", standing, [node], [clear]],
+    ["stay on a node that is about to be upgraded", behind, [node], [`upgrade-worker ${node}`]],
   ];
   for (const [title, facts, retryFallback, changes] of cases) {
     it(title, () => {
@@ -455,7 +455,7 @@ describe("marks of earlier upgrades", () => {
     });
   }
 
-  it("are told by node, and counted where lines are too many", () => {
+  it("are listed by node, or counted if there are too many lines", () => {
     const linesOf = (workers: number) => {
       const marked = { workers, eachNode: { fallback: fallbackOf("any") } };
       return makePlan(buildSnapshot({ ...requested, ...marked }), buildRequest()).plan.lines;
@@ -483,7 +483,7 @@ describe("planProfile", () => {
     typeof nodes,
     readonly ProfileMove[],
   ][] = [
-    ["has nothing to do where it names the request", { profile }, requested, nodes, []],
+    ["has nothing to do if the profile matches the request", { profile }, requested, nodes, []],
     ["moves Talos", { profile }, oldTalos, nodes, [move]],
     [
       "moves Kubernetes",
@@ -493,16 +493,16 @@ describe("planProfile", () => {
       [other],
     ],
     [
-      "leaves the side that the request does not move",
+      "keeps the version that the request does not set",
       { profile, ...k8sOnly },
       oldTalos,
       nodes,
       [],
     ],
-    ["names no Talos that excluded nodes do not run", canary, oldTalos, nodes, []],
-    ["names the Talos that excluded nodes run as well", canary, oldTalos, upgraded, [move]],
-    ["is nothing where the request names no profile", {}, oldTalos, nodes, []],
-    ["is nothing where the profile was not read", { profile }, undefined, nodes, []],
+    ["keeps the Talos version while excluded nodes run another", canary, oldTalos, nodes, []],
+    ["updates the Talos version if excluded nodes run it too", canary, oldTalos, upgraded, [move]],
+    ["is empty if the request has no profile", {}, oldTalos, nodes, []],
+    ["is empty if the profile was not read", { profile }, undefined, nodes, []],
   ];
   for (const [title, request, named, all, moves] of cases) {
     it(title, () => {

@@ -38,7 +38,7 @@ const extensions = [{ name: "iscsi-tools", version: "v0.2.0" }];
 const install = { image: undefined, extraKernelArgs: ["a=b"], grubUseUkiCmdline: false };
 
 describe("planHops", () => {
-  it("gives each hop what it changes, from what runs after the hops before", () => {
+  it("plans each hop from the result of the previous hops", () => {
     const { hops, refusals } = plan([toLatest, kubernetes, toRequested], mixed);
     assert.deepEqual(refusals, []);
     assert.deepEqual(hops.map(moves), [
@@ -52,7 +52,7 @@ describe("planHops", () => {
     ]);
   });
 
-  it("plans a node with all that talosctl needs", () => {
+  it("plans a node with everything that talosctl needs", () => {
     const grub = withNode(
       buildSnapshot({ workers: 0, controlPlaneNodes: 1 }),
       "demo-control-plane-1",
@@ -75,7 +75,7 @@ describe("planHops", () => {
     ]);
   });
 
-  it("gives a node its requested schematic with its first move, once", () => {
+  it("installs the requested schematic once, with a node's first upgrade", () => {
     const schematicId = otherSchematic;
     const { hops } = plan([toLatest, toRequested, toRequested], mixed, { schematicId });
     for (const { changes } of hops)
@@ -87,7 +87,7 @@ describe("planHops", () => {
     );
   });
 
-  it("refuses a node once, not once a hop, and plans the others", () => {
+  it("refuses a node once rather than per hop, and plans the others", () => {
     const lost = withNode(cluster, "demo-worker-1", { schematic: undefined, extensions });
     const { hops, refusals } = plan([toLatest, toRequested], lost);
     assert.deepEqual(
@@ -100,13 +100,13 @@ describe("planHops", () => {
     );
   });
 
-  it("refuses a wrong argument once, not once a node", () => {
+  it("refuses an invalid argument once rather than per node", () => {
     const installerImage = "ghcr.io/siderolabs/installer:v1.9.0";
     const { hops, refusals } = plan([toRequested], cluster, { installerImage });
     assert.deepEqual([refusals.map(({ code }) => code), hops], [["INSTALLER_IMAGE_WRONG"], []]);
   });
 
-  it("prunes in a change of Kubernetes where that is allowed", () => {
+  it("prunes in a Kubernetes upgrade if that is allowed", () => {
     const [hop] = plan([kubernetes], cluster, { allow: ["prune-manifests"] }).hops;
     assert.deepEqual(hop?.changes, [
       { kind: "upgrade-kubernetes", from: "1.34.1", to: "1.35.1", prune: true },
@@ -115,7 +115,7 @@ describe("planHops", () => {
     assert.deepEqual(plan([kubernetes], cluster).hops[0]?.hazards, []);
   });
 
-  // What two workers run, where the hop goes, the request, and who takes part.
+  // The versions of two workers, the hop's target, the request, and the nodes that take part.
   const parts = rowsOf(`
     a node below         | 1.12.0 1.13.0  | 1.13.0      | 1.13.0         | 1
     no node above        | 1.13.4 1.13.0  | 1.13.0      | 1.13.0         |
@@ -127,7 +127,7 @@ describe("planHops", () => {
     not on the way down  | 1.13.0 1.13.4  | 1.13.0 down | 1.13.0 other   | 2
   `);
   for (const [title = "", run = "", hop = "", asked = "", expected = ""] of parts) {
-    it(`takes ${title}`, () => {
+    it(`includes ${title}`, () => {
       const [first = "", second = ""] = run.split(" ");
       const [to = "", down] = hop.split(" ");
       const [talosVersion = "", other] = asked.split(" ");
@@ -161,18 +161,18 @@ describe("the hazards of a hop", () => {
   const vanilla = { schematicId: vanillaSchematicId, allow };
   const cases: readonly (readonly [string, Partial<Node>, Partial<Request>, readonly Hazard[]])[] =
     [
-      ["are none with three control-plane nodes", {}, {}, []],
-      ["tell an image without extensions", own, vanilla, allow],
+      ["are empty with three control-plane nodes", {}, {}, []],
+      ["include generic-image for an image without extensions", own, vanilla, allow],
       [
-        "tell the public image",
+        "include generic-image for the public image",
         own,
         { installerImage: "ghcr.io/siderolabs/installer", allow },
         allow,
       ],
-      ["tell an image of unknown content", untold, { allow }, allow],
-      ["trust an image that the user names", untold, { installerImage: "registry.local/own" }, []],
-      ["are none for a node that keeps its extensions", own, { allow }, []],
-      ["are none for a node without extensions", {}, vanilla, []],
+      ["include generic-image for an image with unknown contents", untold, { allow }, allow],
+      ["trust an installerImage", untold, { installerImage: "registry.local/own" }, []],
+      ["are empty for a node that keeps its extensions", own, { allow }, []],
+      ["are empty for a node without extensions", {}, vanilla, []],
     ];
   for (const [title, eachNode, request, hazards] of cases) {
     it(title, () => {
@@ -184,7 +184,7 @@ describe("the hazards of a hop", () => {
     });
   }
 
-  it("join those of the way and of one control-plane node, in the order of all", () => {
+  it("combine those of the path and of a single control-plane node, in canonical order", () => {
     const hop = { ...toRequested, hazards: ["skip-talos-minor", "etcd-minor-crossing"] as const };
     assert.deepEqual(plan([hop], cluster).hops[0]?.hazards, [
       "control-plane-downtime",
@@ -193,7 +193,7 @@ describe("the hazards of a hop", () => {
     ]);
   });
 
-  it("tell lost extensions with the hop that loses them alone", () => {
+  it("include generic-image only on the hop that loses the extensions", () => {
     const snapshot = buildSnapshot({ talosVersion: "1.11.0", eachNode: own });
     assert.deepEqual(
       plan([toLatest, toRequested], snapshot, vanilla).hops.map((hop) => hop.hazards),

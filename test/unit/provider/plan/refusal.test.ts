@@ -15,7 +15,7 @@ const unreadable = refuse({
 });
 
 describe("refuse", () => {
-  it("makes a message that stands alone", () => {
+  it("builds a self-contained message", () => {
     assert.deepEqual(unreadable, {
       code: "NODE_UNREADABLE",
       hazard: undefined,
@@ -25,7 +25,7 @@ describe("refuse", () => {
     });
   });
 
-  it("becomes one error that tells every reason with its code", () => {
+  it("combines refusals into one error that lists every reason with its code", () => {
     const error = refusalError([unreadable, refuse({ code: "ETCD_TWO_MEMBERS", values: {} })]);
     assert.equal(error.code, "PLAN_REFUSED");
     assert.match(error.message, /^\[NODE_UNREADABLE\] A node cannot be read\./m);
@@ -34,7 +34,7 @@ describe("refuse", () => {
 });
 
 describe("hazards", () => {
-  it("each say what they mean and need, as clauses that fit a line", () => {
+  it("each have a meaning and a precondition that fit on a line", () => {
     for (const hazard of hazards) {
       const { means, needs } = hazardMeanings[hazard];
       assert.ok(Buffer.byteLength(`hazard ${hazard}: ${means}`) <= 150, hazard);
@@ -47,7 +47,7 @@ describe("hazards", () => {
     assert.deepEqual(inOrder(named), ["downgrade", "prune-manifests"]);
   });
 
-  it("stand in one line to write, with what is allowed already and the nodes to retry", () => {
+  it("form one allow value with the allowed hazards and the nodes to retry", () => {
     assert.equal(
       allowLine(["prune-manifests"], ["downgrade"], ["cp-2", "cp-1", "cp-2"]),
       `allow: ["downgrade", "prune-manifests", "retry-fallback:cp-2", "retry-fallback:cp-1"] in the program, or run: pulumi config set allow '["downgrade","prune-manifests","retry-fallback:cp-2","retry-fallback:cp-1"]'`,
@@ -59,7 +59,7 @@ describe("hazardRefusals", () => {
   const hop = (from: string, to: string, ...carried: Hazard[]) =>
     ({ kind: "talos", from, to, hazards: carried }) as const;
 
-  it("says what each hazard means, where it comes, what it needs, and one line for all", () => {
+  it("gives each hazard's meaning, hops and precondition, and one allow value for all", () => {
     const hops = [
       hop("1.10.9", "1.11.6", "etcd-minor-crossing", "skip-talos-minor"),
       hop("1.11.6", "1.13.0", "skip-talos-minor"),
@@ -78,7 +78,7 @@ describe("hazardRefusals", () => {
     );
   });
 
-  it("has nothing against hazards that are allowed", () => {
+  it("accepts allowed hazards", () => {
     assert.deepEqual(hazardRefusals([hop("1.12.0", "1.11.6", "downgrade")], ["downgrade"]), []);
   });
 });

@@ -20,7 +20,7 @@ import {
 } from "../../../support/snapshot-builder";
 
 describe("pathRequest", () => {
-  it("tells of each node what runs on it, proxies included, and whether it is requested", () => {
+  it("lists each node's versions, including kube-proxy, and whether it is requested", () => {
     const base = buildSnapshot({ controlPlaneNodes: 1, workers: 1 });
     const kubeProxy = base.kubeProxy.map((pod) => ({ ...pod, version: "1.33.0" }));
     const request = buildRequest({
@@ -53,7 +53,7 @@ describe("pathRequest", () => {
     });
   });
 
-  it("asks for no side that the upgrade type leaves out", () => {
+  it("omits the version that the upgrade type excludes", () => {
     const request = pathRequest(buildSnapshot(), buildRequest({ talosVersion: undefined }));
     assert.equal(request.talos, undefined);
   });
@@ -74,12 +74,12 @@ function traits(changes: Partial<Node>, request = buildRequest()) {
 }
 
 describe("traitsOf", () => {
-  it("finds none about a node from a factory that does without them", () => {
+  it("finds none for a plain node with a factory image", () => {
     assert.deepEqual(traits({}), []);
     assert.deepEqual(traits({ configuration: undefined }), []);
   });
 
-  it("knows a ghcr installer by the configuration of a node without schematic, unless the request gives an image", () => {
+  it("detects a ghcr installer on a node without a schematic, unless the request sets an image", () => {
     assert.ok(plain);
     const image = "ghcr.io/siderolabs/installer:v1.12.0";
     const install = { ...plain.install, image };
@@ -92,7 +92,7 @@ describe("traitsOf", () => {
     assert.deepEqual(traits(bare, buildRequest({ schematicId: "ef".repeat(32) })), []);
   });
 
-  it("knows extensions of the configuration, Omni's link and lost kernel arguments, in order", () => {
+  it("detects configured extensions, a SideroLink and lost kernel arguments, sorted", () => {
     assert.ok(plain);
     const all = {
       configuration: {
@@ -110,7 +110,7 @@ describe("traitsOf", () => {
 const worker = { role: "worker", number: 1 } as const;
 
 describe("requestedNodes", () => {
-  it("are those that are named, by name or address, in the order of an upgrade", () => {
+  it("are those listed by name or address, in upgrade order", () => {
     const { nodes } = buildSnapshot();
     const snapshot = { ...buildSnapshot(), nodes: [...nodes].reverse() };
     const request = buildRequest({ nodes: ["demo-worker-2", "10.5.0.3", "demo-worker-1"] });
@@ -121,11 +121,11 @@ describe("requestedNodes", () => {
     assert.ok(!isRequestedNode(buildNode({ role: "worker", number: 3 }), request));
   });
 
-  it("are all where none is named", () => {
+  it("are all nodes if none is listed", () => {
     assert.equal(requestedNodes(buildSnapshot(), buildRequest()).length, 5);
   });
 
-  it("are none that is locked, of either role", () => {
+  it("exclude locked nodes of either role", () => {
     const snapshot = withNode(
       withNode(buildSnapshot(), "demo-worker-1", { lock: "" }),
       "demo-control-plane-2",
@@ -140,7 +140,7 @@ describe("requestedNodes", () => {
     assert.deepEqual(lockedNodes(snapshot, buildRequest({ nodes: ["demo-worker-2"] })), []);
   });
 
-  it("go group by group, by name within, however the nodes are listed", () => {
+  it("are sorted by group, then by name, regardless of input order", () => {
     const pools = fc.array(fc.constantFrom("a", "b", "c"), { minLength: 1, maxLength: 9 });
     fc.assert(
       fc.property(pools, (drawn) => {
@@ -162,7 +162,7 @@ describe("requestedNodes", () => {
 });
 
 describe("waitsForImage", () => {
-  it("compares with the schematic that is asked for, by id or inside the image", () => {
+  it("compares with the requested schematic, from its ID or from the image", () => {
     const node = buildNode(worker);
     assert.ok(!waitsForImage(node, buildRequest()));
     assert.ok(!waitsForImage(node, buildRequest({ schematicId: vanillaSchematicId })));
@@ -180,14 +180,14 @@ describe("waitsForImage, after a fallback", () => {
   const fallback = { node: "demo-worker-1", kind: "other-schematic", image, bootId: "b" } as const;
   const node = buildNode(worker, { talosVersion: "1.12.0", fallback });
 
-  it("is true for a node that came back with another schematic than it was given", () => {
+  it("is true for a node that came back with a different schematic than was installed", () => {
     assert.ok(waitsForImage(node, buildRequest()));
     assert.ok(
       !waitsForImage({ ...node, schematic: { id: given, factory: undefined } }, buildRequest()),
     );
   });
 
-  it("obeys the request before what was given", () => {
+  it("prefers the request to the last installed image", () => {
     assert.ok(!waitsForImage(node, buildRequest({ schematicId: vanillaSchematicId })));
     assert.ok(!waitsForImage(node, buildRequest({ installerImage: "registry.local/installer" })));
   });
@@ -202,7 +202,7 @@ describe("waitsForImage, after a fallback", () => {
 });
 
 describe("needsLegacyPath", () => {
-  it("is true for GRUB with kernel arguments that the image does not hold", () => {
+  it("is true for GRUB with kernel arguments that the image does not contain", () => {
     const install = { image: undefined, extraKernelArgs: ["a=b"], grubUseUkiCmdline: false };
     const grub = buildNode(worker, { bootedWithUki: false, install });
     assert.ok(needsLegacyPath(grub));
@@ -213,14 +213,14 @@ describe("needsLegacyPath", () => {
 });
 
 describe("groupReader", () => {
-  it("gives the place of the first selector that selects the node", () => {
+  it("returns the index of the first matching selector", () => {
     const groupOf = groupReader(["tier=canary", "pool in (a, b)", "pool"]);
     assert.equal(groupOf({ labels: { tier: "canary", pool: "a" } }), 0);
     assert.equal(groupOf({ labels: { pool: "a" } }), 1);
     assert.equal(groupOf({ labels: { pool: "c" } }), 2);
   });
 
-  it("puts last what none selects", () => {
+  it("puts unmatched nodes last", () => {
     fc.assert(
       fc.property(fc.array(fc.constantFrom("a", "b=1", "!c"), { maxLength: 4 }), (groups) => {
         const labels = { c: "1" };

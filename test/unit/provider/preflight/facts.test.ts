@@ -15,14 +15,14 @@ import { buildFacts } from "../../../support/facts-builder";
 import { buildPlacedPod, buildPlan } from "../../../support/preflight-cluster";
 import { buildSnapshot } from "../../../support/snapshot-builder";
 
-describe("an attempt to read", () => {
-  it("gives what was read", async () => {
+describe("recordFailedReads", () => {
+  it("returns the result of a successful read", async () => {
     const unread: Unread[] = [];
     assert.equal(await attemptsNotedIn(unread)({ what: "the pods", read: () => 3 }), 3);
     assert.deepEqual(unread, []);
   });
 
-  it("notes a failure of a port", async () => {
+  it("records a port failure", async () => {
     const unread: Unread[] = [];
     const failure = new PortError({ kind: "unsupported", message: "not known here." });
     const read = () => Promise.reject(failure);
@@ -32,7 +32,7 @@ describe("an attempt to read", () => {
     ]);
   });
 
-  it("notes a talosctl that cannot be run by the code of its error alone", async () => {
+  it("records only the error code if talosctl cannot be run", async () => {
     const unread: Unread[] = [];
     const values = { looked: "PATH", seen: "nothing", wanted: "1.13", download: "a talosctl" };
     const read = () => Promise.reject(new UpgradeError("TALOSCTL_MISSING", { values }));
@@ -50,7 +50,7 @@ const snapshot = buildSnapshot();
 const plan = buildPlan(snapshot);
 
 describe("the moves of a plan", () => {
-  it("are told apart", () => {
+  it("are split into Kubernetes and node upgrades", () => {
     assert.deepEqual(
       kubernetesMoves(plan).map(({ to }) => to),
       ["1.35.1"],
@@ -58,7 +58,7 @@ describe("the moves of a plan", () => {
     assert.equal(nodeMoves(plan).length, snapshot.nodes.length);
   });
 
-  it("reboot each node, however many hops it has", () => {
+  it("reboot each node once in the list, however many hops it has", () => {
     const changes = [...plan.changes, ...plan.changes].toReversed();
     assert.deepEqual(
       rebootedNodes({ snapshot, plan: { ...plan, changes } }).map(({ name }) => name),
@@ -66,14 +66,14 @@ describe("the moves of a plan", () => {
     );
   });
 
-  it("go over the minors between start and end", () => {
+  it("enter the minors between the start and the target", () => {
     assert.equal(reachesKubernetesMinor(plan, 34), false);
     assert.equal(reachesKubernetesMinor(plan, 35), true);
     assert.equal(reachesKubernetesMinor(plan, 36), false);
   });
 });
 
-describe("the pods that leave", () => {
+describe("the pods of drained nodes", () => {
   it("are those that the drain evicts, by node and by name", () => {
     const pods = [
       buildPlacedPod("c", { node: "demo-worker-2" }),
@@ -96,14 +96,14 @@ describe("the pods that leave", () => {
     );
   });
 
-  it("are none of nodes that stay, and none where pods were not read", () => {
+  it("exclude nodes that are not rebooted, and are empty if pods were not read", () => {
     const snapshot = buildSnapshot();
     const changes = buildPlan(snapshot).changes.filter(({ kind }) => kind !== "upgrade-worker");
     assert.deepEqual(drainedNodes(buildFacts({ plan: buildPlan(snapshot, { changes }) })), []);
     assert.deepEqual(drainedNodes(buildFacts({ pods: undefined })), []);
   });
 
-  it("have not finished", () => {
+  it("exclude finished pods", () => {
     assert.deepEqual(
       ["Pending", "Running", "Succeeded", "Failed"].map((phase) => hasFinished({ phase })),
       [false, false, true, true],

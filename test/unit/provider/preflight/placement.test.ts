@@ -4,7 +4,7 @@ import { buildFacts } from "../../../support/facts-builder";
 import { buildCapacity, buildPlacedPod } from "../../../support/preflight-cluster";
 import { buildSnapshot, withNode } from "../../../support/snapshot-builder";
 
-describe("placeFinder", () => {
+describe("rescheduleCheck", () => {
   const pod = buildPlacedPod("web-1");
   const cordoned = ["demo-worker-1", "demo-worker-2"].map((node) =>
     buildCapacity(node, {
@@ -13,23 +13,23 @@ describe("placeFinder", () => {
     }),
   );
 
-  it("finds no place on the pod's own node, nor on tainted ones", () => {
+  it("excludes the pod's own node and tainted nodes", () => {
     assert.equal(placeFinder(buildFacts())(pod), true);
     assert.equal(placeFinder(buildFacts({ snapshot: buildSnapshot({ workers: 1 }) }))(pod), false);
   });
 
-  it("finds none on a node that a human cordoned, but on one that a killed run of ours left so", () => {
+  it("excludes a manually cordoned node, but not one that an interrupted run left cordoned", () => {
     assert.equal(placeFinder(buildFacts({ capacities: cordoned }))(pod), false);
     const snapshot = withNode(buildSnapshot(), "demo-worker-2", { cordonMark: "false" });
     assert.equal(placeFinder(buildFacts({ capacities: cordoned, snapshot }))(pod), true);
   });
 
-  it("finds one on a node that may be Ready again by then", () => {
+  it("includes a node that is not Ready, because it may recover", () => {
     const snapshot = withNode(buildSnapshot(), "demo-worker-2", { kubernetesReady: false });
     assert.equal(placeFinder(buildFacts({ snapshot }))(pod), true);
   });
 
-  it("takes every pod to have one where capacities could not be read", () => {
+  it("assumes that every pod can be rescheduled if capacities could not be read", () => {
     const snapshot = buildSnapshot({ workers: 1 });
     assert.equal(placeFinder(buildFacts({ snapshot, capacities: undefined }))(pod), true);
   });

@@ -50,7 +50,7 @@ function assertFound(findings: readonly Finding[], expected: readonly string[]):
     for (const sentence of [message, remedy]) assert.match(sentence, /^[\w"].*[^.]\.$/);
 }
 
-describe("the rehearsal", () => {
+describe("runPreflight", () => {
   type Plant = (cluster: PreflightCluster) => Partial<PreflightCluster>;
 
   const withPod =
@@ -71,10 +71,10 @@ describe("the rehearsal", () => {
     { component: "kubelet", flags, featureGates: [], admissionPlugins: [] } as const,
   ];
 
-  /** What the simulated clusters below do not show. */
+  /** Cases that the simulated clusters below do not cover. */
   const planted: readonly (readonly [string, Plant, string])[] = [
     [
-      "data in an emptyDir that must stay",
+      "emptyDir data that must be kept",
       (cluster) => {
         const drain = { ...cluster.request.drain, localData: "refuse" } as const;
         const pod = withPod("scratch", { hasLocalData: true });
@@ -83,17 +83,17 @@ describe("the rehearsal", () => {
       `blocker local-data ${worker}`,
     ],
     [
-      "a role that may only read",
+      "a read-only role",
       ({ access }) => ({ access: { ...access, roles: ["os:reader"] } }),
       "blocker role-too-weak",
     ],
     [
-      "a kubelet image that one node alone has",
+      "a kubelet image that only one node has",
       withConfiguration({ images: { kubelet: "registry.example.org/kubelet:v1.34.1" } }),
       "blocker kubelet-image-overridden",
     ],
     [
-      "a flag that the requested Kubernetes no longer knows",
+      "a flag that the requested Kubernetes has removed",
       withConfiguration({ settings }),
       `blocker setting-removed ${worker}`,
     ],
@@ -153,12 +153,12 @@ describe("the rehearsal", () => {
     return inputOf(cluster, { ports: { ...ports, kubernetes } });
   };
 
-  it("asks nothing where nothing moves", async () => {
+  it("makes no calls if nothing is upgraded", async () => {
     const cluster = healthyCluster({ plan: buildPlan(buildSnapshot(), { changes: [] }) });
     assert.deepEqual(await rehearse(withoutPods(cluster, new Error("asked"))), []);
   });
 
-  it("notes what may not be read and finds the rest", async () => {
+  it("notes forbidden reads and runs the other checks", async () => {
     const cluster = healthyCluster({ access: { roles: ["os:reader"], expiresAt: undefined } });
     const forbidden = new PortError({ kind: "not-permitted", message: "list pods: forbidden" });
     const findings = await rehearse(withoutPods(cluster, forbidden));
@@ -170,8 +170,8 @@ describe("the rehearsal", () => {
     await assert.rejects(rehearse(withoutPods(healthyCluster(), new TypeError("bug"))), TypeError);
   });
 
-  it("tells no value of a machine configuration", async () => {
-    // Run: talosctl 1.13.0 validate, with an unknown key in the configuration.
+  it("reports no value from a machine configuration", async () => {
+    // Output of talosctl 1.13.0 validate for a configuration with an unknown key.
     const complaint =
       "error decoding document /v1alpha1/ (line 1): unknown keys found during decoding:\nmachine:\n    bogusKey: sup3rs3cret\n";
     const findings = await rehearse(inputOf(healthyCluster({ complaint })));
@@ -181,7 +181,7 @@ describe("the rehearsal", () => {
 });
 
 describe("the findings", () => {
-  it("come of every rule, each listed once", () => {
+  it("come from every rule, each registered once", () => {
     const folder = join(__dirname, "../../../../provider/preflight/rules");
     const declared = readdirSync(folder)
       .filter((file) => file.endsWith(".d.ts"))
@@ -190,7 +190,7 @@ describe("the findings", () => {
     assert.deepEqual(rules.map(({ name }) => name).toSorted(), declared.toSorted());
   });
 
-  it("stand by severity, then the cluster's before those of nodes by name", () => {
+  it("are sorted by severity, then cluster-wide before per-node, then by node name", () => {
     const cordoned = ["demo-worker-2", worker].reduce(
       (snapshot, name) => withNode(snapshot, name, { unschedulable: true }),
       buildSnapshot(),
@@ -210,7 +210,7 @@ describe("the findings", () => {
     ]);
   });
 
-  it("may be put in order with those of others", () => {
+  it("can be sorted together with other findings", () => {
     const finding = { code: "a", node: undefined, message: "Seen.", remedy: "Act." } as const;
     const note = { ...finding, severity: "note" } as const;
     const blocker = { ...finding, severity: "blocker" } as const;
@@ -218,20 +218,20 @@ describe("the findings", () => {
   });
 });
 
-describe("the rehearsal of the access", () => {
+describe("checkAccess", () => {
   for (const [role, days, expected] of [
     ["os:admin", 30, []],
     ["os:reader", 1, ["blocker role-too-weak", "warning certificate-expires"]],
     ["os:admin", -1, ["blocker certificate-expires"]],
   ] as const) {
-    it(`finds ${expected.join(", ") || "nothing"} with ${role} for ${days} days more`, () => {
+    it(`finds ${expected.join(", ") || "nothing"} with ${role} and a certificate valid for ${days} days`, () => {
       const access = { roles: [role], expiresAt: now + days * dayMs };
       assert.deepEqual(told(checkAccess(access, now)), expected);
     });
   }
 });
 
-/** What the rehearsal finds before a simulated cluster goes one Talos and one Kubernetes minor up. */
+/** The preflight findings for upgrading a simulated cluster by one Talos and one Kubernetes minor. */
 async function rehearseIn(
   defects: readonly Defect[],
   options: CreateClusterOptions = {},
@@ -259,7 +259,7 @@ async function rehearseIn(
   return runInVirtualTime({ clock }, look());
 }
 
-// What shows in a machine configuration is planted above, as is a role too weak to observe the cluster.
+// Machine configuration problems are tested above, as is a role that cannot observe the cluster.
 const api = { apiVersion: "example.k8s.io/v1beta1", resource: "examples", removedIn: "1.35" };
 const cases: readonly (readonly [Defect, ...string[]])[] = [
   [
@@ -306,12 +306,12 @@ const cases: readonly (readonly [Defect, ...string[]])[] = [
   [{ kind: "stale-inventory-object", name: "old" }, "note manifest-pruned"],
 ];
 
-describe("the rehearsal of a simulated cluster", () => {
+describe("runPreflight on a simulated cluster", () => {
   const web = { namespace: "default", name: "web", replicas: 2, minAvailable: 1 };
   const soon = { roles: ["os:admin"], validForMs: 2 * dayMs };
   const clusters: readonly (readonly [string, CreateClusterOptions, readonly string[]])[] = [
-    ["nothing in a healthy one", {}, []],
-    ["nothing in one of one node", { controlPlanes: 1, workers: 0, workloads: [] }, []],
+    ["nothing in a healthy cluster", {}, []],
+    ["nothing in a single-node cluster", { controlPlanes: 1, workers: 0, workloads: [] }, []],
     ["a certificate about to expire", { clientAccess: soon }, ["warning certificate-expires"]],
   ];
   for (const [title, options, expected] of clusters) {
@@ -320,7 +320,7 @@ describe("the rehearsal of a simulated cluster", () => {
     });
   }
 
-  it("finds a budget whose pods only the tainted control-plane nodes could take", async () => {
+  it("finds a PDB whose pods would fit only on tainted control-plane nodes", async () => {
     const findings = await rehearseIn([], { workers: 1, workloads: [web] });
     assertFound(findings, [`blocker drain-has-no-place ${worker}`]);
   });

@@ -23,15 +23,15 @@ function countingPorts(workers: number) {
   return { input: inputOf(cluster, { ports }), calls };
 }
 
-describe("reading the facts", () => {
-  it("costs a constant number of calls of Kubernetes and two of Talos for each node", async () => {
+describe("readFacts", () => {
+  it("makes a constant number of Kubernetes calls and two Talos calls per node", async () => {
     for (const workers of [2, 100]) {
       const { input, calls } = countingPorts(workers);
       await readFacts(input);
       const { volumes, isConfigurationStaged, machineConfiguration, ...rest } =
         Object.fromEntries(calls);
       assert.deepEqual([volumes, isConfigurationStaged], [3 + workers, 3 + workers]);
-      // One for each role: all nodes of a role are alike.
+      // One per role: all nodes of a role have the same shape.
       assert.equal(machineConfiguration, 2);
       assert.deepEqual(rest, {
         budgets: 1,
@@ -51,7 +51,7 @@ describe("reading the facts", () => {
     }
   });
 
-  it("asks for nothing of Kubernetes' upgrade where only Talos moves", async () => {
+  it("skips the Kubernetes upgrade facts if only Talos is upgraded", async () => {
     const { input, calls } = countingPorts(2);
     const changes = input.plan.changes.filter(({ kind }) => kind !== "upgrade-kubernetes");
     const facts = await readFacts({ ...input, plan: { ...input.plan, changes } });
@@ -60,7 +60,7 @@ describe("reading the facts", () => {
       assert.equal(calls.get(call), undefined);
   });
 
-  it("brackets the leases with our clock", async () => {
+  it("records the local time before and after reading the Leases", async () => {
     const cluster = healthyCluster();
     let time = now;
     const clock = { now: () => (time += 10) };
@@ -68,7 +68,7 @@ describe("reading the facts", () => {
     assert.equal((leases?.answeredAt ?? 0) - (leases?.askedAt ?? 0) >= 10, true);
   });
 
-  it("goes on without the partitions of one node", async () => {
+  it("continues if one node's partitions cannot be read", async () => {
     const cluster = healthyCluster();
     const ports = portsOf(cluster);
     const volumes = (address: string) =>
@@ -122,16 +122,16 @@ describe("a Role that is restricted to the one Lease", () => {
 });
 
 describe("neededCalls", () => {
-  it("are those of the lease, in its namespace, and of a drain", () => {
+  it("cover the Lease, in its namespace, and the drain", () => {
     assert.deepEqual(told({ request }), [...ofLease, "patch nodes", "create pods/eviction"]);
   });
 
-  it("delete pods only where that is allowed", () => {
+  it("include pod deletion only if force-drain is allowed", () => {
     const allow = ["force-drain"] as const;
     assert.ok(told({ request: buildRequest({ allow }) }).includes("delete pods"));
   });
 
-  it("drain nothing where no node goes down", () => {
+  it("include no drain if no node is rebooted", () => {
     const plan = { ...healthyCluster().plan, changes: [] };
     assert.deepEqual(told({ request, plan }), ofLease);
   });

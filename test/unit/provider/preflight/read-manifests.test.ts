@@ -15,13 +15,13 @@ async function staleOf(
   return staleObjects?.map(({ name }) => name);
 }
 
-describe("reading the manifests", () => {
-  it("puts each beside what is live", async () => {
+describe("readManifests", () => {
+  it("pairs each manifest with its live object", async () => {
     const { manifests } = await readManifests(inputOf(healthyCluster()), attemptsNotedIn([]));
     assert.deepEqual(manifests, [{ manifest: coreDns, live: coreDns.object }]);
   });
 
-  it("asks of each that differs whether Kubernetes would take it", async () => {
+  it("checks that the API server accepts each manifest that differs", async () => {
     const name = "Deployment kube-system/coredns";
     const refusals = { [name]: "spec.selector: field is immutable" };
     const refusalOf = async (live: object) => {
@@ -33,7 +33,7 @@ describe("reading the manifests", () => {
     assert.equal(await refusalOf(coreDns.object), undefined);
   });
 
-  it("tells objects of the inventory that Talos ships no more and that are still there", async () => {
+  it("finds inventory objects that still exist but that Talos no longer ships", async () => {
     const keys = [
       "kube-system_coredns_apps_Deployment",
       "kube-system_old__ConfigMap",
@@ -42,22 +42,22 @@ describe("reading the manifests", () => {
     assert.deepEqual(await staleOf(keys, { "ConfigMap kube-system/old": {} }), ["old"]);
   });
 
-  it("tells objects of unknown versions without asking", async () => {
+  it("reports objects with an unknown API version without reading them", async () => {
     assert.deepEqual(await staleOf(["_policy_cilium.io_Policy"], {}), ["policy"]);
   });
 
-  it("takes no notice of the version of a group, nor of a namespace that the inventory lacks", async () => {
+  it("ignores the API version, and a namespace that the inventory lacks", async () => {
     assert.deepEqual(await staleOf(["_coredns_apps_Deployment"], {}), []);
   });
 
-  it("knows nothing stale where there is no inventory", async () => {
+  it("finds no stale objects without an inventory", async () => {
     const { staleObjects } = await readManifests(inputOf(healthyCluster()), attemptsNotedIn([]));
     assert.equal(staleObjects, undefined);
   });
 });
 
-describe("a key of the inventory", () => {
-  it("tells namespace, name, group and kind", () => {
+describe("parseInventoryKey", () => {
+  it("parses namespace, name, group and kind", () => {
     assert.deepEqual(parseInventoryKey("kube-system_kube-proxy_apps_DaemonSet"), {
       namespace: "kube-system",
       name: "kube-proxy",
@@ -72,7 +72,7 @@ describe("a key of the inventory", () => {
     });
   });
 
-  it("gives a colon back to names of RBAC", () => {
+  it("decodes colons in RBAC names", () => {
     assert.deepEqual(parseInventoryKey("_system__coredns_rbac.authorization.k8s.io_ClusterRole"), {
       namespace: "",
       name: "system:coredns",
@@ -81,7 +81,7 @@ describe("a key of the inventory", () => {
     });
   });
 
-  it("is none without all four parts", () => {
+  it("returns undefined unless all four parts are present", () => {
     for (const text of ["", "a_b", "a_b_c", "readme.txt"])
       assert.equal(parseInventoryKey(text), undefined);
   });

@@ -26,7 +26,7 @@ function shaped(shape: string): Partial<Node> {
   return { configuration };
 }
 
-describe("reading rejected configurations", () => {
+describe("readRejected", () => {
   it("validates one of each shape for 500 nodes and names them all", async () => {
     const asked: string[] = [];
     const validate = (text: string, mode: string) => {
@@ -47,7 +47,7 @@ describe("reading rejected configurations", () => {
     );
   });
 
-  it("validates nodes with other keys on their own", async () => {
+  it("validates nodes with different keys separately", async () => {
     const input = inputWith(shaped("a"), 2);
     const nodes = input.snapshot.nodes.map((node, index) => ({ ...node, ...shaped(`${index}`) }));
     let asked = 0;
@@ -57,7 +57,7 @@ describe("reading rejected configurations", () => {
     assert.equal(asked, nodes.length);
   });
 
-  it("validates machines in a cloud as such", async () => {
+  it("validates cloud machines in cloud mode", async () => {
     const modes = new Set<string>();
     const validate = (_text: string, mode: string) => {
       modes.add(mode);
@@ -68,7 +68,7 @@ describe("reading rejected configurations", () => {
     assert.deepEqual([...modes], ["cloud", "container", "metal"]);
   });
 
-  it("asks for no configuration where nobody could validate it", async () => {
+  it("reads no configuration without a validator", async () => {
     const cluster = healthyCluster();
     const ports = portsOf(cluster);
     const machineConfiguration = () => Promise.reject(new Error("asked"));
@@ -78,7 +78,7 @@ describe("reading rejected configurations", () => {
     assert.deepEqual(await readRejected(input, attemptsNotedIn([])), []);
   });
 
-  it("notes a talosctl that is missing", async () => {
+  it("records a missing talosctl", async () => {
     const unread: Unread[] = [];
     const values = { looked: "PATH", seen: "nothing", wanted: "1.13", download: "a talosctl" };
     const validate = () => Promise.reject(new UpgradeError("TALOSCTL_MISSING", { values }));
@@ -92,8 +92,8 @@ describe("reading rejected configurations", () => {
 
 const secret = "sup3rs3cret";
 
-// The complaints are those of talosctl 1.13.0 validate, run with such configurations.
-describe("a complaint without values", () => {
+// The errors are real output of talosctl 1.13.0 validate.
+describe("redactValues", () => {
   it("keeps the names of unknown keys", () => {
     assert.equal(
       withoutValues(
@@ -103,7 +103,7 @@ describe("a complaint without values", () => {
     );
   });
 
-  it("goes on after them", () => {
+  it("keeps the errors that follow unknown keys", () => {
     const complaint =
       "error decoding document /v1alpha1/ (line 1): unknown keys found during decoding:\nmachine:\n    a: b\n\n1 error occurred:\n\t* etcd config is only allowed on control plane machines\n";
     assert.match(
@@ -112,7 +112,7 @@ describe("a complaint without values", () => {
     );
   });
 
-  it("takes out what is quoted", () => {
+  it("redacts quoted strings", () => {
     assert.equal(
       withoutValues(
         `yaml: construct errors:\n  line 212: parse "foo bar://${secret}": first path segment in URL cannot contain colon`,
@@ -121,29 +121,29 @@ describe("a complaint without values", () => {
     );
   });
 
-  it("takes out what is quoted to the end, as where a long complaint is cut", () => {
+  it("redacts an unterminated string in a truncated error", () => {
     assert.equal(withoutValues('bad value "secret'), 'bad value "…"');
     assert.equal(withoutValues('bad value "sec\\"ret\\'), 'bad value "…"');
   });
 
-  it("reads a long complaint once", () => {
+  it("processes a long error in linear time", () => {
     assert.equal(withoutValues(`a${" .".repeat(200_000)}b`).length, 400_002);
     assert.equal(withoutValues(`"${'\\"'.repeat(200_000)}`), '"…"');
   });
 
-  it("names a document that is not known", () => {
+  it("keeps the kind of an unknown document", () => {
     assert.equal(
       withoutValues('"FancyConfig" "v1alpha1": not registered\n'),
       "FancyConfig v1alpha1: not registered",
     );
   });
 
-  it("takes out what looks like a key or a token", () => {
+  it("redacts what looks like a key or a token", () => {
     assert.equal(withoutValues("bad token abcdef.0123456789abcdef."), "bad token …");
     assert.equal(withoutValues(`bad key ${"QUJD".repeat(10)}==`), "bad key …");
   });
 
-  it("never tells a value of an unknown key", () => {
+  it("never leaks the value of an unknown key", () => {
     fc.assert(
       fc.property(fc.stringMatching(/^[a-z0-9]{8,40}$/), (value) => {
         const complaint = `error decoding document /v1alpha1/ (line 1): unknown keys found during decoding:\nx:\n    y: ${value}Z\n`;

@@ -83,7 +83,7 @@ describe("conditionEvaluator", () => {
       assert.deepEqual(conditions.map(truthOf), [all, any, not]);
     });
 
-  it("looks at the other nodes for anyNode, and keeps their evidence out", () => {
+  it("evaluates anyNode on the other nodes, without their evidence", () => {
     const condition = { anyNode: { kind: "KubeProxyConfig" } };
     assert.deepEqual(evaluate(condition, worker, [unread, controlPlane]), []);
     assert.equal(evaluate(condition, worker, [unread]), "unknown");

@@ -10,8 +10,8 @@ import {
   talosMinorOf,
 } from "../../../../provider/releases/matrix";
 
-describe("looking up the matrix", () => {
-  it("finds the minor of any patch and pre-release, and nothing of unknown ones", () => {
+describe("support matrix lookups", () => {
+  it("finds the minor of any patch or pre-release, and nothing for unknown minors", () => {
     assert.equal(talosMinorOf(builtInMatrix, "1.13.99")?.minor, "1.13");
     assert.equal(talosMinorOf(builtInMatrix, "1.14.0-rc.1")?.minor, "1.14");
     assert.equal(talosMinorOf(builtInMatrix, "1.7.0"), undefined);
@@ -19,7 +19,7 @@ describe("looking up the matrix", () => {
     assert.equal(kubernetesMinorOf(builtInMatrix, "2.30.0"), undefined);
   });
 
-  it("knows what a Talos accepts and over what it is installed", () => {
+  it("checks supported Kubernetes and host versions", () => {
     const talos = talosMinorOf(builtInMatrix, "1.13.0");
     assert.ok(talos);
     const accepted = ["1.30.9", "1.31.0-rc.0", "1.36.9", "1.37.0-alpha.0", "2.31.0"].map(
@@ -32,7 +32,7 @@ describe("looking up the matrix", () => {
     assert.deepEqual(hosts, [false, true, true, false]);
   });
 
-  it("passes through no pre-release", () => {
+  it("never uses a pre-release as an intermediate version", () => {
     assert.equal(passingVersion({ latest: "1.13.9" }), "1.13.9");
     assert.equal(passingVersion({ latest: "1.15.0-alpha.0" }), undefined);
     assert.deepEqual([isPreRelease("1.14.0-rc.1"), isPreRelease("1.14.0")], [true, false]);

@@ -27,13 +27,13 @@ describe("the id of a schematic", () => {
     customization: {systemExtensions: {officialExtensions: [siderolabs/iscsi-tools, siderolabs/util-linux-tools]}} | 613e1592b2da41ae5e265e8789429f22e121aab91cb4deb6bc3c0b6262961245
   `);
   for (const [schematic = "", id] of golden) {
-    it(`is the factory's: ${schematic}`, () => {
+    it(`matches the Image Factory: ${schematic}`, () => {
       assert.equal(idOf(schematic), id);
       assert.equal(idOf(parse(schematic)), id);
     });
   }
 
-  it("does not depend on how it is written, but on the order of extensions", () => {
+  it("depends on the order of extensions, but not on formatting", () => {
     const flow = idOf("customization: {systemExtensions: {officialExtensions: [a/x, a/y]}}");
     const block = idOf(
       "# mine\ncustomization:\n  systemExtensions:\n    officialExtensions:\n    - 'a/x'\n    - \"a/y\"\n",
@@ -43,7 +43,7 @@ describe("the id of a schematic", () => {
     assert.notEqual(flow, turned);
   });
 
-  it("is the hash of the canonical text, whose canonical text is itself", () => {
+  it("is the hash of the canonical text, and canonicalization is idempotent", () => {
     fc.assert(
       fc.property(
         fc.array(fc.string({ maxLength: 20 })),
@@ -119,7 +119,7 @@ customization:
     );
   });
 
-  it("leaves out what is empty, null or the default", () => {
+  it("omits empty, null and default values", () => {
     const empty = `overlay: {image: "", name: ~, options: {}}
 customization:
   extraKernelArgs: [~]
@@ -131,14 +131,14 @@ customization:
     assert.equal(yamlOf(empty), "customization: {}\n");
   });
 
-  it("has image and name of an overlay that has anything at all", () => {
+  it("always has the image and name of a non-empty overlay", () => {
     assert.equal(
       yamlOf({ overlay: { name: "rpi_generic" } }),
       'overlay:\n    image: ""\n    name: rpi_generic\ncustomization: {}\n',
     );
   });
 
-  it("takes unquoted scalars of text fields as they are written", () => {
+  it("keeps plain scalars in string fields verbatim", () => {
     assert.equal(
       yamlOf("customization: {extraKernelArgs: [1, 0x10, yes, 1.50]}"),
       'customization:\n    extraKernelArgs:\n        - "1"\n        - "0x10"\n        - "yes"\n        - "1.50"\n',
@@ -146,7 +146,7 @@ customization:
   });
 });
 
-describe("a wrong schematic", () => {
+describe("an invalid schematic", () => {
   const cases: readonly [string, unknown, RegExp][] = [
     [
       "an unknown field",
@@ -154,7 +154,7 @@ describe("a wrong schematic", () => {
       /^customisation is an unknown field; did you mean customization\?$/,
     ],
     [
-      "an unknown field further down",
+      "a nested unknown field",
       { customization: { systemExtensions: { extensions: [] } } },
       /^customization\.systemExtensions\.extensions is an unknown field/,
     ],
@@ -178,7 +178,7 @@ describe("a wrong schematic", () => {
     ],
     ["an owner", { owner: "me" }, /^owner works only with the enterprise edition/],
     [
-      "a key that stands twice",
+      "a duplicate key",
       "customization: {}\ncustomization: {}\n",
       /^is not readable YAML: line 2, column 1 \(duplicate key\)$/,
     ],
@@ -201,12 +201,12 @@ describe("a wrong schematic", () => {
     ["a text too long", "#".repeat(1_000_001), /^is longer than 250000 characters$/],
   ];
   for (const [title, value, expected] of cases) {
-    it(`is told: ${title}`, () => {
+    it(`is rejected: ${title}`, () => {
       assert.match(idOf(value), expected);
     });
   }
 
-  it("never repeats a value, which may be a secret", () => {
+  it("is reported without values, which may be secret", () => {
     const secret = "hunter2-secret";
     for (const text of [
       `customization: {embeddedMachineConfiguration: "${secret}`,
@@ -222,7 +222,7 @@ describe("a wrong schematic", () => {
   });
 });
 
-/** The options of an overlay as the factory would write them, or what is wrong with them. */
+/** The options of an overlay as the factory would encode them, or the validation error. */
 function optionsOf(value: unknown): string {
   const text = typeof value === "string" ? value.trim().replace(/^/gm, "    ") : undefined;
   const yaml = yamlOf(
@@ -234,7 +234,7 @@ function optionsOf(value: unknown): string {
 
 describe("readOptions", () => {
   // Compared with go.yaml.in/yaml v4.0.0-rc.4: a map[string]any that is read and written again.
-  it("writes values by what they mean", () => {
+  it("encodes values by their resolved type", () => {
     assert.equal(
       optionsOf(`
 z: 0x10
@@ -268,7 +268,7 @@ z: 16
     );
   });
 
-  it("refuses what it could not write in the same way", () => {
+  it("rejects what it cannot encode identically", () => {
     const cases: readonly [unknown, RegExp][] = [
       ["a: 2001-12-14", /must be quoted/],
       ["a: <<", /must be quoted/],

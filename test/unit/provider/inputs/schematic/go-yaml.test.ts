@@ -62,7 +62,7 @@ none: null
   });
 });
 
-// What each is written as was compared with go.yaml.in/yaml v4.0.0-rc.4 (yaml.Marshal), which image-factory uses.
+// The expected output was compared with go.yaml.in/yaml v4.0.0-rc.4 (yaml.Marshal), which image-factory uses.
 describe("goScalar", () => {
   const cases: readonly [string, string][] = [
     ["console=tty0", "console=tty0"],
@@ -129,7 +129,7 @@ describe("goScalar", () => {
     });
   }
 
-  it("knows what cannot be written", () => {
+  it("detects characters that cannot be encoded", () => {
     for (const text of ["\uFEFFa", "a\u2028", "\u0085", "\uD800"]) {
       assert.equal(hasUnwritableCharacters(text), true, JSON.stringify(text));
     }
@@ -137,8 +137,8 @@ describe("goScalar", () => {
   });
 });
 
-describe("plainMeaning", () => {
-  it("tells numbers by their value", () => {
+describe("resolvePlainScalar", () => {
+  it("resolves numbers", () => {
     const integers: readonly [string, bigint][] = [
       ["0", 0n],
       ["-5", -5n],
@@ -168,7 +168,7 @@ describe("plainMeaning", () => {
     assert.deepEqual(plainMeaning(".nan"), { kind: "float", value: NaN });
   });
 
-  it("tells truth values, nothing, dates and merges", () => {
+  it("resolves booleans, null, timestamps and merge keys", () => {
     assert.deepEqual(plainMeaning("TRUE"), { kind: "boolean", value: true });
     assert.deepEqual(plainMeaning("False"), { kind: "boolean", value: false });
     for (const text of ["", "~", "null"]) assert.equal(plainMeaning(text).kind, "null", text);
@@ -183,7 +183,7 @@ describe("plainMeaning", () => {
     }
   });
 
-  it("takes everything else for text", () => {
+  it("resolves everything else to a string", () => {
     for (const text of [
       "yes",
       "a",
@@ -207,7 +207,7 @@ describe("plainMeaning", () => {
 
 describe("compareKeys", () => {
   // The same keys, sorted by go.yaml.in/yaml v4.0.0-rc.4.
-  it("counts numbers by their size and puts other characters before letters", () => {
+  it("sorts numbers numerically and other characters before letters", () => {
     const go = [
       "a",
       "a-1",
@@ -230,7 +230,7 @@ describe("compareKeys", () => {
     assert.deepEqual([...go].reverse().sort(compareKeys), go);
   });
 
-  it("is equal for equal keys alone, and turns with its arguments", () => {
+  it("is antisymmetric, and zero only for equal keys", () => {
     fc.assert(
       fc.property(fc.string(), fc.string(), (left, right) => {
         assert.equal(compareKeys(left, right) === 0, left === right);

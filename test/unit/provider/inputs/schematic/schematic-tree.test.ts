@@ -6,7 +6,7 @@ import {
 } from "../../../../../provider/inputs/schematic/schematic-tree";
 
 describe("readTree", () => {
-  it("tells quoted text from unquoted scalars", () => {
+  it("distinguishes quoted from plain scalars", () => {
     assert.deepEqual(readTree("a: 1\nb: '1'\nc: |\n  x\nd:\n10: !!str 2\n\"e\": [x]\n"), {
       kind: "map",
       entries: [
@@ -24,7 +24,7 @@ describe("readTree", () => {
     });
   });
 
-  it("takes an object's texts for quoted, and leaves out what is undefined", () => {
+  it("treats an object's strings as quoted and omits undefined values", () => {
     assert.deepEqual(readTree({ a: "1", b: 1, c: true, d: null, e: undefined }), {
       kind: "map",
       entries: [
@@ -36,14 +36,14 @@ describe("readTree", () => {
     });
   });
 
-  it("refuses what is nested too deeply, in text and in objects that hold themselves", () => {
+  it("rejects deep nesting in text and circular objects", () => {
     const circle: Record<string, unknown> = {};
     circle.self = circle;
     assert.equal(readTree(circle), "is nested too deeply");
     assert.equal(readTree(`${"[".repeat(40)}${"]".repeat(40)}`), "is nested too deeply");
   });
 
-  it("refuses a key that is no text", () => {
+  it("rejects a key that is not a string", () => {
     assert.equal(readTree("? [a]\n: b\n"), "has a key that is not text");
   });
 });
@@ -56,7 +56,7 @@ function open(value: unknown): { field: Field; problems: string[] } {
 }
 
 describe("a field of a schematic", () => {
-  it("is read by its type, quoted or not as Go does", () => {
+  it("is parsed by its type, with Go's rules for quoting", () => {
     assert.equal(open("'x'").field.text(), "x");
     assert.equal(open("1.50").field.text(), "1.50");
     assert.equal(open("yes").field.truth(), true);
@@ -68,7 +68,7 @@ describe("a field of a schematic", () => {
     );
   });
 
-  it("is empty where it is null or absent", () => {
+  it("is empty if it is null or absent", () => {
     for (const field of [open(null).field, open({ b: 1 }).field.group(["b", "c"])("c")]) {
       assert.equal(field.text(), "");
       assert.equal(field.truth(), false);
@@ -80,7 +80,7 @@ describe("a field of a schematic", () => {
     }
   });
 
-  it("tells what is wrong with its path", () => {
+  it("reports errors with its path", () => {
     const wrong: [unknown, (field: Field) => unknown, string][] = [
       [[], (field) => field.text(), "a must be text"],
       ["a\u2028b", (field) => field.text(), "a has a character that YAML does not allow"],

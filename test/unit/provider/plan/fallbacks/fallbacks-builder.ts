@@ -2,7 +2,7 @@ import type { Fallback } from "../../../../../provider/model/fallback";
 import type { ClusterSnapshot } from "../../../../../provider/model/snapshot";
 import { vanillaSchematicId, withNode } from "../../../../support/snapshot-builder";
 
-/** What `buildSnapshot`'s nodes get on their way to Talos 1.13.0. */
+/** The installer image that upgrades `buildSnapshot`'s nodes to Talos 1.13.0. */
 export const nextImage = imageOf("1.13.0");
 
 export function imageOf(version: string, schematic = vanillaSchematicId): string {

@@ -47,7 +47,7 @@ function imageOf({ node = {}, image, request = {}, to = "1.13.0" }: Case): strin
 
 const factoryNode: Partial<Node> = { schematic: { id: own, factory: "factory.talos.dev" } };
 
-/** What the words of a table say of a node or a request. Any other word is the platform. */
+/** Table keywords that set node or request fields. Any other word is the platform. */
 const facts: Readonly<Record<string, Partial<Node>>> = {
   plain: { schematic: undefined },
   "other-schematic": { schematic: { id: other, factory: "factory.talos.dev" } },
@@ -107,7 +107,7 @@ const rows = rowsOf(`
   is its own signed one with Secure Boot | registry.local/signed-installer:v1.12.0 | plain secure-boot | | | registry.local/signed-installer:v1.13.0
 `);
 
-// An image that the request names, what is told of the node, and the image that it gets.
+// The requested image, the node's properties, and the image that it gets.
 const given = rowsOf(`
   gets the version's tag     | registry.local:5000/installer | | registry.local:5000/installer:v1.13.0
   keeps the version's tag    | registry.local/installer:v1.13.0 | | registry.local/installer:v1.13.0
@@ -144,7 +144,7 @@ describe("the image of a node", () => {
   }
 });
 
-describe("a given image", () => {
+describe("a requested image", () => {
   for (const [title = "", image = "", told = "", expected = ""] of given) {
     it(title, () => {
       const request = { installerImage: idsIn(image) };
@@ -152,7 +152,7 @@ describe("a given image", () => {
     });
   }
 
-  it("is tagged with each hop's version, its digest with the last alone", () => {
+  it("is tagged with each hop's version, and keeps its digest only on the last hop", () => {
     const request = {
       talosVersion: "1.14.0",
       installerImage: `registry.local/installer:v1.14.0@${digest}`,
@@ -174,7 +174,7 @@ describe("extensions", () => {
     schematicId: other,
     schematic: { id: other, canonicalYaml: "", extensions },
   });
-  /** The whole refusal's message. */
+  /** The complete message of the refusal. */
   const refusalOf = (node: Partial<Node>, request: Partial<Request>): string => {
     const chosen = installerImage(
       buildNode({ role: "worker", number: 1 }, node),
@@ -184,7 +184,7 @@ describe("extensions", () => {
     return typeof chosen === "string" ? chosen : chosen.message;
   };
 
-  it("that a customization keeps and adds are no loss, under any name", () => {
+  it("that a customization keeps or adds are not lost, under any name", () => {
     const request = customization(
       "siderolabs/gvisor",
       "siderolabs/v4l-uvc-drivers",
@@ -196,7 +196,7 @@ describe("extensions", () => {
     );
   });
 
-  it("that a customization lacks are told beside those that it holds", () => {
+  it("that a customization lacks are listed next to those that it contains", () => {
     assert.equal(
       refusalOf(runs, { ...customization("siderolabs/gvisor"), allow: ["downgrade"] }),
       "The upgrade would lose system extensions. demo-worker-1 runs: gvisor, v4l-uvc. " +
@@ -217,7 +217,7 @@ describe("extensions", () => {
     assert.equal(imageOf({ node: { ...runs, schematic: undefined } }), lost);
   });
 
-  it("are given up where generic-image is allowed", () => {
+  it("may be lost if generic-image is allowed", () => {
     const allow = ["generic-image"] as const;
     assert.equal(
       imageOf({ node: { ...runs, schematic: undefined }, request: { allow } }),
@@ -229,7 +229,7 @@ describe("extensions", () => {
     );
   });
 
-  it("are not asked for where nothing tells what the image holds", () => {
+  it("are not checked if the image's contents are unknown", () => {
     for (const installerImage of [
       "registry.local/own-installer",
       `factory.local/metal-installer/${other}`,
@@ -247,7 +247,7 @@ describe("the vanilla schematic", () => {
 });
 
 describe("requestedSchematic", () => {
-  it("is named or stands in the image", () => {
+  it("comes from schematicId or from the image", () => {
     const request = (schematicId?: string, image?: string) =>
       requestedSchematic({ schematicId, installerImage: image });
     assert.equal(request(own), own);
@@ -276,19 +276,19 @@ describe("retag", () => {
     host/a@DIGEST               | host/a:v1.13.0
   `);
   for (const [from = "", to = ""] of cases) {
-    it(`makes ${to} of ${from}`, () => {
+    it(`retags ${from} as ${to}`, () => {
       assert.equal(formatImageReference(retag(reference(idsIn(from)), "1.13.0")), to);
     });
   }
 });
 
 describe("tagProblem", () => {
-  it("takes the version with and without v, a vendor's suffix, or no tag", () => {
+  it("accepts the version with or without v, a vendor suffix, or no tag", () => {
     for (const text of ["a", "a:v1.13.0", "a:1.13.0", "a:v1.13.0-rk3588", `a:v1.13.0@${digest}`])
       assert.equal(tagProblem(reference(text), "1.13.0"), undefined, text);
   });
 
-  it("takes no other version, no pre-release of it, no word and no digest alone", () => {
+  it("rejects another version, a pre-release, a non-version tag and a bare digest", () => {
     for (const text of ["a:v1.12.0", "a:v1.13.0-rc.1", "a:latest", "a:v1.13"])
       assert.equal(tagProblem(reference(text), "1.13.0"), "its tag is not v1.13.0", text);
     assert.match(tagProblem(reference(`a@${digest}`), "1.13.0") ?? "", /^a digest alone/);

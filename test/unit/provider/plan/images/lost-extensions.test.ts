@@ -22,7 +22,7 @@ describe("lost extensions", () => {
   );
   const schematic = { id: given, canonicalYaml: "", extensions: ["siderolabs/zfs"] };
 
-  describe("heldExtensions", () => {
+  describe("imageExtensions", () => {
     const cases: readonly [string, readonly string[] | undefined][] = [
       [`factory.local/metal-installer/${own}:v1.13.0`, ["gvisor"]],
       [`factory.local/metal-installer/${given}:v1.13.0`, ["siderolabs/zfs"]],
@@ -41,7 +41,7 @@ describe("lost extensions", () => {
   describe("an image that loses an extension", () => {
     const image = `factory.local/metal-installer/${given}:v1.13.0`;
 
-    it("is told with the hazard that lifts it", () => {
+    it("is refused with the hazard that overrides the refusal", () => {
       assert.deepEqual(lostExtensions(node, image, { schematic }), ["gvisor"]);
       const refusal = keepingExtensions(node, image, { schematic, allow: [] });
       assert.ok(typeof refusal !== "string");
@@ -49,7 +49,7 @@ describe("lost extensions", () => {
       assert.match(refusal.message, /runs: gvisor\. .* holds: siderolabs\/zfs\./);
     });
 
-    it("is taken where that is allowed", () => {
+    it("is used if the hazard is allowed", () => {
       assert.equal(keepingExtensions(node, image, { schematic, allow: ["generic-image"] }), image);
     });
   });
@@ -93,7 +93,7 @@ describe("installed image", () => {
   });
 
   describe("imageOf", () => {
-    it("knows the family only where the configuration names the schematic that runs", () => {
+    it("has a family only if the configured image has the running schematic", () => {
       const install = { extraKernelArgs: [], grubUseUkiCmdline: false };
       const image = `mirror.local/metal-installer/${schematic}:v1.12.0`;
       const own = buildNode(worker, {

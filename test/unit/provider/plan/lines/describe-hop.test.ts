@@ -84,13 +84,13 @@ describe("describeHop", () => {
     ["hops", [`hop 2 of 3: ${move} on 6 nodes (the requested version), ~8 min`, ...notes]],
   ];
   for (const [detail, lines] of cases) {
-    it(`tells ${detail}`, () => {
+    it(`prints the detail level ${detail}`, () => {
       assert.deepEqual(describeHop(place, setting, detail), lines);
     });
   }
 });
 
-describe("a hop of Kubernetes", () => {
+describe("a Kubernetes hop", () => {
   const change = {
     kind: "upgrade-kubernetes",
     from: "1.35.0",

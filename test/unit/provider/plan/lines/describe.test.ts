@@ -28,7 +28,7 @@ function linesFor(
 }
 
 describe("describePlan", () => {
-  it("tells the whole story in order", () => {
+  it("lists all steps in order", () => {
     const request = { profile: "cluster.yaml", nodes: ["demo-control-plane-1", "demo-worker-2"] };
     assert.deepEqual(linesFor(buildSnapshot(), request, { profile }), [
       "2 hops, 2 reboots, ~9 min: Kubernetes 1.34.1 → 1.35.1, Talos 1.12.0 → 1.13.0",
@@ -41,7 +41,7 @@ describe("describePlan", () => {
     ]);
   });
 
-  it("tells that a young backup may stand for a new one, and not which: that changes by itself", () => {
+  it("says that a recent backup may be reused, but not which one", () => {
     const { backupKeeping } = buildRequest();
     const lines = linesFor(buildSnapshot(), {
       backupKeeping: { ...backupKeeping, maxAgeMs: 3.6e6 },
@@ -52,7 +52,7 @@ describe("describePlan", () => {
     );
   });
 
-  it("tells a whole journey", () => {
+  it("describes a multi-hop upgrade", () => {
     const lines = linesFor(buildSnapshot(farStart), farRequest);
     assert.deepEqual(
       lines.filter((line) => !line.startsWith("[")),
@@ -76,7 +76,7 @@ describe("describePlan", () => {
     assert.equal(lines.length, 14 + 4 * 5);
   });
 
-  it("needs no heading for a single hop, and tells another image at the same version", () => {
+  it("does not number a single hop, and shows a new image at the same version", () => {
     const snapshot = withNode(buildSnapshot(done), "demo-worker-1", {
       bootedWithUki: false,
       install: { image: undefined, extraKernelArgs: ["a=b"], grubUseUkiCmdline: false },
@@ -94,7 +94,7 @@ describe("describePlan", () => {
     ]);
   });
 
-  it("tells cordons of an earlier run, its own and a human's", () => {
+  it("lists the cordons of an earlier run, including a node that was already cordoned", () => {
     const facts = { unschedulable: true } as const;
     const snapshot = withNode(
       withNode(buildSnapshot(done), "demo-worker-1", { ...facts, cordonMark: "false" }),
@@ -108,7 +108,7 @@ describe("describePlan", () => {
     ]);
   });
 
-  it("needs no backup for the profile alone, and no word for nothing", () => {
+  it("lists no backup for a profile update alone, and nothing for an empty plan", () => {
     const request = { profile: "cluster.yaml" };
     assert.deepEqual(linesFor(buildSnapshot(done), request, { profile }), [
       "update the profile cluster.yaml (Talos 1.12.0 → 1.13.0; Kubernetes 1.34.1 → 1.35.1)",
@@ -117,7 +117,7 @@ describe("describePlan", () => {
     assert.deepEqual(linesFor(drifted), []);
   });
 
-  it("tells what a profile names that was written by hand, against the request", () => {
+  it("compares a manually edited profile with the request", () => {
     const handWritten = { ...done, talosVersion: "1.14.0" };
     assert.deepEqual(
       linesFor(buildSnapshot(done), { profile: "cluster.yaml" }, { profile: handWritten }),
@@ -125,7 +125,7 @@ describe("describePlan", () => {
     );
   });
 
-  it("names drift beside what is pending", () => {
+  it("lists drift along with the pending changes", () => {
     const half = withNode(buildSnapshot(), "demo-control-plane-1", { talosVersion: "1.13.0" });
     assert.equal(
       linesFor(half)[1],
@@ -133,7 +133,7 @@ describe("describePlan", () => {
     );
   });
 
-  it("tells the hazards of each hop", () => {
+  it("lists the hazards of each hop", () => {
     const lines = linesFor(buildSnapshot({ controlPlaneNodes: 1, workers: 0 }));
     assert.equal(
       lines[4],
@@ -141,7 +141,7 @@ describe("describePlan", () => {
     );
   });
 
-  it("estimates by what the last run measured, kind by kind", () => {
+  it("estimates each kind of step from the last run's measurements", () => {
     const measured = { kubernetesMs: 20 * 60_000, workerMs: 60_000 };
     assert.deepEqual(
       linesFor(buildSnapshot({ workers: 1 }), {}, { durations: measured }).map(
@@ -155,7 +155,7 @@ describe("describePlan", () => {
 describe("the lines of a large cluster", () => {
   const large = { ...farStart, controlPlaneNodes: 5, workers: 495 };
 
-  it("fold equal moves into counts", () => {
+  it("summarize identical upgrades as counts", () => {
     const percent = { kind: "percent", percent: 10 } as const;
     const lines = linesFor(buildSnapshot(large), { ...farRequest, workersParallel: percent });
     assert.deepEqual(lines.slice(5, 8), [
@@ -166,7 +166,7 @@ describe("the lines of a large cluster", () => {
     assert.ok(lines.length <= 40);
   });
 
-  it("fold further where all moves differ, down to the hops, and never grow above 40", () => {
+  it("fall back to hops only if all upgrades differ, and never exceed 40", () => {
     const base = buildSnapshot(large);
     const nodes = base.nodes.map((node, index) => ({
       ...node,
@@ -183,7 +183,7 @@ describe("the lines of a large cluster", () => {
     );
   });
 
-  it("are cut at 40 in the end, and say so", () => {
+  it("are truncated at 40 with a count of the rest", () => {
     const change = {
       kind: "upgrade-kubernetes",
       from: "1.30.0",
@@ -211,7 +211,7 @@ describe("the lines of any plan", () => {
     .record({ talosVersion: requestedTalos, kubernetesVersion: requestedKubernetes })
     .map((request) => buildRequest(request));
 
-  it("are at most 40 of at most 150 bytes, hold no schematic in full, and stand for something pending", () => {
+  it("are at most 40 of at most 150 bytes, have no full schematic ID, and exist only if something is pending", () => {
     fc.assert(
       fc.property(snapshots, requests, (snapshot, request) => {
         const { lines, changes } = makePlan(snapshot, request).plan;

@@ -15,7 +15,7 @@ const snapshot = withNode(withNode(base, "demo-worker-1", lagging), "demo-worker
 const setting = { snapshot, request: buildRequest() };
 
 describe("describeDrift", () => {
-  it("names each node, then counts those that drift alike, then all", () => {
+  it("lists each node, then counts by kind of drift, then a total", () => {
     assert.deepEqual(describeDrift(setting, "nodes"), [
       "[demo-worker-1 10.5.1.2] lagging: Talos 1.11.6, most nodes run 1.12.0",
       "[demo-worker-2 10.5.1.3] lagging: Talos 1.11.6, most nodes run 1.12.0",
@@ -37,7 +37,7 @@ const request = buildRequest();
 const locked = withNode(buildSnapshot(), "demo-worker-2", { lock: "disk is being replaced" });
 
 describe("describeLocks", () => {
-  it("tells node, reason and what it stays at", () => {
+  it("shows the node, the reason and the version that it keeps", () => {
     assert.deepEqual(describeLocks({ snapshot: locked, request }, "nodes"), [
       "[demo-worker-2 10.5.1.3] locked: disk is being replaced, stays at Talos 1.12.0",
     ]);
@@ -54,7 +54,7 @@ describe("describeLocks", () => {
     assert.match(describeLocks({ snapshot: silent, request }, "nodes")[0] ?? "", /no reason given/);
   });
 
-  it("counts them where a plan is long, sorted by name where it is not", () => {
+  it("counts locks in a long plan and sorts them by name in a short one", () => {
     const two = withNode(locked, "demo-control-plane-3", { lock: "x" });
     const reversed = { ...two, nodes: [...two.nodes].reverse() };
     const lines = describeLocks({ snapshot: reversed, request }, "nodes");
@@ -65,7 +65,7 @@ describe("describeLocks", () => {
     ]);
   });
 
-  it("is silent about locks that hold nothing back", () => {
+  it("omits locks that block nothing", () => {
     const there = withNode(locked, "demo-worker-2", { lock: "x", talosVersion: "1.13.0" });
     assert.deepEqual(describeLocks({ snapshot: there, request }, "nodes"), []);
     const k8s = buildRequest({ talosVersion: undefined });
@@ -88,18 +88,18 @@ function driftOf(facts: Partial<Node>, schematicId?: string): string[] {
 }
 
 describe("findDrift", () => {
-  it("finds none among equals", () => {
+  it("finds none among identical nodes", () => {
     assert.deepEqual(driftOf({}), []);
   });
 
-  it("tells lagging and ahead of the others", () => {
+  it("reports lagging and ahead nodes", () => {
     assert.deepEqual(driftOf({ talosVersion: "1.11.6", kubeletVersion: "1.35.0" }), [
       "lagging: Talos 1.11.6, most nodes run 1.12.0",
       "ahead: kubelet 1.35.0, most nodes run 1.34.1",
     ]);
   });
 
-  it("tells a foreign image and a lost extension among the others", () => {
+  it("reports a foreign image and a lost extension", () => {
     assert.deepEqual(driftOf({ schematic: foreign, extensions: [] }), [
       "foreign image: schematic efefefefefef…, the other workers run schematic 376567988ad3…",
       "lost extension: iscsi-tools, on every other worker",
@@ -109,7 +109,7 @@ describe("findDrift", () => {
     ]);
   });
 
-  it("takes no image for drift where a schematic is requested", () => {
+  it("ignores image drift if a schematic is requested", () => {
     assert.deepEqual(driftOf({ schematic: foreign, extensions: [] }, foreign.id), []);
   });
 });
@@ -117,7 +117,7 @@ describe("findDrift", () => {
 const tools = [{ name: "iscsi-tools", version: "v0.2.0" }];
 
 describe("countPeers", () => {
-  it("takes for usual what more than half run", () => {
+  it("uses the version that more than half of the nodes run", () => {
     const two = withNode(buildSnapshot(), "demo-worker-1", { talosVersion: "1.11.0" });
     assert.equal(countPeers(two).talosVersion, "1.12.0");
     const even = withNode(buildSnapshot({ controlPlaneNodes: 1, workers: 1 }), "demo-worker-1", {
@@ -126,7 +126,7 @@ describe("countPeers", () => {
     assert.equal(countPeers(even).kubeletVersion, undefined);
   });
 
-  it("takes for usual among a role only what a single one lacks, of three or more", () => {
+  it("uses what all but one of at least three nodes of a role have", () => {
     const other = { schematic: undefined, extensions: [] };
     const base = buildSnapshot({ workers: 3, eachNode: { extensions: tools } });
     const one = countPeers(withNode(base, "demo-worker-1", other));
@@ -141,7 +141,7 @@ describe("countPeers", () => {
     );
   });
 
-  it("knows nothing of a role that no node has", () => {
+  it("has nothing for a role without nodes", () => {
     assert.deepEqual(countPeers(buildSnapshot({ workers: 0 })).extensions.get("worker"), []);
   });
 });

@@ -31,7 +31,7 @@ function nodes(controlPlane: number, workers: number): UpgradeNode[] {
 }
 
 describe("nodesDuration", () => {
-  it("takes control-plane nodes one at a time and workers as many at once as go", () => {
+  it("counts control-plane nodes one at a time and workers in parallel", () => {
     assert.equal(nodesDuration(nodes(3, 0), pace), 300);
     assert.equal(nodesDuration(nodes(0, 5), pace), 30);
     assert.equal(nodesDuration(nodes(1, 1), pace), 110);
@@ -40,7 +40,7 @@ describe("nodesDuration", () => {
 });
 
 describe("hopDuration", () => {
-  it("is that of its changes", () => {
+  it("is the sum of its changes", () => {
     const hop: Hop = { kind: "talos", from: "1", to: "2", reason: "", hazards: [], changes: [] };
     const kubernetes = { kind: "upgrade-kubernetes", from: "1", to: "2", prune: false } as const;
     assert.equal(hopDuration({ ...hop, changes: [kubernetes] }, pace), 1000);
@@ -49,7 +49,7 @@ describe("hopDuration", () => {
 });
 
 describe("approximately", () => {
-  it("tells minutes and hours, never nothing", () => {
+  it("formats minutes and hours, never zero", () => {
     const minute = 60_000;
     assert.deepEqual(
       [0, 20_000, 2 * minute, 89_000, 59.4 * minute, 60 * minute, 80 * minute].map(approximately),
@@ -59,7 +59,7 @@ describe("approximately", () => {
 });
 
 describe("the default durations", () => {
-  it("are those that are stated: 5 min for Kubernetes, 2 min a node", () => {
+  it("match the documentation: 5 min for Kubernetes, 2 min per node", () => {
     assert.deepEqual(Object.values(defaultDurations).map(approximately), [
       "~5 min",
       "~2 min",
@@ -72,8 +72,8 @@ const plansOf = (...sizes: readonly number[]) => ({
   hops: sizes.map((size) => ({ changes: Array.from({ length: size }) }) as unknown as Hop),
 });
 
-describe("followPlans", () => {
-  it("tells what is done of all hops, and the time that is left", () => {
+describe("progressFormatter", () => {
+  it("reports progress across all hops and the remaining time", () => {
     const tell = followPlans(({ hops }) => hops.length * 120_000);
     assert.equal(tell(plansOf(1, 5)), "0/6 done, ~4 min");
     assert.equal(tell(plansOf(5)), "1/6 done, ~2 min");
@@ -81,13 +81,13 @@ describe("followPlans", () => {
     assert.equal(tell(plansOf()), "6/6 done");
   });
 
-  it("goes on counting where an earlier run stopped", () => {
+  it("continues the count of an earlier run", () => {
     const tell = followPlans(() => 60_000, 2);
     assert.equal(tell(plansOf(3)), "2/5 done, ~1 min");
     assert.equal(tell(plansOf(2)), "3/5 done, ~1 min");
   });
 
-  it("counts nodes that join on the way", () => {
+  it("counts nodes that join during the run", () => {
     const tell = followPlans(() => 60_000);
     tell(plansOf(2));
     assert.equal(tell(plansOf(1)), "1/2 done, ~1 min");
@@ -98,7 +98,7 @@ describe("followPlans", () => {
 const snapshot = buildSnapshot({ workers: 4 });
 
 describe("paceOf", () => {
-  it("lets as many workers go at once as asked for, and leaves one up", () => {
+  it("uses the requested worker concurrency, but leaves one worker up", () => {
     const atOnce = (workersParallel: Parameters<typeof buildRequest>[0]) =>
       paceOf({ snapshot, request: buildRequest(workersParallel) }).workersAtOnce;
     assert.equal(atOnce({}), 1);
@@ -110,7 +110,7 @@ describe("paceOf", () => {
 });
 
 describe("planDuration", () => {
-  it("adds what each hop is expected to take, by what was measured where that is known", () => {
+  it("sums the hops, using measured durations if available", () => {
     const request = buildRequest();
     const { plan } = makePlan(snapshot, request);
     const minute = 60_000;
@@ -122,7 +122,7 @@ describe("planDuration", () => {
     );
   });
 
-  it("adds the time in which the first nodes are watched", () => {
+  it("adds the soak time", () => {
     const soakMs = 10 * 60_000;
     const added = (workers: number, workerGroups: readonly string[] = []) => {
       const cluster = buildSnapshot({ workers });
@@ -135,7 +135,7 @@ describe("planDuration", () => {
     assert.deepEqual([added(0), added(1), added(4), added(4, ["zone=a"])], [1, 0, 1, 3]);
   });
 
-  it("is nothing where nothing is to be done", () => {
+  it("is zero for an empty plan", () => {
     assert.equal(planDuration({ hops: [] }, { snapshot, request: buildRequest() }), 0);
   });
 });

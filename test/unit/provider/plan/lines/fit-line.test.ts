@@ -11,7 +11,7 @@ import {
 const longest = 150;
 
 describe("fitLine", () => {
-  it("keeps what fits, and cuts the rest to the bytes that the engine shows", () => {
+  it("keeps a short line and truncates a long one to Pulumi's limit", () => {
     fc.assert(
       fc.property(fc.string({ unit: "binary", maxLength: 300 }), (text) => {
         const line = fitLine(text);
@@ -33,24 +33,24 @@ describe("fitClauses", () => {
     RegExp,
     readonly string[],
   ])[] = [
-    ["puts all between that fit", "Talos", ["why", "note"], /^Talos \(why; note\), ~2 min$/, []],
+    ["includes all clauses that fit", "Talos", ["why", "note"], /^Talos \(why; note\), ~2 min$/, []],
     [
-      "gives back the others",
+      "returns the remaining clauses",
       "Talos 1.13.0",
       ["why", long],
       /^Talos 1.13.0 \(why\), ~2 min$/,
       [long],
     ],
-    ["needs no clause", "Talos", [], /^Talos, ~2 min$/, []],
+    ["works without clauses", "Talos", [], /^Talos, ~2 min$/, []],
     [
-      "shortens the first, not what stands about it",
+      "truncates the first clause, not the surrounding text",
       "Talos",
       ["why ".repeat(60), "note"],
       /^Talos \(why why .*…\), ~2 min$/,
       ["note"],
     ],
     [
-      "leaves it out where little of it would stay",
+      "omits a clause if too little of it would remain",
       full,
       ["a long reason"],
       /^b+, ~2 min$/,
@@ -68,7 +68,7 @@ describe("fitClauses", () => {
 });
 
 describe("fitReason", () => {
-  it("makes one line of another's text, and keeps its own end", () => {
+  it("collapses user text to one line and keeps the suffix", () => {
     assert.equal(
       fitReason("locked: ", "first\n\u001b[31m second ", ", stays"),
       "locked: first [31m second, stays",
@@ -79,7 +79,7 @@ describe("fitReason", () => {
 });
 
 describe("names of nodes in lines", () => {
-  it("stand with their address, and shortened where they would fill the line", () => {
+  it("include the address and are truncated if too long", () => {
     assert.equal(nodeLabel("cp-2", "10.0.0.3"), "[cp-2 10.0.0.3]");
     assert.equal(nodeLabel("n".repeat(253), "10.0.0.3"), `[${"n".repeat(59)}… 10.0.0.3]`);
   });

@@ -24,12 +24,12 @@ const vanilla = (version: string) =>
   `factory.talos.dev/metal-installer/${vanillaSchematicId}:v${version}`;
 
 describe("imageChanges", () => {
-  it("tells nothing where only the version changes", () => {
+  it("reports nothing if only the version changes", () => {
     const found = imageChanges([hop({ "demo-worker-1": vanilla("1.13.0") })], buildSnapshot());
     assert.deepEqual(found, [[]]);
   });
 
-  it("tells another schematic once, with the hop that brings it", () => {
+  it("reports a new schematic once, on the hop that installs it", () => {
     const image = (version: string) => `factory.talos.dev/metal-installer/${other}:v${version}`;
     const images = (version: string) =>
       hop({ "demo-worker-1": image(version), "demo-worker-2": image(version) });
@@ -44,7 +44,7 @@ describe("imageChanges", () => {
     ]);
   });
 
-  it("tells another family, with where it came from", () => {
+  it("reports a new image family along with the old one", () => {
     const plain = withNode(buildSnapshot(), "demo-worker-1", {
       schematic: undefined,
       install: { ...install, image: "ghcr.io/siderolabs/installer:v1.13.0" },
@@ -59,7 +59,7 @@ describe("imageChanges", () => {
     ]);
   });
 
-  it("compares schematics alone where nothing tells the family that runs", () => {
+  it("compares only schematics if the running family is unknown", () => {
     const untold = withNode(buildSnapshot(), "demo-worker-1", {
       schematic: { id: other, factory: undefined },
     });
@@ -98,7 +98,7 @@ describe("extensionChanges", () => {
   };
   const tools = [{ name: "iscsi-tools", version: "v0.2.0" }];
 
-  it("tells what comes and goes, with a node's first image only", () => {
+  it("reports added and removed extensions on a node's first hop only", () => {
     const base = buildSnapshot({ eachNode: { extensions: tools } });
     const snapshot = withNode(base, "demo-worker-2", {
       extensions: [{ name: "zfs", version: "v2" }],
@@ -112,7 +112,7 @@ describe("extensionChanges", () => {
     ]);
   });
 
-  it("says nothing of nodes that run it, and where the schematic is not told", () => {
+  it("reports nothing for nodes that already run the schematic, or if its contents are unknown", () => {
     const running = buildSnapshot({ eachNode: { schematic: { id: schematic.id, factory: "" } } });
     assert.deepEqual(extensionChanges([hop], running, buildRequest({ schematic })), [[]]);
     const byId = buildRequest({ schematicId: schematic.id });

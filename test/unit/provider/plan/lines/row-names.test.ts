@@ -8,7 +8,7 @@ const change = (node: string, from: string, to: string): UpgradeNode => ({
 });
 
 describe("rowNames", () => {
-  it("name each node once, with the version that it gets in the end", () => {
+  it("name each node once, with its final version", () => {
     const changes = [
       change("w-1", "1.12.0", "1.13.0"),
       change("w-2", "1.13.0", "1.13.0"),
@@ -37,7 +37,7 @@ describe("rowNames", () => {
       );
     });
 
-  it("are none where a terminal has no lines for them", () => {
+  it("are empty if they would not fit on a terminal", () => {
     const nodes = Array.from({ length: 31 }, (_, index) => `w-${index}`);
     const changes = nodes.map((node) => change(node, "1.12.0", "1.13.0"));
     assert.equal(rowNames({ changes }).size, 0);

@@ -18,7 +18,7 @@ const accepted: Readonly<Record<number, readonly [number, number]>> = {
   14: [32, 37],
 };
 
-/** The newest patches, on which hops land that only pass through. */
+/** The newest patches, which are the targets of intermediate hops. */
 const newestTalos: Readonly<Record<number, number>> = {
   8: 4,
   9: 6,
@@ -83,7 +83,7 @@ function pairs(patches: { talos: (minor: number) => number; kubernetes: number }
   );
 }
 
-/** Every pair one move away that is on the way up to the request. */
+/** Every pair that is one move away, in the direction of the request. */
 function neighbours(pair: Pair, request: Pair): Pair[] {
   const [talosMinor, talosPatch] = pair.talos;
   const [kubernetesMinor] = pair.kubernetes;
@@ -108,7 +108,7 @@ function neighbours(pair: Pair, request: Pair): Pair[] {
   return [...talos, ...kubernetes].filter(isSupported);
 }
 
-/** The number of hops of the shortest way; undefined where none leads there. */
+/** The number of hops of the shortest path, or undefined if there is none. */
 function distance(start: Pair, request: Pair): number | undefined {
   const seen = new Set([keyOf(start)]);
   let ring = [start];
@@ -151,7 +151,7 @@ function after(pair: Pair, { kind, to }: PathHop): Pair {
   return { ...pair, [kind]: readVersion(to) };
 }
 
-/** The states in which a hop can be left: node by node for Talos, component by component for Kubernetes. */
+/** The states in which a hop can be interrupted: after each node for Talos, after each component for Kubernetes. */
 function halfDone(pair: Pair, hop: PathHop): readonly PathNode[][] {
   const before = nodesAt(pair);
   if (hop.kind === "talos")
@@ -188,7 +188,7 @@ describe("every ordered pair of supported states, Talos 1.8 to 1.14", function (
           const next = after(pair, hop);
           const isNeighbour = neighbours(pair, request).some((one) => keyOf(one) === keyOf(next));
           assert.ok(isNeighbour, `${title}: ${hop.to} does not follow in ${shorten(path.hops)}`);
-          // Kubernetes first: where Talos moves, no shortest way would have moved Kubernetes.
+          // Kubernetes first: if Talos moves, no shortest path starts with Kubernetes.
           const isEarly =
             hop.kind === "talos" &&
             neighbours(pair, request)
@@ -203,7 +203,7 @@ describe("every ordered pair of supported states, Talos 1.8 to 1.14", function (
     assert.ok(reached > 400, `${String(reached)} ways`);
   });
 
-  it("gives the rest of the way from each state on it, also when a hop was left half done", () => {
+  it("yields the rest of the path from each state on it, including partly completed hops", () => {
     for (const request of requests) {
       const known = new Set<string>();
       for (const start of starts) {

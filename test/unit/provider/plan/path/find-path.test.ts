@@ -97,7 +97,7 @@ describe("findPath", () => {
     });
   }
 
-  it("says why each hop comes when it comes", () => {
+  it("gives the reason for each hop", () => {
     const request = buildRequest(buildNodes("1.10.2", "1.32.4"), "1.11.6/1.34.1");
     assert.deepEqual(
       findPath(request, fixedMatrix).hops.map(
@@ -112,7 +112,7 @@ describe("findPath", () => {
     );
   });
 
-  it("passes no pre-release", () => {
+  it("never uses a pre-release as an intermediate hop", () => {
     const future = extendMatrix(fixedMatrix, {
       talos: [
         {
@@ -136,7 +136,7 @@ describe("findPath", () => {
     );
   });
 
-  it("goes the longest way with 500 nodes as with five", () => {
+  it("finds the longest path for 500 nodes as it does for five", () => {
     const hops = (workers: number) =>
       findPath(
         buildRequest(buildNodes("1.8.0", "1.26.3", { workers }), "1.14.4/1.37.2"),
@@ -190,7 +190,7 @@ const requests: fc.Arbitrary<PathRequest> = fc
   });
 
 /**
- * What the nodes run after a hop. The last hop, and one to the newest patch of a minor, takes along every requested node
+ * What the nodes run after a hop. The last hop, and one to the newest patch of a minor, includes every requested node
  * below it; any other hop only those of older minors.
  */
 function walk(
@@ -237,7 +237,7 @@ function states(
 }
 
 describe("paths of mixed clusters", function () {
-  it("never get farther from the matrix, and end inside and at the request", () => {
+  it("never move further from the support matrix, and end within it at the request", () => {
     let travelled = 0;
     fc.assert(
       fc.property(requests, (request) => {
@@ -261,7 +261,7 @@ describe("paths of mixed clusters", function () {
     assert.ok(travelled > 10, `${String(travelled)} ways`);
   });
 
-  it("lower nothing that is not allowed to be lowered, and skip nothing that is not allowed to be skipped", () => {
+  it("downgrade or skip a minor only if that is allowed", () => {
     fc.assert(
       fc.property(requests, (request) => {
         for (const { hop, before, after } of states(request)) {
@@ -288,7 +288,7 @@ describe("paths of mixed clusters", function () {
     );
   });
 
-  it("do not depend on the order of the nodes, and are empty once walked", () => {
+  it("do not depend on node order, and are empty once applied", () => {
     fc.assert(
       fc.property(requests, (request) => {
         const path = findPath(request, fixedMatrix);
@@ -305,7 +305,7 @@ describe("paths of mixed clusters", function () {
     );
   });
 
-  it("are the rest of the way from each state on it", () => {
+  it("yield the rest of the path from each state on it", () => {
     fc.assert(
       fc.property(requests, (request) => {
         const stages = states(request);
@@ -318,7 +318,7 @@ describe("paths of mixed clusters", function () {
     );
   });
 
-  it("tell in each refusal what to do next, in whole sentences", () => {
+  it("have refusals that say what to do next, in complete sentences", () => {
     fc.assert(
       fc.property(requests, (request) => {
         const path = findPath(request, fixedMatrix);
@@ -345,13 +345,13 @@ describe("unknownRefusals", () => {
   const runs = "The cluster runs it, so no path from there is known.";
   const cases = [
     [
-      "has nothing against known minors with any patch",
+      "accepts any patch of a known minor",
       buildNodes("1.12.99", "1.34.99"),
       "1.15.0-alpha.0/1.38.0-alpha.0",
       [],
     ],
     [
-      "tells of both requested versions at once, with the nearest pair",
+      "reports both requested versions, with the nearest pair",
       buildNodes("1.13.4", "1.35.4"),
       "1.16.0/1.99.1",
       [
@@ -364,7 +364,7 @@ describe("unknownRefusals", () => {
       ],
     ],
     [
-      "tells of running versions, from which no way is known",
+      "reports running versions from which no path is known",
       buildNodes("1.6.4", "1.24.4"),
       "1.13.0/1.36.1",
       [

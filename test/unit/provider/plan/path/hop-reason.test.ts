@@ -34,7 +34,7 @@ const rows = rowsOf(`
 
 describe("the reason of a hop", () => {
   for (const [runs = "", to = "", allow = "", ...reasons] of rows) {
-    it(`tells why: ${runs} → ${to}`, () => {
+    it(`is given for ${runs} → ${to}`, () => {
       const found = hops(readRequest(clusters[runs] ?? runs, to, allow));
       assert.deepEqual(
         found.map(({ reason }) => reason),
@@ -50,7 +50,7 @@ describe("the reason of a hop", () => {
     ["writes-meta", "1.13.9", "1.13.10", "1.13.11", /refuse writes through the API to META/],
   ];
   for (const [trait, before, first, next, note] of edges) {
-    it(`notes an edge only for nodes with ${trait}, and only where they cross it`, () => {
+    it(`notes an edge only for nodes with ${trait} that cross it`, () => {
       const last = (from: string, to: string, traits: readonly NodeTrait[]): string => {
         const kubernetes = trait === "install-extensions" ? "1.30.4" : "1.34.1";
         return (
@@ -67,7 +67,7 @@ describe("the reason of a hop", () => {
 });
 
 describe("hopsOf", () => {
-  it("starts each hop at the lowest version of what moves", () => {
+  it("starts each hop at the lowest version that it upgrades", () => {
     const nodes = [
       buildNode({ talos: "1.12.3", kubernetes: ["1.34.4", "1.34.1"] }),
       buildNode({ talos: "1.12.1", kubernetes: ["1.34.2"] }),

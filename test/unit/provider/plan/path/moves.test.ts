@@ -21,7 +21,7 @@ const clusters: Readonly<Record<string, readonly PathNode[]>> = {
   "one etcd": buildNodes("1.13.10", "1.34.1", { controlPlane: 1 }),
 };
 
-// Talos/Kubernetes that run and that are requested, hazards, and where moves go with the hazards that they have.
+// Running and requested Talos/Kubernetes, allowed hazards, and the move targets with their hazards.
 const ofKubernetes = rowsOf(`
   none if Kubernetes is not requested         | 1.12.0/1.34.1    | 1.13.0/-      | |
   none if it is reached                       | 1.12.0/1.34.1    | 1.13.0/1.34.1 | |
@@ -71,8 +71,8 @@ for (const [kind, movesOf, rows] of [
   });
 }
 
-describe("a move of Talos", () => {
-  it("takes every requested node below along, and counts a reboot for each", () => {
+describe("a Talos move", () => {
+  it("includes every requested node below the target, and counts a reboot for each", () => {
     const nodes = [
       ...buildNodes("1.12.0", "1.34.1"),
       buildNode({ talos: "1.13.3", waitsForImage: true }),
@@ -96,7 +96,7 @@ describe("a move of Talos", () => {
     );
   });
 
-  it("leaves nodes that have come as far as its minor where they are, on the way", () => {
+  it("skips nodes that already run the minor of an intermediate hop", () => {
     const nodes = [buildNode({ talos: "1.11.6" }), buildNode({ talos: "1.12.0" })];
     const { space, start } = settingOf(readRequest(nodes, "1.13.3/-"));
     const [first] = talosMoves(start, space).filter(({ to }) => to.version === "1.12.11");
@@ -107,8 +107,8 @@ describe("a move of Talos", () => {
   });
 });
 
-describe("the costs of a way", () => {
-  it("weigh bad edges before reboots, and reboots before moves of Kubernetes", () => {
+describe("path costs", () => {
+  it("rank bad edges before reboots, and reboots before Kubernetes moves", () => {
     const badEdge = { ...noCost, badEdges: 1 };
     const reboots = { ...noCost, reboots: 500 };
     const moves = { ...noCost, kubernetesMoves: 40 };
@@ -117,7 +117,7 @@ describe("the costs of a way", () => {
     assert.equal(compareCosts(reboots, { ...reboots }), 0);
   });
 
-  it("add up part by part", () => {
+  it("add up field by field", () => {
     const [one, ten] = [1, 10].map((by) => ({
       badEdges: by,
       reboots: 2 * by,

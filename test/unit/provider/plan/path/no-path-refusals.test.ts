@@ -12,7 +12,7 @@ const clusters: Readonly<Record<string, readonly PathNode[]>> = {
   "torn kubelets": [buildNode(), buildNode({ role: "worker", kubernetes: ["1.30.1"] })],
 };
 
-// Talos/Kubernetes that run and that are requested; the code with the hazard that lifts it; the end of the message.
+// Running and requested Talos/Kubernetes; the code with the hazard that overrides it; the end of the message.
 const rows = rowsOf(`
   a withdrawn release (siderolabs/talos#13350) | 1.12.5/1.35.3 | 1.13.1/1.35.3 | | TALOS_RELEASE_BAD: | Talos 1.13.1 was withdrawn. Use a later patch of 1.13. Write talosVersion: "1.13.10" and kubernetesVersion: "1.35.3", the nearest that works (pulumi config set talosVersion 1.13.10).
   a release that stops the scheduler below 1.36 | 1.12.5/1.35.3 | 1.13.2/1.36.3 | | TALOS_RELEASE_BAD: | so no pod is scheduled any more. Use a later patch of 1.13. Write talosVersion: "1.13.10" and kubernetesVersion: "1.36.3", the nearest that works (pulumi config set talosVersion 1.13.10).
@@ -24,7 +24,7 @@ const rows = rowsOf(`
   kubelets farther apart than they may lag | torn kubelets | 1.12.0/1.34.1 | | NO_SUPPORTED_PATH: | From Talos 1.12.0 with Kubernetes 1.30.1 and 1.34.1 to Talos 1.12.0 with Kubernetes 1.34.1: the Kubernetes versions of the nodes are farther apart than a kubelet may be from its API server. Write closer versions.
 `);
 
-describe("noWayRefusals", () => {
+describe("noPathRefusals", () => {
   for (const [title = "", runs = "", to = "", allow = "", codes, ending = ""] of rows) {
     it(`${title}: ${runs} → ${to}`, () => {
       const request = readRequest(clusters[runs] ?? runs, to, allow);
@@ -35,7 +35,7 @@ describe("noWayRefusals", () => {
     });
   }
 
-  it("shows the way that a hazard would open", () => {
+  it("includes the path that a hazard would enable", () => {
     const setting = settingOf(readRequest("1.12.5/1.29.3", "1.12.6/1.30.1"));
     assert.equal(shorten(noWayRefusals(setting).hops), "t1.11.6 k1.30.1 t1.12.6");
   });

@@ -11,7 +11,7 @@ import {
 } from "../../../../../provider/plan/path/search-space";
 import type { RequestSetting } from "../../../../../provider/plan/path/request-refusals";
 
-/** A requested control-plane node with Talos 1.12.0 and Kubernetes 1.34.1, or what is given. */
+/** Defaults to a requested control-plane node with Talos 1.12.0 and Kubernetes 1.34.1. */
 export function buildNode(parts: Partial<PathNode> = {}): PathNode {
   return {
     role: "controlplane",
@@ -24,7 +24,7 @@ export function buildNode(parts: Partial<PathNode> = {}): PathNode {
   };
 }
 
-/** Control-plane nodes and workers that run the same. */
+/** Control-plane nodes and workers with the same versions. */
 export function buildNodes(
   talos: Version,
   kubernetes: Version,
@@ -43,7 +43,7 @@ interface NodeCounts {
   readonly workers?: number;
 }
 
-/** `1.13.0/1.36.1`; a dash moves nothing: `1.13.0/-`. */
+/** Parses `1.13.0/1.36.1`. A dash leaves a version unset: `1.13.0/-`. */
 export function buildRequest(
   nodes: readonly PathNode[],
   to: string,
@@ -58,7 +58,7 @@ export function buildRequest(
   };
 }
 
-/** `t1.13.0 k1.36.1`: what moves and where to. */
+/** `t1.13.0 k1.36.1`: the component and target of each hop. */
 export function shorten(hops: readonly Pick<PathHop, "kind" | "to">[]): string {
   return hops.map(({ kind, to }) => `${kind === "talos" ? "t" : "k"}${to}`).join(" ");
 }
@@ -69,7 +69,7 @@ export function summarize(path: Path): string {
   return `refused: ${path.refusals.map(({ code }) => code).join(" ")}`;
 }
 
-/** A request with what the planner reads of it before it seeks a way. */
+/** A request with its search space and start state. */
 export function settingOf(request: PathRequest): RequestSetting {
   const space = buildSearchSpace(request, fixedMatrix);
   return { request, matrix: fixedMatrix, space, start: stateOf(request.nodes, space) };

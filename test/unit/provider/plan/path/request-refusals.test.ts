@@ -11,7 +11,7 @@ const clusters: Readonly<Record<string, readonly PathNode[]>> = {
   "older excluded": [...buildNodes("1.12.5", "1.34.3"), ...excluded("1.11.0", "1.34.3")],
 };
 
-// Talos/Kubernetes that run and that are requested; codes with the hazard that lifts them; the end of the first message.
+// Running and requested Talos/Kubernetes; codes with the hazard that overrides them; the end of the first message.
 const rows = rowsOf(`
   a request upward that fits | 1.12.0/1.34.1 | 1.13.0/1.36.1 | | |
   a lower Talos      | 1.13.4/1.35.4 | 1.12.0/1.35.4 | skip-talos-minor | TALOS_DOWNGRADE:downgrade | talosVersion 1.12.0 is older than 1.13.4, which runs on 5 nodes. Write talosVersion: "1.13.4" or a newer version (pulumi config set talosVersion 1.13.4). To downgrade anyway, write: allow: ["skip-talos-minor", "downgrade"] in the program, or run: pulumi config set allow '["skip-talos-minor","downgrade"]'

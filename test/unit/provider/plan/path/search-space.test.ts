@@ -13,13 +13,13 @@ import {
 } from "../../../../../provider/plan/path/search-space";
 import { buildNode, buildNodes, buildRequest, settingOf } from "./path-builder";
 
-describe("layGround", () => {
+describe("buildSearchSpace", () => {
   const space = buildSearchSpace(
     buildRequest(buildNodes("1.12.20", "1.34.1"), "1.13.4/1.36.1"),
     fixedMatrix,
   );
 
-  it("stops at the requested version in its minor, else at the newest patch, and at no pre-release", () => {
+  it("stops at the requested version in its minor, otherwise at the newest stable patch", () => {
     assert.deepEqual(
       space.talosStops.map(({ version }) => version),
       ["1.8.4", "1.9.6", "1.10.9", "1.11.6", "1.12.11", "1.13.4", "1.14.4"],
@@ -28,14 +28,14 @@ describe("layGround", () => {
     assert.equal(space.kubernetesStops.get(38), undefined);
   });
 
-  it("ranks what runs, is requested, or is stopped at by version", () => {
+  it("ranks running, requested and intermediate versions in order", () => {
     const rank = (version: string) => space.talos.get(version)?.rank ?? NaN;
     assert.ok(rank("1.12.11") < rank("1.12.20"));
     assert.ok(rank("1.12.20") < rank("1.13.4"));
     assert.equal(space.talos.get("1.12.20")?.minor, 12);
   });
 
-  it("tells which edges a node goes", () => {
+  it("determines which edges a node takes", () => {
     const [kubernetes] = [...space.kubernetes.values()].filter(
       ({ version }) => version === "1.34.1",
     );
@@ -62,7 +62,7 @@ describe("the state of a cluster", () => {
   ];
   const { space, start } = settingOf(buildRequest(nodes, "1.13.0/1.34.2"));
 
-  it("puts nodes together that are alike and lists what runs in ascending order", () => {
+  it("groups identical nodes and lists the running versions in ascending order", () => {
     assert.deepEqual(
       start.groups.map(({ role, count }) => [role, count]),
       [
@@ -81,12 +81,12 @@ describe("the state of a cluster", () => {
     );
   });
 
-  it("has the same key however the nodes are listed, and another with another number of nodes", () => {
+  it("has a key that depends on the node count but not on node order", () => {
     assert.equal(stateOf([...nodes].reverse(), space).key, start.key);
     assert.notEqual(stateOf(nodes.slice(1), space).key, start.key);
   });
 
-  it("merges groups that become alike", () => {
+  it("merges groups that become identical", () => {
     const to = space.talos.get("1.13.0");
     const kubernetes = space.kubernetes.get("1.34.2");
     assert.ok(to && kubernetes);
@@ -141,8 +141,8 @@ describe("violationOf", () => {
   });
 });
 
-describe("what a Talos asks of Kubernetes", () => {
-  it("accepts its range, ends included", () => {
+describe("Talos' requirements for Kubernetes", () => {
+  it("accepts its range, inclusive", () => {
     const { group } = read(buildNodes("1.12.0", "1.30.1"));
     const [kubernetes] = group.kubernetes;
     assert.ok(kubernetes);
@@ -150,7 +150,7 @@ describe("what a Talos asks of Kubernetes", () => {
     assert.deepEqual([acceptsOwn(stop(12), group), acceptsOwn(stop(13), group)], [true, false]);
   });
 
-  it("takes a configuration up to 1.10 in any case, and from 1.11 on only with images in its range", () => {
+  it("accepts any configuration up to 1.10, and since 1.11 only images in its range", () => {
     assert.equal(takesConfiguration(read(buildNodes("1.10.9", "1.27.1")).group), true);
     assert.equal(takesConfiguration(read(buildNodes("1.11.0", "1.28.1")).group), false);
     assert.equal(takesConfiguration(read(buildNodes("1.11.0", "1.29.1")).group), true);

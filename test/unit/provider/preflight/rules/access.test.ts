@@ -34,7 +34,7 @@ describe("rule expiring-certificates", () => {
     ]);
   });
 
-  it("blocks where the upgrade would outlast it", () => {
+  it("blocks if the certificate expires during the upgrade", () => {
     assert.deepEqual(found(hourMs), [
       [
         "blocker",
@@ -47,7 +47,7 @@ describe("rule expiring-certificates", () => {
     ]);
   });
 
-  it("judges the kubeconfig alike where its end is known", () => {
+  it("checks the kubeconfig too if its expiry is known", () => {
     const facts = buildFacts({ kubeconfigExpiresAt: now - 1, estimatedMs: undefined });
     assert.deepEqual(
       expiringCertificates(facts).map(({ severity, message }) => [severity, message]),
@@ -62,7 +62,7 @@ describe("rule weak-role", () => {
     return weakRole(buildFacts({ access })).map(({ message }) => message);
   }
 
-  it("asks for os:admin", () => {
+  it("requires os:admin", () => {
     assert.deepEqual(found("os:reader", "os:admin"), []);
     assert.deepEqual(found("os:operator", "os:etcd:backup"), [
       "The talosconfig has os:operator, os:etcd:backup, which may not upgrade nodes. The upgrade needs os:admin.",
@@ -70,7 +70,7 @@ describe("rule weak-role", () => {
     assert.match(found()[0] ?? "", /^The talosconfig has no role, /);
   });
 
-  it("says nothing where the certificate could not be read", () => {
+  it("reports nothing if the certificate could not be read", () => {
     assert.deepEqual(weakRole(buildFacts({ access: undefined })), []);
   });
 });
@@ -83,7 +83,7 @@ const leases = {
 const patch = { group: "", resource: "nodes", namespace: "", verb: "patch" };
 
 describe("rule missing-permissions", () => {
-  it("finds nothing where all is permitted", () => {
+  it("reports nothing if all calls are permitted", () => {
     assert.deepEqual(missingPermissions({ denied: [] }), []);
   });
 
@@ -117,22 +117,22 @@ describe("rule own-node", () => {
   assert.ok(pod);
   const { namespace, name, uid, node } = pod;
 
-  it("forbids to drain the node on which this run lives", () => {
+  it("blocks draining the node that hosts this run", () => {
     assert.deepEqual(found({ namespace, name, uid }), [["blocker", node]]);
   });
 
-  it("says nothing of a pod of another cluster, though it is called alike", () => {
+  it("ignores a pod with the same name in another cluster", () => {
     assert.deepEqual(found({ namespace, name, uid: "another" }), []);
     assert.deepEqual(found(undefined), []);
   });
 
-  it("says nothing while the node stays up", () => {
+  it("reports nothing if the node is not rebooted", () => {
     const { plan } = buildFacts();
     const changes = plan.changes.filter((change) => !("node" in change) || change.node !== node);
     assert.deepEqual(found({ namespace, name, uid }, { plan: { ...plan, changes } }), []);
   });
 
-  it("warns where it cannot be known", () => {
+  it("warns if the pod cannot be identified", () => {
     const unknown = [["warning", undefined]];
     assert.deepEqual(found({ namespace, name, uid }, { pods: undefined }), unknown);
     assert.deepEqual(found({ namespace, name, uid: undefined }), unknown);

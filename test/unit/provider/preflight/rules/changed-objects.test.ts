@@ -27,13 +27,13 @@ describe("changed objects", () => {
   }
 
   describe("rule changed-objects", () => {
-    it("tells fields, not values, of what somebody else wrote", () => {
+    it("lists the fields that another manager wrote, without values", () => {
       assert.deepEqual(found(scaledBy("kubectl")), [
         "Deployment kube-system/coredns differs from what Talos sets. upgrade-k8s resets 1 field: spec.replicas.",
       ]);
     });
 
-    it("never says that a field which cannot be changed is reset", () => {
+    it("does not claim that an immutable field is reset", () => {
       const refusal = "spec.selector: field is immutable";
       const pair = { manifest: coreDns, live: scaledBy("kubectl"), refusal };
       const findings = changedObjects(buildFacts({ manifests: [pair] }));
@@ -63,11 +63,11 @@ describe("changed objects", () => {
       );
     });
 
-    it("says nothing of what an older Talos wrote", () => {
+    it("ignores fields that an older Talos wrote", () => {
       assert.deepEqual(found(scaledBy("talos")), []);
     });
 
-    it("says nothing of an object that is gone: Talos itself creates it again", () => {
+    it("ignores a deleted object, which Talos recreates", () => {
       assert.deepEqual(found(undefined), []);
     });
   });
@@ -91,13 +91,13 @@ describe("changed objects", () => {
     return { metadata: { managedFields } };
   }
 
-  describe("owners of fields", () => {
-    it("are found behind entries of lists", () => {
+  describe("field managers", () => {
+    it("are found inside list entries", () => {
       assert.equal(wasWrittenByTalos(ownedBy(["talos", containers]), image), true);
       assert.equal(wasWrittenByTalos(ownedBy(["kubectl-edit", containers]), image), false);
     });
 
-    it("own all below where their set of fields ends", () => {
+    it("own everything below the end of their field set", () => {
       const args = [...image.slice(0, -1), "args", "0"];
       assert.equal(wasWrittenByTalos(ownedBy(["helm", containers]), args), false);
     });
@@ -107,7 +107,7 @@ describe("changed objects", () => {
       assert.equal(wasWrittenByTalos(live, image), false);
     });
 
-    it("own nothing beside their own fields", () => {
+    it("own no sibling fields", () => {
       const live = ownedBy(
         ["talosctl", containers],
         ["kubectl", { "f:spec": { "f:replicas": {} } }],
@@ -116,7 +116,7 @@ describe("changed objects", () => {
       assert.equal(wasWrittenByTalos(live, ["spec", "replicas"]), false);
     });
 
-    it("are somebody else where the object does not tell", () => {
+    it("are assumed not to be Talos if the object has no managed fields", () => {
       assert.equal(wasWrittenByTalos({ metadata: {} }, image), false);
       assert.equal(wasWrittenByTalos({}, image), false);
     });
@@ -135,7 +135,7 @@ describe("changed objects", () => {
       shape: "a",
     };
 
-    it("blocks where Omni has its link or its labels, and counts each node once", () => {
+    it("blocks on Omni's SideroLink or labels, and counts each node once", () => {
       const snapshot = withNode(buildSnapshot(), "demo-worker-1", { configuration });
       const labels = { "omni.sidero.dev/cluster": "demo" };
       const capacities = [buildCapacity("demo-worker-1", { labels })];
@@ -146,7 +146,7 @@ describe("changed objects", () => {
       assert.deepEqual(found({ capacities }), [["managed-by-omni", "blocker"]]);
     });
 
-    it("blocks where tuppr runs, and warns where only its definitions are there", () => {
+    it("blocks if tuppr runs, and warns if only its CRDs exist", () => {
       const customResources = ["talosupgrades.tuppr.home-operations.com"];
       const pods = [buildPlacedPod("tuppr-1", { images: ["ghcr.io/home-operations/tuppr:0.5.0"] })];
       assert.deepEqual(found({ customResources, pods }), [["managed-by-tuppr", "blocker"]]);
@@ -154,7 +154,7 @@ describe("changed objects", () => {
       assert.deepEqual(found({ pods }), []);
     });
 
-    it("blocks where Nodes belong to Cluster API, and notes a cluster that manages others", () => {
+    it("blocks if Cluster API owns Nodes, and notes a management cluster", () => {
       const customResources = ["clusters.cluster.x-k8s.io", "machines.cluster.x-k8s.io"];
       const annotations = { "cluster.x-k8s.io/machine": "demo-1" };
       const capacities = [buildCapacity("demo-worker-1", { annotations })];
@@ -172,7 +172,7 @@ describe("object differences", () => {
   }
 
   describe("differences of objects", () => {
-    it("are none between an object and itself with more fields", () => {
+    it("are empty if the live object only has additional fields", () => {
       const live = {
         ...coreDns.object,
         metadata: {
@@ -195,7 +195,7 @@ describe("object differences", () => {
       ]);
     });
 
-    it("are told once for a list without names", () => {
+    it("are reported once for a list without names", () => {
       assert.deepEqual(found({ spec: { args: ["a", "b"] } }, { spec: { args: ["x", "y"] } }), [
         "spec.args",
       ]);
@@ -204,7 +204,7 @@ describe("object differences", () => {
       ]);
     });
 
-    it("do not count what the API server writes in its own way", () => {
+    it("ignore normalization by the API server", () => {
       const resources = (cpu: unknown) => ({ spec: { resources: { requests: { cpu } } } });
       assert.deepEqual(found(resources("1000m"), resources("1")), []);
       assert.deepEqual(found(resources("100m"), resources("200m")), [
@@ -218,7 +218,7 @@ describe("object differences", () => {
       ]);
     });
 
-    it("do not count the version of kube-proxy, but its registry", () => {
+    it("ignore the version of kube-proxy, but not its registry", () => {
       const image = (reference: string) => ({ spec: { image: reference } });
       const old = image("registry.k8s.io/kube-proxy:v1.34.1");
       assert.deepEqual(found(image("registry.k8s.io/kube-proxy:v1.35.1"), old), []);
@@ -234,11 +234,11 @@ describe("object differences", () => {
       assert.deepEqual(found(secret("a"), secret("b")), []);
     });
 
-    it("find a field that is gone", () => {
+    it("include a removed field", () => {
       assert.deepEqual(found({ data: { Corefile: ".:53" } }, {}), ["data.Corefile"]);
     });
 
-    it("are none of any value with itself", () => {
+    it("are empty between any value and itself", () => {
       fc.assert(
         fc.property(fc.dictionary(fc.string(), fc.jsonValue()), (fields) => {
           assert.deepEqual(differencesOf({ spec: fields }, { spec: fields }), []);
@@ -258,7 +258,7 @@ describe("object differences", () => {
       for (const [left, right] of pairs) assert.equal(isSameQuantity(left, right), true);
     });
 
-    it("differ otherwise, and where they are none", () => {
+    it("differ otherwise, and if they are invalid", () => {
       assert.equal(isSameQuantity("1Gi", "1G"), false);
       assert.equal(isSameQuantity("much", "much"), false);
       assert.equal(isSameQuantity("1X", "1X"), false);

@@ -35,7 +35,7 @@ function findings(changes: readonly PendingChange[], images: KubernetesImages = 
 
 describe("rule default-images", () => {
   for (const [title, changes, isBlocked] of [
-    ["a minor of Talos", [talos("1.13.5", "1.14.1")], true],
+    ["a Talos minor upgrade", [talos("1.13.5", "1.14.1")], true],
     ["a patch with another default", [talos("1.13.5", "1.13.9")], true],
     ["a patch whose default is unknown", [talos("1.13.5", "1.13.99")], true],
     ["a later hop", [talos("1.13.5", "1.13.8"), talos("1.13.8", "1.14.1")], true],

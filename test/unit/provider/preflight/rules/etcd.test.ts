@@ -50,7 +50,7 @@ describe("rule etcd-health", () => {
 describe("rule pinned-etcd", () => {
   const node = "demo-control-plane-2";
 
-  /** What is found where the plan brings the node with this image of etcd to a Talos version. */
+  /** The findings for upgrading a node with this etcd image to a Talos version. */
   function found(etcdImage: string | undefined, to: string): string[] {
     const configuration = {
       ...{ images: {}, documentKinds: [], settings: [] },
@@ -67,18 +67,18 @@ describe("rule pinned-etcd", () => {
 
   const etcd = (version: string): string => `registry.k8s.io/etcd:${version}`;
 
-  it("says nothing where Talos chooses", () => {
+  it("reports nothing if the image is not pinned", () => {
     assert.deepEqual(found(undefined, "1.14.0"), []);
   });
 
-  it("blocks where Talos would start it with flags that it refuses", () => {
+  it("blocks if Talos would pass flags that this etcd rejects", () => {
     const blocked = [`blocker ${node} etcd-image-too-far`];
     for (const version of ["v3.5.21", "3.5.21-0", `v3.5.9@sha256:${"ab".repeat(32)}`])
       assert.deepEqual(found(etcd(version), "1.14.0"), blocked, version);
     assert.deepEqual(found(etcd("v3.7.1"), "1.13.0"), blocked);
   });
 
-  it("notes elsewhere that it stays", () => {
+  it("otherwise notes that etcd is not upgraded", () => {
     const noted = ["note - etcd-image-pinned"];
     assert.deepEqual(found(etcd("v3.5.21"), "1.13.0"), noted);
     assert.deepEqual(found(etcd("v3.6.12"), "1.14.0"), noted);

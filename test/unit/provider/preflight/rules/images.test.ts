@@ -57,7 +57,7 @@ describe("rule overridden-images", () => {
     ],
   ];
   for (const [images, expected] of forms) {
-    it(`knows the stock image in ${JSON.stringify(images)}`, () => {
+    it(`recognizes the stock image in ${JSON.stringify(images)}`, () => {
       assert.deepEqual(
         found((name) => (name === "demo-control-plane-1" ? images : {})),
         expected,
@@ -80,7 +80,7 @@ describe("rule overridden-images", () => {
     );
   });
 
-  it("has nothing against a registry of one's own that all nodes name", () => {
+  it("accepts a private registry that all nodes use", () => {
     assert.deepEqual(
       found(() => own),
       [],
@@ -92,7 +92,7 @@ describe("rule overridden-images", () => {
     });
   });
 
-  it("blocks, with every place, where nodes take a component from different ones", () => {
+  it("blocks and lists every repository if nodes pull a component from different ones", () => {
     const facts = withImages((name) => (name === "demo-control-plane-1" ? own : {}));
     const findings = overriddenImages(facts);
     assert.deepEqual(
@@ -109,7 +109,7 @@ describe("rule overridden-images", () => {
     assert.deepEqual(ownRepositories(facts.snapshot.nodes), {});
   });
 
-  it("says nothing where only Talos moves", () => {
+  it("reports nothing if only Talos is upgraded", () => {
     const facts = withImages((name) => (name === "demo-control-plane-1" ? own : {}));
     const all = buildPlan(facts.snapshot).changes;
     const changes = all.filter(({ kind }) => kind !== "upgrade-kubernetes");
@@ -128,15 +128,15 @@ describe("rule boot-partition", () => {
     );
   }
 
-  it("is content with what Talos has made since 1.0", () => {
-    // v1.3.0 internal/pkg/partition/constants.go: BOOT 1000 MiB, EFI 100 MiB beside it.
+  it("accepts the partitions that Talos has created since 1.0", () => {
+    // v1.3.0 internal/pkg/partition/constants.go: BOOT 1000 MiB, EFI 100 MiB.
     assert.deepEqual(found("BOOT", [1_000], { bootedWithUki: false }), []);
     assert.deepEqual(found("EFI", [100], { bootedWithUki: false }), []);
     // v1.11.0 pkg/machinery/imager/quirks/partitions.go: with systemd-boot all is on EFI.
     assert.deepEqual(found("EFI", [1_101]), []);
   });
 
-  it("warns of less than two images need", () => {
+  it("warns if two images do not fit", () => {
     assert.deepEqual(found("BOOT", [300], { bootedWithUki: false }), [
       "Partition BOOT has 300 MiB, but two images of this node may need 1000 MiB.",
     ]);
@@ -145,13 +145,13 @@ describe("rule boot-partition", () => {
     ]);
   });
 
-  it("asks for more where the image holds NVIDIA's drivers", () => {
+  it("requires more space for images with NVIDIA drivers", () => {
     const extensions = [{ name: "nvidia-open-gpu-kernel-modules-lts", version: "570.1" }];
     assert.equal(found("EFI", [1_101], { extensions }).length, 1);
     assert.deepEqual(found("EFI", [2_101], { extensions }), []);
   });
 
-  it("goes by the largest of that name, and says nothing where there is none", () => {
+  it("uses the largest partition with the label, and reports nothing if there is none", () => {
     assert.deepEqual(found("EFI", [100, 2_101]), []);
     assert.deepEqual(found("EFI", []), []);
   });
@@ -160,7 +160,7 @@ describe("rule boot-partition", () => {
 describe("rule other-platform", () => {
   const schematic = "376567988ad370138ad8b2698212367b8edcb69b5fd68c80be1f2ec7d603b4ba";
 
-  /** What is said of nodes on metal that get an image. */
+  /** The findings for metal nodes that get an image. */
   function found(repository: string): string[] {
     const { plan } = buildFacts();
     const image = `${repository}:v1.13.0`;
@@ -181,7 +181,7 @@ describe("rule other-platform", () => {
     assert.deepEqual(found(`factory.talos.dev/aws-installer-secureboot/${schematic}`), nodes);
   });
 
-  it("is content with one of the same platform, and with names that are no factory's", () => {
+  it("accepts the same platform, and images that are not from a factory", () => {
     assert.deepEqual(found(`factory.talos.dev/metal-installer/${schematic}`), []);
     assert.deepEqual(found(`factory.talos.dev/installer/${schematic}`), []);
     assert.deepEqual(found("registry.local:5000/talos/our-installer"), []);
@@ -214,7 +214,7 @@ describe("rule other-platform", () => {
     });
   }
 
-  it("says nothing where each node keeps its own", () => {
+  it("reports nothing if each node keeps its own image", () => {
     const { plan } = buildFacts();
     assert.deepEqual(otherPlatform(buildFacts({ plan })), []);
   });
@@ -224,7 +224,7 @@ describe("rule unsigned-image", () => {
   const node = "demo-worker-1";
   const schematic = "376567988ad370138ad8b2698212367b8edcb69b5fd68c80be1f2ec7d603b4ba";
 
-  /** The nodes that are warned of where all get this image. */
+  /** The nodes with a warning if all get this image. */
   function found(name: string, facts: Partial<Node>): string[] {
     const installerImage = `factory.talos.dev/${name}/${schematic}`;
     const { snapshot, plan } = buildFacts({ snapshot: withNode(buildSnapshot(), node, facts) });
@@ -237,11 +237,11 @@ describe("rule unsigned-image", () => {
     return unsignedImage(given).map((finding) => finding.node ?? "");
   }
 
-  it("warns where a signed image has booted and the firmware would take any", () => {
+  it("warns if a node booted a signed image without Secure Boot enforcement", () => {
     assert.deepEqual(found("metal-installer", { bootedSigned: true }), [node]);
   });
 
-  it("says nothing of signed images, of nodes without one, and where the plan refuses it", () => {
+  it("reports nothing for signed images, unsigned nodes, or if the plan is refused", () => {
     assert.deepEqual(found("metal-installer-secureboot", { bootedSigned: true }), []);
     assert.deepEqual(found("metal-installer", {}), []);
     assert.deepEqual(found("metal-installer", { bootedSigned: true, secureBoot: true }), []);

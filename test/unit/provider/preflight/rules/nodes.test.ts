@@ -18,7 +18,7 @@ import { buildSnapshot, withNode } from "../../../../support/snapshot-builder";
 
 const names = buildSnapshot().nodes.map(({ name }) => name);
 
-/** What is found where the first node renewed so long ago, by its clock, and the others just now. */
+/** The findings if the first node renewed its Lease this long ago, by its clock, and the others just now. */
 function found(agoMs: number, othersAgoMs = 3_000, tookMs = 0) {
   const renewals = names.map((node, index) => ({
     node,
@@ -28,7 +28,7 @@ function found(agoMs: number, othersAgoMs = 3_000, tookMs = 0) {
 }
 
 describe("rule staged-configurations", () => {
-  it("says what becomes of them: Kubernetes' upgrade drops them where it comes first", () => {
+  it("says whether a reboot activates them or an earlier Kubernetes upgrade discards them", () => {
     const { plan } = buildFacts();
     const told = ({ changes }: Pick<Plan, "changes">) =>
       stagedConfigurations(buildFacts({ staged: ["demo-worker-1"], plan: { ...plan, changes } }));
@@ -40,7 +40,7 @@ describe("rule staged-configurations", () => {
 });
 
 describe("rule clock-skew", () => {
-  it("allows five seconds ahead, and thirty behind a renewal of every ten", () => {
+  it("tolerates five seconds ahead, and thirty behind the ten-second renewal interval", () => {
     assert.deepEqual(found(-5_000), []);
     assert.deepEqual(found(40_000), []);
     assert.deepEqual(
@@ -58,11 +58,11 @@ describe("rule clock-skew", () => {
     );
   });
 
-  it("does not take a slow answer for a fast clock", () => {
+  it("does not treat a slow response as a fast clock", () => {
     assert.deepEqual(found(-6_000, -6_000, 10_000), []);
   });
 
-  it("suspects our own clock where all nodes are off alike", () => {
+  it("suspects the local clock if all nodes have the same offset", () => {
     assert.deepEqual(
       found(-3_600_000, -3_605_000).map(({ node, message }) => [node, message]),
       [
@@ -74,11 +74,11 @@ describe("rule clock-skew", () => {
     );
   });
 
-  it("names each node where all are off, but not alike", () => {
+  it("names each node if their offsets differ", () => {
     assert.equal(found(-3_600_000, -60_000).length, names.length);
   });
 
-  it("takes no notice of nodes that are not ready, nor of leases without a node", () => {
+  it("ignores nodes that are not Ready and Leases without a node", () => {
     const snapshot = withNode(buildSnapshot(), names[0] ?? "", { kubernetesReady: false });
     const renewals = [names[0] ?? "", "gone"].map((node) => ({ node, renewedAt: now - 900_000 }));
     const leases = { askedAt: now, answeredAt: now, renewals };
@@ -101,14 +101,14 @@ describe("rule nodes-ahead", () => {
     assert.deepEqual(found({ talosVersion: undefined }), []);
   });
 
-  it("notes it where downgrades are allowed, and leaves nodes out that are not requested", () => {
+  it("only notes it if downgrades are allowed, and ignores nodes that are not requested", () => {
     const allow = ["downgrade"] as const;
     assert.deepEqual(found({ talosVersion: "1.13.0", allow }), [["note", "demo-worker-1"]]);
     assert.deepEqual(found({ talosVersion: "1.13.0", nodes: ["demo-worker-2"] }), []);
   });
 });
 
-describe("rule human-cordons", () => {
+describe("rule manual-cordons", () => {
   function found(facts: Partial<Node>) {
     const snapshot = withNode(buildSnapshot(), "demo-worker-1", facts);
     return humanCordons(buildFacts({ snapshot })).map(({ severity, node }) => [severity, node]);
@@ -121,7 +121,7 @@ describe("rule human-cordons", () => {
     assert.deepEqual(found({ unschedulable: true, cordonMark: "true" }), noted);
   });
 
-  it("says nothing of our own and of Talos' cordons", () => {
+  it("ignores cordons by this tool and by Talos", () => {
     assert.deepEqual(found({ unschedulable: true, cordonMark: "false" }), []);
     assert.deepEqual(found({ unschedulable: true, cordonedByTalos: true }), []);
     assert.deepEqual(found({ unschedulable: false, cordonMark: "true" }), []);
@@ -143,14 +143,14 @@ describe("rule closed-windows", () => {
     assert.match(finding.message, /until sat 22:00 \(Europe\/Berlin\)\. /);
   });
 
-  it("says nothing while one is open, or without any", () => {
+  it("reports nothing if a window is open or none is configured", () => {
     assert.deepEqual(found("2026-12-19T22:00:00Z"), []);
     assert.deepEqual(found("2026-12-18T12:00:00Z", buildRequest()), []);
   });
 });
 
-describe("rule unread-facts", () => {
-  it("makes one note of equal failures", () => {
+describe("rule failed-reads", () => {
+  it("merges identical failures into one note", () => {
     const failure = { what: "the partitions", kind: "unsupported", reason: "not known" } as const;
     const unread = ["c", "a", "b", "d"].map((node) => ({ ...failure, node }));
     assert.deepEqual(
@@ -163,7 +163,7 @@ describe("rule unread-facts", () => {
     );
   });
 
-  it("names the node where it is one", () => {
+  it("sets the node if there is only one", () => {
     const unread = [
       { what: "the partitions", node: "a", kind: "not-permitted", reason: "no" } as const,
       { what: "the pods", node: undefined, kind: "unreachable", reason: "silent" } as const,
@@ -183,7 +183,7 @@ describe("bootingNodes", () => {
   const cases = [
     ["only an extension service", ["ext-nut-client"], 0, {}, "blocker"],
     ["the kubelet too", ["ext-nut-client", "kubelet"], 10_000, {}, "warning"],
-    ["the kubelet since five minutes", ["kubelet"], 300_000, {}, "blocker"],
+    ["the kubelet for five minutes", ["kubelet"], 300_000, {}, "blocker"],
     [
       "an extension service right after our reboot",
       ["ext-nut-client"],

@@ -46,13 +46,13 @@ describe("rule removed-apis", () => {
     ]);
   });
 
-  it("counts minors as numbers and says nothing of those beyond the target", () => {
+  it("compares minors numerically and ignores those beyond the target", () => {
     assert.deepEqual(found({ ...flowSchemas, removedIn: "1.33" }), []);
     assert.equal(found({ ...flowSchemas, removedIn: "1.9" }).length, 1);
     assert.deepEqual(found({ ...flowSchemas, removedIn: "" }), []);
   });
 
-  it("blocks where talosctl would refuse, on a way that goes over that minor", () => {
+  it("blocks if the plan enters a minor that talosctl would refuse", () => {
     assert.deepEqual(found(schedulingContexts), [
       [
         "blocker",
@@ -62,7 +62,7 @@ describe("rule removed-apis", () => {
     assert.deepEqual(found(schedulingContexts, ["1.32.0", "1.33.0"]), []);
   });
 
-  it("says nothing where Kubernetes does not move", () => {
+  it("reports nothing if Kubernetes is not upgraded", () => {
     const plan = buildPlan(buildSnapshot(), { changes: [] });
     assert.deepEqual(removedApis(buildFacts({ deprecatedCalls: [flowSchemas], plan })), []);
   });
@@ -85,13 +85,13 @@ describe("rule stale-objects", () => {
     ["note", "Talos no longer ships ConfigMap kube-system/old; upgrade-k8s will leave it."],
   ];
 
-  it("warns where it will be deleted: by talosctl 1.13 and with leave", () => {
+  it("warns if the object will be pruned, which requires talosctl 1.13 and prune-manifests", () => {
     assert.deepEqual(found({ prune: true, talosVersion: "1.13.0" }), [
       ["warning", "Talos no longer ships ConfigMap kube-system/old; upgrade-k8s will delete it."],
     ]);
   });
 
-  it("notes it where it stays", () => {
+  it("notes it if it will be kept", () => {
     assert.deepEqual(found({ prune: false, talosVersion: "1.13.0" }), kept);
     assert.deepEqual(found({ prune: true, talosVersion: "1.12.11" }), kept);
   });
@@ -120,7 +120,7 @@ describe("rule refused-pods", () => {
     );
   });
 
-  it("says nothing where both may be evicted", () => {
+  it("reports nothing if both may be evicted", () => {
     const drain = {
       timeoutMs: 300_000,
       waitMs: 3_600_000,
@@ -130,7 +130,7 @@ describe("rule refused-pods", () => {
     assert.deepEqual(refusedPods(buildFacts({ pods, request: buildRequest({ drain }) })), []);
   });
 
-  it("takes no notice of bare pods that have finished", () => {
+  it("ignores bare pods that have finished", () => {
     const finished = [buildPlacedPod("once", { controller: undefined, phase: "Succeeded" })];
     assert.deepEqual(refusedPods(buildFacts({ pods: finished })), []);
   });

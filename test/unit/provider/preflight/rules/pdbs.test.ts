@@ -8,8 +8,8 @@ import { buildBudgetFacts } from "../../run/pods";
 
 const closed = [buildBudgetFacts()];
 
-describe("rule blocking-budgets", () => {
-  it("blocks for each node whose pods the budget keeps, as a whole sentence with the way out", () => {
+describe("rule blocking-pdbs", () => {
+  it("blocks for each node whose pods the PDB protects, with a remedy", () => {
     const findings = blockingBudgets(buildFacts({ budgets: closed }));
     const { code, severity, message = "", remedy = "" } = findings[0] ?? {};
     assert.deepEqual([code, severity], ["drain-blocked-by-budget", "blocker"]);
@@ -21,13 +21,13 @@ describe("rule blocking-budgets", () => {
     );
   });
 
-  it("asks nothing of a budget for pods that are left on their node", () => {
+  it("ignores pods that drain.leave selects", () => {
     const pods = [buildPlacedPod("web-1", { labels: { app: "web" } })];
     const request = buildRequest({ leftPods: { matchLabels: { app: "web" } } });
     assert.deepEqual(blockingBudgets(buildFacts({ budgets: closed, pods, request })), []);
   });
 
-  it("knows that a budget may let pods go that are not ready", () => {
+  it("accounts for a PDB that allows evicting unready pods", () => {
     const pods = [buildPlacedPod("web-1", { ready: false })];
     const found = (letsUnreadyGo: boolean) =>
       blockingBudgets(buildFacts({ budgets: [buildBudgetFacts({ letsUnreadyGo })], pods }));
@@ -35,7 +35,7 @@ describe("rule blocking-budgets", () => {
     assert.deepEqual(found(true), []);
   });
 
-  it("only warns while the budget expects more ready pods, since it may open when they are", () => {
+  it("only warns while the PDB expects more ready pods, because it may then allow evictions", () => {
     const budgets = [buildBudgetFacts({ pods: ["web-1"], currentHealthy: 1, desiredHealthy: 1 })];
     const [finding] = blockingBudgets(buildFacts({ budgets }));
     assert.equal(finding?.severity, "warning");
@@ -53,7 +53,7 @@ describe("rule blocking-budgets", () => {
     });
   }
 
-  it("only warns where an operator made the budget", () => {
+  it("only warns if an operator created the PDB", () => {
     const controller = { kind: "CephCluster", name: "rook-ceph" };
     const [finding] = blockingBudgets(buildFacts({ budgets: [buildBudgetFacts({ controller })] }));
     assert.equal(finding?.severity, "warning");
@@ -76,7 +76,7 @@ describe("rule blocking-budgets", () => {
     assert.deepEqual([codes(true), codes(false)], [["talos-drain-delayed"], []]);
   });
 
-  it("sees a place on a node that Talos does not answer for, where Kubernetes calls it Ready", () => {
+  it("counts a Ready node as schedulable even if its Talos API is unreachable", () => {
     const alone = buildSnapshot({ controlPlaneNodes: 1, workers: 0 });
     const other = { name: "w-2", address: "10.5.1.3", role: "worker", reason: "late" } as const;
     const pods = [buildPlacedPod("web-1", { node: "demo-control-plane-1" })];
@@ -93,25 +93,25 @@ describe("rule blocking-budgets", () => {
     assert.equal(codeWith([{ ...other, takesPods: true }]), "drain-blocked-by-budget");
   });
 
-  it("only warns where the drain may be forced", () => {
+  it("only warns if force-drain is allowed", () => {
     const request = buildRequest({ allow: ["force-drain"] });
     const [finding] = blockingBudgets(buildFacts({ budgets: closed, request }));
     assert.equal(finding?.severity, "warning");
   });
 
-  describe("where other nodes would not take the pods", () => {
+  describe("if other nodes cannot run the pods", () => {
     const budgets = [buildBudgetFacts({ disruptionsAllowed: 1 })];
     const pods = [buildPlacedPod("web-1"), buildPlacedPod("web-2")];
     const snapshot = buildSnapshot({ workers: 1 });
 
-    it("blocks beside tainted control-plane nodes", () => {
+    it("blocks if the only other nodes are tainted control-plane nodes", () => {
       const [finding, ...others] = blockingBudgets(buildFacts({ snapshot, pods, budgets }));
       assert.deepEqual([finding?.code, finding?.severity], ["drain-has-no-place", "blocker"]);
       assert.match(finding?.remedy ?? "", /^Add a node that these pods can run on/);
       assert.deepEqual(others, []);
     });
 
-    it("blocks where their node selector fits no other node", () => {
+    it("blocks if their node selector matches no other node", () => {
       const nodeSelector = { "kubernetes.io/hostname": "demo-worker-1" };
       const pinned = pods.map((pod) => ({ ...pod, nodeSelector }));
       const [finding] = blockingBudgets(buildFacts({ pods: pinned, budgets }));
@@ -126,7 +126,7 @@ describe("rule blocking-budgets", () => {
       assert.equal(finding?.severity, "warning");
     });
 
-    it("finds nothing where the budget lets all of them go, or they tolerate the taint", () => {
+    it("reports nothing if the PDB allows evicting all of them, or they tolerate the taint", () => {
       const one = [buildPlacedPod("web-1")];
       assert.deepEqual(blockingBudgets(buildFacts({ snapshot, pods: one, budgets })), []);
       const tolerations = ["node-role.kubernetes.io/control-plane"];
@@ -134,19 +134,19 @@ describe("rule blocking-budgets", () => {
       assert.deepEqual(blockingBudgets(buildFacts({ snapshot, pods: tolerant, budgets })), []);
     });
 
-    it("finds nothing where taints could not be read", () => {
+    it("reports nothing if taints could not be read", () => {
       const facts = buildFacts({ snapshot, pods, budgets, capacities: undefined });
       assert.deepEqual(blockingBudgets(facts), []);
     });
 
-    it("leaves a budget that gives something to the operator that made it", () => {
+    it("leaves an operator's PDB that allows disruptions to that operator", () => {
       const controller = { kind: "CephCluster", name: "rook-ceph" };
       const ofRook = [buildBudgetFacts({ disruptionsAllowed: 1, controller })];
       assert.deepEqual(blockingBudgets(buildFacts({ snapshot, pods, budgets: ofRook })), []);
     });
   });
 
-  it("takes no notice of pods of DaemonSets, of static pods and of other namespaces", () => {
+  it("ignores DaemonSet pods, static pods and other namespaces", () => {
     const pods = [
       buildPlacedPod("web-1", { controller: { kind: "DaemonSet", name: "web" } }),
       buildPlacedPod("web-2", { isMirror: true }),
@@ -159,8 +159,8 @@ describe("rule blocking-budgets", () => {
 const web = buildBudgetFacts({ disruptionsAllowed: 1 });
 const all = buildBudgetFacts({ name: "all", pods: ["web-1", "api-1"], disruptionsAllowed: 5 });
 
-describe("rule many-budgets", () => {
-  it("blocks where two budgets guard one pod, whatever they allow", () => {
+describe("rule overlapping-pdbs", () => {
+  it("blocks if two PDBs cover one pod, regardless of what they allow", () => {
     assert.deepEqual(manyBudgets(buildFacts({ budgets: [web, all] })), [
       {
         code: "drain-has-many-budgets",
@@ -173,7 +173,7 @@ describe("rule many-budgets", () => {
     ]);
   });
 
-  it("tells all pods of a node that the same budgets guard at once", () => {
+  it("reports all pods of a node with the same PDBs in one finding", () => {
     const pods = [buildPlacedPod("web-1"), buildPlacedPod("web-2")];
     const budgets = [web, buildBudgetFacts({ name: "all" })];
     const findings = manyBudgets(buildFacts({ budgets, pods }));
@@ -181,13 +181,13 @@ describe("rule many-budgets", () => {
     assert.match(findings[0]?.message ?? "", / guard default\/web-1, default\/web-2\.$/);
   });
 
-  it("only warns where the drain may be forced", () => {
+  it("only warns if force-drain is allowed", () => {
     const request = buildRequest({ allow: ["force-drain"] });
     const [finding] = manyBudgets(buildFacts({ budgets: [web, all], request }));
     assert.equal(finding?.severity, "warning");
   });
 
-  it("finds nothing where each pod has one budget, or the other is of another namespace", () => {
+  it("reports nothing if each pod has one PDB, or the other is in another namespace", () => {
     const elsewhere = buildBudgetFacts({ namespace: "other" });
     assert.deepEqual(manyBudgets(buildFacts({ budgets: [web, elsewhere] })), []);
   });

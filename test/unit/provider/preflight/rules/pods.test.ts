@@ -29,8 +29,8 @@ function greedy(name: string, cpuMillis: number, facts: Partial<PlacedPodFacts> 
   return buildPlacedPod(name, { requests: { cpuMillis, memoryBytes: mebibyte }, ...facts });
 }
 
-describe("rule room-elsewhere", () => {
-  it("adds up what the other node already has to bear", () => {
+describe("rule insufficient-capacity", () => {
+  it("accounts for the pods already on the other node", () => {
     const there = greedy("there", 2_000, { node: "demo-worker-2" });
     assert.deepEqual(homelessIn([greedy("here", 1_950), there]), []);
     assert.deepEqual(homelessIn([greedy("here", 1_951), there]), [
@@ -39,7 +39,7 @@ describe("rule room-elsewhere", () => {
     ]);
   });
 
-  it("adds up the pods that move together", () => {
+  it("sums the pods that are evicted together", () => {
     const two = [greedy("one", 2_000), greedy("two", 2_000)];
     assert.deepEqual(
       roomElsewhere(buildFacts({ pods: two })).map(({ message }) => message),
@@ -47,17 +47,17 @@ describe("rule room-elsewhere", () => {
     );
   });
 
-  it("counts no pod that has finished", () => {
+  it("ignores finished pods", () => {
     const finished = greedy("over", 3_950, { node: "demo-worker-2", phase: "Succeeded" });
     assert.deepEqual(homelessIn([greedy("here", 3_950), finished]), []);
   });
 
-  it("asks for the node selector", () => {
+  it("respects the node selector", () => {
     const nodeSelector = { "kubernetes.io/hostname": "demo-worker-1" };
     assert.deepEqual(homelessIn([greedy("pinned", 1, { nodeSelector })]), ["demo-worker-1"]);
   });
 
-  it("gives a place on tainted nodes to those only that tolerate them", () => {
+  it("uses tainted nodes only for pods that tolerate them", () => {
     const snapshot = buildSnapshot({ workers: 1 });
     const taint = "node-role.kubernetes.io/control-plane";
     assert.deepEqual(homelessIn([greedy("plain", 1)], snapshot), ["demo-worker-1"]);
@@ -67,7 +67,7 @@ describe("rule room-elsewhere", () => {
     assert.deepEqual(homelessIn([onControlPlane], snapshot), []);
   });
 
-  it("gives no place on nodes that are cordoned or not ready", () => {
+  it("does not use cordoned or NotReady nodes", () => {
     const notReady = withNode(buildSnapshot(), "demo-worker-2", { kubernetesReady: false });
     assert.deepEqual(homelessIn([greedy("here", 1)], notReady), ["demo-worker-1"]);
     const capacities = [
@@ -78,7 +78,7 @@ describe("rule room-elsewhere", () => {
     assert.equal(roomElsewhere(facts).length, 1);
   });
 
-  it("looks for no place for pods that nothing creates elsewhere, or that wait for their volume", () => {
+  it("ignores bare pods and pods with a local volume", () => {
     const bare = greedy("bare", 9_000, { controller: undefined });
     const bound = greedy("bound", 9_000, { claims: ["data"] });
     const claim = { namespace: "default", name: "data" };
@@ -119,13 +119,13 @@ describe("rule local-volumes", () => {
     );
   });
 
-  it("says nothing of volumes that can be reached from elsewhere", () => {
+  it("ignores volumes that other nodes can access", () => {
     assert.deepEqual(found(undefined), []);
     assert.deepEqual(found(["demo-worker-1", "demo-worker-2"]), []);
     assert.deepEqual(found(["demo-worker-2"]), []);
   });
 
-  it("counts claims of their own namespace only", () => {
+  it("matches claims only in the pod's namespace", () => {
     const volumes = [{ name: "pv", claim: { ...claim, namespace: "other" }, nodes: ["a"] }];
     assert.deepEqual([...volumesOnlyOn("a", volumes)], ["other/data"]);
     assert.deepEqual([...volumesOnlyOn("b", volumes)], []);
@@ -133,7 +133,7 @@ describe("rule local-volumes", () => {
 });
 
 describe("rule running-jobs", () => {
-  it("names the Jobs that run on a node, once each and also where drain.leave names them", () => {
+  it("names each running Job once, including those that drain.leave selects", () => {
     const of = (name: string, facts: Partial<PlacedPodFacts> = {}) =>
       buildPlacedPod(`${name}-x1`, { controller: { kind: "Job", name }, ...facts });
     const labels = { app: "dump" };
@@ -164,7 +164,7 @@ describe("rule running-jobs", () => {
 });
 
 describe("rule last-replicas", () => {
-  it("warns where all ready replicas are on one node", () => {
+  it("warns if all ready replicas are on one node", () => {
     const pods = [
       buildPlacedPod("web-1"),
       buildPlacedPod("web-2"),
@@ -181,7 +181,7 @@ describe("rule last-replicas", () => {
     );
   });
 
-  it("says nothing where another node has one, nor of Jobs", () => {
+  it("ignores Jobs and workloads with a replica on another node", () => {
     const job = { kind: "Job", name: "once" };
     const pods = [
       buildPlacedPod("web-1"),
@@ -206,7 +206,7 @@ describe("rule last-replicas", () => {
     ];
     const protectedByPdb = { pods: replicas(), budgets: pdb(1) };
 
-    it("says nothing if a PDB and a free node keep one ready", () => {
+    it("reports nothing if a PDB and a free node keep one ready", () => {
       assert.deepEqual(lastReplicas(buildFacts(protectedByPdb)), []);
     });
 
@@ -224,7 +224,7 @@ describe("rule last-replicas", () => {
     }
   });
 
-  it("says nothing on a cluster of one node", () => {
+  it("reports nothing for a single-node cluster", () => {
     const snapshot = buildSnapshot({ controlPlaneNodes: 1, workers: 0 });
     const pods = [buildPlacedPod("web-1", { node: "demo-control-plane-1" })];
     assert.deepEqual(lastReplicas(buildFacts({ snapshot, pods })), []);
@@ -259,7 +259,7 @@ describe("rule left-pods-evicted", () => {
   const pods = [
     buildPlacedPod("cache-1", { labels: { app: "cache" } }),
     buildPlacedPod("cache-2", { labels: { app: "cache" }, node: "demo-worker-2" }),
-    // Talos skips what nobody would make anew.
+    // Talos skips pods without a controller.
     buildPlacedPod("cache-3", { labels: { app: "cache" }, controller: undefined }),
     buildPlacedPod("web-1"),
   ];
@@ -270,14 +270,14 @@ describe("rule left-pods-evicted", () => {
   };
   const cache = { matchLabels: { app: "cache" } };
 
-  it("says that Talos up to 1.12 evicts what is to stay", () => {
+  it("warns that Talos up to 1.12 evicts pods that drain.leave selects", () => {
     assert.match(
       found("1.12.4", cache)[0]?.message ?? "",
       /^drain\.leave does not keep default\/cache-1, default\/cache-2 on demo-worker-1, demo-worker-2:/,
     );
   });
 
-  it("says nothing from 1.13 on, nor where nothing is to stay", () => {
+  it("reports nothing since 1.13, or without drain.leave", () => {
     assert.deepEqual(found("1.13.0", cache), []);
     assert.deepEqual(found("1.12.4"), []);
   });

@@ -22,7 +22,7 @@ function factsWith(settings: readonly ComponentSettings[], node = controlPlane) 
 }
 
 describe("rule refused-settings", () => {
-  it("blocks for what a minor of the plan no longer knows, and tells each with its component", () => {
+  it("blocks on settings that a minor in the plan removes, and names each with its component", () => {
     const [finding, ...others] = refusedSettings(
       factsWith([
         { ...nothing, component: "kubelet", flags: ["pod-infra-container-image", "v"] },
@@ -39,15 +39,15 @@ describe("rule refused-settings", () => {
     );
   });
 
-  // The real kubelet 1.35.0 ends with: unrecognized feature gate: StatefulSetAutoDeletePVC
-  it("knows also what talosctl upgrade-k8s lets pass", () => {
+  // The real kubelet 1.35.0 exits with: unrecognized feature gate: StatefulSetAutoDeletePVC
+  it("detects settings that talosctl upgrade-k8s misses", () => {
     const gate = { ...nothing, featureGates: ["StatefulSetAutoDeletePVC"] };
     assert.equal(refusedSettings(factsWith([{ ...gate, component: "kubelet" }])).length, 1);
   });
 
-  it("leaves alone what went earlier or is still there, and other components' flags", () => {
+  it("ignores settings removed earlier or not at all, and other components' flags", () => {
     const settings: ComponentSettings[] = [
-      // Gone in 1.33, so it cannot be there any more where 1.34 runs.
+      // Removed in 1.33, so a cluster that runs 1.34 cannot have it.
       { ...nothing, component: "kube-apiserver", flags: ["cloud-config"] },
       { ...nothing, component: "kube-apiserver", flags: ["pod-infra-container-image"] },
       { ...nothing, component: "kubelet", featureGates: ["HonorPVReclaimPolicy"] },
@@ -55,7 +55,7 @@ describe("rule refused-settings", () => {
     assert.deepEqual(refusedSettings(factsWith(settings)), []);
   });
 
-  it("asks a worker only for its kubelet", () => {
+  it("checks only the kubelet of a worker", () => {
     const gates = { ...nothing, featureGates: ["SizeMemoryBackedVolumes"] };
     const ofPods = factsWith([{ ...gates, component: "kube-apiserver" }], worker);
     assert.deepEqual(refusedSettings(ofPods), []);
@@ -66,7 +66,7 @@ describe("rule refused-settings", () => {
     );
   });
 
-  it("says nothing where Kubernetes does not move, or is not configured", () => {
+  it("reports nothing if Kubernetes is not upgraded or has no settings", () => {
     const facts = factsWith([
       { ...nothing, component: "kubelet", flags: ["pod-infra-container-image"] },
     ]);
@@ -77,7 +77,7 @@ describe("rule refused-settings", () => {
     assert.deepEqual(refusedSettings(buildFacts()), []);
   });
 
-  it("knows what goes in 1.37, the newest minor that a released Talos accepts", () => {
+  it("detects removals in 1.37, the newest minor that a released Talos accepts", () => {
     const facts = factsWith([
       { ...nothing, component: "kubelet", flags: ["event-storage-age-limit"] },
       { ...nothing, component: "kube-apiserver", featureGates: ["AnyVolumeDataSource"] },
@@ -92,7 +92,7 @@ describe("rule refused-settings", () => {
     );
   });
 
-  it("knows the feature gates that 1.38 removes", () => {
+  it("detects the feature gates that 1.38 removes", () => {
     const facts = factsWith([{ ...nothing, component: "kubelet", featureGates: ["NodeSwap"] }]);
     const changes = facts.plan.changes.map((change) =>
       change.kind === "upgrade-kubernetes" ? { ...change, from: "1.37.4", to: "1.38.0" } : change,
@@ -104,7 +104,7 @@ describe("rule refused-settings", () => {
     );
   });
 
-  it("finds an admission plugin that goes on the way", () => {
+  it("detects an admission plugin that an intermediate minor removes", () => {
     const facts = factsWith([
       { ...nothing, component: "kube-apiserver", admissionPlugins: ["SecurityContextDeny"] },
     ]);
