@@ -87,9 +87,7 @@ export const leaseSeconds = z.unknown().transform((value, context) => {
 export const waitSeconds = z.unknown().transform((value, context) => {
   const seconds = wholeNumber(value, 0, maxWait);
   if (seconds !== undefined) return seconds * 1000;
-  context.addIssue(
-    `must be a whole number of seconds from 0 to ${maxWait} (a week), such as 1800`,
-  );
+  context.addIssue(`must be a whole number of seconds from 0 to ${maxWait} (a week), such as 1800`);
   return z.NEVER;
 });
 

@@ -60,5 +60,7 @@ function validationErrors(issue: z.core.$ZodIssue, path: string): ValidationErro
 
 function hint(key: string, known: readonly string[]): string {
   const suggestion = closestName(key, known);
-  return suggestion === undefined ? `the names are ${known.join(", ")}` : `did you mean "${suggestion}"?`;
+  return suggestion === undefined
+    ? `the names are ${known.join(", ")}`
+    : `did you mean "${suggestion}"?`;
 }

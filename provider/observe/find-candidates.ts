@@ -114,7 +114,9 @@ function onlyNodeAt(
 /** Throws NODE_UNKNOWN if `nodes` has an entry that neither Talos nor Kubernetes knows. */
 export function refuseStrangers({ members, kubernetesNodes, named }: KnownNodes): void {
   const all = [...members, ...kubernetesNodes];
-  const strangers = (named ?? []).filter((text) => !all.some((node) => hasNameOrAddress(node, text)));
+  const strangers = (named ?? []).filter(
+    (text) => !all.some((node) => hasNameOrAddress(node, text)),
+  );
   if (strangers.length === 0) return;
   const names = [...new Set(all.map((node) => node.name))].sort();
   throw new UpgradeError("NODE_UNKNOWN", {

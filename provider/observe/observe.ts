@@ -94,7 +94,9 @@ export async function observe(
     clusterUid,
     nodes,
     unreadable: unread.filter(({ name }) => !isSkipped(name)),
-    ...(strays.length + skipped.length === 0 ? {} : { strays: [...strays, ...skipped].sort(byName) }),
+    ...(strays.length + skipped.length === 0
+      ? {}
+      : { strays: [...strays, ...skipped].sort(byName) }),
     ...(excluded.length === 0 ? {} : { leftOut: excluded }),
     etcd,
     ...splitKubeProxy(

@@ -105,7 +105,10 @@ export function idleRetries(
   const { nodes } = snapshot;
   const known = new Set([...nodes, ...unreadNodes(snapshot)].map(({ name }) => name));
   const annotated = nodes.filter(({ fallback, attempt }) => (fallback ?? attempt) !== undefined);
-  const cleared = new Set([...active.map(({ node }) => node), ...annotated.map(({ name }) => name)]);
+  const cleared = new Set([
+    ...active.map(({ node }) => node),
+    ...annotated.map(({ name }) => name),
+  ]);
   return retryFallback
     .filter((name) => !cleared.has(name))
     .map((name) => {

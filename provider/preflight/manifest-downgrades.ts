@@ -104,7 +104,10 @@ function unorderedFinding(facts: Facts, changes: readonly ManifestChange[]): Fin
 
 function describeChanges(changes: readonly ManifestChange[]): string {
   return [...groupBy(changes, ({ object }) => describeObject(object))]
-    .map(([object, ofObject]) => `${[...new Set(ofObject.map(({ text }) => text))].join(", ")} in ${object}`)
+    .map(
+      ([object, ofObject]) =>
+        `${[...new Set(ofObject.map(({ text }) => text))].join(", ")} in ${object}`,
+    )
     .join("; ");
 }
 

@@ -37,7 +37,9 @@ function accepts(
 export function placeFinder(facts: Facts): (pod: PlacedPodFacts) => boolean {
   const { capacities, snapshot, persistentVolumes = [] } = facts;
   if (capacities === undefined) return () => true;
-  const cordonAnnotations = new Map(snapshot.nodes.map(({ name, cordonMark }) => [name, cordonMark]));
+  const cordonAnnotations = new Map(
+    snapshot.nodes.map(({ name, cordonMark }) => [name, cordonMark]),
+  );
   const destinations = destinationsOf(facts).filter(({ capacity: { node, unschedulable } }) =>
     takesPods({ unschedulable, cordonMark: cordonAnnotations.get(node) }),
   );
@@ -73,7 +75,9 @@ function hasAutoscaler({ customResources = [], pods = [] }: Facts): boolean {
 export function roomFinder(
   facts: Facts,
 ): (node: string, pods: readonly PlacedPodFacts[]) => readonly PlacedPodFacts[] {
-  const destinations = destinationsOf(facts).filter(({ capacity }) => isSchedulable(capacity, facts));
+  const destinations = destinationsOf(facts).filter(({ capacity }) =>
+    isSchedulable(capacity, facts),
+  );
   const taints = new Map(facts.capacities?.map((capacity) => [capacity.node, capacity.taints]));
   return (node, pods) =>
     scheduleAll(pods, {
@@ -106,13 +110,19 @@ function freeOn(
   { node, allocatable }: NodeCapacityFacts,
   scheduled: ReadonlyMap<string, readonly PlacedPodFacts[]>,
 ): Capacity {
-  return (scheduled.get(node) ?? []).reduce((free, { requests }) => subtract(free, requests), allocatable);
+  return (scheduled.get(node) ?? []).reduce(
+    (free, { requests }) => subtract(free, requests),
+    allocatable,
+  );
 }
 
 /** Schedules the pods first-fit and returns those that do not fit. */
 function scheduleAll(
   pods: readonly PlacedPodFacts[],
-  { others, taints }: { readonly others: readonly Destination[]; readonly taints: readonly string[] },
+  {
+    others,
+    taints,
+  }: { readonly others: readonly Destination[]; readonly taints: readonly string[] },
 ): PlacedPodFacts[] {
   const free = others.map((destination) => destination.free);
   return pods.toSorted(largestFirst).filter((pod) => {

@@ -66,8 +66,7 @@ function readSchematicFields(tree: Tree): ReadSchematic {
   const parts = root.group(["owner", "overlay", "customization"]);
   const overlay = parts("overlay").group(["image", "name", "options"]);
   const owner = parts("owner").text();
-  if (owner !== "")
-    parts("owner").report("works only with the enterprise edition of the factory");
+  if (owner !== "") parts("owner").report("works only with the enterprise edition of the factory");
   const fields: SchematicFields = {
     owner,
     overlay: {

@@ -162,7 +162,7 @@ function joined(path: string, name: string): string {
   return path === "" ? name : `${path}.${name}`;
 }
 
-function textIn(tree: Tree | undefined, report: Field["complain"]): string {
+function textIn(tree: Tree | undefined, report: Field["report"]): string {
   if (tree === undefined) return "";
   if (tree.kind !== "text" && tree.kind !== "plain") {
     report("must be text");
@@ -173,7 +173,7 @@ function textIn(tree: Tree | undefined, report: Field["complain"]): string {
   return "";
 }
 
-function readBoolean(tree: Tree | undefined, report: Field["complain"]): boolean {
+function readBoolean(tree: Tree | undefined, report: Field["report"]): boolean {
   if (tree === undefined) return false;
   if (tree.kind === "text" || tree.kind === "plain") {
     const meaning = tree.kind === "plain" ? plainMeaning(tree.text) : undefined;
@@ -184,7 +184,7 @@ function readBoolean(tree: Tree | undefined, report: Field["complain"]): boolean
   return false;
 }
 
-function readInteger(tree: Tree | undefined, largest: bigint, report: Field["complain"]): bigint {
+function readInteger(tree: Tree | undefined, largest: bigint, report: Field["report"]): bigint {
   if (tree === undefined) return 0n;
   const meaning = tree.kind === "plain" ? plainMeaning(tree.text) : undefined;
   if (meaning?.kind === "integer" && meaning.value >= 0n && meaning.value <= largest) {
@@ -197,7 +197,7 @@ function readInteger(tree: Tree | undefined, largest: bigint, report: Field["com
 interface Group {
   readonly names: readonly string[];
   readonly path: string;
-  readonly report: Field["complain"];
+  readonly report: Field["report"];
   readonly onError: (problem: string) => void;
 }
 
@@ -205,7 +205,9 @@ function entriesIn(tree: Tree | undefined, group: Group): Map<string, Tree> {
   if (tree === undefined) return new Map();
   if (tree.kind !== "map") {
     group.report(
-      group.path === "" ? "must be a map with fields such as customization" : "must be a map of fields",
+      group.path === ""
+        ? "must be a map with fields such as customization"
+        : "must be a map of fields",
     );
     return new Map();
   }
@@ -217,6 +219,9 @@ function entriesIn(tree: Tree | undefined, group: Group): Map<string, Tree> {
 
 function unknownField(key: string, { names, path }: Group): string {
   const suggestion = closestName(key, names);
-  const hint = suggestion === undefined ? `; the known fields are ${names.join(", ")}` : `; did you mean ${suggestion}?`;
+  const hint =
+    suggestion === undefined
+      ? `; the known fields are ${names.join(", ")}`
+      : `; did you mean ${suggestion}?`;
   return `${joined(path, nameOfKey(key))} is an unknown field${hint}`;
 }

@@ -141,7 +141,10 @@ function requestedImage(
 }
 
 /** The corrected form of a reference that `tagProblem` rejects. */
-function correctReference(reference: ImageReference, version: Version): { cause: string; right: string } {
+function correctReference(
+  reference: ImageReference,
+  version: Version,
+): { cause: string; right: string } {
   const { tag, digest } = reference;
   const right = retag(reference, version);
   return tag === undefined

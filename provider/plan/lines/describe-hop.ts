@@ -115,7 +115,10 @@ function move({ from, to, legacy, owedExtensions }: UpgradeNode): string {
   return `${what}, ${legacy ? "legacy path, " : ""}reboot`;
 }
 
-function describeReinstall(version: Version, owedExtensions: readonly string[] | undefined): string {
+function describeReinstall(
+  version: Version,
+  owedExtensions: readonly string[] | undefined,
+): string {
   if (owedExtensions === undefined) return `Talos ${version} stays, new image`;
   const lost = owedExtensions.length === 0 ? "extensions" : owedExtensions.join(", ");
   return `Talos ${version} again, for lost ${lost}`;

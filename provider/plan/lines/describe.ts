@@ -90,7 +90,10 @@ function leaderLines(hops: readonly HopPlace[]): readonly string[] {
   return hasSeveral ? ["upgrade control-plane nodes one at a time, the etcd leader last"] : [];
 }
 
-function hopPositions(hops: readonly Hop[], { snapshot, request }: DescribeContext): readonly HopPlace[] {
+function hopPositions(
+  hops: readonly Hop[],
+  { snapshot, request }: DescribeContext,
+): readonly HopPlace[] {
   const images = imageChanges(hops, snapshot);
   const extensions = extensionChanges(hops, snapshot, request);
   return hops.map((hop, index) => ({
@@ -110,7 +113,9 @@ function cordonLines(changes: readonly PendingChange[], detail: Detail): readonl
 
 function describeCordon({ node, staysCordoned }: RestoreCordon): string {
   if (staysCordoned) {
-    return fitLine(`remove the annotation of an interrupted run from node ${node}, which stays cordoned`);
+    return fitLine(
+      `remove the annotation of an interrupted run from node ${node}, which stays cordoned`,
+    );
   }
   return fitLine(`uncordon node ${node}, which an interrupted run left cordoned`);
 }

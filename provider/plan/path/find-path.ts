@@ -93,7 +93,10 @@ function refuseTalos(version: Version, { request, matrix, otherwise }: AdviceCon
   return refuseWith({ code: "TALOS_UNKNOWN", values }, nearest);
 }
 
-function refuseKubernetes(version: Version, { request, matrix, otherwise }: AdviceContext): Refusal {
+function refuseKubernetes(
+  version: Version,
+  { request, matrix, otherwise }: AdviceContext,
+): Refusal {
   const { text, nearest } = adviceFor(request, matrix, otherwise);
   const values = { version, known: span(matrix.kubernetes), advice: text };
   return refuseWith({ code: "KUBERNETES_UNKNOWN", values }, nearest);

@@ -232,7 +232,8 @@ function edgeApplies(
     case "etcd-members":
       return (
         groups.some((group) => isControlPlane(group) && group.talos.entry.etcd !== to.entry.etcd) &&
-        (groups.some(takesEdge) || state.groups.some((group) => isControlPlane(group) && takesEdge(group)))
+        (groups.some(takesEdge) ||
+          state.groups.some((group) => isControlPlane(group) && takesEdge(group)))
       );
     case "legacy-path":
     case "ghcr-installer":

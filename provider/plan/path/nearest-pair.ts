@@ -158,7 +158,12 @@ function versionsToTry(
   const known = new Set(entries.map(({ minor }) => minor));
   const passing = entries.map(passingVersion).filter((version) => version !== undefined);
   const ofRunning = current !== undefined && isOlder(requested, current) ? [current] : [];
-  const versions = [requested, ...ofRunning, ...passing, ...(current === undefined ? [] : [current])];
+  const versions = [
+    requested,
+    ...ofRunning,
+    ...passing,
+    ...(current === undefined ? [] : [current]),
+  ];
   return [...new Set(versions)]
     .filter((version) => known.has(minorOf(version)))
     .map((version, order) => ({

@@ -28,7 +28,11 @@ export interface RequestSetting {
 
 /** Refusals that do not depend on the path: the request is a downgrade, or its versions are incompatible. */
 export function requestRefusals(context: RequestSetting): readonly Refusal[] {
-  return [...talosDowngrade(context), ...kubernetesDowngrade(context), ...incompatibleVersions(context)];
+  return [
+    ...talosDowngrade(context),
+    ...kubernetesDowngrade(context),
+    ...incompatibleVersions(context),
+  ];
 }
 
 /** How many requested nodes run a newer Talos than requested, and the newest of them. */
@@ -119,7 +123,8 @@ function refuseTalos(
 ): Refusal {
   const { text, nearest } = adviceFor(request, matrix, "Set a talosVersion that accepts it");
   const other = { kubernetes: closestKubernetes(to.entry, kubernetes, matrix) };
-  const advice = request.kubernetes === undefined ? text + upgradeBothAdvice(other, request, matrix) : text;
+  const advice =
+    request.kubernetes === undefined ? text + upgradeBothAdvice(other, request, matrix) : text;
   const values = { to: to.version, kubernetes: kubernetes.version, ...rangeOf(to.entry), advice };
   return refuseWith({ code: "TALOS_REFUSES_KUBERNETES", values }, nearest);
 }
@@ -133,7 +138,10 @@ function refuseKubernetes(
   const other = { talos: firstAcceptingTalos(to, talos, matrix) };
   const [stays, advice] =
     request.talos === undefined
-      ? ['upgradeType "k8s" does not change Talos', text + upgradeBothAdvice(other, request, matrix)]
+      ? [
+          'upgradeType "k8s" does not change Talos',
+          text + upgradeBothAdvice(other, request, matrix),
+        ]
       : ["Nodes that are locked or not listed in nodes keep their Talos version", text];
   const values = { talos: talos.version, to: to.version, ...rangeOf(talos.entry), stays, advice };
   return refuseWith({ code: "KUBERNETES_UNSUPPORTED", values }, nearest);
@@ -142,7 +150,11 @@ function refuseKubernetes(
 /**
  * Suggests upgrading the other component too, if that makes the request reachable. Only `upgradeType` excludes one.
  */
-function upgradeBothAdvice(other: Partial<VersionPair>, request: PathRequest, matrix: SupportMatrix): string {
+function upgradeBothAdvice(
+  other: Partial<VersionPair>,
+  request: PathRequest,
+  matrix: SupportMatrix,
+): string {
   const both = { ...request, ...other };
   const nearest = nearestPair(both, matrix);
   const isReachable = nearest?.talos === both.talos && nearest?.kubernetes === both.kubernetes;

@@ -117,7 +117,8 @@ export function ownNode(facts: Facts): readonly Finding[] {
   const due = new Set(rebootedNodes(facts).map((node) => node.name));
   if (due.size === 0) return [];
   const { namespace, name, uid } = ownPod;
-  if (pods === undefined) return [unconfirmedFinding(`the pod ${name}`, "its pods could not be read")];
+  if (pods === undefined)
+    return [unconfirmedFinding(`the pod ${name}`, "its pods could not be read")];
   const here = pods.filter((pod) => due.has(pod.node));
   if (uid === undefined) {
     const namesake = here.find(

@@ -178,7 +178,8 @@ function tuppr({ customResources, pods }: Facts): Finding[] {
       code: "managed-by-tuppr",
       severity: "warning",
       node: undefined,
-      message: "This cluster has tuppr's CustomResourceDefinitions, but its controller is not running.",
+      message:
+        "This cluster has tuppr's CustomResourceDefinitions, but its controller is not running.",
       remedy: "Do not start tuppr during the upgrade, or remove its CustomResourceDefinitions.",
     },
   ];

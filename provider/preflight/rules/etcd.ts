@@ -21,7 +21,9 @@ const codes: Partial<Readonly<Record<EtcdFact, string>>> = {
 
 /** A degraded etcd is a blocker if the plan reboots a control-plane node. */
 export function etcdHealth({ snapshot, plan }: Facts): readonly Finding[] {
-  const rebootsControlPlane = nodeMoves(plan).some(({ kind }) => kind === "upgrade-control-plane-node");
+  const rebootsControlPlane = nodeMoves(plan).some(
+    ({ kind }) => kind === "upgrade-control-plane-node",
+  );
   return judgeEtcd(snapshot).flatMap(({ fact, severity, node, what, remedy }) => {
     const code = codes[fact];
     if (code === undefined) return [];

@@ -246,7 +246,8 @@ function findingOf({ what, kind, reason }: Unread, group: readonly Unread[]): Fi
 }
 
 const remedies: Readonly<Record<Unread["kind"], string>> = {
-  "not-permitted": "Use a talosconfig or kubeconfig with permission to read it, or continue without this check.",
+  "not-permitted":
+    "Use a talosconfig or kubeconfig with permission to read it, or continue without this check.",
   unsupported: "Continue without this check, or run the preview again on a newer cluster version.",
   "not-found": "Continue without this check.",
   unreachable: "Run the preview again.",

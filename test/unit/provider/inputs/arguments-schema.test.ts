@@ -42,7 +42,7 @@ describe("invalid arguments", () => {
     it(`reject workers.parallel ${JSON.stringify(parallel)}`, () => {
       assert.equal(
         reasonOf({ workers: { parallel } }),
-        'must be a whole number from 1 on, or a share from "1%" to "100%"',
+        'must be a positive integer, or a percentage from "1%" to "100%"',
       );
     });
   }
@@ -54,14 +54,14 @@ describe("invalid arguments", () => {
       parsed.error?.issues.map(({ path, message }) => [path.join("."), message]),
       [
         ["workers.groups.1", 'is not a label selector: "pool in ()" lists no value'],
-        ["workers.groups.2", "is empty: give it a value or leave it out"],
+        ["workers.groups.2", "is empty: give it a value or omit it"],
         [
           "workers.groups.3",
           'is not a label selector: "a>1" compares numbers, which is not supported; "-b" is not a valid label key',
         ],
       ],
     );
-    assert.match(reasonOf({ workers: { groups: [] } }), /^has no group/);
+    assert.match(reasonOf({ workers: { groups: [] } }), /^is empty/);
   });
 
   it("accept every hazard, and list them all for an unknown one", () => {
@@ -71,11 +71,11 @@ describe("invalid arguments", () => {
     );
     assert.equal(
       reasonOf({ allow: ["skip-minor-talos"] }),
-      "names no hazard: the hazards are control-plane-downtime, skip-talos-minor, downgrade, etcd-minor-crossing, force-drain, unproven-backup, generic-image, prune-manifests, downgrade-manifests, cluster-changed, manual-step, and retry-fallback:<node name>",
+      "is not a hazard: the hazards are control-plane-downtime, skip-talos-minor, downgrade, etcd-minor-crossing, force-drain, unproven-backup, generic-image, prune-manifests, downgrade-manifests, cluster-changed, manual-step, and retry-fallback:<node name>",
     );
     assert.equal(
       reasonOf({ allow: ["downgrades"] }),
-      'names no hazard: the hazards are control-plane-downtime, skip-talos-minor, downgrade, etcd-minor-crossing, force-drain, unproven-backup, generic-image, prune-manifests, downgrade-manifests, cluster-changed, manual-step, and retry-fallback:<node name>; did you mean "downgrade"?',
+      'is not a hazard: the hazards are control-plane-downtime, skip-talos-minor, downgrade, etcd-minor-crossing, force-drain, unproven-backup, generic-image, prune-manifests, downgrade-manifests, cluster-changed, manual-step, and retry-fallback:<node name>; did you mean "downgrade"?',
     );
   });
 });

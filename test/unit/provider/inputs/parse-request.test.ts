@@ -161,7 +161,7 @@ describe("parse request", () => {
         },
         {
           property: "kubernetesVersion",
-          reason: `"1.36.0-rc.1" is a pre-release, and later releases do not promise an upgrade from it: write a released version such as "${bundledPatch("kubernetes", "1.36")}"`,
+          reason: `"1.36.0-rc.1" is a pre-release, and upgrades from it are not guaranteed to work: write a released version such as "${bundledPatch("kubernetes", "1.36")}"`,
         },
         {
           property: "schematic",
@@ -170,11 +170,11 @@ describe("parse request", () => {
         },
         {
           property: "supportMatrix",
-          reason: "is empty: give it a value or leave it out",
+          reason: "is empty: give it a value or omit it",
         },
         {
           property: "workers.parallel",
-          reason: 'must be a whole number from 1 on, or a share from "1%" to "100%"',
+          reason: 'must be a positive integer, or a percentage from "1%" to "100%"',
         },
       ]);
     });
@@ -190,16 +190,16 @@ describe("parse request", () => {
       needs both versions             | talosVersion: ~, kubernetesVersion: ~ | talosVersion kubernetesVersion
       needs Talos for os              | talosVersion: ~, kubernetesVersion: ~, upgradeType: os | talosVersion
       needs Kubernetes for k8s        | talosVersion: ~, kubernetesVersion: ~, upgradeType: k8s | kubernetesVersion
-      does not guess which versions a wrong type needs | talosVersion: "1", kubernetesVersion: ~, upgradeType: k8 | talosVersion upgradeType
+      does not guess the versions for an invalid type | talosVersion: "1", kubernetesVersion: ~, upgradeType: k8 | talosVersion upgradeType
       needs a talosconfig             | talosconfigPath: ~ | talosconfig
-      takes one talosconfig           | talosconfig: "context: demo" | talosconfig
-      takes one kubeconfig            | kubeconfig: "kind: Config", kubeconfigPath: kubeconfig | kubeconfig
-      takes one schematic             | schematic: { customization: {} }, schematicId: ${vanillaSchematicId} | schematic
-      takes an image alone            | installerImage: registry.local/installer, schematic: { customization: {} } | installerImage
-      tells each argument that an image excludes | installerImage: registry.local/installer, schematicId: ${vanillaSchematicId}, factory: factory.local | installerImage installerImage
-      tells a backup folder of the wrong kind once | backup: { directory: [7] } | backup.directory
-      tells an empty backup folder once | backup: { directory: " " } | backup.directory
-      tells a backup that is no object | backup: here | backup
+      accepts only one talosconfig           | talosconfig: "context: demo" | talosconfig
+      accepts only one kubeconfig            | kubeconfig: "kind: Config", kubeconfigPath: kubeconfig | kubeconfig
+      accepts only one schematic             | schematic: { customization: {} }, schematicId: ${vanillaSchematicId} | schematic
+      accepts an image alone            | installerImage: registry.local/installer, schematic: { customization: {} } | installerImage
+      reports each argument that an image excludes | installerImage: registry.local/installer, schematicId: ${vanillaSchematicId}, factory: factory.local | installerImage installerImage
+      reports a backup directory of the wrong type once | backup: { directory: [7] } | backup.directory
+      reports an empty backup directory once | backup: { directory: " " } | backup.directory
+      reports a backup that is not an object | backup: here | backup
     `);
     for (const [title = "", given = "", properties] of wrong) {
       it(title, () => {
@@ -233,10 +233,12 @@ describe("parse request", () => {
     silences: { alertmanager: "http://alerts", matchers: ["alertname=Down"] },
   };
 
-  function placesIn(value: unknown, place: readonly string[] = []): (readonly string[])[] {
-    if (typeof value !== "object" || value === null) return [place];
-    const parts = Object.entries(value).flatMap(([name, part]) => placesIn(part, [...place, name]));
-    return place.length === 0 ? parts : [place, ...parts];
+  function pathsIn(value: unknown, keyPath: readonly string[] = []): (readonly string[])[] {
+    if (typeof value !== "object" || value === null) return [keyPath];
+    const parts = Object.entries(value).flatMap(([name, part]) =>
+      pathsIn(part, [...keyPath, name]),
+    );
+    return keyPath.length === 0 ? parts : [keyPath, ...parts];
   }
 
   function withUnknown(
@@ -255,11 +257,15 @@ describe("parse request", () => {
         const isConflict = ["talosconfig", "endpoints"].includes(name);
         assert.equal(parsed.kind, isConflict ? "invalid" : "unknown", name);
       }
-      const whole = { ...leastInputs, ...demanding };
-      assert.equal(parseRequest(whole, inputContext).kind, "request");
-      for (const place of placesIn(demanding)) {
-        const path = place.join(".");
-        assert.equal(parseRequest(withUnknown(whole, place), inputContext).kind, "unknown", path);
+      const complete = { ...leastInputs, ...demanding };
+      assert.equal(parseRequest(complete, inputContext).kind, "request");
+      for (const keyPath of pathsIn(demanding)) {
+        const path = keyPath.join(".");
+        assert.equal(
+          parseRequest(withUnknown(complete, keyPath), inputContext).kind,
+          "unknown",
+          path,
+        );
       }
     });
 
@@ -353,8 +359,8 @@ describe("parse request", () => {
       a passphrase's path     | backup: { encryption: { passphrasePath: "\\nhunter2 !*\\n." } }
       a name in a schematic   | schematic: "customization: { meta: [{ key: 10, value:hunter2!* }] }"
     `);
-    for (const [place = "", given = ""] of misplaced) {
-      it(`do not quote a secret given as ${place}`, () => {
+    for (const [keyPath = "", given = ""] of misplaced) {
+      it(`do not quote a secret given as ${keyPath}`, () => {
         const yaml = given.replaceAll("SECRET", `"${secret}"`);
         const raw = { ...leastInputs, ...(parse(`{ ${yaml} }`) as object) };
         const parsed = parseRequest(raw, inputContext);

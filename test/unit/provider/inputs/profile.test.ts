@@ -39,10 +39,10 @@ describe("readProfile", () => {
 
   it("names the file and what is wrong with it", () => {
     const cases: readonly [string, RegExp][] = [
-      ["", /names no Talos version: write talos\.version/],
-      ["name: lab\n", /names no Talos version/],
-      ["talos: 1.12.0\n", /names no Talos version/],
-      ["a: 1\n---\nb: 2\n", /names no Talos version/],
+      ["", /has no Talos version: write talos\.version/],
+      ["name: lab\n", /has no Talos version/],
+      ["talos: 1.12.0\n", /has no Talos version/],
+      ["a: 1\n---\nb: 2\n", /has no Talos version/],
       ["talos:\n  version: v1.12.0\n", /no Kubernetes version: write talos\.kubernetes_version/],
       ["talos:\n  version: latest\n  kubernetes_version: v1.34.1\n", /Talos version is not a full/],
       ["talos:\n  version: 1.12\n  kubernetes_version: v1.34.1\n", /Talos version is not a full/],
@@ -52,7 +52,7 @@ describe("readProfile", () => {
       ],
       [
         'talosVersion: "${talosVersion}"\nkubernetesVersion: v1.34.1\n',
-        /Talos version is filled in from elsewhere: name the file that has it/,
+        /Talos version is a variable: use the file that defines it/,
       ],
       ["talos: [", /not readable YAML: line 1, column \d+ \(/],
       ["talos:\n\tversion: v1.12.0\n", /line 2 is indented with a tab/],

@@ -40,7 +40,7 @@ describe("validateVersion", () => {
     ],
     [
       "1.14.0-rc.1",
-      `"1.14.0-rc.1" is a pre-release, and later releases do not promise an upgrade from it: write a released version such as "${bundledPatch("talos", "1.14")}"`,
+      `"1.14.0-rc.1" is a pre-release, and upgrades from it are not guaranteed to work: write a released version such as "${bundledPatch("talos", "1.14")}"`,
     ],
   ];
   for (const [value, reason] of cases) {

@@ -37,18 +37,18 @@ describe("maintenanceWindows", () => {
     const wrong = { days: ["Saturday"], start: 1_320, end: "24:01", timeZone: "Berlin" };
     assert.deepEqual(validationErrorsIn({ start: "22:00", end: "05:00" }, wrong), [
       "maintenanceWindows[1].days[0] must be one of mon, tue, wed, thu, fri, sat, sun",
-      'maintenanceWindows[1].start is wrong: write a time of day, such as "22:00"',
-      'maintenanceWindows[1].end is wrong: write a time of day, such as "22:00"',
+      'maintenanceWindows[1].start is invalid: write a time of day, such as "22:00"',
+      'maintenanceWindows[1].end is invalid: write a time of day, such as "22:00"',
       'maintenanceWindows[1].timeZone must be the name of a time zone, such as "Europe/Berlin"',
     ]);
   });
 
   it("reports missing required fields", () => {
     assert.deepEqual(validationErrorsIn({ days: [], begin: "22:00" }), [
-      "maintenanceWindows[0].days has no day: leave it out to allow every day",
+      "maintenanceWindows[0].days is empty: omit it to allow every day",
       'maintenanceWindows[0].start is required: write a time of day, such as "22:00"',
       'maintenanceWindows[0].end is required: write a time of day, such as "22:00"',
-      "maintenanceWindows[0].begin is no argument: the arguments here are days, start, end, timeZone",
+      "maintenanceWindows[0].begin is not an argument: the arguments here are days, start, end, timeZone",
     ]);
   });
 });
@@ -86,9 +86,9 @@ describe("readAllowance", () => {
 
   it("explains an invalid entry and suggests a hazard", () => {
     assert.equal(readAllowance("retry-fallback:"), "has no node: write retry-fallback:<node name>");
-    const told = readAllowance("force-drian");
-    assert.ok(typeof told === "string");
-    assert.match(told, /^names no hazard: the hazards are control-plane-downtime, /);
-    assert.match(told, /retry-fallback:<node name>; did you mean "force-drain"\?$/);
+    const reason = readAllowance("force-drian");
+    assert.ok(typeof reason === "string");
+    assert.match(reason, /^is not a hazard: the hazards are control-plane-downtime, /);
+    assert.match(reason, /retry-fallback:<node name>; did you mean "force-drain"\?$/);
   });
 });

@@ -13,15 +13,15 @@ describe("schemaErrors", () => {
     assert.deepEqual(
       validationErrorsOf({ talosVerison: "1.13.0", workers: { paralel: 2 } }).sort(),
       [
-        'talosVerison is no argument: did you mean "talosVersion"?',
-        'workers.paralel is no argument: did you mean "parallel"?',
+        'talosVerison is not an argument: did you mean "talosVersion"?',
+        'workers.paralel is not an argument: did you mean "parallel"?',
       ],
     );
   });
 
   it("lists the valid arguments if none is similar", () => {
     assert.deepEqual(validationErrorsOf({ backup: { bucket: "b" } }), [
-      "backup.bucket is no argument: the arguments here are directory, proof, stores, storesRequired, encryption, maxAgeSeconds, retention",
+      "backup.bucket is not an argument: the arguments here are directory, proof, stores, storesRequired, encryption, maxAgeSeconds, retention",
     ]);
   });
 

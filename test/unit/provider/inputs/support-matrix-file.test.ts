@@ -128,7 +128,7 @@ describe("parseMatrixAdditions", () => {
     [
       "an empty range",
       talos.replace("from: 1.38", "from: 1.48"),
-      ["matrix.yaml: talos[0].kubernetes must not end below where it begins"],
+      ["matrix.yaml: talos[0].kubernetes must not have from greater than to"],
     ],
     [
       "a patch of another minor",
@@ -158,12 +158,12 @@ describe("parseMatrixAdditions", () => {
     [
       "a duplicate minor",
       `${kubernetes}  - { minor: 1.40, latest: 1.40.2, kubeletSkew: 3 }\n`,
-      ["matrix.yaml: kubernetes[1].minor 1.40 is there twice"],
+      ["matrix.yaml: kubernetes[1].minor 1.40 is listed twice"],
     ],
     [
       "an unresolved alias",
       "*-",
-      ["matrix.yaml: is not readable YAML (an alias that leads nowhere)"],
+      ["matrix.yaml: is not readable YAML (an alias cannot be resolved)"],
     ],
     [
       "an empty condition",

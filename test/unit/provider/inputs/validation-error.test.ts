@@ -30,10 +30,10 @@ describe("mistakesError", () => {
   it("lists fifty errors, counts the rest, and truncates long ones", () => {
     const validationErrors = Array.from({ length: 1_000 }, (_, index) => ({
       property: `k${String(index)}${"x".repeat(index === 0 ? 1_000_000 : 0)}`,
-      reason: "is no argument",
+      reason: "is not an argument",
     }));
     const { message } = mistakesError(validationErrors);
-    assert.match(message, /; k49 is no argument; and 950 more\.$/m);
+    assert.match(message, /; k49 is not an argument; and 950 more\.$/m);
     assert.ok(message.length < 3_000, String(message.length));
   });
 });

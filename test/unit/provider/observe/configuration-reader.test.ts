@@ -169,10 +169,10 @@ cluster:
   proxy:
     extraArgs: { nodeport-addresses: 10.0.0.0/8 }
 `);
-      const told = read.map(({ component, flags, featureGates, admissionPlugins }) =>
+      const summary = read.map(({ component, flags, featureGates, admissionPlugins }) =>
         [component, flags, featureGates, admissionPlugins].join(" | "),
       );
-      assert.deepEqual(told, [
+      assert.deepEqual(summary, [
         "kubelet | feature-gates,rotate-server-certificates | CPUManager,GracefulNodeShutdown | ",
         "kube-apiserver | enable-admission-plugins,feature-gates,oidc-client-id | AppArmor,KMSv2 | AlwaysPullImages,NodeRestriction,SecurityContextDeny",
         "kube-proxy | nodeport-addresses |  | ",
@@ -213,29 +213,29 @@ extraArgs:
   });
 
   describe("cachedConfiguration", () => {
-    const connectionTelling = (text: string) => {
-      const asked: string[] = [];
+    const connectionReturning = (text: string) => {
+      const queried: string[] = [];
       const machineConfiguration = (node: string): Promise<string> => {
-        asked.push(node);
+        queried.push(node);
         return Promise.resolve(text);
       };
-      return { connection: { machineConfiguration }, asked };
+      return { connection: { machineConfiguration }, queried };
     };
 
     it("returns the last cached configuration without querying the node", async () => {
-      const { connection, asked } = connectionTelling("now");
+      const { connection, queried } = connectionReturning("now");
       keepConfiguration(connection, "10.5.0.2", "first");
       keepConfiguration(connection, "10.5.0.2", "last");
       assert.equal(await seenConfiguration(connection, "10.5.0.2"), "last");
-      assert.deepEqual(asked, []);
+      assert.deepEqual(queried, []);
     });
 
     it("queries a node that is not cached for this connection", async () => {
-      const { connection, asked } = connectionTelling("now");
-      keepConfiguration(connectionTelling("other").connection, "10.5.0.3", "of another cluster");
+      const { connection, queried } = connectionReturning("now");
+      keepConfiguration(connectionReturning("other").connection, "10.5.0.3", "of another cluster");
       keepConfiguration(connection, "10.5.0.2", "of another node");
       assert.equal(await seenConfiguration(connection, "10.5.0.3"), "now");
-      assert.deepEqual(asked, ["10.5.0.3"]);
+      assert.deepEqual(queried, ["10.5.0.3"]);
     });
   });
 });

@@ -132,8 +132,8 @@ describe("strayNodes", () => {
   });
 
   it("finds a NotReady Node whose address a Ready Node has", () => {
-    const silent = node("old", { ready: false });
-    assert.deepEqual(namesOf(silent, node("now")), [["old", "now"]]);
+    const notReady = node("old", { ready: false });
+    assert.deepEqual(namesOf(notReady, node("now")), [["old", "now"]]);
   });
 
   it("ignores a Node that is merely down, and Ready Nodes that share an address", () => {

@@ -37,7 +37,7 @@ describe("assertSameCluster", () => {
   const snapshot = buildSnapshot();
   const { kubernetes, talos } = clusterPorts(snapshot);
   const sides = { snapshot, talos, inUse: kubernetes, throughTalos: kubernetes };
-  const away = { clusterUid: () => Promise.reject(unreachable()) };
+  const offline = { clusterUid: () => Promise.reject(unreachable()) };
   const progress = (systemUuid: string) => ({ systemUuid: () => Promise.resolve(systemUuid) });
   const inUseWith = (change: (node: KubernetesNodeFacts) => Partial<KubernetesNodeFacts>) => ({
     nodes: async () => (await kubernetes.nodes()).map((node) => ({ ...node, ...change(node) })),
@@ -53,24 +53,24 @@ describe("assertSameCluster", () => {
       { throughTalos: { clusterUid: () => Promise.resolve("another-uid") } },
       mismatch,
     ],
-    ["compares the machines if the endpoint cannot be reached", { throughTalos: away }],
+    ["compares the machines if the endpoint cannot be reached", { throughTalos: offline }],
     [
       "accepts their UUIDs in the other byte order",
       {
-        throughTalos: away,
+        throughTalos: offline,
         talos: progress(uuid),
         inUse: inUseWith(() => ({ systemUuid: swapped })),
       },
     ],
     [
       "refuses other UUIDs of the Nodes",
-      { throughTalos: away, inUse: inUseWith(() => ({ systemUuid: another })) },
+      { throughTalos: offline, inUse: inUseWith(() => ({ systemUuid: another })) },
       mismatch,
     ],
     [
       "accepts the outdated UUID of one Node that is not Ready",
       {
-        throughTalos: away,
+        throughTalos: offline,
         inUse: inUseWith(({ name }) =>
           name === "demo-worker-1" ? { systemUuid: another, ready: false } : {},
         ),
@@ -78,32 +78,32 @@ describe("assertSameCluster", () => {
     ],
     [
       "refuses other UUIDs if no Node is Ready",
-      { throughTalos: away, inUse: inUseWith(() => ({ systemUuid: another, ready: false })) },
+      { throughTalos: offline, inUse: inUseWith(() => ({ systemUuid: another, ready: false })) },
       mismatch,
     ],
     [
       "refuses unknown UUIDs of the Nodes",
-      { throughTalos: away, inUse: inUseWith(() => ({ systemUuid: "" })) },
+      { throughTalos: offline, inUse: inUseWith(() => ({ systemUuid: "" })) },
       mismatch,
     ],
     [
       "refuses unknown UUIDs on both sides",
-      { throughTalos: away, talos: progress(""), inUse: inUseWith(() => ({ systemUuid: "" })) },
+      { throughTalos: offline, talos: progress(""), inUse: inUseWith(() => ({ systemUuid: "" })) },
       mismatch,
     ],
     [
       "refuses Nodes of other names",
-      { throughTalos: away, inUse: inUseWith(({ name }) => ({ name: `${name}-other` })) },
+      { throughTalos: offline, inUse: inUseWith(({ name }) => ({ name: `${name}-other` })) },
       mismatch,
     ],
     [
       "queries the machines, because the snapshot may only repeat their Nodes",
-      { throughTalos: away, talos: progress(another) },
+      { throughTalos: offline, talos: progress(another) },
       mismatch,
     ],
     [
       "fails if a machine is unreachable",
-      { throughTalos: away, talos: { systemUuid: () => Promise.reject(unreachable()) } },
+      { throughTalos: offline, talos: { systemUuid: () => Promise.reject(unreachable()) } },
       (error) => error instanceof PortError,
     ],
     [

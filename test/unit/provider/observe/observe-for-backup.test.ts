@@ -21,14 +21,14 @@ describe("observeForBackup", () => {
       },
     });
     const seen = await observeForBackup({ ...ports, talos });
-    const whole = backupSubjectOf(await observe(ports, { nodes: undefined }));
-    assert.equal(seen.clusterUid, whole.clusterUid);
-    assert.deepEqual(seen.etcd, whole.etcd);
-    assert.deepEqual(chooseMembers(seen), chooseMembers(whole));
-    assert.deepEqual(factsOfCluster(seen), factsOfCluster(whole));
-    const places = ({ nodes }: typeof seen) =>
+    const full = backupSubjectOf(await observe(ports, { nodes: undefined }));
+    assert.equal(seen.clusterUid, full.clusterUid);
+    assert.deepEqual(seen.etcd, full.etcd);
+    assert.deepEqual(chooseMembers(seen), chooseMembers(full));
+    assert.deepEqual(factsOfCluster(seen), factsOfCluster(full));
+    const addressesOf = ({ nodes }: typeof seen) =>
       nodes.map(({ name, address, role, talosVersion }) => [name, address, role, talosVersion]);
-    assert.deepEqual(places(seen).sort(), places(whole).sort());
+    assert.deepEqual(addressesOf(seen).sort(), addressesOf(full).sort());
   });
 
   it("omits an unreachable member and a Node without an address", async () => {

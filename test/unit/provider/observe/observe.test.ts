@@ -101,7 +101,7 @@ describe("observe", () => {
     });
   }
 
-  const silent = { name: "demo-9" };
+  const offline = { name: "demo-9" };
   const missing: readonly (readonly [string, ClusterPorts, string, (readonly string[])?])[] = [
     [
       "an unreachable node",
@@ -113,13 +113,13 @@ describe("observe", () => {
     ],
     [
       "an unknown worker that nodes lists",
-      remembering(silent),
+      remembering(offline),
       "demo-9: deadline exceeded",
       ["demo-9"],
     ],
     [
       "an unknown control-plane node",
-      remembering({ ...silent, role: "controlplane" }),
+      remembering({ ...offline, role: "controlplane" }),
       "demo-9: deadline exceeded",
     ],
     [
@@ -189,9 +189,9 @@ describe("observe", () => {
           return name === undefined ? node : { ...node, name, osImage: "Talos (v1.11.0)" };
         }),
     });
-    const placesOf = ({ nodes }: ClusterSnapshot) =>
+    const addressesOf = ({ nodes }: ClusterSnapshot) =>
       nodes.map(({ name, address, systemUuid }) => [name, address, systemUuid]);
-    assert.deepEqual(placesOf(await observed(contradicting)), placesOf(cluster));
+    assert.deepEqual(addressesOf(await observed(contradicting)), addressesOf(cluster));
     const nodename = () => Promise.reject(unreachable());
     const { unreadable } = await observed(withTalos({ nodename }, contradicting));
     assert.deepEqual(
@@ -201,18 +201,18 @@ describe("observe", () => {
   });
 
   it("makes five calls per worker and seven per control-plane node, and reads members and alarms from any endpoint", async () => {
-    const asked = new Map<string, number>();
+    const queried = new Map<string, number>();
     const noting = new Proxy(ports.talos, {
       get: (target, name: keyof TalosApi) => {
         const read = Reflect.get(target, name) as (address?: string) => unknown;
         return (address = "any") => {
-          asked.set(address, (asked.get(address) ?? 0) + 1);
+          queried.set(address, (queried.get(address) ?? 0) + 1);
           return read(address === "any" ? undefined : address);
         };
       },
     });
     await observe({ ...ports, talos: noting }, everything);
-    assert.deepEqual(Object.fromEntries(asked), {
+    assert.deepEqual(Object.fromEntries(queried), {
       any: 2,
       "10.5.0.2": 7,
       "10.5.0.3": 7,
@@ -223,24 +223,24 @@ describe("observe", () => {
   });
 
   it("reuses the cluster-wide reads that it is given", async () => {
-    const whole = askWholeCluster(ports);
+    const reads = askWholeCluster(ports);
     const deaf = () => Promise.reject(unreachable("asked again"));
     const kubernetes = { nodes: deaf, systemPods: deaf, clusterUid: deaf };
     const talos = { ...ports.talos, members: deaf };
-    const snapshot = await observe({ ...ports, talos, kubernetes }, everything, { whole });
+    const snapshot = await observe({ ...ports, talos, kubernetes }, everything, { whole: reads });
     assert.deepEqual(withoutConfigurations(snapshot), cluster);
   });
 
   it("reads at most 32 nodes concurrently", async () => {
     const large = clusterPorts(buildSnapshot({ workers: 60 }));
-    const asked = new Set<string>();
-    const answered = new Set<string>();
+    const queried = new Set<string>();
+    const responded = new Set<string>();
     let most = 0;
     const version = async (address: string) => {
-      asked.add(address);
-      most = Math.max(most, asked.size - answered.size);
+      queried.add(address);
+      most = Math.max(most, queried.size - responded.size);
       await setImmediate();
-      answered.add(address);
+      responded.add(address);
       return large.talos.version(address);
     };
     const { nodes } = await observe(withTalos({ version }, large), everything);

@@ -24,26 +24,26 @@ describe("readEtcdViews", () => {
   });
 
   it("reads alarms from any endpoint, then from each member until one responds", async () => {
-    const asked: (string | undefined)[] = [];
-    const answering = (silent: readonly (string | undefined)[]) => ({
+    const queried: (string | undefined)[] = [];
+    const talosWithout = (offline: readonly (string | undefined)[]) => ({
       ...talos,
       etcdAlarms: (address?: string) => {
-        asked.push(address);
-        return silent.includes(address) ? Promise.reject(unreachable()) : Promise.resolve(alarm);
+        queried.push(address);
+        return offline.includes(address) ? Promise.reject(unreachable()) : Promise.resolve(alarm);
       },
     });
-    const views = await readEtcdViews({ talos: answering([]), clock }, addresses);
+    const views = await readEtcdViews({ talos: talosWithout([]), clock }, addresses);
     assert.deepEqual(
       views.map(({ alarms }) => alarms),
       [alarm, alarm, alarm],
     );
-    assert.deepEqual(asked.splice(0), [undefined]);
+    assert.deepEqual(queried.splice(0), [undefined]);
     const others = await readEtcdViews(
-      { talos: answering([undefined, "10.5.0.2"]), clock },
+      { talos: talosWithout([undefined, "10.5.0.2"]), clock },
       addresses,
     );
     assert.equal(others.length, 3);
-    assert.deepEqual(asked, [undefined, "10.5.0.2", "10.5.0.3"]);
+    assert.deepEqual(queried, [undefined, "10.5.0.2", "10.5.0.3"]);
   });
 
   it("reads no alarms if there are no members", async () => {
@@ -87,20 +87,20 @@ describe("readEtcdViews", () => {
   });
 
   it("polls again only a member that is still applying entries", async () => {
-    const asked: string[] = [];
+    const queried: string[] = [];
     const busy = {
       ...talos,
       etcdStatus: async (address: string) => {
-        asked.push(address);
+        queried.push(address);
         const status = await talos.etcdStatus(address);
-        const isFirst = asked.filter((other) => other === address).length === 1;
+        const isFirst = queried.filter((other) => other === address).length === 1;
         if (address !== "10.5.0.3" || !isFirst) return status;
         return { ...status, raftAppliedIndex: status.raftIndex - 300 };
       },
     };
     const views = await readEtcdViews({ talos: busy, clock }, addresses);
     assert.deepEqual(new Set(views.map(({ raftAppliedIndex }) => raftAppliedIndex)).size, 1);
-    assert.deepEqual(asked, [...addresses, "10.5.0.3"]);
+    assert.deepEqual(queried, [...addresses, "10.5.0.3"]);
   });
 
   it("has no views if no member returns the alarms", async () => {

@@ -31,11 +31,11 @@ describe("readIdentity", () => {
   const fromMachine = { nodename: "w-7", bootId: "boot-of-10.5.0.5", systemUuid: byKubelet };
   const unknown = { ...fromMachine, systemUuid: byTalos };
 
-  interface Told extends Partial<MachineStatusFacts> {
+  interface Reported extends Partial<MachineStatusFacts> {
     readonly systemUuid?: string;
     readonly talosVersion?: string;
   }
-  type Row = readonly [string, Partial<KubernetesNodeFacts> | undefined, Told, typeof fromNode];
+  type Row = readonly [string, Partial<KubernetesNodeFacts> | undefined, Reported, typeof fromNode];
   const preRelease = "1.13.0-alpha.3";
   const rows: readonly Row[] = [
     ["uses a Node that is known to be current", {}, {}, fromNode],
@@ -52,8 +52,18 @@ describe("readIdentity", () => {
       {},
       fromMachine,
     ],
-    ["queries it if the Node reports another Talos version", { osImage: "Talos (v1.11.0)" }, {}, fromMachine],
-    ["queries it if the Node reports another operating system", { osImage: "Ubuntu 24.04" }, {}, fromMachine],
+    [
+      "queries it if the Node reports another Talos version",
+      { osImage: "Talos (v1.11.0)" },
+      {},
+      fromMachine,
+    ],
+    [
+      "queries it if the Node reports another operating system",
+      { osImage: "Ubuntu 24.04" },
+      {},
+      fromMachine,
+    ],
     [
       "queries it if the Node reports a long string that is not a version",
       { osImage: "(v".repeat(300_000) },
@@ -76,9 +86,9 @@ describe("readIdentity", () => {
       { ...fromMachine, systemUuid: replaced },
     ],
   ];
-  for (const [title, known, told, expected] of rows) {
+  for (const [title, known, reported, expected] of rows) {
     it(title, async () => {
-      const { systemUuid = byTalos, talosVersion = "1.12.0", ...status } = told;
+      const { systemUuid = byTalos, talosVersion = "1.12.0", ...status } = reported;
       const machine = {
         nodename: () => Promise.resolve("w-7"),
         bootId: (address: string) => Promise.resolve(`boot-of-${address}`),
@@ -98,10 +108,10 @@ describe("readTalosNodeFacts", () => {
   const { talos } = clusterPorts(buildSnapshot());
 
   it("reads one node in five calls", async () => {
-    const asked: (keyof TalosApi)[] = [];
+    const queried: (keyof TalosApi)[] = [];
     const noting = new Proxy(talos, {
       get: (target, name: keyof TalosApi) => {
-        asked.push(name);
+        queried.push(name);
         return Reflect.get(target, name) as unknown;
       },
     });
@@ -110,7 +120,7 @@ describe("readTalosNodeFacts", () => {
     assert.equal(facts.extensions[0]?.version, vanillaSchematicId);
     assert.match(facts.install.image ?? "", /^factory\.talos\.dev\/metal-installer\//);
     assert.match(facts.configuration.shape, /^[0-9a-f]{64}$/);
-    assert.deepEqual(asked.sort(), [
+    assert.deepEqual(queried.sort(), [
       "extensions",
       "machineConfiguration",
       "machineStatus",

@@ -39,12 +39,12 @@ describe("lowestVersions", () => {
 describe("toLiveState", () => {
   it("reports the last known versions of a skipped worker that is down", () => {
     const snapshot = buildSnapshot({ controlPlaneNodes: 1, workers: 1, talosVersion: "1.13.0" });
-    const place = { name: "demo-a", address: "10.5.1.9" };
+    const worker = { name: "demo-a", address: "10.5.1.9" };
     const versions = { talosVersion: "1.12.0", kubeletVersion: "1.34.1" };
     const spared = { reason: "it does not answer", ...versions };
-    const stray = { ...place, osImage: "", successor: undefined, takesPods: false, spared };
+    const stray = { ...worker, osImage: "", successor: undefined, takesPods: false, spared };
     const { nodes, talosVersion } = toLiveState({ ...snapshot, strays: [stray] });
-    assert.deepEqual(nodes[0], { ...place, role: "worker", ...versions, schematic: "" });
+    assert.deepEqual(nodes[0], { ...worker, role: "worker", ...versions, schematic: "" });
     assert.equal(talosVersion, "1.13.0");
   });
 

@@ -11,19 +11,19 @@ import { buildSnapshot, withNode } from "../../../support/snapshot-builder";
 
 const kubernetes = [{ kind: "kubernetes" }] as const;
 const talos = [{ kind: "talos" }] as const;
-const whole = buildSnapshot();
+const healthy = buildSnapshot();
 const locked = withNode(
-  withNode(whole, "demo-worker-2", { lock: "disk is being replaced" }),
+  withNode(healthy, "demo-worker-2", { lock: "disk is being replaced" }),
   "demo-control-plane-1",
   { lock: "" },
 );
-const away = { address: "10.5.1.9", role: undefined, reason: "deadline exceeded" };
-const unreadable = { ...whole, unreadable: ["b", "a"].map((name) => ({ ...away, name })) };
+const offline = { address: "10.5.1.9", role: undefined, reason: "deadline exceeded" };
+const unreadable = { ...healthy, unreadable: ["b", "a"].map((name) => ({ ...offline, name })) };
 const stray = { name: "old", address: "10.5.1.9", osImage: "Ubuntu 22.04", takesPods: true };
-const foreign = { ...whole, strays: [{ ...stray, successor: undefined }] };
-const renamed = { ...whole, strays: [{ ...stray, successor: "new" }] };
+const foreign = { ...healthy, strays: [{ ...stray, successor: undefined }] };
+const renamed = { ...healthy, strays: [{ ...stray, successor: "new" }] };
 const spared = {
-  ...whole,
+  ...healthy,
   strays: [
     {
       ...stray,
@@ -44,33 +44,37 @@ const cases: readonly [string, readonly Refusal[], readonly RegExp[]][] = [
     ],
   ],
   ["allows a Talos upgrade with a locked node", lockRefusals(locked, talos), []],
-  ["allows a Kubernetes upgrade without locks", lockRefusals(whole, kubernetes), []],
+  ["allows a Kubernetes upgrade without locks", lockRefusals(healthy, kubernetes), []],
   [
     "names each unreadable node with its reason, sorted",
     unreadableRefusals(unreadable),
     [/ a \(10\.5\.1\.9\): deadline exceeded/, / b \(10\.5\.1\.9\): deadline exceeded/],
   ],
-  ["accepts a fully readable cluster", unreadableRefusals(whole), []],
+  ["accepts a fully readable cluster", unreadableRefusals(healthy), []],
   [
     "refuses a Kubernetes upgrade with a non-Talos node",
     strayRefusals(foreign, kubernetes),
     [/old runs Ubuntu/],
   ],
   ["allows a Talos upgrade with a non-Talos node", strayRefusals(foreign, talos), []],
-  [
-    "refuses any hop with a stale Node",
-    strayRefusals(renamed, talos),
-    [/new has its/],
-  ],
+  ["refuses any hop with a stale Node", strayRefusals(renamed, talos), [/new has its/]],
   ["accepts a stale Node if nothing is upgraded", strayRefusals(renamed, []), []],
-  ["refuses a Kubernetes upgrade with a skipped worker", strayRefusals(spared, kubernetes), [/no answer/]],
+  [
+    "refuses a Kubernetes upgrade with a skipped worker",
+    strayRefusals(spared, kubernetes),
+    [/no answer/],
+  ],
   ["allows a Talos upgrade with a skipped worker", strayRefusals(spared, talos), []],
   [
     "refuses a Talos upgrade for all container nodes in one refusal",
     containerRefusals(docker, buildRequest(), talos),
     [/demo-control-plane-1, .*demo-worker-2 run in containers/],
   ],
-  ["allows a Kubernetes upgrade of container nodes", containerRefusals(docker, buildRequest(), kubernetes), []],
+  [
+    "allows a Kubernetes upgrade of container nodes",
+    containerRefusals(docker, buildRequest(), kubernetes),
+    [],
+  ],
 ];
 
 describe("cluster refusals", () => {

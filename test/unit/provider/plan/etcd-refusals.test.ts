@@ -12,20 +12,23 @@ import { requestedNodes } from "../../../../provider/plan/requested";
 import { buildRequest } from "../../../support/request-builder";
 import { buildSnapshot, withEtcdView, withNode } from "../../../support/snapshot-builder";
 
-function changesFor(snapshot: ClusterSnapshot, asked: Partial<Request>) {
-  const request = buildRequest(asked);
+function changesFor(snapshot: ClusterSnapshot, overrides: Partial<Request>) {
+  const request = buildRequest(overrides);
   const to = request.talosVersion;
   if (to === undefined) return [];
   const move = { to, isDowngrade: false };
   return planNodes(requestedNodes(snapshot, request), request, move).changes;
 }
 
-function refusalsOf(snapshot: ClusterSnapshot, asked: Partial<Request> = {}): readonly Refusal[] {
-  return etcdRefusals(snapshot, changesFor(snapshot, asked));
+function refusalsOf(
+  snapshot: ClusterSnapshot,
+  overrides: Partial<Request> = {},
+): readonly Refusal[] {
+  return etcdRefusals(snapshot, changesFor(snapshot, overrides));
 }
 
-function codesOf(snapshot: ClusterSnapshot, asked: Partial<Request> = {}): string[] {
-  return refusalsOf(snapshot, asked).map(({ code }) => code);
+function codesOf(snapshot: ClusterSnapshot, overrides: Partial<Request> = {}): string[] {
+  return refusalsOf(snapshot, overrides).map(({ code }) => code);
 }
 
 const second = "demo-control-plane-2";
@@ -63,12 +66,12 @@ describe("a control plane that cannot lose a node", () => {
   });
 
   it("is refused with two members on three nodes, with advice to join the third", () => {
-    const whole = buildSnapshot();
-    const etcd = whole.etcd.slice(0, 2).map((view) => ({
+    const healthy = buildSnapshot();
+    const etcd = healthy.etcd.slice(0, 2).map((view) => ({
       ...view,
       members: view.members.slice(0, 2),
     }));
-    const [refusal] = refusalsOf({ ...whole, etcd });
+    const [refusal] = refusalsOf({ ...healthy, etcd });
     assert.equal(refusal?.code, "ETCD_TWO_MEMBERS");
     assert.match(
       refusal.message,

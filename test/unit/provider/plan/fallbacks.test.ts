@@ -125,24 +125,24 @@ describe("fallbacks", () => {
       const line = lines.find((each) => each.includes("fell back"));
       assert.equal(
         line,
-        `[${node} 10.5.0.3] fell back from Talos 1.13.0: no retry until you request another image or allow names it`,
+        `[${node} 10.5.0.3] fell back from Talos 1.13.0: no retry until you request another image or add it to allow`,
       );
       assert.ok(!lines.some((each) => each.includes("boot-7")));
     });
   });
 
-  interface Marked {
+  interface FallbackCase {
     readonly snapshot: ClusterSnapshot;
     readonly stored: readonly Fallback[];
   }
 
   /** Clusters in which some nodes fell back from the planned image, another image, or an unknown one. */
-  const marked: fc.Arbitrary<Marked> = fc
+  const fallbackCases: fc.Arbitrary<FallbackCase> = fc
     .tuple(
       snapshots,
       fc.array(
         fc.record({
-          place: fc.nat(8),
+          nodeIndex: fc.nat(8),
           image: fc.constantFrom("planned", "", imageOf("1.13.4")),
           kind: fc.constantFrom(...fallbackKinds),
           isAnnotated: fc.boolean(),
@@ -153,8 +153,8 @@ describe("fallbacks", () => {
     )
     .map(([snapshot, drawn, talosVersion]) => {
       const images = imagesFor(snapshot, talosVersion);
-      const fallbacks = drawn.map(({ place, image, kind, isAnnotated }) => {
-        const { name } = snapshot.nodes[place % snapshot.nodes.length] ?? { name: "none" };
+      const fallbacks = drawn.map(({ nodeIndex, image, kind, isAnnotated }) => {
+        const { name } = snapshot.nodes[nodeIndex % snapshot.nodes.length] ?? { name: "none" };
         const of = image === "planned" ? (images.get(name) ?? "") : image;
         return { isAnnotated, fallback: fallbackOf(name, { image: of, kind }) };
       });
@@ -183,7 +183,7 @@ describe("fallbacks", () => {
       let ran = 0;
       fc.assert(
         fc.property(
-          marked,
+          fallbackCases,
           requestedTalos,
           requestedKubernetes,
           (cluster, talosVersion, kubernetes) => {

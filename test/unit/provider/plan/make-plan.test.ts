@@ -32,11 +32,11 @@ function nameOf(change: PendingChange): string {
 }
 
 /** The first list is a sub-multiset of the second. */
-function assertPartOf(part: readonly string[], whole: readonly string[]): void {
-  const left = [...whole];
+function assertPartOf(part: readonly string[], all: readonly string[]): void {
+  const left = [...all];
   for (const each of part) {
     const index = left.indexOf(each);
-    assert.notEqual(index, -1, `${each} is not in ${whole.join("; ")}`);
+    assert.notEqual(index, -1, `${each} is not in ${all.join("; ")}`);
     left.splice(index, 1);
   }
 }
@@ -65,16 +65,16 @@ const rows = rowsOf(`
   is empty when nothing is pending              | talosVersion: 1.13.0, kubernetesVersion: 1.35.1 | | |
   leaves Kubernetes out of an upgrade of Talos  | workers: 1 | | upgradeType: os | cp-1, cp-2, cp-3, w-1
   leaves Talos out of an upgrade of Kubernetes  | workers: 1 | | upgradeType: k8s | upgrade-kubernetes
-  first takes back the cordon of an interrupted run | workers: 1 | w-1: { unschedulable: true, cordonMark: "false" } | upgradeType: k8s | restore-cordon w-1, upgrade-kubernetes
-  leaves out a node that runs the request       | workers: 1 | cp-2: { talosVersion: 1.13.0 } | | upgrade-kubernetes, cp-1, cp-3, w-1
-  leaves out a locked node                      | kubernetesVersion: 1.35.1, workers: 3 | w-2: { lock: in repair } | | cp-1, cp-2, cp-3, w-1, w-3
-  sends the workers group by group              | kubernetesVersion: 1.35.1, workers: 3 | w-3: { labels: { tier: first } } | workerGroups: [tier=first] | cp-1, cp-2, cp-3, w-3, w-1, w-2
+  first undoes the cordon of an interrupted run | workers: 1 | w-1: { unschedulable: true, cordonMark: "false" } | upgradeType: k8s | restore-cordon w-1, upgrade-kubernetes
+  skips an up-to-date node       | workers: 1 | cp-2: { talosVersion: 1.13.0 } | | upgrade-kubernetes, cp-1, cp-3, w-1
+  skips a locked node                      | kubernetesVersion: 1.35.1, workers: 3 | w-2: { lock: in repair } | | cp-1, cp-2, cp-3, w-1, w-3
+  upgrades the workers group by group              | kubernetesVersion: 1.35.1, workers: 3 | w-3: { labels: { tier: first } } | workerGroups: [tier=first] | cp-1, cp-2, cp-3, w-3, w-1, w-2
   lets Kubernetes move where Talos runs in containers | eachNode: { platform: container } | | upgradeType: k8s | upgrade-kubernetes
   refuses another Talos for nodes in containers | eachNode: { platform: container } | | | NODE_IN_CONTAINER
   refuses an older Talos                        | workers: 1 | | kubernetesVersion: 1.34.1, talosVersion: 1.11.6 | TALOS_DOWNGRADE
-  goes down where that is allowed               | workers: 1 | | kubernetesVersion: 1.34.1, talosVersion: 1.11.6, allow: [downgrade] | cp-1, cp-2, cp-3, w-1
-  refuses to move Kubernetes beside a lock      | | w-2: { lock: in repair } | | NODE_LOCKED
-  lets no lock lead out of the matrix: Talos 1.9 takes Kubernetes up to 1.32 | talosVersion: 1.9.5, kubernetesVersion: 1.32.0 | w-2: { lock: in repair } | talosVersion: 1.10.9, kubernetesVersion: 1.33.6 | KUBERNETES_UNSUPPORTED
+  downgrades if that is allowed               | workers: 1 | | kubernetesVersion: 1.34.1, talosVersion: 1.11.6, allow: [downgrade] | cp-1, cp-2, cp-3, w-1
+  refuses a Kubernetes upgrade with a locked node      | | w-2: { lock: in repair } | | NODE_LOCKED
+  keeps locked nodes supported: Talos 1.9 accepts Kubernetes up to 1.32 | talosVersion: 1.9.5, kubernetesVersion: 1.32.0 | w-2: { lock: in repair } | talosVersion: 1.10.9, kubernetesVersion: 1.33.6 | KUBERNETES_UNSUPPORTED
 `);
 
 /** The fields of a cell in YAML. */
@@ -83,13 +83,13 @@ const fieldsIn = (cell = "") => parse(`{ ${cell} }`) as object;
 describe("makePlan", () => {
   const current = buildSnapshot({ kubernetesVersion: "1.35.1", workers: 3, controlPlaneNodes: 1 });
   const allow = ["control-plane-downtime"] as const;
-  for (const [title = "", shape, nodes, asked, expected] of rows) {
+  for (const [title = "", shape, nodes, overrides, expected] of rows) {
     it(title, () => {
       const snapshot = Object.entries(fieldsIn(nodes)).reduce(
         (cluster, [name, facts]) => withNode(cluster, longNameOf(name), facts as Partial<Node>),
         buildSnapshot(fieldsIn(shape)),
       );
-      const request: Partial<Request> = fieldsIn(asked);
+      const request: Partial<Request> = fieldsIn(overrides);
       const sides = { os: osOnly, k8s: k8sOnly, both: {} }[request.upgradeType ?? "both"];
       const planned = makePlan(snapshot, buildRequest({ ...request, ...sides }), {
         profile: before,
@@ -98,7 +98,12 @@ describe("makePlan", () => {
     });
   }
 
-  const away = { name: "w-9", address: "10.5.1.10", role: "worker", reason: "no answer" } as const;
+  const offline = {
+    name: "w-9",
+    address: "10.5.1.10",
+    role: "worker",
+    reason: "no answer",
+  } as const;
 
   it("lists a lock only if something else is pending", () => {
     const locked = withNode(current, "demo-worker-2", { lock: "in repair" });
@@ -121,7 +126,7 @@ describe("makePlan", () => {
 
   it("gives every reason for a refusal, and still lists the pending changes", () => {
     const single = buildSnapshot({ controlPlaneNodes: 1, workers: 1 });
-    const planned = makePlan({ ...single, unreadable: [away] }, buildRequest());
+    const planned = makePlan({ ...single, unreadable: [offline] }, buildRequest());
     assert.deepEqual(codesOf(planned), ["NODE_UNREADABLE", "CONTROL_PLANE_DOWNTIME"]);
     assert.deepEqual([planned.plan.hops.length, planned.plan.lines.length], [2, 7]);
   });
@@ -226,17 +231,17 @@ describe("a multi-hop upgrade", () => {
   ];
   for (const [title, other] of requests) {
     it(`${title}: replanning at every intermediate state yields the rest of the plan`, () => {
-      const asked = { ...request, ...other };
-      const planned = makePlan(buildSnapshot(farStart), asked);
+      const overrides = { ...request, ...other };
+      const planned = makePlan(buildSnapshot(farStart), overrides);
       assert.equal(planned.kind, "plan", JSON.stringify(planned));
       const { changes } = planned.plan;
       assert.ok(changes.length >= 4);
       const end = changes.reduce((cluster, change, index) => {
-        const left = makePlan(cluster, asked).plan.changes;
+        const left = makePlan(cluster, overrides).plan.changes;
         assert.deepEqual(left, changes.slice(index));
         return applyChanges(cluster, [change]);
       }, buildSnapshot(farStart));
-      assert.deepEqual(makePlan(end, asked).plan, nothing);
+      assert.deepEqual(makePlan(end, overrides).plan, nothing);
     });
   }
 });
@@ -250,9 +255,9 @@ describe("every plan", () => {
       schematicId: fc.option(fc.constant("ef".repeat(32)), { nil: undefined }),
       allow: fc.constantFrom([], ["control-plane-downtime" as const]),
     })
-    .map(({ upgradeType, talosVersion, kubernetesVersion, ...asked }): Request =>
+    .map(({ upgradeType, talosVersion, kubernetesVersion, ...overrides }): Request =>
       buildRequest({
-        ...asked,
+        ...overrides,
         upgradeType,
         talosVersion: upgradeType === "k8s" ? undefined : talosVersion,
         kubernetesVersion: upgradeType === "os" ? undefined : kubernetesVersion,
@@ -457,13 +462,16 @@ describe("annotations of earlier upgrades", () => {
 
   it("are listed by node, or counted if there are too many lines", () => {
     const linesOf = (workers: number) => {
-      const marked = { workers, eachNode: { fallback: fallbackOf("any") } };
-      return makePlan(buildSnapshot({ ...requested, ...marked }), buildRequest()).plan.lines;
+      const annotated = { workers, eachNode: { fallback: fallbackOf("any") } };
+      return makePlan(buildSnapshot({ ...requested, ...annotated }), buildRequest()).plan.lines;
     };
-    assert.equal(linesOf(1).at(-1), `remove the mark of an earlier upgrade from node ${node}`);
+    assert.equal(
+      linesOf(1).at(-1),
+      `remove the annotation of an earlier upgrade from node ${node}`,
+    );
     assert.deepEqual(linesOf(60), [
       "back up etcd before the first change",
-      "remove the marks of earlier upgrades from 63 nodes",
+      "remove the annotations of earlier upgrades from 63 nodes",
     ]);
   });
 });

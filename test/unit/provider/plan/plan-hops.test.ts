@@ -121,16 +121,16 @@ describe("planHops", () => {
     no node above        | 1.13.4 1.13.0  | 1.13.0      | 1.13.0         |
     down: a node above   | 1.13.4 1.12.0  | 1.13.0 down | 1.13.0         | 1
     on the way a later patch of the lowest minor | 1.12.0 1.12.11 | 1.12.11 | 1.13.0 | 1
-    but not beside a lower minor | 1.12.0 1.11.0 | 1.12.11 | 1.13.0      | 2
+    but not if a lower minor exists | 1.12.0 1.11.0 | 1.12.11 | 1.13.0      | 2
     another schematic with the requested version | 1.13.0 1.13.4 | 1.13.0 | 1.13.0 other | 1
     not before           | 1.13.0 1.12.0  | 1.13.0      | 1.14.0 other   | 2
     not on the way down  | 1.13.0 1.13.4  | 1.13.0 down | 1.13.0 other   | 2
   `);
-  for (const [title = "", run = "", hop = "", asked = "", expected = ""] of parts) {
+  for (const [title = "", run = "", hop = "", overrides = "", expected = ""] of parts) {
     it(`includes ${title}`, () => {
       const [first = "", second = ""] = run.split(" ");
       const [to = "", down] = hop.split(" ");
-      const [talosVersion = "", other] = asked.split(" ");
+      const [talosVersion = "", other] = overrides.split(" ");
       const snapshot = withNode(
         withNode(buildSnapshot({ controlPlaneNodes: 0 }), "demo-worker-1", { talosVersion: first }),
         "demo-worker-2",
@@ -153,7 +153,7 @@ describe("planHops", () => {
 describe("the hazards of a hop", () => {
   const allow = ["generic-image"] as const;
   const own = { extensions, schematic: { id: "ab".repeat(32), factory: undefined } };
-  const untold = {
+  const unknownImage = {
     extensions,
     schematic: undefined,
     install: { ...install, image: "registry.local/own-installer:v1.12.0" },
@@ -169,8 +169,8 @@ describe("the hazards of a hop", () => {
         { installerImage: "ghcr.io/siderolabs/installer", allow },
         allow,
       ],
-      ["include generic-image for an image with unknown contents", untold, { allow }, allow],
-      ["trust an installerImage", untold, { installerImage: "registry.local/own" }, []],
+      ["include generic-image for an image with unknown contents", unknownImage, { allow }, allow],
+      ["trust an installerImage", unknownImage, { installerImage: "registry.local/own" }, []],
       ["are empty for a node that keeps its extensions", own, { allow }, []],
       ["are empty for a node without extensions", {}, vanilla, []],
     ];

@@ -150,8 +150,8 @@ describe("requestedNodes", () => {
         const snapshot = { ...buildSnapshot(), nodes };
         const request = buildRequest({ workerGroups: ["pool=b", "pool in (a, b)"] });
         const ordered = requestedNodes(snapshot, request).map(({ name, labels }) => {
-          const place = ["b", "a", "c"].indexOf(labels["pool"] ?? "");
-          return `${String(place)} ${name}`;
+          const index = ["b", "a", "c"].indexOf(labels["pool"] ?? "");
+          return `${String(index)} ${name}`;
         });
         assert.deepEqual(ordered, ordered.toSorted());
         const reversed = { ...snapshot, nodes: nodes.toReversed() };
@@ -196,8 +196,8 @@ describe("waitsForImage, after a fallback", () => {
     const lossy = { ...fallback, kind: "lost-extensions", extensions: ["gvisor"] } as const;
     const there = { ...node, schematic: { id: given, factory: undefined }, fallback: lossy };
     assert.ok(waitsForImage(there, buildRequest()));
-    const whole = { ...there, extensions: [{ name: "gvisor", version: "1" }] };
-    assert.ok(!waitsForImage(whole, buildRequest()));
+    const intact = { ...there, extensions: [{ name: "gvisor", version: "1" }] };
+    assert.ok(!waitsForImage(intact, buildRequest()));
   });
 });
 

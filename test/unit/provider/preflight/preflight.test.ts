@@ -39,12 +39,12 @@ const controlPlane = "demo-control-plane-2";
 const dayMs = 24 * 3_600_000;
 
 /** `blocker bare-pod demo-worker-1`, without a name where a finding is about the whole cluster. */
-function told(findings: readonly Finding[]): string[] {
+function summarize(findings: readonly Finding[]): string[] {
   return findings.map(({ severity, code, node }) => [severity, code, node ?? ""].join(" ").trim());
 }
 
 function assertFound(findings: readonly Finding[], expected: readonly string[]): void {
-  const found = told(findings);
+  const found = summarize(findings);
   for (const finding of expected) assert.ok(found.includes(finding), found.join("\n"));
   for (const { message, remedy } of findings)
     for (const sentence of [message, remedy]) assert.match(sentence, /^[\w"].*[^.]\.$/);
@@ -162,7 +162,7 @@ describe("runPreflight", () => {
     const cluster = healthyCluster({ access: { roles: ["os:reader"], expiresAt: undefined } });
     const forbidden = new PortError({ kind: "not-permitted", message: "list pods: forbidden" });
     const findings = await rehearse(withoutPods(cluster, forbidden));
-    assert.deepEqual(told(findings), ["blocker role-too-weak", "note not-rehearsed"]);
+    assert.deepEqual(summarize(findings), ["blocker role-too-weak", "note not-rehearsed"]);
     assert.equal(findings[1]?.message, "The pods could not be read: list pods: forbidden.");
   });
 
@@ -182,10 +182,10 @@ describe("runPreflight", () => {
 
 describe("the findings", () => {
   it("come from every rule, each registered once", () => {
-    const folder = join(__dirname, "../../../../provider/preflight/rules");
-    const declared = readdirSync(folder)
+    const directory = join(__dirname, "../../../../provider/preflight/rules");
+    const declared = readdirSync(directory)
       .filter((file) => file.endsWith(".d.ts"))
-      .flatMap((file) => readFileSync(join(folder, file), "utf8").split("export declare "))
+      .flatMap((file) => readFileSync(join(directory, file), "utf8").split("export declare "))
       .flatMap((text) => /^function (\w+)\([^]*\): readonly Finding\[\];/.exec(text)?.[1] ?? []);
     assert.deepEqual(rules.map(({ name }) => name).toSorted(), declared.toSorted());
   });
@@ -201,7 +201,7 @@ describe("the findings", () => {
       staleObjects: [{ namespace: "", name: "old", group: "", kind: "Namespace" }],
       pods: [],
     });
-    assert.deepEqual(told(findingsOf(facts)), [
+    assert.deepEqual(summarize(findingsOf(facts)), [
       "blocker role-too-weak",
       "warning node-ahead demo-worker-2",
       "note manifest-pruned",
@@ -226,13 +226,13 @@ describe("checkAccess", () => {
   ] as const) {
     it(`finds ${expected.join(", ") || "nothing"} with ${role} and a certificate valid for ${days} days`, () => {
       const access = { roles: [role], expiresAt: now + days * dayMs };
-      assert.deepEqual(told(checkAccess(access, now)), expected);
+      assert.deepEqual(summarize(checkAccess(access, now)), expected);
     });
   }
 });
 
 /** The preflight findings for upgrading a simulated cluster by one Talos and one Kubernetes minor. */
-async function rehearseIn(
+async function preflightIn(
   defects: readonly Defect[],
   options: CreateClusterOptions = {},
 ): Promise<readonly Finding[]> {
@@ -242,7 +242,7 @@ async function rehearseIn(
   for (const defect of defects) plantDefect(sim, defect);
   const ports = inProcessPorts(sim, { talosctlVersion: "1.13.0" });
   const request = buildRequest();
-  const look = async (): Promise<readonly Finding[]> => {
+  const check = async (): Promise<readonly Finding[]> => {
     const snapshot = await observe(ports, request);
     return rehearse({
       snapshot,
@@ -256,7 +256,7 @@ async function rehearseIn(
       estimatedMs: 3_600_000,
     });
   };
-  return runInVirtualTime({ clock }, look());
+  return runInVirtualTime({ clock }, check());
 }
 
 // Machine configuration problems are tested above, as is a role that cannot observe the cluster.
@@ -316,18 +316,18 @@ describe("runPreflight on a simulated cluster", () => {
   ];
   for (const [title, options, expected] of clusters) {
     it(`finds ${title}`, async () => {
-      assert.deepEqual(told(await rehearseIn([], options)), expected);
+      assert.deepEqual(summarize(await preflightIn([], options)), expected);
     });
   }
 
   it("finds a PDB whose pods would fit only on tainted control-plane nodes", async () => {
-    const findings = await rehearseIn([], { workers: 1, workloads: [web] });
+    const findings = await preflightIn([], { workers: 1, workloads: [web] });
     assertFound(findings, [`blocker drain-has-no-place ${worker}`]);
   });
 
   for (const [defect, ...expected] of cases) {
     it(`finds ${JSON.stringify(defect)}`, async () => {
-      assertFound(await rehearseIn([defect]), expected);
+      assertFound(await preflightIn([defect]), expected);
     });
   }
 });

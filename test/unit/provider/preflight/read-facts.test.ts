@@ -89,7 +89,7 @@ describe("readFacts", () => {
 
 const lease = buildRequest().lease;
 
-function told(changes: Parameters<typeof healthyCluster>[0] = {}): string[] {
+function describeCalls(changes: Parameters<typeof healthyCluster>[0] = {}): string[] {
   return neededCalls(healthyCluster(changes)).map(
     ({ verb, resource, namespace }) =>
       `${verb} ${resource}${namespace === "" ? "" : ` in ${namespace}`}`,
@@ -123,16 +123,20 @@ describe("a Role that is restricted to the one Lease", () => {
 
 describe("neededCalls", () => {
   it("cover the Lease, in its namespace, and the drain", () => {
-    assert.deepEqual(told({ request }), [...ofLease, "patch nodes", "create pods/eviction"]);
+    assert.deepEqual(describeCalls({ request }), [
+      ...ofLease,
+      "patch nodes",
+      "create pods/eviction",
+    ]);
   });
 
   it("include pod deletion only if force-drain is allowed", () => {
     const allow = ["force-drain"] as const;
-    assert.ok(told({ request: buildRequest({ allow }) }).includes("delete pods"));
+    assert.ok(describeCalls({ request: buildRequest({ allow }) }).includes("delete pods"));
   });
 
   it("include no drain if no node is rebooted", () => {
     const plan = { ...healthyCluster().plan, changes: [] };
-    assert.deepEqual(told({ request, plan }), ofLease);
+    assert.deepEqual(describeCalls({ request, plan }), ofLease);
   });
 });

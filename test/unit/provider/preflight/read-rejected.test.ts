@@ -28,16 +28,16 @@ function shaped(shape: string): Partial<Node> {
 
 describe("readRejected", () => {
   it("validates one of each shape for 500 nodes and names them all", async () => {
-    const asked: string[] = [];
+    const queried: string[] = [];
     const validate = (text: string, mode: string) => {
-      asked.push(`${mode} ${text.trim()}`);
+      queried.push(`${mode} ${text.trim()}`);
       return Promise.resolve("not registered");
     };
     const rejected = await readRejected(
       { ...inputWith(shaped("a"), 500), validate },
       attemptsNotedIn([]),
     );
-    assert.deepEqual(asked, ["metal machine: {}", "metal machine: {}"]);
+    assert.deepEqual(queried, ["metal machine: {}", "metal machine: {}"]);
     assert.deepEqual(
       rejected.map(({ nodes, complaint }) => [nodes.length, complaint]),
       [
@@ -50,11 +50,11 @@ describe("readRejected", () => {
   it("validates nodes with different keys separately", async () => {
     const input = inputWith(shaped("a"), 2);
     const nodes = input.snapshot.nodes.map((node, index) => ({ ...node, ...shaped(`${index}`) }));
-    let asked = 0;
-    const validate = () => Promise.resolve(void (asked += 1));
+    let queried = 0;
+    const validate = () => Promise.resolve(void (queried += 1));
     const snapshot = { ...input.snapshot, nodes };
     await readRejected({ ...input, snapshot, validate }, attemptsNotedIn([]));
-    assert.equal(asked, nodes.length);
+    assert.equal(queried, nodes.length);
   });
 
   it("validates cloud machines in cloud mode", async () => {

@@ -34,7 +34,7 @@ describe("versionChanges", () => {
     });
   }
 
-  const places: Readonly<Record<string, (version: string) => Fields>> = {
+  const locations: Readonly<Record<string, (version: string) => Fields>> = {
     "an init container": (version) => pods({ c: `release:${version}` }, "initContainers"),
     "a CronJob": (version) => ({ jobTemplate: { spec: pods({ c: `release:${version}` }) } }),
     "a renamed container": (version) => pods({ [`c${version}`]: `release:${version}` }),
@@ -44,7 +44,7 @@ describe("versionChanges", () => {
     "an Application": (targetRevision) => ({ sources: [{ targetRevision }] }),
     "an operator's object": (version) => ({ version }),
   };
-  for (const [title, specWith] of Object.entries(places)) {
+  for (const [title, specWith] of Object.entries(locations)) {
     it(`finds the version in ${title}`, () => {
       assert.deepEqual(changes(specWith("2.0"), specWith("1.0")), ["older: release 2.0 → 1.0"]);
     });

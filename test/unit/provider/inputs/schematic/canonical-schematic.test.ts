@@ -169,7 +169,7 @@ describe("an invalid schematic", () => {
           embeddedMachineConfiguration: {},
         },
       },
-      /^overlay must hold fields; customization\.embeddedMachineConfiguration must be text; customization\.extraKernelArgs must be a list; customization\.meta\[0\]\.key must be a whole number from 0 to 255, unquoted; customization\.meta\[1\]\.key .*; customization\.meta\[2\] must hold fields; customization\.secureboot\.includeWellKnownCertificates must be true or false$/,
+      /^overlay must be a map of fields; customization\.embeddedMachineConfiguration must be text; customization\.extraKernelArgs must be a list; customization\.meta\[0\]\.key must be a whole number from 0 to 255, unquoted; customization\.meta\[1\]\.key .*; customization\.meta\[2\] must be a map of fields; customization\.secureboot\.includeWellKnownCertificates must be true or false$/,
     ],
     [
       "an unknown boot loader",
@@ -188,10 +188,10 @@ describe("an invalid schematic", () => {
     [
       "two documents",
       "customization: {}\n---\ncustomization: {}\n",
-      /^holds more than one YAML document$/,
+      /^contains more than one YAML document$/,
     ],
-    ["a text", "hello", /^must hold fields such as customization$/],
-    ["a list", [], /^must hold fields such as customization$/],
+    ["a text", "hello", /^must be a map with fields such as customization$/],
+    ["a list", [], /^must be a map with fields such as customization$/],
     ["no value at all", undefined, /^must be YAML text or an object$/],
     ["a function", () => 1, /^must be YAML text or an object$/],
     ["an anchor", "customization: &a {}\n", /anchor or alias/],
@@ -272,11 +272,11 @@ z: 16
     const cases: readonly [unknown, RegExp][] = [
       ["a: 2001-12-14", /must be quoted/],
       ["a: <<", /must be quoted/],
-      ["1: a", /name that must be quoted/],
+      ["1: a", /key that must be quoted/],
       [{ ["k".repeat(129)]: 1 }, /too long/],
       [{ "a\nb": 1 }, /several lines/],
       [{ a: "\uFEFF" }, /YAML does not allow/],
-      [["a"], /must hold options by name/],
+      [["a"], /must be a map of options/],
     ];
     for (const [value, expected] of cases) assert.match(optionsOf(value), expected);
   });

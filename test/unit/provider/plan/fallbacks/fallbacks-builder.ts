@@ -19,7 +19,7 @@ export function withFallbacks(
   ...fallbacks: readonly Fallback[]
 ): ClusterSnapshot {
   return fallbacks.reduce(
-    (marked, fallback) => withNode(marked, fallback.node, { fallback }),
+    (annotated, fallback) => withNode(annotated, fallback.node, { fallback }),
     snapshot,
   );
 }

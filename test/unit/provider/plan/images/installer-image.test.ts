@@ -74,16 +74,16 @@ const rows = rowsOf(`
   keeps the short name on metal | factory.talos.dev/installer/OWN:v1.9.5 | | | | factory.talos.dev/installer/OWN:v1.13.0
   replaces the short name elsewhere, where it would mean metal | factory.talos.dev/installer/OWN:v1.9.5 | aws | | | factory.talos.dev/aws-installer/OWN:v1.13.0
   keeps it elsewhere below 1.10, when it was not tied to a platform | factory.talos.dev/installer/OWN:v1.9.5 | aws | | 1.9.6 | factory.talos.dev/installer/OWN:v1.9.6
-  takes the platform that runs, not the one that is written | factory.local/metal-installer/OWN:v1.12.0 | nocloud | | | factory.local/nocloud-installer/OWN:v1.13.0
+  uses the running platform, not the configured one | factory.local/metal-installer/OWN:v1.12.0 | nocloud | | | factory.local/nocloud-installer/OWN:v1.13.0
   keeps Secure Boot although the written image lacks it | factory.talos.dev/metal-installer/OWN:v1.12.0 | secure-boot | | | factory.talos.dev/metal-installer-secureboot/OWN:v1.13.0
-  keeps a written signed image although the firmware enforces nothing | factory.local/metal-installer-secureboot/OWN:v1.12.0 | | | | factory.local/metal-installer-secureboot/OWN:v1.13.0
-  also if another schematic is written, and on another platform | factory.local/metal-installer-secureboot/OTHER:v1.12.0 | aws | | | factory.talos.dev/aws-installer-secureboot/OWN:v1.13.0
+  keeps a configured signed image although the firmware enforces nothing | factory.local/metal-installer-secureboot/OWN:v1.12.0 | | | | factory.local/metal-installer-secureboot/OWN:v1.13.0
+  also if another schematic is configured, and on another platform | factory.local/metal-installer-secureboot/OTHER:v1.12.0 | aws | | | factory.talos.dev/aws-installer-secureboot/OWN:v1.13.0
   stays with signed images where one has booted | factory.local/metal-installer/OWN:v1.12.0 | booted-signed | | | factory.local/metal-installer-secureboot/OWN:v1.13.0
   keeps the short name of Secure Boot | factory.talos.dev/installer-secureboot/OWN:v1.12.0 | secure-boot | | | factory.talos.dev/installer-secureboot/OWN:v1.13.0
-  uses factory and platform if another schematic is written | registry.local/metal-installer/OTHER:v1.12.0 | factory.local:8443 digital-ocean | | | factory.local:8443/digital-ocean-installer/OWN:v1.13.0
+  uses factory and platform if another schematic is configured | registry.local/metal-installer/OTHER:v1.12.0 | factory.local:8443 digital-ocean | | | factory.local:8443/digital-ocean-installer/OWN:v1.13.0
   uses the public factory if nothing else is known | | no-factory | | | factory.talos.dev/metal-installer/OWN:v1.13.0
-  takes no schematic without a name before it for a factory's | registry.local/OWN:v1.12.0 | | | | factory.talos.dev/metal-installer/OWN:v1.13.0
-  takes another schematic from the same place | registry.local/mirror/metal-installer/OWN:v1.12.0 | | OTHER | | registry.local/mirror/metal-installer/OTHER:v1.13.0
+  does not treat a bare schematic path as a factory image | registry.local/OWN:v1.12.0 | | | | factory.talos.dev/metal-installer/OWN:v1.13.0
+  takes another schematic from the same registry | registry.local/mirror/metal-installer/OWN:v1.12.0 | | OTHER | | registry.local/mirror/metal-installer/OTHER:v1.13.0
   keeps a mirror after a first hop with another schematic | registry.local/mirror/metal-installer/OWN:v1.12.0 | other-schematic | | | registry.local/mirror/metal-installer/OTHER:v1.13.0
   takes another factory | registry.local/mirror/metal-installer/OWN:v1.12.0 | | factory.new | | factory.new/metal-installer/OWN:v1.13.0
   with its own name for it, not a mirror's | registry.local/boot-images/OWN:v1.12.0 | | factory.new | | factory.new/metal-installer/OWN:v1.13.0
@@ -97,9 +97,9 @@ const rows = rowsOf(`
   is the factory's from 1.14 on | ghcr.io/siderolabs/installer:v1.13.0 | plain aws | | 1.14.0 | factory.talos.dev/aws-installer/VANILLA:v1.14.0
   is made for its platform where the public one would make it metal | | plain hcloud | | | factory.talos.dev/hcloud-installer/VANILLA:v1.13.0
   is the public one below 1.10, which is made for no platform | | plain hcloud | | 1.9.6 | ghcr.io/siderolabs/installer:v1.9.6
-  is the public one with GRUB, which is told the platform | | plain hcloud grub | | | ghcr.io/siderolabs/installer:v1.13.0
+  is the public one with GRUB, which gets the real platform | | plain hcloud grub | | | ghcr.io/siderolabs/installer:v1.13.0
   unless GRUB takes the arguments of the image | | plain aws grub image-arguments | | | factory.talos.dev/aws-installer/VANILLA:v1.13.0
-  ignores a written factory image that it does not run | factory.talos.dev/metal-installer/OTHER:v1.12.0 | plain | | | ghcr.io/siderolabs/installer:v1.13.0
+  ignores a configured factory image that it does not run | factory.talos.dev/metal-installer/OTHER:v1.12.0 | plain | | | ghcr.io/siderolabs/installer:v1.13.0
   comes from the requested factory | | plain | factory.new | | factory.new/metal-installer/VANILLA:v1.13.0
   is refused if it would lose extensions | | plain extensions | | | EXTENSIONS_WOULD_BE_LOST
   is the requested schematic's although there are extensions | | plain extensions | OTHER | | factory.talos.dev/metal-installer/OTHER:v1.13.0
@@ -111,17 +111,17 @@ const rows = rowsOf(`
 const given = rowsOf(`
   gets the version's tag     | registry.local:5000/installer | | registry.local:5000/installer:v1.13.0
   keeps the version's tag    | registry.local/installer:v1.13.0 | | registry.local/installer:v1.13.0
-  keeps a digest beside it   | registry.local/installer:v1.13.0@DIGEST | | registry.local/installer:v1.13.0@DIGEST
+  keeps a digest next to the tag   | registry.local/installer:v1.13.0@DIGEST | | registry.local/installer:v1.13.0@DIGEST
   is refused with another version | registry.local/installer:v1.12.0 | | INSTALLER_IMAGE_WRONG
   is refused with a word for a tag | registry.local/installer:latest | | INSTALLER_IMAGE_WRONG
   is refused with a digest alone | registry.local/installer@DIGEST | | INSTALLER_IMAGE_WRONG
-  is refused when it is none | https://registry.local/installer | | INSTALLER_IMAGE_WRONG
+  is refused if it is not a reference | https://registry.local/installer | | INSTALLER_IMAGE_WRONG
   is refused unsigned with Secure Boot | ghcr.io/siderolabs/installer | secure-boot | INSTALLER_UNSIGNED
   also from a factory        | factory.talos.dev/installer/OTHER | secure-boot | INSTALLER_UNSIGNED
   also from a mirror         | registry.local:5000/mirror/metal-installer/OTHER:v1.13.0 | secure-boot | INSTALLER_UNSIGNED
-  is taken if it is signed   | factory.talos.dev/installer-secureboot/OTHER | secure-boot | factory.talos.dev/installer-secureboot/OTHER:v1.13.0
+  is accepted if it is signed   | factory.talos.dev/installer-secureboot/OTHER | secure-boot | factory.talos.dev/installer-secureboot/OTHER:v1.13.0
   also for a platform        | factory.talos.dev/metal-installer-secureboot/OTHER | secure-boot | factory.talos.dev/metal-installer-secureboot/OTHER:v1.13.0
-  is taken if its name tells nothing | registry.local/installer | secure-boot | registry.local/installer:v1.13.0
+  is accepted if its name is not a factory name | registry.local/installer | secure-boot | registry.local/installer:v1.13.0
   also with a schematic      | registry.local/boot-images/OTHER | secure-boot | registry.local/boot-images/OTHER:v1.13.0
   may be unsigned without Secure Boot | factory.talos.dev/metal-installer/OTHER | | factory.talos.dev/metal-installer/OTHER:v1.13.0
 `);
@@ -129,14 +129,21 @@ const given = rowsOf(`
 const idsIn = (text: string) => text.replace(/[A-Z_]+/g, (name) => ids[name] ?? name);
 
 describe("the image of a node", () => {
-  for (const [title = "", written = "", told = "", wish = "", to = "", expected = ""] of rows) {
+  for (const [
+    title = "",
+    written = "",
+    traits = "",
+    requested = "",
+    to = "",
+    expected = "",
+  ] of rows) {
     it(title, () => {
-      const words = told.split(" ").filter((word) => word !== "");
+      const words = traits.split(" ").filter((word) => word !== "");
       const node = words.map((word) => facts[word] ?? { platform: word });
       const image = imageOf({
         image: written === "" ? undefined : idsIn(written),
         node: Object.assign({}, factoryNode, ...node) as Partial<Node>,
-        request: wishes[wish] ?? {},
+        request: wishes[requested] ?? {},
         to: to === "" ? "1.13.0" : to,
       });
       assert.equal(image, idsIn(expected));
@@ -145,10 +152,10 @@ describe("the image of a node", () => {
 });
 
 describe("a requested image", () => {
-  for (const [title = "", image = "", told = "", expected = ""] of given) {
+  for (const [title = "", image = "", traits = "", expected = ""] of given) {
     it(title, () => {
       const request = { installerImage: idsIn(image) };
-      assert.equal(imageOf({ node: facts[told] ?? {}, request }), idsIn(expected));
+      assert.equal(imageOf({ node: facts[traits] ?? {}, request }), idsIn(expected));
     });
   }
 

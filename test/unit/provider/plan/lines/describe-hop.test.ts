@@ -34,7 +34,7 @@ describe("describeHop", () => {
     kind: "talos",
     from: "1.12.0",
     to: "1.13.0",
-    reason: `the requested version; known: ${"it hurts ".repeat(9)}; lifted by care`,
+    reason: `the requested version; known: ${"it hurts ".repeat(9)}; workaround: care`,
     hazards: ["skip-talos-minor"],
     changes: [
       node(1, leader),
@@ -45,7 +45,7 @@ describe("describeHop", () => {
       node(6, { from: "1.13.0", legacy: true }),
     ],
   };
-  const place: HopPlace = {
+  const position: HopPlace = {
     hop,
     number: 2,
     of: 3,
@@ -54,8 +54,8 @@ describe("describeHop", () => {
   };
   const move = "Talos 1.12.0 → 1.13.0";
   const notes = [
-    "hazard skip-talos-minor: Talos goes up two minors in one reboot, which its makers do not test",
-    `note: ${"it hurts ".repeat(9)}; lifted by care`,
+    "hazard skip-talos-minor: Talos goes up two minors in one reboot, which Sidero Labs does not test",
+    `note: ${"it hurts ".repeat(9)}; workaround: care`,
   ];
   const heading = `hop 2 of 3: ${move} (the requested version), ~8 min`;
   const last = "[w-6 10.0.1.6] Talos 1.13.0 stays, new image, legacy path, reboot, ~2 min";
@@ -85,7 +85,7 @@ describe("describeHop", () => {
   ];
   for (const [detail, lines] of cases) {
     it(`prints the detail level ${detail}`, () => {
-      assert.deepEqual(describeHop(place, setting, detail), lines);
+      assert.deepEqual(describeHop(position, setting, detail), lines);
     });
   }
 });
@@ -121,8 +121,8 @@ describe("a Kubernetes hop", () => {
   ] as const;
   for (const [parts, snapshot, isFirstOfKind] of cases) {
     it(`counts what is left${parts}, ${isFirstOfKind ? "first" : "later"}`, () => {
-      const place = { hop, number: 1, of: 1, isFirstOfKind, images: [] };
-      assert.deepEqual(describeHop(place, { ...setting, snapshot }, "nodes"), [
+      const position = { hop, number: 1, of: 1, isFirstOfKind, images: [] };
+      assert.deepEqual(describeHop(position, { ...setting, snapshot }, "nodes"), [
         `Kubernetes 1.35.0 → 1.35.1${parts} (the requested version), ~5 min`,
       ]);
     });

@@ -65,7 +65,7 @@ describe("describePlan", () => {
         "hop 3 of 10: Talos 1.9.5 → 1.10.9 (Talos 1.9 accepts Kubernetes only up to 1.32), ~10 min",
         "hop 4 of 10: Kubernetes 1.32.13 → 1.33.13 (one minor at a time, before Talos where both orders are allowed), ~5 min",
         "hop 5 of 10: Talos 1.10.9 → 1.11.6 (Talos 1.10 accepts Kubernetes only up to 1.33), ~10 min",
-        "note: etcd goes from 3.5 to 3.6, with no way back once the last control-plane node runs it",
+        "note: etcd goes from 3.5 to 3.6, with no rollback once the last control-plane node runs it",
         "hop 6 of 10: Kubernetes 1.33.13 → 1.34.11 (one minor at a time, before Talos where both orders are allowed), ~5 min",
         "hop 7 of 10: Talos 1.11.6 → 1.12.11 (Talos 1.11 accepts Kubernetes only up to 1.34), ~10 min",
         "hop 8 of 10: Kubernetes 1.34.11 → 1.35.9 (one minor at a time, before Talos where both orders are allowed), ~5 min",
@@ -104,7 +104,7 @@ describe("describePlan", () => {
     assert.deepEqual(linesFor(snapshot), [
       "back up etcd before the first change",
       "uncordon node demo-worker-1, which an interrupted run left cordoned",
-      "remove the mark of an interrupted run from node demo-worker-2, which stays cordoned",
+      "remove the annotation of an interrupted run from node demo-worker-2, which stays cordoned",
     ]);
   });
 

@@ -50,8 +50,11 @@ describe("describeLocks", () => {
     assert.match(line, /^\[demo-worker-2 10\.5\.1\.3\] locked: first second \[31m long /);
     assert.match(line, /…, stays at Talos 1\.12\.0$/);
     assert.ok(Buffer.byteLength(line) <= 150);
-    const silent = withNode(buildSnapshot(), "demo-worker-2", { lock: " " });
-    assert.match(describeLocks({ snapshot: silent, request }, "nodes")[0] ?? "", /no reason given/);
+    const withoutReason = withNode(buildSnapshot(), "demo-worker-2", { lock: " " });
+    assert.match(
+      describeLocks({ snapshot: withoutReason, request }, "nodes")[0] ?? "",
+      /no reason given/,
+    );
   });
 
   it("counts locks in a long plan and sorts them by name in a short one", () => {

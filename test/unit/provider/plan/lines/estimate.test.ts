@@ -74,24 +74,24 @@ const plansOf = (...sizes: readonly number[]) => ({
 
 describe("progressFormatter", () => {
   it("reports progress across all hops and the remaining time", () => {
-    const tell = followPlans(({ hops }) => hops.length * 120_000);
-    assert.equal(tell(plansOf(1, 5)), "0/6 done, ~4 min");
-    assert.equal(tell(plansOf(5)), "1/6 done, ~2 min");
-    assert.equal(tell(plansOf(3)), "3/6 done, ~2 min");
-    assert.equal(tell(plansOf()), "6/6 done");
+    const format = followPlans(({ hops }) => hops.length * 120_000);
+    assert.equal(format(plansOf(1, 5)), "0/6 done, ~4 min");
+    assert.equal(format(plansOf(5)), "1/6 done, ~2 min");
+    assert.equal(format(plansOf(3)), "3/6 done, ~2 min");
+    assert.equal(format(plansOf()), "6/6 done");
   });
 
   it("continues the count of an earlier run", () => {
-    const tell = followPlans(() => 60_000, 2);
-    assert.equal(tell(plansOf(3)), "2/5 done, ~1 min");
-    assert.equal(tell(plansOf(2)), "3/5 done, ~1 min");
+    const format = followPlans(() => 60_000, 2);
+    assert.equal(format(plansOf(3)), "2/5 done, ~1 min");
+    assert.equal(format(plansOf(2)), "3/5 done, ~1 min");
   });
 
   it("counts nodes that join during the run", () => {
-    const tell = followPlans(() => 60_000);
-    tell(plansOf(2));
-    assert.equal(tell(plansOf(1)), "1/2 done, ~1 min");
-    assert.equal(tell(plansOf(3)), "1/4 done, ~1 min");
+    const format = followPlans(() => 60_000);
+    format(plansOf(2));
+    assert.equal(format(plansOf(1)), "1/2 done, ~1 min");
+    assert.equal(format(plansOf(3)), "1/4 done, ~1 min");
   });
 });
 

@@ -33,7 +33,13 @@ describe("fitClauses", () => {
     RegExp,
     readonly string[],
   ])[] = [
-    ["includes all clauses that fit", "Talos", ["why", "note"], /^Talos \(why; note\), ~2 min$/, []],
+    [
+      "includes all clauses that fit",
+      "Talos",
+      ["why", "note"],
+      /^Talos \(why; note\), ~2 min$/,
+      [],
+    ],
     [
       "returns the remaining clauses",
       "Talos 1.13.0",

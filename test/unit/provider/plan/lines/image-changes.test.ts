@@ -60,10 +60,10 @@ describe("imageChanges", () => {
   });
 
   it("compares only schematics if the running family is unknown", () => {
-    const untold = withNode(buildSnapshot(), "demo-worker-1", {
+    const unknownFamily = withNode(buildSnapshot(), "demo-worker-1", {
       schematic: { id: other, factory: undefined },
     });
-    assert.deepEqual(imageChanges([hop({ "demo-worker-1": vanilla("1.13.0") })], untold), [
+    assert.deepEqual(imageChanges([hop({ "demo-worker-1": vanilla("1.13.0") })], unknownFamily), [
       [{ nodes: ["demo-worker-1"], text: "schematic efefefefefef… → 376567988ad3…" }],
     ]);
     const bare = withNode(buildSnapshot(), "demo-worker-1", { schematic: undefined });

@@ -56,7 +56,7 @@ const rows = rowsOf(`
   Talos alone                                    | 1.12.0/1.33.1  | 1.13.0/-      | | t1.13.0
   Kubernetes alone                               | 1.12.0/1.33.1  | -/1.35.1      | | k1.34.11 k1.35.1
   patches                                        | 1.12.0/1.34.1  | 1.12.3/1.34.3 | | k1.34.3 t1.12.3
-  a begun upgrade of Kubernetes ends first       | half-upgraded  | 1.12.0/1.35.1 | | k1.34.11 k1.35.1
+  a partial Kubernetes upgrade is finished first       | half-upgraded  | 1.12.0/1.35.1 | | k1.34.11 k1.35.1
   kubelets may lag                               | kubelet 1.31   | 1.12.0/1.35.1 | | k1.34.11 k1.35.1
   but not too far                                | kubelet 1.30   | 1.12.0/1.35.1 | | refused: NO_SUPPORTED_PATH
   the lowest nodes first, a schematic at the end | staggered      | 1.13.0/1.34.1 | | t1.12.11 t1.13.0
@@ -68,7 +68,7 @@ const rows = rowsOf(`
   the skip without a bad edge: etcd 3.5.26 first | 1.9.6/1.30.4   | 1.12.0/1.30.4 | skip-talos-minor | t1.10.9 t1.12.0(skip-talos-minor)
   down, if allowed                               | 1.13.4/1.34.1  | 1.12.3/1.34.1 | downgrade | t1.12.3(downgrade)
   down one minor at a time                       | 1.13.4/1.34.1  | 1.11.3/1.34.1 | downgrade | t1.12.11(downgrade) t1.11.3(downgrade)
-  never down behind an etcd minor                | 1.11.4/1.33.1  | 1.10.9/1.33.1 | downgrade | refused: TALOS_DOWNGRADE
+  never down across an etcd minor                | 1.11.4/1.33.1  | 1.10.9/1.33.1 | downgrade | refused: TALOS_DOWNGRADE
   a patch of Kubernetes down                     | 1.13.4/1.34.4  | 1.13.4/1.34.1 | downgrade | k1.34.1(downgrade)
   never a minor of Kubernetes down               | 1.13.4/1.34.4  | 1.13.4/1.33.1 | downgrade | refused: KUBERNETES_DOWNGRADE
   one etcd member does not cross an etcd minor   | one etcd       | 1.11.6/1.33.1 | | refused: HAZARD_NOT_ALLOWED
@@ -80,8 +80,8 @@ const rows = rowsOf(`
   from outside the matrix Kubernetes may rise: Talos 1.10 validates no configuration by it | 1.10.9/1.27.3 | 1.10.9/1.29.1 | | k1.28.15 k1.29.1
   or Talos, if it is behind                      | 1.9.5/1.33.3   | 1.11.6/1.34.1 | | t1.10.9 t1.11.6 k1.34.1
   also over a minor that is not enough           | 1.11.5/1.36.3  | 1.13.6/1.36.3 | | t1.12.11 t1.13.6
-  down and up again if no configuration is taken | 1.12.5/1.29.3  | 1.12.6/1.30.1 | downgrade | t1.11.6(downgrade) k1.30.1 t1.12.6
-  siderolabs/talos#12398: etcd bars the way down | 1.11.5/1.28.3  | 1.11.6/1.29.15 | downgrade | refused: CLUSTER_STRANDED
+  down and up again if no configuration is accepted | 1.12.5/1.29.3  | 1.12.6/1.30.1 | downgrade | t1.11.6(downgrade) k1.30.1 t1.12.6
+  siderolabs/talos#12398: etcd prevents the downgrade | 1.11.5/1.28.3  | 1.11.6/1.29.15 | downgrade | refused: CLUSTER_STRANDED
   installers up to 1.10 check the host's Kubernetes (v1.10.9 cmd/installer/pkg/install/preflight.go) | 1.9.5/1.34.3 | 1.11.6/1.34.3 | skip-talos-minor | refused: HAZARD_NOT_ALLOWED
   so they are skipped                            | 1.9.5/1.34.3   | 1.11.6/1.34.3 | skip-talos-minor etcd-minor-crossing | t1.11.6(skip-talos-minor,etcd-minor-crossing)
 `);
@@ -106,7 +106,7 @@ describe("findPath", () => {
       [
         "1.32.4 → 1.33.13: one minor at a time, before Talos where both orders are allowed",
         "1.10.2 → 1.10.9: the newest patch of 1.10 first: removed etcd members can come back when 3.6 follows a 3.5 before 3.5.26",
-        "1.10.9 → 1.11.6: Talos 1.10 accepts Kubernetes only up to 1.33; etcd goes from 3.5 to 3.6, with no way back once the last control-plane node runs it",
+        "1.10.9 → 1.11.6: Talos 1.10 accepts Kubernetes only up to 1.33; etcd goes from 3.5 to 3.6, with no rollback once the last control-plane node runs it",
         "1.33.13 → 1.34.1: the requested version",
       ],
     );
@@ -341,8 +341,8 @@ describe("paths of mixed clusters", function () {
 describe("unknownRefusals", () => {
   const nearest = { talos: "1.14.4", kubernetes: "1.37.2" };
   const write =
-    'Write talosVersion: "1.14.4" and kubernetesVersion: "1.37.2", the nearest that works (pulumi config set ';
-  const runs = "The cluster runs it, so no path from there is known.";
+    'Set talosVersion: "1.14.4" and kubernetesVersion: "1.37.2", the nearest that works (pulumi config set ';
+  const runs = "The cluster runs this version, so no upgrade path is known.";
   const cases = [
     [
       "accepts any patch of a known minor",

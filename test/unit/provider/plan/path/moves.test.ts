@@ -29,10 +29,10 @@ const ofKubernetes = rowsOf(`
   one minor up, to the newest patch           | 1.12.0/1.33.1    | -/1.35.1      | | 1.34.11
   to the requested patch at the end           | 1.12.0/1.34.11   | -/1.35.1      | | 1.35.1
   within the minor                            | 1.12.0/1.35.0    | -/1.35.1      | | 1.35.1
-  the end of a begun move                     | begun to 1.34.2  | -/1.35.1      | | 1.34.11
+  the rest of a partial upgrade                     | begun to 1.34.2  | -/1.35.1      | | 1.34.11
   without lowering what is newer than known   | begun to 1.34.50 | -/1.35.1      | | 1.34.50
   none that a running Talos refuses           | one Talos 1.11 excluded | -/1.35.1 | |
-  none if no configuration is taken (siderolabs/talos#12398) | 1.11.0/1.28.1 | -/1.29.1 | |
+  none if no configuration is accepted (siderolabs/talos#12398) | 1.11.0/1.28.1 | -/1.29.1 | |
   Talos 1.10 still takes it                   | 1.10.0/1.27.1    | -/1.28.1      | | 1.28.1
   none down                                   | 1.12.0/1.34.4    | -/1.34.1      | |
   unless that is allowed                      | 1.12.0/1.34.4    | -/1.34.1      | downgrade | 1.34.1 downgrade

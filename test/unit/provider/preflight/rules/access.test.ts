@@ -65,7 +65,7 @@ describe("rule weak-role", () => {
   it("requires os:admin", () => {
     assert.deepEqual(found("os:reader", "os:admin"), []);
     assert.deepEqual(found("os:operator", "os:etcd:backup"), [
-      "The talosconfig has os:operator, os:etcd:backup, which may not upgrade nodes. The upgrade needs os:admin.",
+      "The talosconfig has os:operator, os:etcd:backup, which is not authorized to upgrade nodes. The upgrade requires os:admin.",
     ]);
     assert.match(found()[0] ?? "", /^The talosconfig has no role, /);
   });
@@ -96,9 +96,9 @@ describe("rule missing-permissions", () => {
         [
           "permission-missing",
           "blocker",
-          "The kubeconfig's user may not create, update leases.coordination.k8s.io in the namespace kube-system.",
+          "The kubeconfig's user cannot create, update leases.coordination.k8s.io in the namespace kube-system.",
         ],
-        ["permission-missing", "blocker", "The kubeconfig's user may not patch nodes."],
+        ["permission-missing", "blocker", "The kubeconfig's user cannot patch nodes."],
       ],
     );
     assert.match(

@@ -141,7 +141,7 @@ describe("changed objects", () => {
       const capacities = [buildCapacity("demo-worker-1", { labels })];
       assert.deepEqual(
         otherManagers(buildFacts({ snapshot, capacities })).map(({ message }) => message),
-        ["Omni upgrades 1 node of this cluster itself."],
+        ["Omni manages the upgrades of 1 node of this cluster."],
       );
       assert.deepEqual(found({ capacities }), [["managed-by-omni", "blocker"]]);
     });

@@ -37,13 +37,13 @@ describe("rule etcd-health", () => {
       const all = buildPlan(snapshot);
       const changes = all.changes.filter(({ kind }) => kind !== "upgrade-control-plane-node");
       const others: Plan = { ...all, changes };
-      const told = (plan: Plan) =>
+      const summarize = (plan: Plan) =>
         etcdHealth(buildFacts({ snapshot, plan })).map((finding) =>
           [finding.severity, finding.node ?? "-", finding.code].join(" "),
         );
-      assert.deepEqual(told(all), [`blocker ${at} ${code}`]);
+      assert.deepEqual(summarize(all), [`blocker ${at} ${code}`]);
       const severity = code === "etcd-alarm" ? "blocker" : "warning";
-      assert.deepEqual(told(others), [`${severity} ${at} ${code}`]);
+      assert.deepEqual(summarize(others), [`${severity} ${at} ${code}`]);
     });
 });
 

@@ -30,11 +30,11 @@ function found(agoMs: number, othersAgoMs = 3_000, tookMs = 0) {
 describe("rule staged-configurations", () => {
   it("says whether a reboot activates them or an earlier Kubernetes upgrade discards them", () => {
     const { plan } = buildFacts();
-    const told = ({ changes }: Pick<Plan, "changes">) =>
+    const summarize = ({ changes }: Pick<Plan, "changes">) =>
       stagedConfigurations(buildFacts({ staged: ["demo-worker-1"], plan: { ...plan, changes } }));
-    assert.match(told(plan)[0]?.message ?? "", /the upgrade of Kubernetes drops it\.$/);
-    const [landing] = told({ changes: plan.changes.toReversed() });
-    assert.match(landing?.message ?? "", /the reboot makes it the active one\.$/);
+    assert.match(summarize(plan)[0]?.message ?? "", /the Kubernetes upgrade discards it\.$/);
+    const [landing] = summarize({ changes: plan.changes.toReversed() });
+    assert.match(landing?.message ?? "", /the reboot activates it\.$/);
     assert.equal(landing?.node, "demo-worker-1");
   });
 });
@@ -171,7 +171,10 @@ describe("rule failed-reads", () => {
     assert.deepEqual(
       unreadFacts(buildFacts({ unread })).map(({ node, remedy }) => [node, remedy]),
       [
-        ["a", "Use a talosconfig or kubeconfig that may read it, or go without this check."],
+        [
+          "a",
+          "Use a talosconfig or kubeconfig with permission to read it, or continue without this check.",
+        ],
         [undefined, "Run the preview again."],
       ],
     );

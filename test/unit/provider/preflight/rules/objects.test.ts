@@ -41,7 +41,7 @@ describe("rule removed-apis", () => {
     assert.deepEqual(found(flowSchemas), [
       [
         "warning",
-        "Someone uses flowschemas of flowcontrol.apiserver.k8s.io/v1beta3, which Kubernetes 1.32 no longer serves.",
+        "A client uses flowschemas of flowcontrol.apiserver.k8s.io/v1beta3, which Kubernetes 1.32 no longer serves.",
       ],
     ]);
   });

@@ -167,8 +167,8 @@ describe("rule overlapping-pdbs", () => {
         severity: "blocker",
         node: "demo-worker-1",
         message:
-          "Kubernetes never evicts a pod that more than one budget guards. default/all and default/web guard default/web-1.",
-        remedy: `Narrow the selectors of default/all and default/web until only one guards each pod. To accept downtime of these pods: pulumi config set allow '["force-drain"]'.`,
+          "Kubernetes cannot evict a pod that has more than one PodDisruptionBudget. default/all and default/web cover default/web-1.",
+        remedy: `Narrow the selectors of default/all and default/web until only one covers each pod. To accept downtime of these pods: pulumi config set allow '["force-drain"]'.`,
       },
     ]);
   });
@@ -178,7 +178,7 @@ describe("rule overlapping-pdbs", () => {
     const budgets = [web, buildBudgetFacts({ name: "all" })];
     const findings = manyBudgets(buildFacts({ budgets, pods }));
     assert.equal(findings.length, 1);
-    assert.match(findings[0]?.message ?? "", / guard default\/web-1, default\/web-2\.$/);
+    assert.match(findings[0]?.message ?? "", / cover default\/web-1, default\/web-2\.$/);
   });
 
   it("only warns if force-drain is allowed", () => {

@@ -43,7 +43,7 @@ describe("rule insufficient-capacity", () => {
     const two = [greedy("one", 2_000), greedy("two", 2_000)];
     assert.deepEqual(
       roomElsewhere(buildFacts({ pods: two })).map(({ message }) => message),
-      ["The other nodes have no room for 1 pod while this one is away: default/two."],
+      ["The other nodes have no capacity for 1 pod while this one is down: default/two."],
     );
   });
 

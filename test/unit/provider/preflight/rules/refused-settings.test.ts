@@ -32,10 +32,10 @@ describe("rule refused-settings", () => {
     assert.deepEqual(others, []);
     assert.equal(finding?.severity, "blocker");
     assert.equal(finding.node, controlPlane);
-    assert.match(finding.message, /--pod-infra-container-image of kubelet \(gone in 1\.35\)/);
+    assert.match(finding.message, /--pod-infra-container-image of kubelet \(removed in 1\.35\)/);
     assert.match(
       finding.message,
-      /feature gate SizeMemoryBackedVolumes of kube-scheduler \(gone in 1\.35\)/,
+      /feature gate SizeMemoryBackedVolumes of kube-scheduler \(removed in 1\.35\)/,
     );
   });
 
@@ -113,7 +113,7 @@ describe("rule refused-settings", () => {
     );
     assert.match(
       refusedSettings({ ...facts, plan: { ...facts.plan, changes } })[0]?.message ?? "",
-      /the admission plugin SecurityContextDeny of kube-apiserver \(gone in 1\.30\)/,
+      /the admission plugin SecurityContextDeny of kube-apiserver \(removed in 1\.30\)/,
     );
   });
 });
