@@ -87,7 +87,7 @@ function excludedNodes(context: RequestSetting): Refusal | undefined {
   const others = start.groups.filter(({ isRequested }) => !isRequested);
   const all = { ...request, nodes: request.nodes.map((node) => ({ ...node, isRequested: true })) };
   if (others.length === 0 || searchPath(all, context) === undefined) return undefined;
-  const { text, nearest } = adviceFor(request, matrix, "Set versions that these nodes support");
+  const { text, nearest } = adviceFor(request, matrix, "Set versions that they support");
   const count = others.reduce((sum, group) => sum + group.count, 0);
   const talos = [...new Set(others.map((group) => group.talos.version))].join(", ");
   return refuseWith(
@@ -118,7 +118,7 @@ function stranded(context: RequestSetting, missing: readonly Hazard[]): Refusal 
   const advice =
     missing.length === 0
       ? text
-      : `To allow a path back to supported versions, write: ${allowLine(request.allow, missing)}`;
+      : `To allow a path back to supported versions, set: ${allowLine(request.allow, missing)}`;
   return refuseWith(
     {
       code: "CLUSTER_STRANDED",
@@ -157,7 +157,7 @@ function downgrade(context: RequestSetting): Refusal | undefined {
 }
 
 function noPath({ request, matrix, start }: RequestSetting): Refusal {
-  const { text, nearest } = adviceFor(request, matrix, "Set versions closer to the running ones");
+  const { text, nearest } = adviceFor(request, matrix, "Set closer versions");
   const from = [
     `Talos ${start.talos.map(({ version }) => version).join(" and ")}`,
     `Kubernetes ${start.kubernetes.map(({ version }) => version).join(" and ")}`,

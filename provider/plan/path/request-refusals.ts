@@ -58,8 +58,8 @@ function talosDowngrade(context: RequestSetting): Refusal[] {
   const space = buildSearchSpace(allowed, matrix);
   const canBeAllowed = search(stateOf(request.nodes, space), space) !== undefined;
   const advice = canBeAllowed
-    ? `To downgrade anyway, write: ${allowLine(request.allow, ["downgrade"])}`
-    : "allow cannot permit this downgrade: Talos goes down one minor at a time, never across an etcd minor, and only if it accepts the running Kubernetes";
+    ? `To downgrade anyway, set: ${allowLine(request.allow, ["downgrade"])}`
+    : "allow cannot permit this downgrade: Talos goes down one minor at a time, never across an etcd minor, and only if it supports the running Kubernetes";
   return [
     refuseWith(
       {
@@ -84,7 +84,7 @@ function kubernetesDowngrade({ request, matrix, space, start }: RequestSetting):
   const isPatch = highest.minor === requested.minor;
   if (isPatch && request.allow.includes("downgrade")) return [];
   const advice = isPatch
-    ? `To downgrade within the minor anyway, write: ${allowLine(request.allow, ["downgrade"])}`
+    ? `To downgrade within the minor anyway, set: ${allowLine(request.allow, ["downgrade"])}`
     : "Kubernetes cannot be downgraded to an earlier minor version, regardless of allow";
   return [
     refuseWith(
@@ -121,7 +121,7 @@ function refuseTalos(
   kubernetes: KubernetesPoint,
   { request, matrix }: RequestSetting,
 ): Refusal {
-  const { text, nearest } = adviceFor(request, matrix, "Set a talosVersion that accepts it");
+  const { text, nearest } = adviceFor(request, matrix, "Set a talosVersion that supports it");
   const other = { kubernetes: closestKubernetes(to.entry, kubernetes, matrix) };
   const advice =
     request.kubernetes === undefined ? text + upgradeBothAdvice(other, request, matrix) : text;

@@ -75,7 +75,7 @@ describe("a control plane that cannot lose a node", () => {
     assert.equal(refusal?.code, "ETCD_TWO_MEMBERS");
     assert.match(
       refusal.message,
-      /demo-control-plane-3 is a third .* See why with: talosctl service etcd -n 10\.5\.0\.4\. Repair it/,
+      /demo-control-plane-3 is a third .* Check with: talosctl service etcd -n 10\.5\.0\.4\. Repair it/,
     );
   });
 
@@ -108,7 +108,7 @@ describe("a degraded etcd", () => {
     assert.deepEqual([refusal?.code, refusal?.hazard], ["ETCD_NOT_WHOLE", undefined]);
     assert.equal(
       refusal?.message,
-      "etcd cannot spare a control-plane node. etcd is out of space (alarm on demo-control-plane-2). It has 3 voting members and needs 2. All must be healthy before one goes down. Free space with talosctl etcd defrag -n <node>, one node at a time, then run talosctl etcd alarm disarm -n <control-plane node>. Then run pulumi preview.",
+      "etcd cannot tolerate the loss of a control-plane node. etcd is out of space (alarm on demo-control-plane-2). It has 3 voting members and needs 2. All must be healthy before one goes down. Free space with talosctl etcd defrag -n <node>, one node at a time, then run talosctl etcd alarm disarm -n <control-plane node>. Then run pulumi preview.",
     );
   });
 

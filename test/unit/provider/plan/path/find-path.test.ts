@@ -325,10 +325,7 @@ describe("paths of mixed clusters", function () {
         if (path.kind === "path") return;
         assert.ok(path.refusals.length > 0);
         for (const { message, hazard } of path.refusals) {
-          assert.match(
-            message,
-            /(Write|write|Move|Name|On each node|Bring|opens with|Update|update)/,
-          );
+          assert.match(message, /(Set|set|Move|On each node|Update|update)/);
           assert.doesNotMatch(message, /undefined|\.\.|: \.| {2}/);
           if (hazard !== undefined) assert.match(message, new RegExp(`allow: \\[.*"${hazard}"`));
         }
@@ -355,7 +352,7 @@ describe("unknownRefusals", () => {
       buildNodes("1.13.4", "1.35.4"),
       "1.16.0/1.99.1",
       [
-        ["TALOS_UNKNOWN", nearest, `Talos 1.16.0 accepts. It knows Talos 1.8 to 1.15. ${write}`],
+        ["TALOS_UNKNOWN", nearest, `Talos 1.16.0 supports. It knows Talos 1.8 to 1.15. ${write}`],
         [
           "KUBERNETES_UNKNOWN",
           nearest,
@@ -368,7 +365,7 @@ describe("unknownRefusals", () => {
       buildNodes("1.6.4", "1.24.4"),
       "1.13.0/1.36.1",
       [
-        ["TALOS_UNKNOWN", undefined, `Talos 1.6.4 accepts. It knows Talos 1.8 to 1.15. ${runs}`],
+        ["TALOS_UNKNOWN", undefined, `Talos 1.6.4 supports. It knows Talos 1.8 to 1.15. ${runs}`],
         [
           "KUBERNETES_UNKNOWN",
           undefined,
