@@ -20,7 +20,7 @@ export default typescriptEslint.config(
     },
   },
   {
-    // What needs types costs most of the time, and therefore holds for what is shipped.
+    // Rules that need type information are slow, so they apply only to the code that is shipped.
     files: ["{provider,components,cli}/**/*.ts"],
     languageOptions: { parserOptions: { project: "tsconfig.build.json" } },
     rules: {
@@ -48,16 +48,16 @@ export default typescriptEslint.config(
         {
           selector:
             "MemberExpression[object.name='Date'][property.name='now'], NewExpression[callee.name='Date'][arguments.length=0]",
-          message: "Take the time from the Clock port, in the sandbox from the world's clock.",
+          message: "Use the Clock port, or the simulated cluster's clock.",
         },
         {
           selector: "Identifier[name=/^set(Timeout|Interval)$/]",
-          message: "Wait through the Clock port, in the sandbox through the world's clock.",
+          message: "Sleep through the Clock port, or the simulated cluster's clock.",
         },
         {
           selector:
             "MemberExpression[object.name='Math'][property.name='random'], Identifier[name='randomUUID']",
-          message: "Take what is drawn as an argument, in the sandbox from the world's seed.",
+          message: "Take random values as an argument, or from the simulated cluster's seed.",
         },
       ],
     },
@@ -99,7 +99,7 @@ export default typescriptEslint.config(
     files: ["{provider,components,cli}/**/*.ts"],
     ignores: ["provider/model/parse-yaml.ts"],
     rules: {
-      // Not the rule above, which holds elsewhere: the later of two settings of one rule replaces the earlier.
+      // A different rule from the one above, since a later setting of the same rule would replace that one.
       "@typescript-eslint/no-restricted-imports": [
         "error",
         {

@@ -11,13 +11,13 @@ import {
 } from "./tool";
 import { age, etcd, etcdutl, kubeApiserver, pulumi, talosctl, versitygw } from "./catalogue";
 
-/** Ways that only look for a tool, in this order. */
+/** Sources of an installed tool, in order of precedence. */
 export const lookUps: readonly Way[] = [environmentWay, pathWay, cacheWay];
 
-/** All ways. Downloads and builds come last. */
+/** Downloads and builds come last. */
 export const allWays: readonly Way[] = [...lookUps, downloadWay, goBuildWay];
 
-/** These only look, and reject if the program is missing. */
+/** These install nothing, and reject if the binary is missing. */
 export const findPulumi = installationOf(pulumi);
 export const findAge = installationOf(age);
 export const findEtcd = pathOf(etcd);
@@ -25,12 +25,12 @@ export const findEtcdutl = pathOf(etcdutl);
 export const findKubeApiserver = pathOf(kubeApiserver);
 export const findVersitygw = pathOf(versitygw);
 
-/** The path of a talosctl of this exact version, such as `1.13.0`. Only looks; rejects if there is none. */
+/** The path of a talosctl of this exact version, such as `1.13.0`. Rejects if it is not installed. */
 export function findTalosctl(version: string, host?: HostEnvironment): Promise<string> {
   return pathOf(talosctl(version))(host);
 }
 
-/** These download or build the program if it is missing. */
+/** These download or build the binary if it is missing. */
 export const getPulumi = () => getTool(pulumi, allWays, currentHost());
 export const getTalosctl = async (version: string): Promise<string> =>
   (await getTool(talosctl(version), allWays, currentHost())).binary;
@@ -45,7 +45,7 @@ function pathOf(tool: Tool) {
     (await getTool(tool, lookUps, host)).binary;
 }
 
-/** Tries the ways in order. If none finds the tool, the error says why. */
+/** Tries the sources in order. If none has the tool, the error gives the reason of each. */
 export async function getTool(
   tool: Tool,
   ways: readonly Way[],
@@ -140,7 +140,8 @@ export const purposeVariable = "PULUMI_TALOS_UPGRADE_PURPOSE";
 
 /** Which tools each purpose needs. */
 export const purposes: Readonly<Record<string, readonly Need[]>> = {
-  test: quickNeeds,
+  test: [],
+  integration: quickNeeds,
   bench: quickNeeds,
   all: allNeeds,
   matrix: [

@@ -5,26 +5,27 @@ import Mocha, { type Runnable, type Runner } from "mocha";
 import { projectRoot } from "./project-root";
 import { purposeVariable } from "./find-tools";
 
-/** The command line: `run-tests [--all] [--jobs <number>] [[--only] <folder, file or glob>]…`. */
+/** The command line: `run-tests [--all | --integration] [--jobs <number>] [[--only] <directory, file or glob>]…`. */
 async function main(commandLine: readonly string[], write: Write): Promise<boolean> {
   const { values, positionals } = parseArgs({
     args: [...commandLine],
     allowPositionals: true,
     options: {
       all: { type: "boolean", default: false },
+      integration: { type: "boolean", default: false },
       only: { type: "string", multiple: true, default: [] },
       jobs: { type: "string", default: "4" },
     },
   });
   const jobs = Number(values.jobs);
-  if (!Number.isInteger(jobs) || jobs < 1)
-    throw new Error("--jobs wants a whole number from 1 on.");
+  if (!Number.isInteger(jobs) || jobs < 1) throw new Error("--jobs must be a positive integer.");
   const root = projectRoot();
   const only = [...values.only, ...positionals];
-  // Tests only ask servers that they have started.
+  // Tests contact only servers that they have started.
   process.env["PULUMI_TALOS_UPGRADE_TALOS_RELEASES"] ??= "none";
-  if (only.length === 0) process.env[purposeVariable] = values.all ? "all" : "test";
-  const files = selectSpecFiles(listSpecFiles(root), { all: values.all, only });
+  const tier = values.all ? "all" : values.integration ? "integration" : "test";
+  if (only.length === 0) process.env[purposeVariable] = tier;
+  const files = selectSpecFiles(listSpecFiles(root), { tier, only });
   return runTests({ root, files, jobs }, write);
 }
 
@@ -42,7 +43,7 @@ type Write = (line: string) => void;
  * counts as a failure. Returns true if nothing failed and something passed.
  */
 export async function runTests({ root, files, jobs }: TestRun, write: Write): Promise<boolean> {
-  // A failure until proven otherwise: if all processes die, Mocha ends without a word.
+  // A failure until proven otherwise: if all processes die, Mocha exits silently.
   process.exitCode = 1;
   let specs: readonly SpecFile[] = [];
   if (files.length > 0) {
@@ -75,14 +76,14 @@ interface SpecFile {
 function follow(runner: Runner, root: string, write: Write): Promise<readonly SpecFile[]> {
   const specs: SpecFile[] = [];
   // Includes the reasons. They are repeated at the end, because a long output may be cut off.
-  const tell = (spec: SpecFile): void => {
+  const print = (spec: SpecFile): void => {
     write([describeSpec(spec), ...spec.failed].join("\n"));
   };
   const specOf = (runnable: Runnable): SpecFile => {
     const file = runnable.file ? relative(root, runnable.file) : "(no file)";
     const last = specs.at(-1);
     if (last?.file === file) return last;
-    if (last) tell(last);
+    if (last) print(last);
     const spec = { file, passed: 0, durationMs: 0, failed: [], skipped: [] };
     specs.push(spec);
     return spec;
@@ -110,7 +111,7 @@ function follow(runner: Runner, root: string, write: Write): Promise<readonly Sp
   return new Promise((resolve) => {
     runner.once("end", () => {
       const last = specs.at(-1);
-      if (last) tell(last);
+      if (last) print(last);
       resolve(specs);
     });
   });
@@ -152,7 +153,7 @@ function describeDuration(milliseconds: number): string {
   return `${(milliseconds / 1000).toFixed(1)} s`;
 }
 
-// Real programs in real time come first: they take longest, and must not compete with the others for the processor.
+// Specs with real binaries come first: they take longest, and must not compete with the others for the processor.
 // The real nodes come before the emulated machine, because they show a fault sooner.
 const first = [
   "integration/engine",
@@ -161,7 +162,7 @@ const first = [
   "unit/scripts/demo",
   "e2e/real/nodes.test.js",
 ];
-// These only compute and have no deadlines. The stories come last, because they use every free core.
+// These only compute and have no deadlines. The simulations come last, because they use every free core.
 const last = ["unit/parsers", "simulation"];
 
 /** All compiled spec files below `dist/test`, as paths from the project's root, in the order in which they start. */
@@ -175,11 +176,22 @@ export function listSpecFiles(root: string): string[] {
 
 /** The spec files to run. */
 interface Selection {
-  /** Folders, files or globs of sources. These run regardless of the other settings. */
+  /** Directories, files or globs of sources. These run regardless of the other settings. */
   readonly only: readonly string[];
-  /** Includes slow tests: `*.slow.test.ts`. */
-  readonly all: boolean;
+  /** `test` and `integration` share the quick specs between them. `all` has both, and `*.slow.test.ts`. */
+  readonly tier: "test" | "integration" | "all";
 }
+
+// Quick specs that start pulumi or talosctl. Any other that looks for one does not find it, even if it is installed.
+const needBinaries = [
+  "dist/test/integration/contract/talos.test.js",
+  "dist/test/integration/engine/",
+  "dist/test/integration/wire/",
+  "dist/test/unit/provider/adapters/system/supervisor.test.js",
+  "dist/test/unit/provider/adapters/talosctl/",
+  "dist/test/unit/scripts/demo/",
+  "dist/test/unit/scripts/find-tools.test.js",
+];
 
 // Too slow even for --all. Each has its own command in package.json.
 const onlyWhenNamed = [
@@ -189,14 +201,18 @@ const onlyWhenNamed = [
 ];
 
 /** The spec files that are selected. */
-export function selectSpecFiles(files: readonly string[], { only, all }: Selection): string[] {
+export function selectSpecFiles(files: readonly string[], { only, tier }: Selection): string[] {
   if (only.length > 0) {
     const patterns = only.map(patternOf);
     return files.filter((file) => patterns.some((pattern) => pattern.test(file)));
   }
-  return files
-    .filter((file) => !onlyWhenNamed.some((folder) => file.startsWith(folder)))
-    .filter((file) => all || !file.endsWith(".slow.test.js"));
+  const regular = files.filter((file) => !onlyWhenNamed.some((path) => file.startsWith(path)));
+  if (tier === "all") return regular;
+  return regular.filter(
+    (file) =>
+      !file.endsWith(".slow.test.js") &&
+      needBinaries.some((path) => file.startsWith(path)) === (tier === "integration"),
+  );
 }
 
 function byTurn(a: string, b: string): number {

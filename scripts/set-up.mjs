@@ -1,6 +1,6 @@
-// Sets up what a command of this project needs: node scripts/set-up.mjs <build|demo|test|all|matrix|bench|simulate>
+// Installs and builds what a command needs: node scripts/set-up.mjs <purpose>. Without a purpose it lists them.
 
-// In words that an old Node.js understands; the rest is loaded only then, for its syntax would fail first.
+// This check uses only old syntax. The rest is imported afterwards, since an old Node.js could not parse it.
 const neededVersion = [20, 19];
 const [major, minor] = process.versions.node.split(".").map(Number);
 if (major < neededVersion[0] || (major === neededVersion[0] && minor < neededVersion[1])) {

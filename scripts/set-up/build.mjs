@@ -13,10 +13,10 @@ import { dirname, join } from "node:path";
 import { runCommand, shorten } from "./run-command.mjs";
 import { withLock } from "./with-lock.mjs";
 
-/** What a program needs, and all that tests need beside it. */
+/** TypeScript projects: without and with the tests. */
 const projects = { build: "tsconfig.build.json", tests: "tsconfig.json" };
 
-/** Compiles the sources into dist/, unless dist/ says that it was made from these very sources. */
+/** Compiles the sources into dist/, unless it is up to date. */
 export async function build({ root, progress, withTests = false }) {
   const kind = withTests ? "tests" : "build";
   if (isBuilt(root, kind)) return;
@@ -31,14 +31,14 @@ export async function build({ root, progress, withTests = false }) {
   );
 }
 
-/** Whether dist/ was made from these very sources. */
+/** Whether dist/ was built from the current sources. */
 export function isBuilt(root, kind = "build") {
   return readStamp(stampFile(root, kind)) === sourceStamp(root, kind);
 }
 
-// The stamps are gone from the first to the last moment, so a killed build never passes for a whole one.
+// The stamps are absent during the build, so that a killed build never counts as complete.
 async function compileAll({ root, kind, lock }) {
-  // What tests need holds all that a program needs.
+  // The build with tests includes the one without.
   const made = kind === "tests" ? ["build", "tests"] : ["build"];
   const stamps = made.map((each) => [stampFile(root, each), sourceStamp(root, each)]);
   const sources = sourceFiles(root, projects[kind]);
@@ -46,7 +46,7 @@ async function compileAll({ root, kind, lock }) {
   for (const each of Object.keys(projects)) rmSync(stampFile(root, each), { force: true });
   await compile({ root, kind, lock });
   if (missingOutputs(outputFolder, sources).length > 0) {
-    // The compiler's memory knows nothing of outputs that were deleted: without it all are written.
+    // The incremental build does not notice deleted outputs. Without its state file, it writes all of them.
     rmSync(memoryFile(root, kind), { force: true });
     await compile({ root, kind, lock });
   }
@@ -54,7 +54,6 @@ async function compileAll({ root, kind, lock }) {
   for (const [file, stamp] of stamps) writeStamp(file, stamp);
 }
 
-/** Whether the compiler is installed. */
 export function canBuild(root) {
   return existsSync(compilerIn(root));
 }
@@ -87,7 +86,7 @@ function stampFile(root, kind) {
   return join(root, "dist", `.stamp-${kind}`);
 }
 
-/** What dist/ would say if it were made from the sources as they are now. */
+/** The stamp of a build from the current sources. */
 export function sourceStamp(root, kind) {
   const settings = ["tsconfig.json", projects.build, "package.json", "package-lock.json"];
   // The compiler copies the JSON files that sources import.
@@ -97,7 +96,7 @@ export function sourceStamp(root, kind) {
 
 const outputPattern = /\.(?:d\.[cm]?ts|[cm]?js)(?:\.map)?$/;
 
-/** Removes compiled files whose source is gone, so that a removed test does not run any longer. */
+/** Removes compiled files whose source is gone, so that a deleted test no longer runs. */
 function removeStaleOutputs(outputFolder, sources) {
   const kept = new Set(sources.filter(isCompiled).map(stem));
   for (const path of listFiles(outputFolder, "")) {
@@ -106,7 +105,6 @@ function removeStaleOutputs(outputFolder, sources) {
   }
 }
 
-/** The sources that have no compiled file. */
 function missingOutputs(outputFolder, sources) {
   return sources.filter(isCompiled).filter((source) => !existsSync(outputOf(outputFolder, source)));
 }
@@ -155,7 +153,7 @@ function isSource(path) {
   return /\.[cm]?ts$/.test(path);
 }
 
-/** The stamp that stands in a file, or undefined. */
+/** Undefined if the file cannot be read. */
 export function readStamp(file) {
   try {
     return readFileSync(file, "utf8").trim();
@@ -164,7 +162,7 @@ export function readStamp(file) {
   }
 }
 
-/** Writes a stamp so that a reader sees all of it or nothing. */
+/** Writes atomically. */
 export function writeStamp(file, stamp) {
   mkdirSync(dirname(file), { recursive: true });
   const written = `${file}.${randomUUID()}`;
@@ -172,7 +170,7 @@ export function writeStamp(file, stamp) {
   renameSync(written, file);
 }
 
-/** One hash over the names and contents of files below `root`, whatever order they come in. */
+/** One hash of the names and contents of files below `root`, independent of their order. */
 export function hashFiles(root, paths, ...alsoHashed) {
   const hash = createHash("sha256");
   for (const path of [...paths].sort()) {

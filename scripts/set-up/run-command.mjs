@@ -3,10 +3,10 @@ import { spawn } from "node:child_process";
 
 const stopSignals = ["SIGINT", "SIGTERM", "SIGHUP"];
 
-/** Runs a program to its end, takes it along when this process is stopped, and answers what it said. */
+/** Runs a command to completion and returns its output. Forwards signals that stop this process. */
 export function runCommand(command, argumentList, { directory, environment, onStart }) {
   return new Promise((resolve, reject) => {
-    // Listening begins before the program does, so that no signal falls in between.
+    // The handlers are installed before the command starts, so that no signal is missed.
     const release = stopTogether(() => child);
     const child = spawn(command, argumentList, {
       cwd: directory,
@@ -42,7 +42,7 @@ function stopTogether(child) {
 const firstShown = 12;
 const lastShown = 28;
 
-/** The begin and the end of a program's output: in one of them stands the reason of a failure. */
+/** The start and the end of a command's output, one of which has the reason of a failure. */
 export function shorten(output) {
   const lines = output.trim().split("\n");
   if (lines.length <= firstShown + lastShown) return lines.join("\n");

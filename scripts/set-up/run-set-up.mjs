@@ -6,10 +6,20 @@ import { build, canBuild, hashFiles, readStamp, writeStamp } from "./build.mjs";
 import { runCommand, shorten } from "./run-command.mjs";
 import { withLock } from "./with-lock.mjs";
 
-const purposes = ["build", "prepare", "demo", "test", "all", "matrix", "bench", "simulate"];
+const purposes = [
+  "build",
+  "prepare",
+  "demo",
+  "test",
+  "integration",
+  "all",
+  "matrix",
+  "bench",
+  "simulate",
+];
 const withoutTests = ["build", "prepare", "demo"];
 
-/** Brings dependencies, build and tools up to date for one purpose and answers the exit code. */
+/** Brings dependencies, build and tools up to date for one purpose and returns the exit code. */
 export async function runSetUp(purpose) {
   const progress = createProgress((line) => process.stderr.write(line));
   if (!purposes.includes(purpose)) {
@@ -68,7 +78,7 @@ async function install({ root, environment, lock }) {
   if (code !== 0) {
     throw new Error(
       `npm ${installArguments.join(" ")} failed:\n${shorten(output)}\n` +
-        "See that package-lock.json fits package.json and that the npm registry can be reached, then run the command again.",
+        "Check that package-lock.json matches package.json and that the npm registry can be reached, then run the command again.",
     );
   }
   writeStamp(stampFile(root), stamp);
@@ -82,16 +92,16 @@ function dependencyStamp(root) {
   return hashFiles(root, ["package-lock.json"], process.platform, process.arch);
 }
 
-/** Finds or gets the tools of a purpose with compiled code. The demo gets its own while it tells its story. */
+/** Finds or gets the tools of a purpose with compiled code. The demo installs its own. */
 async function getTools({ root, purpose, progress }) {
-  if (["build", "prepare", "demo", "simulate"].includes(purpose)) return;
+  if (["build", "prepare", "demo", "simulate", "test"].includes(purpose)) return;
   const compiled = pathToFileURL(join(root, "dist", "scripts", "find-tools.js")).href;
   const { getToolsFor } = await import(compiled);
   await getToolsFor(purpose, progress);
 }
 
-/** Tells each step of the set-up with its time, and that a long one is still at work. */
-export function createProgress(write, heartbeatMs = 10_000) {
+/** Prints each step with its duration, and a heartbeat during a long one. */
+export function createProgress(write, heartbeatMs = process.stderr.isTTY ? 10_000 : 60_000) {
   const note = (line) => write(`set-up: ${line}\n`);
   return { note, step: (title, work) => runStep({ title, work, note, heartbeatMs }) };
 }
@@ -100,7 +110,7 @@ async function runStep({ title, work, note, heartbeatMs }) {
   const started = Date.now();
   note(`${title} …`);
   const heartbeat = setInterval(
-    () => note(`${title}: still at it after ${elapsed(started)}`),
+    () => note(`${title}: still running after ${elapsed(started)}`),
     heartbeatMs,
   );
   try {

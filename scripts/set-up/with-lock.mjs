@@ -12,7 +12,7 @@ const breakingMs = 10_000;
 const unknownOwner = { token: "", host: "", pids: [] };
 
 /**
- * Runs `work` while this process alone holds the lock folder. A lock whose owner died is taken over.
+ * Runs `work` while this process holds the lock directory. A lock whose owner died is taken over.
  * `work` may name further processes (`keepFor`) that keep the lock alive when this one is killed.
  */
 export async function withLock(folder, work, { onWait = () => {}, pollMs = 100 } = {}) {
@@ -47,7 +47,7 @@ async function acquire({ folder, owner, onWait, pollMs }) {
   }
 }
 
-// The owner's name is inside before the folder appears, so a lock without an owner never exists.
+// The directory is renamed into place with its owner file, so a lock never lacks an owner.
 function take(candidate, folder) {
   try {
     files.renameSync(candidate, folder);
@@ -61,11 +61,11 @@ function take(candidate, folder) {
 function isDead(folder, owner) {
   const age = ageMs(folder);
   if (owner.host !== hostname()) return age > deadElsewhereMs;
-  // The age is asked too, because a process number may have been given to a stranger since.
+  // The age is checked too, because the process ID may have been reused.
   return !owner.pids.some(isRunning) || age > deadHereMs;
 }
 
-// Two that find the same dead lock must not both remove: the second would remove the first's new one.
+// Only one of two processes that find a stale lock may remove it, or the second would remove the first's new lock.
 function breakLock(folder, deadOwner) {
   const breaking = `${folder}.breaking`;
   try {
@@ -118,7 +118,7 @@ function isRunning(pid) {
   }
 }
 
-// Dead, but its parent never asked: in a container without an init it would keep the lock for good.
+// A zombie. In a container without an init process it would hold the lock for ever.
 function isZombie(pid) {
   try {
     const state = files.readFileSync(`/proc/${pid}/stat`, "utf8").split(") ").at(-1);
@@ -141,6 +141,6 @@ function touch(folder) {
   try {
     files.utimesSync(folder, now, now);
   } catch {
-    // A lock that was taken away has nobody left to tell.
+    // The lock was taken over, so there is nothing to update.
   }
 }

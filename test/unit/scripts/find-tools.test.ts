@@ -31,7 +31,7 @@ const program = programText("2.0.0");
 const sums = checksumLine(program, "hammer-linux");
 
 describe("getTool", () => {
-  it("takes the first way that leads to the tool and asks no further one", async () => {
+  it("uses the first source that has the tool", async () => {
     const installation = { binary: "/b", directory: "/", version: "2.0.0" };
     const never: Way = { name: "never", look: () => Promise.reject(new Error("was asked")) };
     const ways: Way[] = [
@@ -43,7 +43,7 @@ describe("getTool", () => {
     assert.deepEqual(tool, installation);
   });
 
-  it("tells every way that was tried and the one thing to do", async () => {
+  it("lists every source that was tried, and one remedy", async () => {
     await assert.rejects(
       getTool(fakeTool(), allWays, bareHost(scratchFolder())),
       (error: Error) => {
@@ -65,9 +65,9 @@ describe("getTool", () => {
 
   describe("in a run of all tests of a purpose", () => {
     const find = (folder: string, version: string) =>
-      getTool(talosctl(version), lookUps, bareHost(folder, { [purposeVariable]: "test" }));
+      getTool(talosctl(version), lookUps, bareHost(folder, { [purposeVariable]: "integration" }));
 
-    it("leaves out what the purpose does not bring, wherever it lies", async () => {
+    it("does not find an installed tool that the purpose does not include", async () => {
       const folder = scratchFolder();
       const binary = writeScript(join(folder, "path", "talosctl"), 'echo "Talos v1.12.0"');
       assert.equal((await getTool(talosctl("1.12.0"), lookUps, bareHost(folder))).binary, binary);
@@ -75,7 +75,7 @@ describe("getTool", () => {
         assert.ok(isToolMissing(error));
         assert.match(
           error.message,
-          /^talosctl 1\.12\.0 .*\n {2}purpose {2}all tests of "test" run without it.*\nDo this: have/,
+          /^talosctl 1\.12\.0 .*\n {2}purpose {2}all tests of "integration" run without it.*\nDo this: have/,
         );
         return true;
       });
@@ -83,7 +83,7 @@ describe("getTool", () => {
       assert.equal((await find(folder, "1.13.0")).binary, binary);
     });
 
-    it("gives no reason to skip a test when what the purpose brings is not here", async () => {
+    it("fails instead of allowing a skip if a required tool is missing", async () => {
       await assert.rejects(find(scratchFolder(), "1.13.0"), (error: Error) => {
         assert.match(error.message, /^talosctl 1\.13\.0 could not be had/);
         return !isToolMissing(error);
@@ -115,7 +115,7 @@ describe("getTool", () => {
       assert.equal(server.requests.filter((each) => each.includes("hammer-linux")).length, 1);
     });
 
-    it("goes on where a killed process stopped, and takes nothing half for whole", async () => {
+    it("recovers from a killed process, and does not use a partial installation", async () => {
       let isFirst = true;
       const firstStalls: Answer = (request, response) => {
         if (!isFirst) {
@@ -148,7 +148,7 @@ describe("getTool", () => {
 describe("getNeeds", () => {
   const welcome = { tool: fakeTool(), without: "The work goes on by hand." };
 
-  it("fails without a tool that is needed, and goes on without one that is only welcome", async () => {
+  it("fails without a required tool, and continues without an optional one", async () => {
     const notes: string[] = [];
     const bare = bareHost(scratchFolder());
     const progress = { ...bare.progress, note: (line: string) => notes.push(line) };
@@ -166,12 +166,12 @@ describe("getNeeds", () => {
 });
 
 describe("findTalosctl", () => {
-  it("leads to the real talosctl", async () => {
+  it("finds the real talosctl", async () => {
     const { stdout } = await execa(await findTalosctl("1.13.0"), ["version", "--client"]);
     assert.ok(stdout.includes("v1.13.0"), stdout);
   });
 
-  it("tells where it looked, and neither downloads nor builds", async () => {
+  it("lists where it searched, and neither downloads nor builds", async () => {
     const folder = scratchFolder();
     await assert.rejects(findTalosctl("1.13.0", bareHost(folder)), (error: Error) => {
       assert.match(error.message, /environment .*\n {2}PATH .*\n {2}cache .*\nDo this: /);
@@ -182,7 +182,7 @@ describe("findTalosctl", () => {
 });
 
 describe("findPulumi", () => {
-  it("leads to a real engine with its language host", async () => {
+  it("finds a real engine with its language host", async () => {
     const { binary, directory, version } = await findPulumi();
     assert.ok(binary.startsWith(directory));
     assert.match(version, /^3\./);

@@ -36,7 +36,7 @@ describe("run-tests", () => {
     return run("fixtures/run-spec-files.js", root, ...files);
   }
 
-  it("tells one line a file, what was skipped and why, what failed and where, and counts in the last line", async () => {
+  it("prints a line for each file, skips with their reasons, failures and a total", async () => {
     const { exitCode, stdout, lastLine } = await runSpecs(...Object.keys(specs));
     assert.equal(lastLine, "3 passed, 3 failed, 2 skipped");
     assert.equal(exitCode, 1);
@@ -67,7 +67,7 @@ describe("run-tests", () => {
     return join(root, "dist", "scripts", "run-tests.js");
   }
 
-  it("has a run of all tests find the tools of its purpose alone", async () => {
+  it("sets the purpose that limits which tools are found", async () => {
     const program = runnerOf({
       ...{ "package.json": "{}", ".mocharc.json": "{}" },
       "dist/test/a.test.js": `it("for " + process.env.${purposeVariable}, () => assert.fail());`,
@@ -89,7 +89,7 @@ describe("run-tests", () => {
     assert.equal((await run(program, "--jobs", "1")).lastLine, "1 passed, 0 failed, 0 skipped");
   });
 
-  it("is red when no process is left for the rest", async () => {
+  it("fails when a spec ends its process", async () => {
     const program = runnerOf({
       ...{ "package.json": "{}", ".mocharc.json": "{}" },
       "dist/test/a.test.js": specs["deadly.test.js"] ?? "",
@@ -98,7 +98,7 @@ describe("run-tests", () => {
     assert.equal((await run(program, "--jobs", "1")).exitCode, 1);
   });
 
-  it("takes folders and files with --only or without, and says when they name nothing", async () => {
+  it("takes paths with or without --only, and fails if they match nothing", async () => {
     const program = "../../../scripts/run-tests.js";
     const named = await run(program, "test/no-such-folder", "--only", "test/nor-this");
     assert.equal(named.exitCode, 1);
@@ -116,10 +116,10 @@ const files = [
   "dist/test/tools/ways/path.test.js",
   "dist/test/tools/every-pair.slow.test.js",
 ];
-const among = (...only: readonly string[]) => selectSpecFiles(files, { only, all: false });
+const among = (...only: readonly string[]) => selectSpecFiles(files, { only, tier: "test" });
 
 describe("listSpecFiles", () => {
-  it("lists spec files alone, those with real programs first and those that compute last", () => {
+  it("lists only specs, those with real binaries first and simulations last", () => {
     const root = scratchFolder();
     const written = [
       "dist/test/a.test.js",
@@ -144,9 +144,10 @@ describe("listSpecFiles", () => {
 });
 
 describe("selectSpecFiles", () => {
-  it("leaves out what is slow, and matrix and interruptions, unless they are asked for", () => {
-    assert.deepEqual(among(), [files[0], files[3], files[4]]);
-    assert.deepEqual(selectSpecFiles(files, { only: [], all: true }), files.toSpliced(1, 2));
+  it("splits the quick specs into two tiers, and runs matrix and interruptions only by name", () => {
+    assert.deepEqual(among(), [files[3], files[4]]);
+    assert.deepEqual(selectSpecFiles(files, { only: [], tier: "integration" }), [files[0]]);
+    assert.deepEqual(selectSpecFiles(files, { only: [], tier: "all" }), files.toSpliced(1, 2));
     assert.deepEqual(among("test/integration/matrix"), [files[1]]);
     assert.deepEqual(among("test/integration/interrupt"), [files[2]]);
   });

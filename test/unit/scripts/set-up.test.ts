@@ -46,7 +46,7 @@ describe("set-up", () => {
       env: { PATH: `${join(root, "bin")}:/bin:/usr/bin` },
     });
 
-  it("tells what it does the first time, and nothing the second", async () => {
+  it("prints its steps the first time, and nothing the second", async () => {
     const first = await setUp("bench");
     assert.equal(first.exitCode, 0, first.stderr);
     assert.equal(readFileSync(join(root, "purpose"), "utf8"), "bench");
@@ -57,7 +57,7 @@ describe("set-up", () => {
     assert.equal(second.stderr + second.stdout, "");
   });
 
-  it("does the work once when two run at once, and the other says whom it waits for", async () => {
+  it("does the work once when two run concurrently, and the second names the first", async () => {
     writeScript(
       join(root, "bin/npm"),
       "echo call >> calls",
@@ -85,7 +85,7 @@ describe("set-up", () => {
     assert.doesNotMatch(stderr, /\n\s+at /);
   });
 
-  it("names the purposes when a wrong one is given, and the Node.js that it needs to an old one", async () => {
+  it("lists the purposes for a wrong one, and the required version for an old Node.js", async () => {
     const wrong = await setUp("dmeo");
     assert.equal(wrong.exitCode, 1);
     assert.match(wrong.stderr, /<build\|prepare\|demo\|test\|all\|matrix\|bench\|simulate>/);
@@ -133,7 +133,7 @@ describe("installDependencies", () => {
     assert.deepEqual(calls(), [call, call, call]);
   });
 
-  it("begins anew after it was killed, once the npm it left behind has ended", async () => {
+  it("starts again after a kill, once the orphaned npm has exited", async () => {
     writeNpm(
       "touch started",
       "until [ -e killed ]; do sleep 0.05; done",
@@ -161,12 +161,12 @@ describe("installDependencies", () => {
 });
 
 describe("createProgress", () => {
-  it("tells a step, that it is still at work, and how it ended", async () => {
+  it("prints a step, a heartbeat and the result", async () => {
     const { createProgress } = await loadSetUp("run-set-up");
     let text = "";
     const progress = createProgress((line) => (text += line), 20);
     assert.equal(await progress.step("sawing", () => sleep(70, "board")), "board");
-    assert.match(text, /^set-up: sawing …\n(set-up: sawing: still at it after \d+\.\d s\n)+/);
+    assert.match(text, /^set-up: sawing …\n(set-up: sawing: still running after \d+\.\d s\n)+/);
     assert.match(text, /set-up: sawing: done in \d+\.\d s\n$/);
     const failing = progress.step("sawing", () => Promise.reject(new Error("blunt")));
     await assert.rejects(failing, /blunt/);
@@ -213,7 +213,7 @@ describe("build", function () {
 
   const output = (file: string) => join(root, "dist", file);
 
-  it("compiles when the sources changed and only then, and leaves the tests out for a program", async () => {
+  it("compiles only when the sources changed, and the tests only on request", async () => {
     await build(false);
     assert.equal(existsSync(output("test/one.test.js")), false);
     await build();
@@ -229,7 +229,7 @@ describe("build", function () {
     assert.equal(existsSync(output("test/one.test.js")), false);
   });
 
-  it("takes neither a failed nor a killed build for a whole one", async () => {
+  it("does not count a failed or killed build as complete", async () => {
     writeText(join(root, "lib/one.ts"), 'export const one: number = "1";\n');
     await assert.rejects(build(), /do not compile:\nlib\/one\.ts\(1,14\): error TS2322/);
     writeText(join(root, "lib/one.ts"), "export const one = 1;\n");
@@ -254,7 +254,7 @@ describe("runCommand", () => {
     directory = scratchFolder();
   });
 
-  it("answers the exit code and all output, and tells the process number", async () => {
+  it("returns the exit code and all output, and reports the process ID", async () => {
     const script = writeScript(join(directory, "s"), 'echo "$1"; echo err >&2; exit 3');
     const pids: number[] = [];
     const { code, output } = await runCommand(script, ["out"], {
@@ -270,7 +270,7 @@ describe("runCommand", () => {
     await assert.rejects(runCommand(join(directory, "none"), [], { directory }), /ENOENT/);
   });
 
-  it("takes the program along when it is stopped", async () => {
+  it("stops the command when it is stopped", async () => {
     const [begun, ended] = [join(directory, "begun"), join(directory, "ended")];
     const script = writeScript(
       join(directory, "s"),
