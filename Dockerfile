@@ -1,6 +1,6 @@
 # The image that EtcdBackupSchedule runs (docs/backups.md, "On a schedule"): this package, and the talosctl of one release.
 #
-#     docker build --build-arg TALOSCTL_VERSION=1.13.0 --tag registry.example.org/pulumi-talos-upgrade:0.1.0 .
+#     docker build --build-arg TALOSCTL_VERSION=1.13.0 --tag registry.example.org/pulumi-talos-upgrade:0.2.0 .
 
 ARG NODE_IMAGE=node:22-bookworm-slim
 ARG TALOSCTL_VERSION=1.13.0
@@ -19,6 +19,6 @@ COPY package.json package-lock.json ./
 RUN npm ci --omit=dev --omit=peer --ignore-scripts --no-audit --no-fund && npm cache clean --force
 COPY --from=build /build/dist/cli ./dist/cli
 COPY --from=build /build/dist/provider ./dist/provider
-# The user `node` of the image, by its number: only so can Kubernetes see that it is not root.
+# The image's user `node`, by UID: Kubernetes can verify runAsNonRoot only for a numeric user.
 USER 1000:1000
 ENTRYPOINT ["node", "/opt/pulumi-talos-upgrade/dist/cli/pulumi-talos-upgrade.js", "backup"]

@@ -6,6 +6,7 @@ import { drawTerminal } from "./demo/draw-terminal";
 import { catalogue } from "../provider/errors/catalogue";
 import { type Hazard, hazards } from "../provider/model/request";
 import { hazardMeanings } from "../provider/plan/refusal";
+import { builtInMatrix } from "../provider/releases/matrix";
 import { steps } from "../provider/run/steps";
 import { checks } from "../provider/verify/checks";
 import { type ProofLevel, proofLevels } from "../provider/backup/settings";
@@ -21,6 +22,7 @@ async function writeDocs(root: string): Promise<void> {
 export async function generatedPages(): Promise<ReadonlyMap<string, string>> {
   const pages = {
     "docs/arguments.md": argumentsPage(),
+    "docs/findings.md": findingsPage(),
     "docs/reference.md": referencePage(),
     "docs/safety.md": safetyPage(),
   };
@@ -39,33 +41,46 @@ function upgradePicture(): string {
 
 const recording = "test/integration/recording/first-hour.txt";
 
-/** Written by hand, except for its table of proofs. */
-function safetyPage(): string {
-  const proofs = proofTable(
-    JSON.parse(readText("test/simulation/noticed-defects.json")) as Parameters<
-      typeof proofTable
-    >[0],
+/** Only the table of advisories is generated. */
+function findingsPage(): string {
+  const rows = builtInMatrix.advisories.map(
+    ({ code, severity, hazard, message, remedy, source }) => [
+      `[\`${code}\`](${source})`,
+      hazard === undefined ? severity : `${severity}; warning if \`${hazard}\` is allowed`,
+      escapeMarkdown(message),
+      escapeMarkdown(remedy),
+    ],
   );
-  return withPart(readText("docs/safety.md"), "proofs", proofs);
+  const advisories = table(["Code", "Severity", "Meaning", "Remedy"], rows);
+  return withSection(readText("docs/findings.md"), "advisories", advisories);
 }
 
-/** Which level of proof notices which defect of a snapshot, as Markdown. */
-function proofTable(noticed: Readonly<Record<string, readonly ProofLevel[]>>): string {
-  const header = [
-    "What lies there in place of the snapshot",
-    ...proofLevels.map((level) => `\`${level}\``),
-  ];
-  const rows = Object.entries(noticed).map(([defect, levels]) => [
+/** Only the table of verification levels is generated. */
+function safetyPage(): string {
+  const detected = JSON.parse(readText("test/simulation/noticed-defects.json")) as Readonly<
+    Record<string, readonly ProofLevel[]>
+  >;
+  const header = ["Snapshot defect", ...proofLevels.map((level) => `\`${level}\``)];
+  const rows = Object.entries(detected).map(([defect, levels]) => [
     defect,
-    ...proofLevels.map((level) => (levels.includes(level) ? "noticed" : "no")),
+    ...proofLevels.map((level) => (levels.includes(level) ? "yes" : "no")),
   ]);
+  return withSection(readText("docs/safety.md"), "verification levels", table(header, rows));
+}
+
+function table(header: readonly string[], rows: readonly (readonly string[])[]): string {
   return [header, header.map(() => "---"), ...rows]
-    .map((cells) => `| ${cells.join(" | ")} |`)
+    .map((cells) => `| ${cells.map((cell) => cell.replaceAll("|", "\\|")).join(" | ")} |`)
     .join("\n");
 }
 
-/** Replaces the generated part between two marks of a page. */
-function withPart(page: string, name: string, text: string): string {
+/** Escapes Markdown syntax outside code spans. */
+function escapeMarkdown(text: string): string {
+  return text.replace(/`[^`]*`|[*<[]/g, (match) => (match.length > 1 ? match : `\\${match}`));
+}
+
+/** Replaces the text between a section's two marker comments. */
+function withSection(page: string, name: string, text: string): string {
   const [opening, closing] = [
     `<!-- ${name}: written by npm run docs -->`,
     `<!-- end of the ${name} -->`,
@@ -79,7 +94,7 @@ function readText(path: string): string {
   return readFileSync(join(projectRoot(), path), "utf8");
 }
 
-/** What users declare, by source file. */
+/** The source files of the public types. */
 const declared = {
   resource: "provider/resource.ts",
   state: "provider/model/state.ts",
@@ -90,7 +105,7 @@ const declared = {
 
 type Source = keyof typeof declared;
 
-/** Types with a few allowed texts, which the page lists, by source file. */
+/** The source files of the string unions whose values the page lists. */
 const choices: Readonly<Record<string, string>> = {
   DrainPolicy: "provider/model/request.ts",
   FallbackKind: "provider/model/fallback.ts",
@@ -100,25 +115,30 @@ const choices: Readonly<Record<string, string>> = {
   UpgradeType: "provider/model/request.ts",
 };
 
-const settings = `## Settings of the stack
+const settings = `## Stack settings
 
-\`new TalosClusterVersion("cluster", stackSettings())\` makes each setting of the stack the argument of the same name. Secrets stay secrets. A misspelt setting is refused.
+\`new TalosClusterVersion("cluster", stackSettings())\` passes each stack setting as the argument of the same name. Secrets stay secret. An unknown setting is an error.
 
-| if | write |
+| If | Use |
 | --- | --- |
 | some settings of the project belong to your own program | \`stackSettings({ own: ["domain", "machines"] })\` |
 | the settings have a namespace of their own: \`cluster:talosVersion\` | \`stackSettings({ namespace: "cluster" })\` |
-| your program decides about an argument | \`{ ...stackSettings(), nodes }\` |
+| your program sets an argument itself | \`{ ...stackSettings(), nodes }\` |
 
-To set a list or a part of an object, type \`pulumi config set --path 'maintenanceWindows[0].start' 22:00\`. An object in the stack replaces the object of the same name in \`Pulumi.yaml\`; they are not merged, so repeat the keys that you want to keep. A list also takes one value (\`pulumi config set allow control-plane-downtime\`) or JSON. Change such a list by setting it whole: \`--path 'allow[1]'\` discards it. Whole numbers and booleans are accepted as text, and the reverse. In every path, \`~/\` is the home directory. A talosconfig or kubeconfig may be base64-encoded.
+- To set a list item or a field of an object, run \`pulumi config set --path 'maintenanceWindows[0].start' 22:00\`.
+- An object in the stack replaces the object of the same name in \`Pulumi.yaml\`; they are not merged, so repeat the keys that you want to keep.
+- A list also accepts a single value (\`pulumi config set allow control-plane-downtime\`) or JSON. To change such a list, set all of it again, because \`--path 'allow[1]'\` discards it.
+- Integers and booleans are accepted as strings, and the reverse.
+- In every path, \`~/\` is the home directory.
+- A talosconfig or kubeconfig may be base64-encoded.
 
-If your program reads settings one by one, a preview warns of those that it leaves out.`;
+If your program reads settings one by one, a preview warns about those that it does not read.`;
 
 /** The page docs/arguments.md: all arguments and outputs, from their doc comments. */
 function argumentsPage(): string {
   return [
     "# Arguments and outputs",
-    "Generated from the code by `npm run docs`; `npm test` checks that it is current. Every mistake in the arguments is told at once, by its property path, before the cluster is touched.",
+    "Generated from the code by `npm run docs`; `npm test` checks that it is current.",
     settings,
     "## TalosClusterVersion",
     section("resource", "TalosClusterVersionArgs"),
@@ -144,7 +164,7 @@ function argumentsPage(): string {
     ].map(group("state")),
     group("state")("UpgradeReport"),
     "## ClusterUpgrade",
-    "From `pulumi-talos-upgrade/components`. It takes all arguments of TalosClusterVersion, and besides:",
+    "From `pulumi-talos-upgrade/components`. It takes all arguments of TalosClusterVersion, and these:",
     listMembers("upgrade", "ClusterUpgradeArgs"),
     group("clusterStack")("ClusterStackOutputs"),
     "## EtcdBackupSchedule",
@@ -193,19 +213,19 @@ function readSource(file: string): string {
 /** The page docs/reference.md: all steps, checks, hazards and errors, from the code. */
 function referencePage(): string {
   return [
-    "# Reference",
-    "Generated from the code by `npm run docs`; `npm test` checks that it is current.",
-    "## Steps\n\nA run takes them in this order and leaves out what is not due. First:",
+    "# Steps, checks, hazards and errors",
+    "Generated from the code by `npm run docs`; `npm test` checks that it is current. Codes in lower case that a preview prints are [findings](findings.md).",
+    "## Steps\n\nA run executes these steps in order, and skips those that do not apply. First:",
     numbered(steps.first.map(titled)),
-    "Then for each hop of the plan, until none is left:",
+    "Then, for each hop of the plan:",
     numbered(steps.eachHop.map(titled)),
-    "And in the end:",
+    "Finally:",
     numbered(steps.last.map(titled)),
-    "## Checks\n\nEach passes, fails with a reason, or is not checked, with a reason.",
+    "## Checks\n\nA check passes, fails with a reason, or is skipped with a reason.",
     bulleted(checks.map(titled)),
-    "## Hazards\n\nA step that carries one runs only when the argument `allow` names it.",
+    "## Hazards\n\nA step with a hazard runs only if the argument `allow` lists that hazard.",
     bulleted(hazards.map(describeHazard)),
-    "## Errors\n\nBy their permanent codes. The error itself says why, what has been changed so far and what to do next.",
+    "## Errors\n\nError codes are stable. Each message gives the cause, what has changed so far and what to do next. See also [When a run stops](operations.md).",
     bulleted(
       Object.entries(catalogue)
         .toSorted(([left], [right]) => (left < right ? -1 : 1))

@@ -16,22 +16,22 @@ import { startWatching } from "./watch";
 const usage = `npm run accept -- --talosconfig FILE [--kubeconfig FILE] [--to TALOS/KUBERNETES] [--allow HAZARD]… [--yes]
 npm run accept -- --create 3+1 --from TALOS/KUBERNETES --to TALOS/KUBERNETES [--allow HAZARD]…
 
-Upgrades a live cluster and has talosctl and kubectl alone judge it: before, meanwhile and afterwards.
+Upgrades a live cluster, and checks it with talosctl and kubectl before, during and after the upgrade.
 
-  --talosconfig  the way into the cluster
-  --create       makes a cluster of virtual machines with talosctl, and takes it down at the end
+  --talosconfig  access to the cluster
+  --create       creates a cluster of virtual machines with talosctl, and destroys it afterwards
   --kubeconfig   default: the one from Talos
-  --to           such as 1.13.9/1.35.5; without it the cluster is only looked at
-  --allow        accepts a hazard of the plan by its name; repeatable
-  --yes          changes the cluster without a question`;
+  --to           such as 1.13.9/1.35.5; without it, nothing is changed
+  --allow        accepts a hazard of the plan by name; repeatable
+  --yes          skips the confirmation`;
 
-/** This talosctl reads every version of Talos. To upgrade, the talosctl of the requested version is used. */
+/** This talosctl can read every Talos version. An upgrade uses the talosctl of the requested version. */
 const readingVersion = "1.13.0";
 
-interface Requested {
+interface Options {
   /** Undefined: change nothing. */
   readonly to: Versions | undefined;
-  /** Undefined: the cluster is made first. */
+  /** Undefined: the cluster is created first. */
   readonly talosconfig: string | undefined;
   readonly create: { readonly nodes: readonly string[]; readonly from: Versions } | undefined;
   readonly kubeconfig: string | undefined;
@@ -39,17 +39,17 @@ interface Requested {
   readonly yes: boolean;
 }
 
-/** Returns the exit code: 0 only if everything that was asked for was done and nothing is wrong. */
+/** Returns the exit code: 0 only if everything requested was done and every check passed. */
 async function main(commandLine: readonly string[]): Promise<number> {
-  const request = parseRequested(commandLine);
+  const request = parseOptions(commandLine);
   const folder = join(projectRoot(), "scratch", "accept");
   const file = join(folder, "report.txt");
-  clear(folder);
-  // Also after a Ctrl-C, or if the created cluster cannot be taken down.
+  deleteSecrets(folder);
+  // Also runs after Ctrl-C, or if the created cluster cannot be destroyed.
   process.on("exit", () => {
-    clear(folder);
+    deleteSecrets(folder);
   });
-  // A report of an earlier run would mislead.
+  // Do not leave an earlier run's report to be read as this one's.
   await rm(file, { force: true });
   await mkdir(folder, { recursive: true, mode: 0o700 });
   let created: CreatedCluster | undefined;
@@ -59,20 +59,20 @@ async function main(commandLine: readonly string[]): Promise<number> {
     const access = await openAccess({ ...request, talosconfig }, folder);
     const evidence = await accept(request, access, folder);
     await writeFile(file, describeForOthers(evidence));
-    say(`\n${describeFindings(evidence)}\n`);
-    say(`To send in, without names and addresses: ${file}`);
+    print(`\n${describeFindings(evidence)}\n`);
+    print(`Anonymised report to send in: ${file}`);
     const isDone = request.to === undefined || evidence.upgrade !== undefined;
-    return isDone && isWell(evidence) ? 0 : 1;
+    return isDone && isPassing(evidence) ? 0 : 1;
   } finally {
     await created?.destroy();
   }
 }
 
-async function create(request: Requested, folder: string): Promise<CreatedCluster | undefined> {
+async function create(request: Options, folder: string): Promise<CreatedCluster | undefined> {
   if (request.create === undefined) return undefined;
   const { nodes, from } = request.create;
   const [controlPlanes = "", workers = ""] = nodes;
-  say(`Creating ${nodes.join("+")} virtual machines with Talos ${from.talos} …`);
+  print(`Creating ${nodes.join("+")} virtual machines with Talos ${from.talos} …`);
   return createCluster({
     talosctl: await getTalosctl(request.to?.talos ?? readingVersion),
     versions: from,
@@ -82,7 +82,7 @@ async function create(request: Requested, folder: string): Promise<CreatedCluste
   });
 }
 
-function parseRequested(commandLine: readonly string[]): Requested {
+function parseOptions(commandLine: readonly string[]): Options {
   const { values } = parseArgs({
     args: [...commandLine],
     options: {
@@ -97,7 +97,7 @@ function parseRequested(commandLine: readonly string[]): Requested {
   });
   const { talosconfig, kubeconfig, create: nodes, from, to, allow, yes } = values;
   if ((talosconfig === undefined) === (nodes === undefined))
-    throw new Error("Write either --talosconfig or --create.");
+    throw new Error("Pass either --talosconfig or --create.");
   return {
     talosconfig: talosconfig && resolve(talosconfig),
     create: nodes === undefined ? undefined : parseCreate(nodes, from),
@@ -108,64 +108,65 @@ function parseRequested(commandLine: readonly string[]): Requested {
   };
 }
 
-function parseCreate(nodes: string, from = ""): Requested["create"] {
+function parseCreate(nodes: string, from = ""): Options["create"] {
   const match = /^([1-9])\+(\d)$/.exec(nodes);
   if (match === null)
-    throw new Error(`--create ${nodes}: write control-plane nodes and workers, such as 3+1.`);
+    throw new Error(`--create ${nodes}: expected control-plane nodes and workers, such as 3+1.`);
   return { nodes: match.slice(1), from: parseVersions("--from", from) };
 }
 
 function parseVersions(flag: string, text: string): Versions {
   const match = /^v?(\d+\.\d+\.\d[^/]*)\/v?(\d+\.\d+\.\d[^/]*)$/.exec(text);
   if (match === null)
-    throw new Error(`${flag} ${text}: write Talos/Kubernetes, such as 1.13.9/1.35.5.`);
+    throw new Error(`${flag} ${text}: expected Talos/Kubernetes versions, such as 1.13.9/1.35.5.`);
   return { talos: match[1] ?? "", kubernetes: match[2] ?? "" };
 }
 
-/** Deletes copies of secrets. Backups and the report stay. */
-function clear(folder: string): void {
+/** Deletes the copies of secrets, and keeps backups and the report. */
+function deleteSecrets(folder: string): void {
   for (const name of ["state", "home", "stack", "kubeconfig"]) {
     rmSync(join(folder, name), { recursive: true, force: true, maxRetries: 5 });
   }
 }
 
 async function openAccess(
-  request: Requested & { readonly talosconfig: string },
+  request: Options & { readonly talosconfig: string },
   folder: string,
 ): Promise<Access> {
   const { talosconfig } = request;
   const version = request.to?.talos ?? readingVersion;
-  say(`Getting talosctl ${version} …`);
+  print(`Getting talosctl ${version} …`);
   const talosctl = await getTalosctl(version);
   const kubeconfig = request.kubeconfig ?? join(folder, "kubeconfig");
   if (request.kubeconfig === undefined) {
     const [endpoint = ""] = await endpointsOf({ talosctl, talosconfig });
-    const fetching = ["-n", endpoint, "kubeconfig", kubeconfig, "--merge=false"];
-    const { isGood, complaint } = await askTalos({ talosctl, talosconfig }, fetching);
-    if (!isGood) throw new Error(`Talos hands out no kubeconfig; name one.\n${complaint}`);
+    const args = ["-n", endpoint, "kubeconfig", kubeconfig, "--merge=false"];
+    const { isGood, complaint } = await askTalos({ talosctl, talosconfig }, args);
+    if (!isGood)
+      throw new Error(`Cannot get a kubeconfig from Talos. Pass --kubeconfig.\n${complaint}`);
   }
   return { talosctl, kubectl: "kubectl", talosconfig, kubeconfig };
 }
 
-async function accept(request: Requested, access: Access, folder: string): Promise<Evidence> {
-  say("Looking at the cluster …\n");
+async function accept(request: Options, access: Access, folder: string): Promise<Evidence> {
+  print("Checking the cluster …\n");
   const before = await look(access, { minutes: 2 });
-  say(describeNodes(before));
+  print(describeNodes(before));
   const evidence = { request: request.to ?? versionsOf(before), before };
-  if (!isWell(evidence)) {
-    say("\nThe cluster is not well. Nothing was changed.");
+  if (!isPassing(evidence)) {
+    print("\nThe cluster is not healthy. Nothing was changed.");
     return evidence;
   }
   const { stack, output } = await openStack(request, evidence.request, { access, folder });
   const preview = await run(stack, output, "preview", "--diff");
-  if (!preview.isGood || !(await isWanted(request, folder))) {
-    say("\nNothing was changed.");
+  if (!preview.isGood || !(await isConfirmed(request, folder))) {
+    print("\nNothing was changed.");
     return { ...evidence, preview };
   }
   return { ...evidence, preview, upgrade: await upgrade(access, before, { stack, output }) };
 }
 
-function isWell(evidence: Evidence): boolean {
+function isPassing(evidence: Evidence): boolean {
   return judge(evidence).every(({ isGood }) => isGood);
 }
 
@@ -174,17 +175,17 @@ function versionsOf({ nodes }: ClusterFacts): Versions {
   return { talos: node?.talos ?? "", kubernetes: node?.kubernetes["kubelet"] ?? "" };
 }
 
-interface Stage {
+interface OpenedStack {
   readonly stack: PulumiStack;
   /** Everything that Pulumi has printed. */
   readonly output: readonly string[];
 }
 
 async function openStack(
-  request: Requested,
+  request: Options,
   versions: Versions,
   { access, folder }: { readonly access: Access; readonly folder: string },
-): Promise<Stage> {
+): Promise<OpenedStack> {
   const output: string[] = [];
   const stack = pulumiStack({
     stack: "accept",
@@ -215,7 +216,7 @@ async function run(
   output: readonly string[],
   ...command: readonly string[]
 ): Promise<Ended> {
-  say(`\n$ pulumi ${command.join(" ")}`);
+  print(`\n$ pulumi ${command.join(" ")}`);
   const from = output.length;
   const isGood = await stack.show(...command).then(
     () => true,
@@ -226,18 +227,18 @@ async function run(
   return { isGood, codes: [...new Set(codes)] };
 }
 
-async function isWanted({ to, yes, create }: Requested, folder: string): Promise<boolean> {
+async function isConfirmed({ to, yes, create }: Options, folder: string): Promise<boolean> {
   if (to === undefined) return false;
-  say(`
-This is what "pulumi up" will do now, after an etcd backup to ${join(folder, "backups")}.
-Meanwhile kubectl writes a small ConfigMap each second into the namespace default; they are deleted in the end.`);
+  print(`
+"pulumi up" will apply this plan, after an etcd backup to ${join(folder, "backups")}.
+During the upgrade, kubectl creates a small ConfigMap every few seconds in the namespace default. They are deleted afterwards.`);
   if (yes || create !== undefined) return true;
   if (!process.stdin.isTTY) {
-    say("There is no terminal to ask at: add --yes to go on.");
+    print("Cannot ask for confirmation without a terminal. Pass --yes to continue.");
     return false;
   }
   const terminal = createInterface({ input: process.stdin, output: process.stdout });
-  const answer = await terminal.question('Write "yes" to change the cluster: ');
+  const answer = await terminal.question('Type "yes" to upgrade the cluster: ');
   terminal.close();
   return answer.trim() === "yes";
 }
@@ -245,23 +246,23 @@ Meanwhile kubectl writes a small ConfigMap each second into the namespace defaul
 async function upgrade(
   access: Access,
   before: ClusterFacts,
-  { stack, output }: Stage,
+  { stack, output }: OpenedStack,
 ): Promise<Upgrade> {
-  // Pulumi gets the Ctrl-C too and stops safely. The cluster must still be judged.
+  // Pulumi receives the Ctrl-C too and stops safely. The cluster must still be checked.
   process.on("SIGINT", stayAlive);
   const watching = startWatching(access, before.nodes);
-  const began = performance.now();
+  const startedAt = performance.now();
   const up = await run(stack, output, "up", "--yes", "--skip-preview");
-  const minutes = Math.ceil((performance.now() - began) / 60_000);
+  const minutes = Math.ceil((performance.now() - startedAt) / 60_000);
   const previewAfterwards = await run(stack, output, "preview", "--expect-no-changes");
-  say("\nLooking at the cluster again …");
+  print("\nChecking the cluster again …");
   const after = await look(access, { minutes: 10, before });
   const seen = await watching.finish();
   process.off("SIGINT", stayAlive);
   return { up, minutes, previewAfterwards, after, seen };
 }
 
-function say(text: string): void {
+function print(text: string): void {
   process.stdout.write(`${text}\n`);
 }
 

@@ -1,6 +1,6 @@
 import { execFile } from "node:child_process";
 
-/** How talosctl and kubectl reach the cluster. The acceptance test asks only these two programs, never our own code. */
+/** How talosctl and kubectl reach the cluster. Acceptance checks use only these two binaries, never the provider's code. */
 export interface Access {
   readonly talosctl: string;
   readonly kubectl: string;
@@ -12,13 +12,13 @@ export interface Access {
 export interface Answer {
   /** Whether it exited with 0. */
   readonly isGood: boolean;
-  /** Whether it was stopped at its time limit. */
+  /** Whether it timed out. */
   readonly isLate: boolean;
   readonly text: string;
   readonly complaint: string;
 }
 
-export interface Asking {
+export interface RunOptions {
   readonly seconds?: number;
   readonly input?: string;
 }
@@ -26,9 +26,9 @@ export interface Asking {
 export function askTalos(
   { talosctl, talosconfig }: Pick<Access, "talosctl" | "talosconfig">,
   command: readonly string[],
-  asking?: Asking,
+  runOptions?: RunOptions,
 ): Promise<Answer> {
-  return ask(talosctl, ["--talosconfig", talosconfig, ...command], asking);
+  return runCommand(talosctl, ["--talosconfig", talosconfig, ...command], runOptions);
 }
 
 /** The endpoints of the talosconfig's current context. */
@@ -45,16 +45,16 @@ export async function endpointsOf(
 export function askKubernetes(
   { kubectl, kubeconfig }: Pick<Access, "kubectl" | "kubeconfig">,
   command: readonly string[],
-  asking?: Asking,
+  runOptions?: RunOptions,
 ): Promise<Answer> {
-  return ask(kubectl, ["--kubeconfig", kubeconfig, ...command], asking);
+  return runCommand(kubectl, ["--kubeconfig", kubeconfig, ...command], runOptions);
 }
 
-/** Runs a program until it ends or its time is up. Never rejects: a missing program is a failed answer too. */
-function ask(
-  program: string,
+/** Runs a binary until it exits or times out. Never rejects: a missing binary is a failed result too. */
+function runCommand(
+  binary: string,
   command: readonly string[],
-  { seconds = 30, input }: Asking = {},
+  { seconds = 30, input }: RunOptions = {},
 ): Promise<Answer> {
   return new Promise((resolve) => {
     const options = {
@@ -62,12 +62,12 @@ function ask(
       killSignal: "SIGKILL",
       maxBuffer: 2 ** 29,
     } as const;
-    const child = execFile(program, command, options, (error, text, stderr) => {
+    const child = execFile(binary, command, options, (error, text, stderr) => {
       const isLate = error?.killed === true;
-      const silence = isLate ? `no answer within ${seconds} s` : (error?.message ?? "");
-      resolve({ isGood: error === null, isLate, text, complaint: stderr.trim() || silence });
+      const fallbackError = isLate ? `timed out after ${seconds} s` : (error?.message ?? "");
+      resolve({ isGood: error === null, isLate, text, complaint: stderr.trim() || fallbackError });
     });
-    // A program that ends before it has read its input reports the reason itself.
+    // A process that exits before reading its input reports the reason itself.
     child.stdin?.on("error", () => undefined);
     child.stdin?.end(input);
   });

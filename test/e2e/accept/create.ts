@@ -4,10 +4,10 @@ import { access, mkdir, rm } from "node:fs/promises";
 import { join } from "node:path";
 import type { Versions } from "./evaluate";
 
-/** A cluster of virtual machines, made only to be upgraded. */
+/** A temporary cluster of virtual machines. */
 export interface CreatedCluster {
   readonly talosconfig: string;
-  /** Also deletes its folder. Further calls wait for the first one. */
+  /** Also deletes its directory. Further calls wait for the first one. */
   destroy(): Promise<void>;
 }
 
@@ -16,53 +16,53 @@ export interface ClusterToCreate {
   readonly versions: Versions;
   readonly controlPlanes: string;
   readonly workers: string;
-  /** Takes its disks and configurations. */
+  /** The directory for its disks and machine configurations. */
   readonly folder: string;
 }
 
-/** While it listens to SIGINT, a Ctrl-C leaves the cluster alone. */
+/** While this is registered as a SIGINT listener, Ctrl-C does not destroy the cluster. */
 export const stayAlive = () => undefined;
 
 /**
- * Has `talosctl cluster create qemu` make a cluster. That needs KVM, and root for its network. From then on a Ctrl-C
- * takes the cluster down and ends this process.
+ * Runs `talosctl cluster create qemu`, which needs KVM, and root for its network. From then on, Ctrl-C destroys
+ * the cluster and exits this process.
  */
-export async function createCluster(wanted: ClusterToCreate): Promise<CreatedCluster> {
-  const { talosctl, versions, folder } = wanted;
+export async function createCluster(options: ClusterToCreate): Promise<CreatedCluster> {
+  const { talosctl, versions, folder } = options;
   await access("/dev/kvm", constants.F_OK).catch(() => {
     throw new Error("--create needs virtual machines, and this machine has no /dev/kvm.");
   });
   const state = join(folder, "state");
   const cluster = ["--name", "accept", "--state", state];
-  const takeDown = async () => {
+  const tearDown = async () => {
     if (existsSync(join(state, "accept")))
       await runAsRoot([talosctl, "cluster", "destroy", ...cluster], folder).catch(() => {
-        throw new Error(`Machines may be left. End them, then delete ${folder}.`);
+        throw new Error(`Virtual machines may still be running. Stop them, then delete ${folder}.`);
       });
     await rm(folder, { recursive: true, force: true });
   };
-  // A killed run leaves its machines.
-  await takeDown();
+  // A killed run leaves its machines running.
+  await tearDown();
   await mkdir(folder, { recursive: true });
   const talosconfig = join(folder, "talosconfig");
   const flags = {
     "talos-version": `v${versions.talos}`,
     "kubernetes-version": versions.kubernetes,
-    controlplanes: wanted.controlPlanes,
-    workers: wanted.workers,
+    controlplanes: options.controlPlanes,
+    workers: options.workers,
     "talosconfig-destination": talosconfig,
   };
-  const words = Object.entries(flags).flatMap(([name, value]) => [`--${name}`, value]);
-  const making = runAsRoot([talosctl, "cluster", "create", "qemu", ...cluster, ...words], folder);
-  let ending: Promise<void> | undefined;
-  // A Ctrl-C reaches talosctl too, which must have ended before its work can be undone.
-  const destroy = () => (ending ??= making.catch(() => undefined).then(takeDown));
+  const args = Object.entries(flags).flatMap(([name, value]) => [`--${name}`, value]);
+  const creating = runAsRoot([talosctl, "cluster", "create", "qemu", ...cluster, ...args], folder);
+  let destroying: Promise<void> | undefined;
+  // Ctrl-C reaches talosctl too, which must exit before the cluster can be destroyed.
+  const destroy = () => (destroying ??= creating.catch(() => undefined).then(tearDown));
   process.on("SIGINT", () => {
     if (process.listeners("SIGINT").includes(stayAlive)) return;
     void destroy().finally(() => process.exit(130));
   });
   try {
-    await making;
+    await creating;
     await runAsRoot(["chown", String(process.getuid?.() ?? 0), talosconfig], folder);
   } catch (error) {
     await destroy().catch(() => undefined);
@@ -71,11 +71,11 @@ export async function createCluster(wanted: ClusterToCreate): Promise<CreatedClu
   return { talosconfig, destroy };
 }
 
-/** In the folder, because talosctl leaves machine configurations where it runs. */
+/** Runs in `cwd`, because talosctl writes machine configurations to its working directory. */
 async function runAsRoot(command: readonly string[], cwd: string): Promise<void> {
   const isRoot = process.getuid?.() === 0;
-  const [program = "", ...words] = isRoot ? command : ["sudo", "--preserve-env=HOME", ...command];
-  const child = spawn(program, words, { cwd, stdio: "inherit" });
+  const [binary = "", ...args] = isRoot ? command : ["sudo", "--preserve-env=HOME", ...command];
+  const child = spawn(binary, args, { cwd, stdio: "inherit" });
   const code = await new Promise((resolve, reject) => {
     child.once("error", reject).once("exit", resolve);
   });

@@ -6,17 +6,17 @@ export interface Versions {
   readonly kubernetes: string;
 }
 
-/** How a Pulumi command ended, with the error codes that it printed. */
+/** The result of a Pulumi command, with the error codes that it printed. */
 export interface Ended {
   readonly isGood: boolean;
   readonly codes: readonly string[];
 }
 
-/** What happened after the first preview, if the upgrade went on. */
+/** The results after the first preview, if the upgrade was started. */
 export interface Upgrade {
   readonly up: Ended;
   readonly minutes: number;
-  /** Good only with nothing pending. */
+  /** Succeeds only if nothing is pending. */
   readonly previewAfterwards: Ended;
   readonly after: ClusterFacts;
   readonly seen: Seen;
@@ -36,7 +36,7 @@ export interface Finding {
   readonly detail: string;
 }
 
-/** Judges by the output of talosctl and kubectl before, during and after the upgrade, and by Pulumi's exit codes. */
+/** Evaluates the output of talosctl and kubectl before, during and after the upgrade, and Pulumi's exit codes. */
 export function judge({ request, before, preview, upgrade }: Evidence): readonly Finding[] {
   return [
     finding(
@@ -44,53 +44,62 @@ export function judge({ request, before, preview, upgrade }: Evidence): readonly
       degradationsOf(before),
       "healthy, every node ready, one list of etcd members",
     ),
-    ...(preview === undefined ? [] : [ended("preview", preview, "it ended well")]),
-    ...(upgrade === undefined ? [] : judgeUpgrade(request, before, upgrade)),
+    ...(preview === undefined ? [] : [commandFinding("preview", preview, "succeeded")]),
+    ...(upgrade === undefined ? [] : evaluateUpgrade(request, before, upgrade)),
   ];
 }
 
-function judgeUpgrade(
+function evaluateUpgrade(
   request: Versions,
   before: ClusterFacts,
   { up, minutes, previewAfterwards, after, seen }: Upgrade,
 ): readonly Finding[] {
   const nodes = `on ${after.nodes.length} nodes`;
   return [
-    ended("up", up, `done in ${minutes} min`),
-    ended("preview after it", previewAfterwards, "nothing is pending"),
-    finding("Talos", otherTalos(after, request), `${request.talos} ${nodes}`),
+    commandFinding("up", up, `done in ${minutes} min`),
+    commandFinding("preview after it", previewAfterwards, "nothing is pending"),
+    finding("Talos", wrongTalosVersions(after, request), `${request.talos} ${nodes}`),
     finding(
       "Kubernetes",
-      otherKubernetes(before, after, request),
+      wrongKubernetesVersions(before, after, request),
       `${request.kubernetes} ${nodes}`,
     ),
     finding("after", degradationsOf(after), "healthy, every node ready, one list of etcd members"),
     finding("nodes", changes(before, after), "the same nodes and etcd members, cordons as before"),
-    finding("extensions", otherExtensions(before, after), "schematic and extensions kept"),
+    finding("extensions", changedExtensions(before, after), "schematic and extensions kept"),
     finding("pods", newlyUnready(before, after), "every workload as ready as before"),
-    ...judgeSeen(seen),
+    ...evaluateWatch(seen),
   ];
 }
 
-function ended(what: string, { isGood, codes }: Ended, praise: string): Finding {
-  return finding(what, isGood ? [] : [`it failed: ${codes.join(", ") || "no code"}`], praise);
+function commandFinding(what: string, { isGood, codes }: Ended, success: string): Finding {
+  return finding(what, isGood ? [] : [`it failed: ${codes.join(", ") || "no code"}`], success);
 }
 
-function judgeSeen(seen: Seen): readonly Finding[] {
-  const { writes, lost, reads, stale, pauseSeconds, looks, blind, down } = seen;
+function evaluateWatch(seen: Seen): readonly Finding[] {
+  const {
+    writes,
+    lost,
+    reads,
+    stale,
+    pauseSeconds,
+    looks: probes,
+    blind: inconclusive,
+    down,
+  } = seen;
   const atOnce = down.length > 1 ? [`down at once: ${down.join(", ")}`] : [];
-  const unseen = looks === blind ? ["nobody could be asked"] : [];
+  const unseen = probes === inconclusive ? ["no node could be probed"] : [];
   const unwritten = writes === 0 ? ["no write was acknowledged"] : [];
   return [
     finding(
       "control plane",
       [...atOnce, ...unseen],
-      `at most one node down at a time in ${looks - blind} of ${looks} looks`,
+      `at most one node down at a time in ${probes - inconclusive} of ${probes} probes`,
     ),
     finding(
       "writes",
       [...unwritten, ...(lost > 0 ? [`${lost} of ${writes} are lost`] : [])],
-      `all ${writes} acknowledged ones are there; longest pause ${pauseSeconds} s`,
+      `all ${writes} acknowledged writes exist; longest pause ${pauseSeconds} s`,
     ),
     finding(
       "reads",
@@ -100,18 +109,18 @@ function judgeSeen(seen: Seen): readonly Finding[] {
   ];
 }
 
-function finding(what: string, complaints: readonly string[], praise: string): Finding {
-  const isGood = complaints.length === 0;
-  return { what, isGood, detail: isGood ? praise : complaints.join("; ") };
+function finding(what: string, problems: readonly string[], success: string): Finding {
+  const isGood = problems.length === 0;
+  return { what, isGood, detail: isGood ? success : problems.join("; ") };
 }
 
-function otherTalos({ nodes }: ClusterFacts, request: Versions): readonly string[] {
+function wrongTalosVersions({ nodes }: ClusterFacts, request: Versions): readonly string[] {
   return nodes
     .filter(({ talos }) => talos !== request.talos)
     .map(({ name, talos }) => `${name}: ${talos}`);
 }
 
-function otherKubernetes(
+function wrongKubernetesVersions(
   before: ClusterFacts,
   after: ClusterFacts,
   request: Versions,
@@ -124,7 +133,7 @@ function otherKubernetes(
   });
 }
 
-/** What is wrong with a cluster, regardless of its state before. */
+/** The cluster's problems, regardless of its earlier state. */
 function degradationsOf({ nodes, illness }: ClusterFacts): readonly string[] {
   const controlPlane = nodes.filter(({ isControlPlane }) => isControlPlane);
   const members = controlPlane[0]?.etcd ?? [];
@@ -158,7 +167,7 @@ function newlyUnready(before: ClusterFacts, after: ClusterFacts): readonly strin
   return names.map((name) => `${name} is not ready`);
 }
 
-function otherExtensions(before: ClusterFacts, after: ClusterFacts): readonly string[] {
+function changedExtensions(before: ClusterFacts, after: ClusterFacts): readonly string[] {
   return after.nodes
     .filter((node) => {
       const earlier = nodeOf(before, node.name);

@@ -7,10 +7,10 @@ export interface NodeFacts {
   readonly isControlPlane: boolean;
   readonly isCordoned: boolean;
   readonly isReady: boolean;
-  /** Without `v`; "no answer" if the node did not answer. */
+  /** Without `v`, or "unreachable". */
   readonly talos: string;
   readonly platform: string;
-  /** Versions of kubelet and of the control plane's static pods, by their names. */
+  /** Versions of the kubelet and the control-plane static pods, by name. */
   readonly kubernetes: Readonly<Record<string, string>>;
   readonly schematic: string;
   readonly extensions: readonly string[];
@@ -21,32 +21,32 @@ export interface NodeFacts {
 /** A cluster as talosctl and kubectl describe it. */
 export interface ClusterFacts {
   readonly nodes: readonly NodeFacts[];
-  /** Complaints of `talosctl health`. Empty: none. */
+  /** The error of `talosctl health`, or empty. */
   readonly illness: string;
   /** Workloads with a pod that is not ready, as `namespace/name`. */
   readonly unready: readonly string[];
 }
 
-const noAnswer = "no answer";
+const unreachable = "unreachable";
 
-/** Reads everything. Waits up to a limit until the cluster is healthy and no workload is less ready than before. */
+/** Reads the cluster. Waits up to `minutes` until it is healthy and no workload is less ready than before. */
 export async function look(
   access: Access,
   { minutes, before }: { readonly minutes: number; readonly before?: ClusterFacts },
 ): Promise<ClusterFacts> {
   const end = performance.now() + minutes * 60_000;
   for (;;) {
-    const { nodes, unready } = await lookAtKubernetes(access);
+    const { nodes, unready } = await observeKubernetes(access);
     const worse = unready.filter((name) => !before?.unready.includes(name));
     if (before === undefined || worse.length === 0 || performance.now() > end) {
       const first = nodes.find(({ isControlPlane }) => isControlPlane)?.address ?? "";
-      const patience = [`--wait-timeout=${minutes}m`];
-      const health = askTalos(access, ["-n", first, "health", ...patience], {
+      const waitFlags = [`--wait-timeout=${minutes}m`];
+      const health = askTalos(access, ["-n", first, "health", ...waitFlags], {
         seconds: minutes * 60 + 30,
       });
-      const looked = Promise.all(nodes.map((node) => lookAtTalos(access, node)));
+      const observed = Promise.all(nodes.map((node) => observeTalos(access, node)));
       const { isGood, complaint } = await health;
-      return { nodes: await looked, unready, illness: isGood ? "" : lastLineOf(complaint) };
+      return { nodes: await observed, unready, illness: isGood ? "" : lastLineOf(complaint) };
     }
     await setTimeout(5_000);
   }
@@ -86,7 +86,7 @@ interface Condition {
   readonly status: string;
 }
 
-async function lookAtKubernetes(
+async function observeKubernetes(
   access: Access,
 ): Promise<{ readonly nodes: readonly KubernetesNode[]; readonly unready: readonly string[] }> {
   const nodes = await list<ApiNode>(access, ["get", "nodes"]);
@@ -110,10 +110,10 @@ async function lookAtKubernetes(
 /** Retries while the API moves to another node. */
 async function list<T>(access: Access, command: readonly string[]): Promise<readonly T[]> {
   let complaint = "";
-  for (let turn = 0; turn < 10; turn += 1) {
-    const answer = await askKubernetes(access, [...command, "--output=json"]);
-    if (answer.isGood) return (JSON.parse(answer.text) as { readonly items: readonly T[] }).items;
-    complaint = answer.complaint;
+  for (let attempt = 0; attempt < 10; attempt += 1) {
+    const result = await askKubernetes(access, [...command, "--output=json"]);
+    if (result.isGood) return (JSON.parse(result.text) as { readonly items: readonly T[] }).items;
+    complaint = result.complaint;
     await setTimeout(3_000);
   }
   throw new Error(`kubectl ${command.join(" ")}: ${complaint}`);
@@ -131,15 +131,15 @@ function staticPodsOn(name: string, pods: readonly ApiPod[]): Readonly<Record<st
   );
 }
 
-/** Kubelet leaves pods that it stopped before a reboot as failed; their controller has replaced them. */
+/** The kubelet marks pods that it stopped for a reboot as failed. Their controller has replaced them. */
 function isUnready({ metadata, status }: ApiPod): boolean {
   const owner = metadata.ownerReferences?.[0];
-  const isOver =
+  const isFinished =
     status.phase === "Succeeded" ||
     (status.phase === "Failed" && owner !== undefined) ||
     owner?.kind === "Job" ||
     metadata.deletionTimestamp !== undefined;
-  return !isOver && !isReady(status.conditions ?? []);
+  return !isFinished && !isReady(status.conditions ?? []);
 }
 
 function isReady(conditions: readonly Condition[]): boolean {
@@ -152,19 +152,19 @@ function workloadOf({ metadata }: ApiPod): string {
   return `${metadata.namespace ?? ""}/${owner}`;
 }
 
-async function lookAtTalos(access: Access, node: KubernetesNode): Promise<NodeFacts> {
+async function observeTalos(access: Access, node: KubernetesNode): Promise<NodeFacts> {
   // Retries while a node is busy or has just come back.
-  const askNode = async (...command: readonly string[]) => {
-    for (let turn = 1; ; turn += 1) {
-      const answer = await askTalos(access, ["-n", node.address, ...command]);
-      if (answer.isGood || turn === 5) return answer;
+  const queryNode = async (...command: readonly string[]) => {
+    for (let attempt = 1; ; attempt += 1) {
+      const result = await askTalos(access, ["-n", node.address, ...command]);
+      if (result.isGood || attempt === 5) return result;
       await setTimeout(2_000);
     }
   };
   const [version, extensions, etcd] = await Promise.all([
-    askNode("version", "--json"),
-    askNode("get", "extensions", "--output=json"),
-    node.isControlPlane ? askNode("etcd", "members") : undefined,
+    queryNode("version", "--json"),
+    queryNode("get", "extensions", "--output=json"),
+    node.isControlPlane ? queryNode("etcd", "members") : undefined,
   ]);
   const found = readExtensions(extensions.text);
   return {
@@ -174,8 +174,8 @@ async function lookAtTalos(access: Access, node: KubernetesNode): Promise<NodeFa
     schematic: found.find(({ name }) => name === "schematic")?.version ?? "none",
     extensions: extensions.isGood
       ? found.map(({ name }) => name).filter((name) => name !== "schematic")
-      : [noAnswer],
-    etcd: etcd?.isGood === false ? [noAnswer] : readMembers(etcd?.text ?? ""),
+      : [unreachable],
+    etcd: etcd?.isGood === false ? [unreachable] : readMembers(etcd?.text ?? ""),
   };
 }
 
@@ -185,7 +185,7 @@ function readVersion(text: string): Pick<NodeFacts, "talos" | "platform"> {
     readonly platform?: { readonly name?: string };
   };
   return {
-    talos: version?.tag?.replace(/^v/, "") ?? noAnswer,
+    talos: version?.tag?.replace(/^v/, "") ?? unreachable,
     platform: platform?.name ?? "unknown",
   };
 }
@@ -195,7 +195,7 @@ interface Extension {
   readonly version: string;
 }
 
-/** JSON documents one after the other, each beginning with a line that holds only a brace. */
+/** Parses concatenated JSON documents, each starting with a line that holds only a brace. */
 function readExtensions(text: string): readonly Extension[] {
   const documents = text.split(/^(?=\{$)/m).filter((document) => document.trim() !== "");
   return documents.map((document) => {
@@ -219,5 +219,5 @@ function linesOf(text: string): readonly string[] {
 }
 
 function lastLineOf(text: string): string {
-  return linesOf(text).at(-1) ?? noAnswer;
+  return linesOf(text).at(-1) ?? unreachable;
 }

@@ -25,7 +25,7 @@ export function describeFindings(evidence: Evidence): string {
   return align(rows);
 }
 
-/** The text of the file to send in. All names from the cluster are replaced before anything is written. */
+/** The report to send in. Every name from the cluster is replaced before it is written. */
 export function describeForOthers(evidence: Evidence): string {
   const { before, request, upgrade } = hideNames(evidence);
   const parts = [
@@ -37,7 +37,7 @@ export function describeForOthers(evidence: Evidence): string {
   return `${parts.join("\n\n")}\n`;
 }
 
-/** Replaces names by numbers, and removes addresses and the output of programs. */
+/** Replaces names with numbers, and removes addresses and command output. */
 function hideNames(evidence: Evidence): Evidence {
   const { request, before, upgrade } = evidence;
   const hide = aliases([...before.nodes, ...(upgrade?.after.nodes ?? [])]);
@@ -75,7 +75,7 @@ function aliases(nodes: readonly NodeFacts[]): Hide {
 
 function hideCluster({ nodes, illness, unready }: ClusterFacts, hide: Hide): ClusterFacts {
   return {
-    illness: illness === "" ? "" : "talosctl health complains",
+    illness: illness === "" ? "" : "talosctl health failed",
     unready: unready.map((name) => hide("workload", name)),
     nodes: nodes.map((node) => ({
       ...node,

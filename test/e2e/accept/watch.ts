@@ -13,7 +13,7 @@ export interface Seen {
   readonly stale: number;
   /** The longest time without an acknowledged write. */
   readonly pauseSeconds: number;
-  /** How often all control-plane nodes were asked about etcd, and how often none was reachable. */
+  /** How often the control-plane nodes' etcd was probed, and how many of those probes were inconclusive. */
   readonly looks: number;
   readonly blind: number;
   /** The most control-plane nodes that were down at once, by name. */
@@ -28,30 +28,30 @@ export interface Watching {
 interface Pace {
   /** When to end. */
   readonly signal: AbortSignal;
-  /** Between two questions: longer where the cluster is slow, since the upgrade needs it too. */
-  restMs: number;
+  /** The interval between requests. Longer on a slow cluster, to leave capacity for the upgrade. */
+  intervalMs: number;
 }
 
-const leastRestMs = 2_000;
-const longestRestMs = 20_000;
+const minIntervalMs = 2_000;
+const maxIntervalMs = 20_000;
 
 const namespace = ["--namespace", "default"];
 const labelKey = "pulumi-talos-upgrade/accept";
 
 /**
- * Until it is finished, writes and reads ConfigMaps with kubectl, and asks with talosctl which control-plane
- * nodes answer.
+ * Until `finish` is called, writes and reads ConfigMaps with kubectl, and probes the control-plane nodes with
+ * talosctl.
  */
 export function startWatching(access: Access, nodes: readonly NodeFacts[]): Watching {
-  const over = new AbortController();
-  const pace: Pace = { signal: over.signal, restMs: leastRestMs };
-  const writer = writeOn(access, pace);
-  const reader = readOn(access, pace, writer.acknowledged);
-  const lookout = lookOut(access, pace, nodes);
+  const stop = new AbortController();
+  const pace: Pace = { signal: stop.signal, intervalMs: minIntervalMs };
+  const writer = writeContinuously(access, pace);
+  const reader = readContinuously(access, pace, writer.acknowledged);
+  const prober = probeControlPlane(access, pace, nodes);
   return {
     finish: async () => {
-      over.abort();
-      const [pauseSeconds, reading, looking] = await Promise.all([writer.ended, reader, lookout]);
+      stop.abort();
+      const [pauseSeconds, reading, probing] = await Promise.all([writer.ended, reader, prober]);
       const found = new Set(await readBack(access, writer.label));
       // Also deletes what a killed run left.
       await askKubernetes(access, [...namespace, "delete", "configmaps", "-l", labelKey]);
@@ -60,14 +60,14 @@ export function startWatching(access: Access, nodes: readonly NodeFacts[]): Watc
         lost: writer.acknowledged.filter((name) => !found.has(name)).length,
         pauseSeconds,
         ...reading,
-        ...looking,
+        ...probing,
       };
     },
   };
 }
 
 /** Each ConfigMap has a new name, because a write without acknowledgement may still have succeeded. */
-function writeOn(access: Access, pace: Pace) {
+function writeContinuously(access: Access, pace: Pace) {
   const run = `accept-${randomBytes(3).toString("hex")}`;
   const label = `${labelKey}=${run}`;
   const acknowledged: string[] = [];
@@ -76,7 +76,7 @@ function writeOn(access: Access, pace: Pace) {
     let last = performance.now();
     let quickest = Infinity;
     for (let count = 1; !pace.signal.aborted; count += 1) {
-      const began = performance.now();
+      const startedAt = performance.now();
       const name = `${run}-${count}`;
       const input = JSON.stringify({
         apiVersion: "v1",
@@ -87,20 +87,20 @@ function writeOn(access: Access, pace: Pace) {
       const { isGood } = await askKubernetes(access, create, { seconds: 10, input });
       longest = Math.max(longest, performance.now() - last);
       if (isGood) {
-        // By how it answers when it is well, so that no rest makes a pause look longer.
-        quickest = Math.min(quickest, performance.now() - began);
-        pace.restMs = Math.min(longestRestMs, Math.max(leastRestMs, 9 * quickest));
+        // Based on the fastest write, so that an outage does not lengthen the interval and look longer itself.
+        quickest = Math.min(quickest, performance.now() - startedAt);
+        pace.intervalMs = Math.min(maxIntervalMs, Math.max(minIntervalMs, 9 * quickest));
         acknowledged.push(name);
         last = performance.now();
       }
-      await rest(pace);
+      await pause(pace);
     }
     return Math.round(longest / 1_000);
   };
   return { label, acknowledged, ended: write() };
 }
 
-async function readOn(access: Access, pace: Pace, acknowledged: readonly string[]) {
+async function readContinuously(access: Access, pace: Pace, acknowledged: readonly string[]) {
   let reads = 0;
   let stale = 0;
   while (!pace.signal.aborted) {
@@ -112,7 +112,7 @@ async function readOn(access: Access, pace: Pace, acknowledged: readonly string[
       if (isGood || isStale) reads += 1;
       if (isStale) stale += 1;
     }
-    await rest(pace);
+    await pause(pace);
   }
   return { reads, stale };
 }
@@ -120,7 +120,7 @@ async function readOn(access: Access, pace: Pace, acknowledged: readonly string[
 /** Never rejects: what cannot be read back within minutes counts as lost. */
 async function readBack(access: Access, label: string): Promise<readonly string[]> {
   const get = [...namespace, "get", "configmaps", "-l", label, "--output=name"];
-  for (let turn = 0; turn < 20; turn += 1) {
+  for (let attempt = 0; attempt < 20; attempt += 1) {
     const { isGood, text } = await askKubernetes(access, get);
     if (isGood) return text.split("\n").map((line) => line.replace("configmap/", "").trim());
     await setTimeout(5_000);
@@ -129,28 +129,28 @@ async function readBack(access: Access, label: string): Promise<readonly string[
 }
 
 /**
- * A node is down if talosctl cannot reach its etcd. If two seem down, both are asked again through every
+ * A node is down if talosctl cannot reach its etcd. If two seem down, both are probed again through every
  * endpoint: one endpoint may not yet know that a node is back, and another may just have gone down itself.
  */
-async function lookOut(access: Access, pace: Pace, nodes: readonly NodeFacts[]) {
+async function probeControlPlane(access: Access, pace: Pace, nodes: readonly NodeFacts[]) {
   const controlPlane = nodes.filter(({ isControlPlane }) => isControlPlane);
   const endpoints = await endpointsOf(access);
-  let looks = 0;
-  let blind = 0;
+  let probes = 0;
+  let inconclusive = 0;
   let worst: readonly string[] = [];
   while (!pace.signal.aborted) {
     let states = await statesOf(access, controlPlane, []);
     const absent = controlPlane.filter((node) => states.get(node) !== "up");
     if (absent.length > 1) states = await statesOf(access, absent, endpoints);
     const down = controlPlane.filter((node) => states.get(node) === "down");
-    looks += 1;
+    probes += 1;
     // With a single endpoint, a cluster that is down looks the same as a broken connection.
     const isCutOff = down.length === controlPlane.length && endpoints.length < 2;
-    if (isCutOff || [...states.values()].includes("unknown")) blind += 1;
+    if (isCutOff || [...states.values()].includes("unknown")) inconclusive += 1;
     else if (down.length > worst.length) worst = down.map(({ name }) => name);
-    await rest(pace);
+    await pause(pace);
   }
-  return { looks, blind, down: worst };
+  return { looks: probes, blind: inconclusive, down: worst };
 }
 
 type State = "up" | "down" | "unknown";
@@ -160,18 +160,20 @@ async function statesOf(
   nodes: readonly NodeFacts[],
   endpoints: readonly string[],
 ): Promise<ReadonlyMap<NodeFacts, State>> {
-  const ways = endpoints.length === 0 ? [[]] : endpoints.map((endpoint) => ["-e", endpoint]);
+  const routes = endpoints.length === 0 ? [[]] : endpoints.map((endpoint) => ["-e", endpoint]);
   const stateOf = async ({ address }: NodeFacts): Promise<State> => {
     const status = ["-n", address, "etcd", "status"];
-    const answers = await Promise.all(ways.map((way) => askTalos(access, [...way, ...status])));
-    if (answers.some(({ isGood }) => isGood)) return "up";
-    return answers.every(({ isLate }) => isLate) ? "unknown" : "down";
+    const results = await Promise.all(
+      routes.map((route) => askTalos(access, [...route, ...status])),
+    );
+    if (results.some(({ isGood }) => isGood)) return "up";
+    return results.every(({ isLate }) => isLate) ? "unknown" : "down";
   };
   return new Map(
     await Promise.all(nodes.map(async (node) => [node, await stateOf(node)] as const)),
   );
 }
 
-async function rest({ signal, restMs }: Pace): Promise<void> {
-  await setTimeout(restMs, undefined, { signal }).catch(() => undefined);
+async function pause({ signal, intervalMs }: Pace): Promise<void> {
+  await setTimeout(intervalMs, undefined, { signal }).catch(() => undefined);
 }

@@ -14,19 +14,19 @@ import {
 } from "../../integration/engine/support/engine";
 import type { RealCluster } from "./real-cluster";
 
-/** Upgrades of a real cluster by `pulumi up`, which only talosctl and kubectl judge. */
+/** Upgrades a real cluster with `pulumi up`, and checks the result with talosctl and kubectl only. */
 export interface JudgedUpgrades {
   readonly access: Access;
   readonly engine: Engine;
-  /** What our own programs need to reach the cluster and its registry. */
+  /** What the provider and the CLI need to reach the cluster and its registry. */
   readonly environment: NodeJS.ProcessEnv;
   request(wanted: Versions, settings?: Readonly<Record<string, unknown>>): void;
   up(): StartedCommand;
-  /** Looks at the cluster before, meanwhile and afterwards. */
+  /** Runs `upgrade`, and checks the cluster before, during and after it. */
   judged(wanted: Versions, upgrade: () => Promise<unknown>): Promise<void>;
 }
 
-/** For `afterEach`: the runner tells of a spec only when all of it has ended, which is an hour later. */
+/** For `afterEach`: the runner reports a spec only when all its tests have finished, which takes an hour. */
 export function tellOutcome(this: Context): void {
   const { state = "", title = "", duration = 0, err } = this.currentTest ?? {};
   console.error(`${state} after ${Math.round(duration / 1_000)} s: ${title}`, err?.message ?? "");
@@ -82,10 +82,10 @@ export async function openUpgrades({ directory, registry }: RealCluster): Promis
       }
       const after = await look(access, { minutes: 10, before });
       const seen = await watching.finish();
-      const good = { isGood: true, codes: [] };
-      const told = { up: good, previewAfterwards: good, minutes: 0, after, seen };
-      const findings = judge({ request: wanted, before, upgrade: told });
-      console.error("seen meanwhile:", JSON.stringify(seen));
+      const succeeded = { isGood: true, codes: [] };
+      const results = { up: succeeded, previewAfterwards: succeeded, minutes: 0, after, seen };
+      const findings = judge({ request: wanted, before, upgrade: results });
+      console.error("observed during the upgrade:", JSON.stringify(seen));
       assert.deepEqual(
         findings.filter(({ isGood }) => !isGood),
         [],

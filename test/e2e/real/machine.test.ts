@@ -11,13 +11,13 @@ describe("pulumi up on a real Talos machine", function () {
   this.timeout(longestMs);
   let machine: RealCluster;
   let upgrades: JudgedUpgrades;
-  const endings: (() => unknown)[] = [];
+  const cleanups: (() => unknown)[] = [];
 
   before(async function () {
     machine = await startRealMachine(this);
-    endings.push(machine.stop);
+    cleanups.push(machine.stop);
     upgrades = await openUpgrades(machine);
-    endings.push(() => {
+    cleanups.push(() => {
       upgrades.engine.remove();
     });
   });
@@ -25,7 +25,7 @@ describe("pulumi up on a real Talos machine", function () {
   afterEach(tellOutcome);
 
   after(async () => {
-    for (const end of endings) await end();
+    for (const cleanup of cleanups) await cleanup();
   });
 
   const request = (talos: string, ...allow: readonly string[]) => {
@@ -33,27 +33,27 @@ describe("pulumi up on a real Talos machine", function () {
       { talos, kubernetes },
       {
         allow: ["control-plane-downtime", ...allow],
-        // An emulated processor takes its time.
+        // The emulated CPU is slow.
         timeouts: { healthSeconds: 900, nodeSeconds: 3_600, verifySeconds: 1_800 },
       },
     );
   };
 
-  it("answers as recorded, which npm test holds the simulated nodes to", async () => {
+  it("returns the recorded Talos API responses", async () => {
     const { talosconfig: admin } = upgrades.access;
     const talosctl = await findTalosctl("1.13.0");
     const [address] = machine.controlPlanes;
     requireRecorded(await askAll({ talosctl, admin, reader: admin, nodes: { machine: address } }));
   });
 
-  it("installs another Talos beside the running one and boots it", async () => {
+  it("installs a new Talos in the other boot slot and boots it", async () => {
     request("1.13.4");
     await upgrades.judged({ talos: "1.13.4", kubernetes }, async () =>
       succeed(await upgrades.up().ended),
     );
   });
 
-  it("says that the machine came back on its old slot, and does not try that again", async () => {
+  it("reports a fallback to the old slot, and does not retry that image", async () => {
     request("1.13.5");
     await upgrades.judged({ talos: "1.13.4", kubernetes }, async () => {
       assert.match(fail(await upgrades.up().ended), /Code: NODE_FELL_BACK$/m);
@@ -63,7 +63,7 @@ describe("pulumi up on a real Talos machine", function () {
     });
   });
 
-  it("goes back to the older Talos", async () => {
+  it("downgrades Talos", async () => {
     request("1.13.0", "downgrade");
     await upgrades.judged({ talos: "1.13.0", kubernetes }, async () =>
       succeed(await upgrades.up().ended),

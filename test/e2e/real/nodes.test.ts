@@ -28,13 +28,13 @@ describe("pulumi up on real Talos nodes", function () {
   this.timeout(longestMs);
   let nodes: RealCluster;
   let upgrades: JudgedUpgrades;
-  const endings: (() => unknown)[] = [];
+  const cleanups: (() => unknown)[] = [];
 
   before(async function () {
     nodes = await startRealNodes(this, "--nodes", "3+1", ...versions);
-    endings.push(nodes.stop);
+    cleanups.push(nodes.stop);
     upgrades = await openUpgrades(nodes);
-    endings.push(() => {
+    cleanups.push(() => {
       upgrades.engine.remove();
     });
   });
@@ -42,31 +42,31 @@ describe("pulumi up on real Talos nodes", function () {
   afterEach(tellOutcome);
 
   after(async () => {
-    for (const end of endings) await end();
+    for (const cleanup of cleanups) await cleanup();
   });
 
-  /** Our own command. What it says is worth reading. */
-  const say = (...words: readonly string[]): string => {
+  /** Runs the CLI, and logs and returns its output. */
+  const runCli = (...args: readonly string[]): string => {
     const env = { ...process.env, ...upgrades.environment };
-    const { stdout, stderr } = spawnSync(process.execPath, [program, ...words], { env });
+    const { stdout, stderr } = spawnSync(process.execPath, [program, ...args], { env });
     const text = `${String(stdout)}${String(stderr)}`;
     process.stderr.write(text);
     return text;
   };
 
-  /** Gives the worker its first machine configuration, with another setting of its kubelet. */
+  /** Applies the worker's initial machine configuration with another kubelet setting. */
   const configureKubelet = async (setting: string): Promise<void> => {
     const first = await readFile(join(nodes.directory, "config", "worker-1.yaml"), "utf8");
     const file = join(nodes.directory, "config", "changed.yaml");
     await writeFile(file, first.replace("failCgroupV1: false", setting));
-    await tellWorker("apply-config", "--file", file);
+    await runOnWorker("apply-config", "--file", file);
   };
 
-  const tellWorker = (...command: readonly string[]) =>
-    requireGood(askTalos(upgrades.access, ["--nodes", nodes.workers.join(), ...command]));
+  const runOnWorker = (...command: readonly string[]) =>
+    requireSuccess(askTalos(upgrades.access, ["--nodes", nodes.workers.join(), ...command]));
 
-  const judged = (wanted: Versions, upgrade: () => Promise<unknown>) =>
-    withinBudget(upgrades.access, () => upgrades.judged(wanted, upgrade));
+  const checked = (wanted: Versions, upgrade: () => Promise<unknown>) =>
+    withPdbCheck(upgrades.access, () => upgrades.judged(wanted, upgrade));
 
   const killUpAt = async (line: RegExp): Promise<void> => {
     const { engine, up } = upgrades;
@@ -86,11 +86,11 @@ describe("pulumi up on real Talos nodes", function () {
     return fail(await interrupted.ended);
   };
 
-  it("answers as recorded, which npm test holds the simulated nodes to", async () => {
+  it("returns the recorded Talos API responses", async () => {
     const { access } = upgrades;
     const reader = join(nodes.directory, "reader");
     const create = ["config", "new", "--roles", "os:reader", reader];
-    await requireGood(askTalos(access, create));
+    await requireSuccess(askTalos(access, create));
     const talosctl = await findTalosctl("1.13.0");
     const { talosconfig: admin } = access;
     const [controlPlane] = nodes.controlPlanes;
@@ -100,20 +100,20 @@ describe("pulumi up on real Talos nodes", function () {
     );
   });
 
-  it("refuses a setting that the new kubelet ends with, and that talosctl lets pass", async () => {
+  it("refuses a removed kubelet feature gate that talosctl accepts", async () => {
     upgrades.request(nextMinor);
     await configureKubelet("featureGates: { StatefulSetAutoDeletePVC: true }");
     assert.match(
       fail(await upgrades.engine.run("dev", "preview")),
-      /feature gate StatefulSetAutoDeletePVC of kubelet \(gone in 1\.35\)/,
+      /feature gate StatefulSetAutoDeletePVC of kubelet \(removed in 1\.35\)/,
     );
   });
 
-  it("goes up a minor of Kubernetes, through a kill -9, a kubelet that does not start and a Ctrl-C", async () => {
+  it("upgrades a Kubernetes minor despite kill -9, a kubelet that does not start and Ctrl-C", async () => {
     const { request, up } = upgrades;
-    // From 1.35 on kubelet refuses cgroup v1 unless it is told otherwise.
+    // From 1.35 on, the kubelet refuses cgroup v1 by default.
     await configureKubelet("");
-    await judged(nextMinor, async () => {
+    await checked(nextMinor, async () => {
       request(nextMinor);
       await killUpAt(/upgraded kube-apiserver on \d/);
       const stopped = await interruptUpAt(/talosctl logs kubelet/);
@@ -121,7 +121,7 @@ describe("pulumi up on real Talos nodes", function () {
       const refused = await up().ended;
 
       const machine = { kubelet: { extraConfig: { failCgroupV1: false } } };
-      await tellWorker("patch", "machineconfig", "--patch", JSON.stringify({ machine }));
+      await runOnWorker("patch", "machineconfig", "--patch", JSON.stringify({ machine }));
       request(nextMinor);
       succeed(await up().ended);
       assert.match(stopped, /worker-1 runs kubelet 1\.34\.0[^]*Code: RUN_STOPPED/);
@@ -129,24 +129,24 @@ describe("pulumi up on real Talos nodes", function () {
     });
   });
 
-  it("brings Kubernetes and Talos to their next patches, as it was rehearsed", async () => {
+  it("upgrades Kubernetes and Talos patches as the rehearsal predicted", async () => {
     const { engine, access, request, up } = upgrades;
     request(nextPatches);
     const stack = join(engine.folder, "config", "Pulumi.dev.yaml");
     const page = join(engine.folder, "rehearsal.html");
     const rehearse = ["rehearse", "--page", page, "--stack-file", stack];
-    const rehearsal = say(...rehearse, "--talosconfig", access.talosconfig);
-    await judged(nextPatches, async () => succeed(await up().ended));
-    const report = say("report", "--directory", join(engine.folder, "backups"));
+    const rehearsal = runCli(...rehearse, "--talosconfig", access.talosconfig);
+    await checked(nextPatches, async () => succeed(await up().ended));
+    const report = runCli("report", "--directory", join(engine.folder, "backups"));
     assert.match(rehearsal, /The Kubernetes API stays available/);
     assert.match(report, /^Rehearsed: .*; nodes in the same order/m);
   });
 
-  it("goes back to the older Talos, after a kill -9 and a Ctrl-C on the way", async () => {
+  it("downgrades Talos despite kill -9 and Ctrl-C during reboots", async () => {
     const older = { ...nextPatches, talos: "1.13.0" };
     upgrades.request(older, { allow: ["downgrade"] });
-    await judged(older, async () => {
-      // Not the first one: Kubernetes is reached through it.
+    await checked(older, async () => {
+      // Not the first node, which is the Kubernetes endpoint.
       await killUpAt(/controlplane-[23]: Rebooting,/);
       assert.match(await interruptUpAt(/: Rebooting,/), /Code: RUN_STOPPED/);
       succeed(await upgrades.up().ended);
@@ -157,16 +157,16 @@ describe("pulumi up on real Talos nodes", function () {
   const inNamespace = async (namespace: string) => {
     const kubectl = async (command: string, objects?: readonly object[]): Promise<string> => {
       const input = JSON.stringify({ apiVersion: "v1", kind: "List", items: objects });
-      const words = ["--namespace", namespace, ...command.split(" ")];
-      const answer = await askKubernetes(upgrades.access, words, { input, seconds: 600 });
-      assert.ok(answer.isGood, answer.complaint);
-      return answer.text;
+      const args = ["--namespace", namespace, ...command.split(" ")];
+      const result = await askKubernetes(upgrades.access, args, { input, seconds: 600 });
+      assert.ok(result.isGood, result.complaint);
+      return result.text;
     };
     await kubectl(`create namespace ${namespace}`);
     return kubectl;
   };
 
-  it("has a disruption controller that computes what the simulator's does", async () => {
+  it("computes the same PDB status as the simulator", async () => {
     const kubectl = await inNamespace("pdb");
     await kubectl(
       "apply -f -",
@@ -218,7 +218,7 @@ describe("pulumi up on real Talos nodes", function () {
     await kubectl("apply -f -", server(true));
     await kubectl("rollout status deployment guard");
     await kubectl("apply -f -", [configuration]);
-    await judged(wanted, async () => succeed(await up().ended));
+    await checked(wanted, async () => succeed(await up().ended));
     const status = "--output=jsonpath={.status.updatedReplicas}/{.status.readyReplicas}";
     assert.equal(
       await kubectl(`get deployment shop ${status}`),
@@ -231,17 +231,17 @@ describe("pulumi up on real Talos nodes", function () {
   });
 });
 
-/** Beside two replicas and their disruption budget, which kubectl must see kept all the time. */
-async function withinBudget(access: Access, upgrade: () => Promise<void>): Promise<void> {
+/** Runs `upgrade` next to a Deployment with two replicas and a PDB, and asserts that one is always available. */
+async function withPdbCheck(access: Access, upgrade: () => Promise<void>): Promise<void> {
   const input = JSON.stringify({ apiVersion: "v1", kind: "List", items: [web, budget] });
-  await requireGood(askKubernetes(access, ["apply", "-f", "-"], { input }));
+  await requireSuccess(askKubernetes(access, ["apply", "-f", "-"], { input }));
   const wait = ["rollout", "status", "deployment", "web"];
-  await requireGood(askKubernetes(access, wait, { seconds: 300 }));
+  await requireSuccess(askKubernetes(access, wait, { seconds: 300 }));
   const available: number[] = [];
-  const over = new AbortController();
+  const stop = new AbortController();
   const watch = async (): Promise<void> => {
     const get = ["get", "deployment", "web", "--output=jsonpath={.status.availableReplicas}"];
-    while (!over.signal.aborted) {
+    while (!stop.signal.aborted) {
       const { isGood, text } = await askKubernetes(access, get);
       if (isGood) available.push(Number(text));
       await setTimeout(2_000);
@@ -249,14 +249,14 @@ async function withinBudget(access: Access, upgrade: () => Promise<void>): Promi
   };
   const watching = watch();
   await upgrade().finally(() => {
-    over.abort();
+    stop.abort();
     return watching;
   });
   assert.ok(available.length > 0 && !available.includes(0), `replicas: ${available.join("")}`);
 }
 
-async function requireGood(answer: Promise<Answer>): Promise<void> {
-  const { isGood, complaint } = await answer;
+async function requireSuccess(result: Promise<Answer>): Promise<void> {
+  const { isGood, complaint } = await result;
   assert.ok(isGood, complaint);
 }
 

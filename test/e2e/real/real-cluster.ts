@@ -9,7 +9,7 @@ import { skipBecause } from "../../support/skip-because";
 
 /** A cluster of real Talos nodes. */
 export interface RealCluster {
-  /** With talosconfig, kubeconfig, and both programs in `bin`. */
+  /** Contains talosconfig, kubeconfig, and talosctl and kubectl in `bin`. */
   readonly directory: string;
   /** Addresses. */
   readonly controlPlanes: readonly string[];
@@ -19,21 +19,21 @@ export interface RealCluster {
   readonly stop: () => Promise<void>;
 }
 
-/** For each test and start: the first one builds everything, and an emulated upgrade may outlast the usual limit. */
+/** The timeout of each test and start. The first start builds everything, and emulated upgrades are slow. */
 export const longestMs = 3 * 3_600_000;
 
-interface Starting {
+interface StartOptions {
   readonly context: Context;
-  /** To write tests without waiting for a cluster each time: names the folder of one that runs. */
+  /** The environment variable that names a running cluster's directory, to skip the start. */
   readonly variable: string;
-  /** What this machine must have. */
+  /** A path that must exist on the host. */
   readonly needs: string;
   readonly reason: string;
-  /** In this folder, without the cluster's. */
+  /** Relative to this directory. The cluster's directory is appended. */
   readonly command: readonly string[];
 }
 
-/** Nodes in containers, or skips the tests with the reason why this machine cannot start them. */
+/** Starts nodes in containers, or skips the tests with a reason if the host cannot. */
 export function startRealNodes(
   context: Context,
   ...flags: readonly string[]
@@ -47,7 +47,7 @@ export function startRealNodes(
   });
 }
 
-/** One emulated machine, or skips the tests in the same way. */
+/** Starts one emulated machine, or skips the tests with a reason if the host cannot. */
 export function startRealMachine(context: Context): Promise<RealCluster> {
   return start({
     context,
@@ -58,20 +58,20 @@ export function startRealMachine(context: Context): Promise<RealCluster> {
   });
 }
 
-async function start({ command, ...starting }: Starting): Promise<RealCluster> {
-  const running = process.env[starting.variable];
+async function start({ command, ...options }: StartOptions): Promise<RealCluster> {
+  const running = process.env[options.variable];
   if (running !== undefined)
     return { ...(await readCluster(running)), stop: () => Promise.resolve() };
-  const reason = whyNot(starting);
-  if (reason !== undefined) skipBecause(starting.context, reason);
+  const reason = skipReason(options);
+  if (reason !== undefined) skipBecause(options.context, reason);
   const directory = await mkdtemp(join(tmpdir(), "real-talos-"));
   const [name = "", ...flags] = command;
-  const program = join(projectRoot(), "test", "real", name);
-  const child = spawn(program, [...flags, directory], { stdio: ["ignore", "pipe", "inherit"] });
+  const script = join(projectRoot(), "test", "e2e", "real", name);
+  const child = spawn(script, [...flags, directory], { stdio: ["ignore", "pipe", "inherit"] });
   const ended = new Promise<void>((resolve) => child.once("exit", () => void resolve()));
   await Promise.race([new Promise((resolve) => child.stdout.once("data", resolve)), ended]);
   if (child.exitCode !== null)
-    throw new Error(`${program} ended with ${String(child.exitCode)}. Its logs: ${directory}/log`);
+    throw new Error(`${script} exited with ${String(child.exitCode)}. Logs: ${directory}/log`);
   return {
     ...(await readCluster(directory)),
     stop: async () => {
@@ -82,11 +82,11 @@ async function start({ command, ...starting }: Starting): Promise<RealCluster> {
   };
 }
 
-function whyNot({ needs, reason }: Pick<Starting, "needs" | "reason">): string | undefined {
-  if (process.getuid?.() !== 0) return "only root may start nodes in namespaces";
+function skipReason({ needs, reason }: Pick<StartOptions, "needs" | "reason">): string | undefined {
+  if (process.getuid?.() !== 0) return "starting nodes in namespaces needs root";
   if (!existsSync(needs)) return reason;
   if (spawnSync("go", ["version"]).error !== undefined)
-    return "Go, which builds them, is not on PATH";
+    return "building the nodes needs Go on PATH";
   return undefined;
 }
 

@@ -2,9 +2,9 @@ machine:
   install:
     disk: /dev/vda
   time: { disabled: true }
-  # Talos' own kernel has it built in, and kubelet insists on it
+  # Built into Talos' own kernel, and required by the kubelet
   sysctls: { kernel.panic_on_oops: "1" }
-  # Here and below: what an idle cluster does by the clock would take all of a slow processor.
+  # Here and below: the periodic work of an idle cluster would saturate the emulated CPU.
   env: { GOGC: "400", GODEBUG: asyncpreemptoff=1 }
   kubelet: { extraArgs: { housekeeping-interval: 5m } }
 cluster:
@@ -17,7 +17,7 @@ cluster:
       enable-priority-and-fairness: "false"
       etcd-count-metric-poll-period: "0"
     auditPolicy: { apiVersion: audit.k8s.io/v1, kind: Policy, rules: [{ level: None }] }
-  # With leader election, controller manager and scheduler lose their leases and end.
+  # With leader election, the controller manager and scheduler lose their leases and exit.
   controllerManager:
     extraArgs: { leader-elect: "false", controllers: "-garbagecollector,-resourcequota" }
   scheduler: { extraArgs: { leader-elect: "false" } }
@@ -39,7 +39,7 @@ name: "*"
 endpoints: [{ url: "http://10.5.0.1:5000" }]
 skipFallback: true
 ---
-# Talos reads all cgroups twice a second to see whether memory is short, which takes a quarter of a slow processor.
+# Talos reads all cgroups twice a second to detect memory pressure, which takes a quarter of the emulated CPU.
 apiVersion: v1alpha1
 kind: OOMConfig
 sampleInterval: 1h

@@ -1,10 +1,10 @@
-# Sourced by `up`: builds into $cache whatever is missing there or was built from other sources.
+# Sourced by `up`: builds into $cache whatever is missing or out of date.
 # shellcheck shell=bash disable=SC2154 # here, project and cache come from `up`
 
-# step NAME SOURCE… -- FUNCTION ARGUMENT…: calls the function, unless that was done before with the same sources, arguments and text;
-# tells each 30 s that it still runs
+# step NAME SOURCE… -- FUNCTION ARGUMENT…: calls the function, unless it has already run with the same sources, arguments and body.
+# Prints progress every 30 s.
 step() {
-  local name=$1 sources=() key log=$cache/log/$1 begin=$SECONDS told=$SECONDS; shift
+  local name=$1 sources=() key log=$cache/log/$1 begin=$SECONDS reported=$SECONDS; shift
   while [ "$1" != -- ]; do sources+=("$1"); shift; done; shift
   key=$({ cat "${sources[@]}" < /dev/null; echo "$*"; declare -f "$1"; } | sha256sum)
   [ "$(cat "$cache/done/$name" 2>/dev/null)" != "$key" ] || return 0
@@ -13,11 +13,17 @@ step() {
   set -m; "$@" > "$log" 2>&1 < /dev/null & job=$!; set +m
   while kill -0 $job 2>/dev/null; do
     sleep 0.2
-    [ $((SECONDS - told)) -lt 30 ] || { told=$SECONDS; say "building $name, $((SECONDS - begin)) s so far"; }
+    [ $((SECONDS - reported)) -lt 30 ] || { reported=$SECONDS; say "building $name, $((SECONDS - begin)) s so far"; }
   done
-  wait $job || { tail -n 20 "$log" >&2; fail "could not build $name; the whole log: $log"; }
+  wait $job || { tail -n 20 "$log" >&2; fail "could not build $name; full log: $log"; }
   job=
   echo "$key" > "$cache/done/$name"
+}
+
+# checked_sed '[ADDRESS] s/PATTERN/REPLACEMENT/' [-i] FILE: sed that fails the build if the pattern matches nothing
+checked_sed() {
+  [ "$(sed -n "${1}p" "${!#}" | wc -c)" -gt 0 ] || fail "no match in ${!#}: $1"
+  sed "$@"
 }
 
 # go_build MODULE PROGRAM PACKAGE FLAG…
@@ -27,31 +33,32 @@ go_build() {
   CGO_ENABLED=0 nice go build -mod=readonly -buildvcs=false -trimpath "$@" -o "$cache/bin/$program" "$package"
 }
 
-# A minor version of Kubernetes is its first release, and another patch version the same with another version string.
+# Each Kubernetes minor is built from its .0 release. Other patches differ only in the version string.
 build_kubernetes() {
   local flags="-s -w" module=$here/modules/kubernetes modfile=$cache/kubernetes-$1 minor value
   minor=$(cut -d. -f2 <<< "$1")
-  sed "/k8s.io/ s/\.35\.0/.$minor.0/" "$module/go.mod" > "$modfile.mod"; cp "$module/go.sum" "$modfile.sum"
+  checked_sed "/k8s.io/ s/\.35\.0/.$minor.0/" "$module/go.mod" > "$modfile.mod"; cp "$module/go.sum" "$modfile.sum"
   for value in gitVersion="v$1" gitMajor=1 gitMinor="$minor" gitTreeState=clean \
     gitCommit=0000000000000000000000000000000000000000 buildDate=2026-01-01T00:00:00Z; do flags+=" -X k8s.io/component-base/version.$value"; done
   go_build "$module" "kubernetes-$1" . -mod=mod -modfile="$modfile.mod" -ldflags "$flags"
 }
 
-# Another patch version of Talos is the same sources with another version string.
+# Talos patches differ only in the version string.
 tag() { echo "-X github.com/siderolabs/talos/pkg/machinery/gendata.VersionTag=v$1"; }
 build_talosctl() {
   go_build "$here/modules/talos" "talosctl-$1" github.com/siderolabs/talos/cmd/talosctl -tags grpcnotrace -ldflags "-s -w $(tag "$1")"
 }
 
-# What Talos refuses in containers, and here does not: `upgrade` and `reboot`. The installer finds slots in place of a disk.
+# Enables `upgrade` and `reboot`, which Talos refuses in containers. The installer gets a directory of slots instead of a disk.
 patch_talos() {
-  local talos=$cache/talos
+  local talos=$cache/talos upgrade='/^func (s \*Service) Upgrade/,/^}/'
   rm -rf "$talos"; cp -r "$(cd "$here/modules/talos" && go list -m -f '{{.Dir}}' github.com/siderolabs/talos)" "$talos"
   chmod -R u+w "$talos"; cd "$talos/internal/app"
-  sed -i 's/all ^ uint64(Reboot|Shutdown|Upgrade|Rollback|MetaKV)/all ^ uint64(Rollback|MetaKV)/' machined/pkg/runtime/mode.go
-  sed -i 's/return "container"/return "metal"/' machined/pkg/runtime/v1alpha1/platform/container/container.go
-  sed -i '/^func (s \*Service) Upgrade/,/^}/ { s/if s.runtime.*InContainer() {/if false {/; s/if systemDisk == nil {/if systemDisk != nil {/
-    s/devname := systemDisk.DevPath/devname := "\/dev\/slots"/ }' lifecycle/lifecycle.go
+  checked_sed 's/all ^ uint64(Reboot|Shutdown|Upgrade|Rollback|MetaKV)/all ^ uint64(Rollback|MetaKV)/' -i machined/pkg/runtime/mode.go
+  checked_sed 's/return "container"/return "metal"/' -i machined/pkg/runtime/v1alpha1/platform/container/container.go
+  checked_sed "$upgrade"' s/if s.runtime.*InContainer() {/if false {/' -i lifecycle/lifecycle.go
+  checked_sed "$upgrade"' s/if systemDisk == nil {/if systemDisk != nil {/' -i lifecycle/lifecycle.go
+  checked_sed "$upgrade"' s/devname := systemDisk.DevPath/devname := "\/dev\/slots"/' -i lifecycle/lifecycle.go
   cp "$here/modules/talos/go.sum" "$cache/talos.sum"
   { cat "$here/modules/talos/go.mod"; echo "replace github.com/siderolabs/talos => $talos"; } > "$cache/talos.mod"
 }
@@ -61,20 +68,20 @@ build_machined() {
     -tags tcell_minimal,grpcnotrace -ldflags "-s -w $(tag "$1") -X golang.zx2c4.com/wireguard/ipc.socketDirectory=/system/wireguard-sock"
 }
 
-# Debian with the programs that Talos' own image and that of kubelet have
+# Debian with the binaries that the Talos and kubelet images contain
 build_debian() {
   local root=$cache/debian tool=$cache/debootstrap mirror
   rm -rf "$root" "$tool"; mkdir -p "$tool"
   (cd "$tool" && apt-get download debootstrap && dpkg -x debootstrap_*.deb .)
   mirror=$(apt-get indextargets --format '$(REPO_URI)' 'Created-By: Packages' 'Codename: bookworm' | head -n 1)
-  # in namespaces, because it mounts and starts things
+  # in namespaces, because debootstrap mounts file systems and starts processes
   DEBOOTSTRAP_DIR=$tool/usr/share/debootstrap nice unshare --mount --pid --fork --kill-child --mount-proc "$tool/usr/sbin/debootstrap" --variant=minbase \
     --include=ca-certificates,conntrack,containernetworking-plugins,ethtool,iproute2,iptables,kmod,nftables,openssl,procps,runc,socat,udev \
     bookworm "$root" $mirror
   rm -rf "$root"/usr/share/{doc,man,locale,info,zoneinfo} "$root"/var/cache/apt "$root"/var/lib/apt/lists "$root"/dev/* "$tool"
 }
 
-# Files in the places where Talos' Dockerfile puts them
+# The root file system, laid out as in Talos' Dockerfile
 build_root() {
   local version=$1 root=$cache/root-$1 talos machinery name
   talos=$(cd "$here/modules/talos" && go list -m -f '{{.Dir}}' github.com/siderolabs/talos)
@@ -88,7 +95,7 @@ build_root() {
   install -m 644 "$talos/hack/cri-containerd.toml" etc/cri/containerd.toml
   install -m 644 "$talos/hack/cri-plugin.part" etc/cri/conf.d/00-base.part
   install -m 644 "$talos/hack/nfsmount.conf" etc/nfsmount.conf
-  rm -f etc/os-release; sed "s/v1\.13\.[0-9]*/v$version/" "$machinery/version/os-release" > etc/os-release
+  rm -f etc/os-release; checked_sed "s/v1\.13\.[0-9]*/v$version/" "$machinery/version/os-release" > etc/os-release
   # machined binds its own files over these
   for name in extensions.yaml resolv.conf hosts hostname machine-id cri/conf.d/{cri.toml,01-registries.part,20-customization.part,base-spec.json} \
     ssl/certs/ca-certificates.crt selinux/targeted/contexts/files/file_contexts iscsi/initiatorname.iscsi nvme/hostid nvme/hostnqn; do
@@ -98,22 +105,22 @@ build_root() {
   # makes machined choose the platform `container`
   echo true > usr/etc/in-container
   install -m 755 "$cache"/bin/{containerd,containerd-shim-runc-v2} usr/bin/
-  # one binary, told apart by the name it is called by
+  # one multi-call binary
   rm -f usr/sbin/init; install -m 755 "$cache/bin/machined-$version" usr/sbin/init
   for name in sbin/poweroff sbin/shutdown bin/dashboard; do ln -f usr/sbin/init "usr/$name"; done
   mv usr/sbin/runc usr/libexec/runc; install -m 755 "$here/runc" usr/bin/runc
-  # Talos has all programs in one folder and looks nowhere else
+  # Talos expects all binaries in one directory
   (cd usr/bin && ln -s ../sbin/* . 2> /dev/null) || :
 }
 
-# image: makes the images that standard input lists
+# image: builds the images listed on standard input
 image() { node "$here/image.mjs" "$cache/images"; }
 
 build_small_images() {
   local layers=$cache/layers
   mkdir -p "$layers"/{pause,etcd/usr/local/bin}
   ln -f "$cache/bin/pause" "$layers/pause/pause"; ln -f "$cache/bin/etcd" "$layers/etcd/usr/local/bin/etcd"
-  # under the names by which this Talos asks for them
+  # tagged with the names that this Talos pulls
   image <<J
 [{"names":["pause:3.10","pause:3.10.1"],"layers":["$layers/pause"],"config":{"Entrypoint":["/pause"],"User":"65535:65535"}},
  {"names":["etcd:v3.6.8","etcd:v3.6.9"],"layers":["$layers/etcd"],"config":{"Entrypoint":["/usr/local/bin/etcd"]}}]
@@ -143,14 +150,14 @@ build_kubernetes_images() {
 J
 }
 
-# build: all that a cluster needs, with the images of the versions in talos and kubernetes
+# build: builds everything for a cluster, with images of the versions in $talos and $kubernetes
 build() {
   local version program modules=$here/modules done=$cache/done
   mkdir -p "$cache"/{bin,done,log}
   exec {lock}> "$cache/lock"
   flock -n "$lock" || { say "waiting for another build"; until flock -n "$lock"; do sleep 1; done; }
   step debian -- build_debian
-  step etcd "$project"/tools/etcd/go.{mod,sum} -- go_build "$project/tools/etcd" etcd go.etcd.io/etcd/server/v3 -ldflags "-s -w"
+  step etcd "$project"/scripts/tools/etcd/go.{mod,sum} -- go_build "$project/scripts/tools/etcd" etcd go.etcd.io/etcd/server/v3 -ldflags "-s -w"
   for program in containerd containerd-shim-runc-v2; do
     step $program "$modules"/containerd/go.{mod,sum} -- go_build "$modules/containerd" $program \
       github.com/containerd/containerd/v2/cmd/$program -ldflags "-s -w -X github.com/containerd/containerd/v2/version.Version=v2.2.2"
@@ -165,7 +172,7 @@ build() {
     step "root-$version" "$here/runc" "$done"/{debian,containerd,containerd-shim-runc-v2,"machined-$version"} -- build_root "$version"
     step "installer-$version" "$here/image.mjs" "$modules/talos/installer/main.go" -- build_installer "$version"
   done
-  # the version to upgrade to, because a newer talosctl upgrades older nodes
+  # the last version, because the target's talosctl performs the upgrade
   step "talosctl-$version" "$modules"/talos/go.{mod,sum} -- build_talosctl "$version"
   for version in "${kubernetes[@]}"; do
     step "kubernetes-$version" "$modules"/kubernetes/* -- build_kubernetes "$version"

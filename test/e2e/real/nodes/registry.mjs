@@ -1,5 +1,5 @@
 // node registry.mjs FOLDER ADDRESS PORT [PREFIX]: a read-only container registry of the images that image.mjs has put into FOLDER.
-// Of two images, the one whose name has the prefix is served.
+// If two images match, the one whose name has the prefix is served.
 import { createReadStream, existsSync, readFileSync, statSync } from "node:fs";
 import { createServer } from "node:http";
 import { join } from "node:path";

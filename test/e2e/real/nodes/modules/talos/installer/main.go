@@ -1,4 +1,4 @@
-// What the image of Talos' installer runs, on nodes whose slots are folders: it names the version that the node boots next.
+// Replaces the Talos installer on nodes whose boot slots are directories: it records the version to boot next.
 package main
 
 import (
