@@ -24,7 +24,7 @@ const languageHostBuild: GoBuild = {
   linkerFlags: `-w -s -X ${versionSymbol}=v${languageHostVersion}`,
 };
 
-/** The Pulumi engine with its Node.js language host and the launcher of dynamic providers. */
+/** The Pulumi CLI with its Node.js language host and the dynamic provider launcher. */
 export const pulumi: Tool = {
   name: "pulumi",
   version: engineVersion,
@@ -119,7 +119,7 @@ export const etcd: Tool = {
   packageFiles: [],
 };
 
-/** etcd's tool for snapshots. It comes in one archive with the server, in the same version. */
+/** etcd's snapshot tool. It ships in the same archive as the server. */
 export const etcdutl: Tool = {
   ...etcd,
   name: "etcdutl",
@@ -151,8 +151,9 @@ export const kubeApiserver: Tool = {
   release: {
     addressVariable: "PULUMI_TALOS_UPGRADE_KUBERNETES_RELEASES",
     address: "https://dl.k8s.io",
-    file: (platform) => `v${kubernetesVersion}/bin/${placeOf(platform)}/kube-apiserver`,
-    checksums: (platform) => `v${kubernetesVersion}/bin/${placeOf(platform)}/kube-apiserver.sha256`,
+    file: (platform) => `v${kubernetesVersion}/bin/${platformPath(platform)}/kube-apiserver`,
+    checksums: (platform) =>
+      `v${kubernetesVersion}/bin/${platformPath(platform)}/kube-apiserver.sha256`,
     form: "program",
   },
   builds: [
@@ -172,7 +173,7 @@ export const kubeApiserver: Tool = {
   packageFiles: [],
 };
 
-function placeOf(platform: Parameters<Release["file"]>[0]): string {
+function platformPath(platform: Parameters<Release["file"]>[0]): string {
   return `${platform.system}/${goProcessor(platform)}`;
 }
 
@@ -202,7 +203,7 @@ export const age: Tool = {
 const versitygwVersion = "1.8.0";
 const releaseSystems: Readonly<Record<string, string>> = { linux: "Linux", darwin: "Darwin" };
 
-/** An S3 server that stores objects in a folder, for tests of backup stores. */
+/** An S3 server that stores objects in a directory, for tests of backup stores. */
 export const versitygw: Tool = {
   name: "versitygw",
   version: versitygwVersion,

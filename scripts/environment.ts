@@ -2,22 +2,21 @@ import { homedir } from "node:os";
 import { join } from "node:path";
 import { projectRoot } from "./project-root";
 
-/** Everything that finding and getting a tool depends on. */
+/** Everything that finding and installing a tool depends on. */
 export interface HostEnvironment {
   readonly environment: NodeJS.ProcessEnv;
   readonly platform: Platform;
   readonly cache: string;
   readonly projectRoot: string;
   readonly progress: Progress;
-  /** How long to wait for a server to answer, in milliseconds. */
+  /** Timeout for a server's response headers. */
   readonly answerMs: number;
-  /** A download without data for this long counts as cut off. */
+  /** A download that receives no data for this long counts as interrupted. */
   readonly silenceMs: number;
-  /** Servers that did not answer. They are not tried again. */
+  /** Hosts that were unreachable and are not tried again. */
   readonly unreachable: Set<string>;
 }
 
-/** The surroundings of this very program. */
 export function currentHost(progress: Progress = quietProgress): HostEnvironment {
   const platform = currentPlatform();
   return {
@@ -36,7 +35,7 @@ export function currentHost(progress: Progress = quietProgress): HostEnvironment
 export interface Progress {
   /** Prints one line. */
   note(line: string): void;
-  /** Prints the beginning, the end and the duration of some work, and signs of life in between. */
+  /** Prints the start, end and duration of some work, with heartbeats in between. */
   step<Result>(title: string, work: () => Promise<Result>): Promise<Result>;
 }
 
@@ -62,7 +61,7 @@ export function currentPlatform(
   return { system, processor };
 }
 
-/** The platform as a folder name, such as `linux-x64`. */
+/** The platform as a directory name, such as `linux-x64`. */
 export function platformName({ system, processor }: Platform): string {
   return `${system}-${processor}`;
 }
@@ -74,18 +73,18 @@ export function goProcessor({ processor }: Platform): "amd64" | "arm64" {
 
 function unsupported(system: string, processor: string): Error {
   return new Error(
-    `There are no tools for ${system}-${processor}: use Linux or macOS on x64 or arm64.`,
+    `Unsupported platform ${system}-${processor}: use Linux or macOS on x64 or arm64.`,
   );
 }
 
-/** The cache folder of this project, by the conventions of the operating system. */
+/** This project's cache directory, following the platform's convention. */
 export function cacheFolder(environment: NodeJS.ProcessEnv, { system }: Platform): string {
   const home = environment.HOME ?? homedir();
   const usual = system === "darwin" ? join(home, "Library", "Caches") : join(home, ".cache");
   return join(environment.XDG_CACHE_HOME || usual, "pulumi-talos-upgrade");
 }
 
-/** The folder of one tool in one version: `<cache>/<tool>/<version>/<platform>`. */
+/** `<cache>/<tool>/<version>/<platform>` */
 export function toolFolder(
   cache: string,
   tool: { readonly name: string; readonly version: string },

@@ -22,20 +22,20 @@ import { cacheWay, examine, markInstalled } from "./look-up";
 import { loadSetUp } from "./load-set-up";
 
 /** Downloads the official release. Accepts it only with the published SHA-256. */
-export const downloadWay: Way = { name: "download", look: takeRelease };
+export const downloadWay: Way = { name: "download", look: downloadRelease };
 
-async function takeRelease(tool: Tool, host: HostEnvironment): Promise<Outcome> {
+async function downloadRelease(tool: Tool, host: HostEnvironment): Promise<Outcome> {
   const { release } = tool;
   if (release === undefined) {
     return missing(`no release of ${tool.name} is published with its SHA-256`);
   }
   const { addressVariable } = release;
   const address = releasesAt(host.environment[addressVariable], release.address);
-  if (address === undefined) return missing(`${addressVariable}=none forbids it`);
+  if (address === undefined) return missing(`${addressVariable}=none disables downloads`);
   const title = `download of ${tool.name} ${tool.version} from ${new URL(address).host || address}`;
   try {
-    const installation = await install(tool, host, (folder) =>
-      host.progress.step(title, () => fill({ tool, release, host, address, folder })),
+    const installation = await install(tool, host, (directory) =>
+      host.progress.step(title, () => downloadInto({ tool, release, host, address, directory })),
     );
     return found(installation);
   } catch (error) {
@@ -43,44 +43,44 @@ async function takeRelease(tool: Tool, host: HostEnvironment): Promise<Outcome> 
   }
 }
 
-interface Filling {
+interface Download {
   readonly tool: Tool;
   readonly release: Release;
   readonly host: HostEnvironment;
   readonly address: string;
-  readonly folder: string;
+  readonly directory: string;
 }
 
-async function fill({ tool, release, host, address, folder }: Filling): Promise<void> {
+async function downloadInto({ tool, release, host, address, directory }: Download): Promise<void> {
   const path = release.file(host.platform);
   const { checksums } = release;
   const list = typeof checksums === "string" ? checksums : checksums(host.platform);
-  // After an interruption the next attempt continues this partial download.
-  const begun = `${toolFolder(host.cache, tool, host.platform)}.download`;
-  await mkdir(begun, { recursive: true });
-  const file = join(begun, basename(path));
+  // After an interruption, the next attempt resumes this partial download.
+  const partialDirectory = `${toolFolder(host.cache, tool, host.platform)}.download`;
+  await mkdir(partialDirectory, { recursive: true });
+  const file = join(partialDirectory, basename(path));
   const published = { url: `${address}/${path}`, checksums: `${address}/${list}` };
   await downloadChecked(published, file, host);
-  if (release.form === "program") return rename(file, join(folder, tool.name));
-  await unpackPrograms(file, folder);
+  if (release.form === "program") return rename(file, join(directory, tool.name));
+  await unpackBinaries(file, directory);
   await rm(file);
 }
 
-/** Unpacks the files of a gzipped tar archive into one folder, as programs. */
-async function unpackPrograms(archive: string, folder: string): Promise<void> {
+/** Unpacks the files of a .tar.gz into one flat directory, as executables. */
+async function unpackBinaries(archive: string, directory: string): Promise<void> {
   const entries = extract();
   await Promise.all([
     pipeline(createReadStream(archive), createGunzip(), entries),
-    writeEntries(entries, folder),
+    writeEntries(entries, directory),
   ]);
 }
 
-async function writeEntries(entries: Extract, folder: string): Promise<void> {
+async function writeEntries(entries: Extract, directory: string): Promise<void> {
   for await (const entry of entries) {
-    // Uses only the last part of the name, so that an archive cannot write outside the folder.
+    // Only the base name is used, so that an archive cannot write outside the directory.
     const name = basename(entry.header.name);
     if (entry.header.type === "file" && name) {
-      await pipeline(entry, createWriteStream(join(folder, name), { mode: 0o755 }));
+      await pipeline(entry, createWriteStream(join(directory, name), { mode: 0o755 }));
     } else {
       entry.resume();
     }
@@ -96,8 +96,8 @@ async function buildTool(tool: Tool, host: HostEnvironment): Promise<Outcome> {
     return missing(`there is no Go module of ${tool.name} ${tool.version} in scripts/tools/`);
   try {
     await expectGo(first, host);
-    const installation = await install(tool, host, async (folder) => {
-      for (const build of tool.builds) await buildProgram(build, folder, host);
+    const installation = await install(tool, host, async (directory) => {
+      for (const build of tool.builds) await buildBinary(build, directory, host);
     });
     return found(installation);
   } catch (error) {
@@ -105,31 +105,35 @@ async function buildTool(tool: Tool, host: HostEnvironment): Promise<Outcome> {
   }
 }
 
-// Runs in the module's folder, where Go may switch to the version that go.mod asks for.
+// Runs in the module's directory, where Go may switch to the toolchain that go.mod requires.
 async function expectGo(build: GoBuild, host: HostEnvironment): Promise<void> {
-  const folder = moduleFolder(build, host);
-  const wanted = /^go (\S+)$/m.exec(await readFile(join(folder, "go.mod"), "utf8"))?.[1] ?? "";
-  const answer = await runGo(["version"], folder, host);
-  if (answer.code === "ENOENT")
-    throw new Error(`go is not on PATH (Go ${wanted} or newer would do)`);
-  const version = coerce(/\bgo version go(\S+)/.exec(answer.stdout)?.[1]);
+  const directory = moduleDirectory(build, host);
+  const wanted = /^go (\S+)$/m.exec(await readFile(join(directory, "go.mod"), "utf8"))?.[1] ?? "";
+  const result = await runGo(["version"], directory, host);
+  if (result.code === "ENOENT")
+    throw new Error(`go is not on PATH (Go ${wanted} or newer is required)`);
+  const version = coerce(/\bgo version go(\S+)/.exec(result.stdout)?.[1]);
   const isEnough = version !== null && gte(version, coerce(wanted) ?? wanted);
-  if (!answer.failed && isEnough) return;
-  const actual = version ? `Go ${version.version}` : lastLine(answer.stderr);
-  throw new Error(`scripts/tools/${build.module} wants Go ${wanted} or newer; here is: ${actual}`);
+  if (!result.failed && isEnough) return;
+  const actual = version ? `Go ${version.version}` : lastLine(result.stderr);
+  throw new Error(`scripts/tools/${build.module} requires Go ${wanted} or newer; found: ${actual}`);
 }
 
-async function buildProgram(build: GoBuild, folder: string, host: HostEnvironment): Promise<void> {
+async function buildBinary(
+  build: GoBuild,
+  directory: string,
+  host: HostEnvironment,
+): Promise<void> {
   const title = `go build of ${build.program} in scripts/tools/${build.module} (takes up to an hour)`;
   await host.progress.step(title, async () => {
-    const place = moduleFolder(build, host);
-    const answer = await runGo(buildArguments(build, folder), place, host);
-    if (answer.failed) throw new Error(`go build failed: ${lastLine(answer.stderr)}`);
+    const cwd = moduleDirectory(build, host);
+    const result = await runGo(buildArguments(build, directory), cwd, host);
+    if (result.failed) throw new Error(`go build failed: ${lastLine(result.stderr)}`);
   });
 }
 
 // These arguments override GOFLAGS.
-function buildArguments(build: GoBuild, folder: string): readonly string[] {
+function buildArguments(build: GoBuild, directory: string): readonly string[] {
   return [
     "build",
     "-mod=readonly",
@@ -140,18 +144,18 @@ function buildArguments(build: GoBuild, folder: string): readonly string[] {
     "-ldflags",
     build.linkerFlags,
     "-o",
-    join(folder, build.program),
+    join(directory, build.program),
     build.package,
   ];
 }
 
 async function runGo(
   argumentList: readonly string[],
-  folder: string,
+  directory: string,
   { environment, platform }: HostEnvironment,
 ) {
   return execa("go", argumentList, {
-    cwd: folder,
+    cwd: directory,
     reject: false,
     extendEnv: false,
     env: {
@@ -164,7 +168,7 @@ async function runGo(
   });
 }
 
-function moduleFolder(build: GoBuild, host: HostEnvironment): string {
+function moduleDirectory(build: GoBuild, host: HostEnvironment): string {
   return join(host.projectRoot, "scripts/tools", build.module);
 }
 
@@ -173,20 +177,22 @@ function lastLine(text: string): string {
 }
 
 /**
- * Fills a folder beside the tool's place in the cache, checks the programs by running them, and renames the
- * folder. If several processes do so at once, one wins and the others use its result.
+ * Fills a staging directory, verifies the binaries by running them, and renames the directory into the cache. If
+ * several processes do so at once, one installs and the others use its result.
  */
 export async function install(
   tool: Tool,
   host: HostEnvironment,
-  fill: (folder: string) => Promise<void>,
+  fill: (directory: string) => Promise<void>,
 ): Promise<Installation> {
-  const place = toolFolder(host.cache, tool, host.platform);
+  const destination = toolFolder(host.cache, tool, host.platform);
   const { withLock } = await loadSetUp("with-lock");
   const onWait = (holder: string) => {
-    host.progress.note(`waiting for ${holder}, which is getting ${tool.name} ${tool.version} too`);
+    host.progress.note(
+      `waiting for ${holder}, which is also installing ${tool.name} ${tool.version}`,
+    );
   };
-  return withLock(`${place}.lock`, () => installLocked({ tool, host, fill, place }), {
+  return withLock(`${destination}.lock`, () => installLocked({ tool, host, fill, destination }), {
     onWait,
   });
 }
@@ -194,39 +200,42 @@ export async function install(
 interface Installing {
   readonly tool: Tool;
   readonly host: HostEnvironment;
-  readonly fill: (folder: string) => Promise<void>;
-  readonly place: string;
+  readonly fill: (directory: string) => Promise<void>;
+  readonly destination: string;
 }
 
-async function installLocked(filling: Installing): Promise<Installation> {
-  const { tool, host, place } = filling;
+async function installLocked(installing: Installing): Promise<Installation> {
+  const { tool, host, destination } = installing;
   const already = await cacheWay.look(tool, host);
   if (already.kind === "found") return already.installation;
-  const folder = `${place}.new`;
-  await rm(folder, { recursive: true, force: true });
-  await mkdir(folder, { recursive: true });
-  await filling.fill(folder);
-  await addPackageFiles(folder, filling);
-  await check(folder, filling);
-  await rm(place, { recursive: true, force: true });
-  await mkdir(dirname(place), { recursive: true });
-  await rename(folder, place);
-  return { binary: join(place, tool.name), directory: place, version: tool.version };
+  const directory = `${destination}.new`;
+  await rm(directory, { recursive: true, force: true });
+  await mkdir(directory, { recursive: true });
+  await installing.fill(directory);
+  await addPackageFiles(directory, installing);
+  await check(directory, installing);
+  await rm(destination, { recursive: true, force: true });
+  await mkdir(dirname(destination), { recursive: true });
+  await rename(directory, destination);
+  return { binary: join(destination, tool.name), directory: destination, version: tool.version };
 }
 
-async function addPackageFiles(folder: string, { tool, host }: Installing): Promise<void> {
+async function addPackageFiles(directory: string, { tool, host }: Installing): Promise<void> {
   for (const { file, from } of tool.packageFiles) {
-    const target = join(folder, file);
+    const target = join(directory, file);
     if (!existsSync(target)) await copyFile(join(host.projectRoot, from), target);
   }
-  for (const file of await readdir(folder)) await chmod(join(folder, file), 0o755);
+  for (const file of await readdir(directory)) await chmod(join(directory, file), 0o755);
 }
 
-async function check(folder: string, { tool, host }: Installing): Promise<void> {
-  const examined = await examine(join(folder, tool.name), tool, host.environment);
-  if (examined.kind !== "fits") throw new Error(`what came is of no use: ${examined.reason}`);
+async function check(directory: string, { tool, host }: Installing): Promise<void> {
+  const examined = await examine(join(directory, tool.name), tool, host.environment);
+  if (examined.kind !== "fits")
+    throw new Error(`the installed binary is unusable: ${examined.reason}`);
   if (examined.installation.version !== tool.version) {
-    throw new Error(`what came is ${examined.installation.version}, not ${tool.version}`);
+    throw new Error(
+      `the installed binary is version ${examined.installation.version}, expected ${tool.version}`,
+    );
   }
-  markInstalled(folder, tool);
+  markInstalled(directory, tool);
 }

@@ -30,7 +30,7 @@ interface Modules {
   };
   readonly "with-lock": {
     withLock<Result>(
-      folder: string,
+      directory: string,
       work: (lock: { keepFor(pid: number): void }) => Promise<Result>,
       options?: { onWait?: (holder: string) => void; pollMs?: number },
     ): Promise<Result>;

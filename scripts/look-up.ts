@@ -14,17 +14,17 @@ import {
   type Way,
 } from "./tool";
 
-/** A path in the environment. A wrong path is an error, because it was set on purpose. */
-export const environmentWay: Way = { name: "environment", look: lookInEnvironment };
+/** A path from an environment variable. An invalid path is an error, because it was set on purpose. */
+export const environmentWay: Way = { name: "environment", look: findInEnvironment };
 
-async function lookInEnvironment(tool: Tool, host: HostEnvironment): Promise<Outcome> {
+async function findInEnvironment(tool: Tool, host: HostEnvironment): Promise<Outcome> {
   const { environment } = host;
   const variable = tool.variables.find(({ name }) => environment[name]);
   if (!variable) return missing(`${tool.variables.map(({ name }) => name).join(", ")} not set`);
-  return lookAtVariable(variable, tool, environment);
+  return findByVariable(variable, tool, environment);
 }
 
-async function lookAtVariable(
+async function findByVariable(
   variable: PathVariable,
   tool: Tool,
   environment: NodeJS.ProcessEnv,
@@ -32,7 +32,7 @@ async function lookAtVariable(
   const binary = resolve(environment[variable.name] ?? "");
   const examined = await examine(binary, tool, environment);
   if (examined.kind === "fits") return found(examined.installation);
-  // A variable for all versions may name another version, which is no error.
+  // A variable that applies to all versions may point to another version, which is not an error.
   if (examined.kind === "unfit" && !variable.isExact) {
     return missing(`${variable.name}: ${examined.reason}`);
   }
@@ -42,10 +42,10 @@ async function lookAtVariable(
   );
 }
 
-/** The first suitable program on PATH. */
-export const pathWay: Way = { name: "PATH", look: lookOnPath };
+/** The first suitable binary on PATH. */
+export const pathWay: Way = { name: "PATH", look: findOnPath };
 
-async function lookOnPath(tool: Tool, { environment }: HostEnvironment): Promise<Outcome> {
+async function findOnPath(tool: Tool, { environment }: HostEnvironment): Promise<Outcome> {
   const binaries = findProgram(tool.name, environment);
   if (binaries.length === 0) return missing(`no ${tool.name} on PATH`);
   const examined = await Promise.all(binaries.map((binary) => examine(binary, tool, environment)));
@@ -57,10 +57,10 @@ function reasonsOf(examined: readonly Examined[]): string {
   return examined.flatMap((each) => (each.kind === "fits" ? [] : [each.reason])).join("; ");
 }
 
-/** Earlier downloads and builds in the cache folder. */
-export const cacheWay: Way = { name: "cache", look: lookInCache };
+/** Earlier downloads and builds in the cache. */
+export const cacheWay: Way = { name: "cache", look: findInCache };
 
-async function lookInCache(
+async function findInCache(
   tool: Tool,
   { cache, platform, environment }: HostEnvironment,
 ): Promise<Outcome> {
@@ -72,32 +72,32 @@ async function lookInCache(
   return examined.kind === "fits" ? found(examined.installation) : missing(examined.reason);
 }
 
-/** A suitable program, or why it is not suitable. */
+/** A suitable binary, or why it is unsuitable. */
 type Examined =
   | { readonly kind: "fits"; readonly installation: Installation }
   | { readonly kind: "unfit"; readonly version: string; readonly reason: string }
   | { readonly kind: "broken"; readonly reason: string };
 
-/** Asks a program for its version and looks for its companions. */
+/** Checks a binary's version and that its companions exist. */
 export async function examine(
   binary: string,
   tool: Tool,
   environment: NodeJS.ProcessEnv,
 ): Promise<Examined> {
-  if (!isProgram(binary)) return { kind: "broken", reason: `${binary} is not a program` };
-  const answer = await readVersion(binary, tool);
-  if ("complaint" in answer) {
-    return { kind: "broken", reason: `${binary} cannot be used: ${answer.complaint}` };
+  if (!isExecutable(binary)) return { kind: "broken", reason: `${binary} is not executable` };
+  const result = await readVersion(binary, tool);
+  if ("problem" in result) {
+    return { kind: "broken", reason: `${binary} cannot be used: ${result.problem}` };
   }
-  const { version } = answer;
+  const { version } = result;
   if (!tool.fits(version)) {
-    const reason = `${binary} is ${version}, wanted is ${tool.wanted}`;
+    const reason = `${binary} is version ${version}, expected ${tool.wanted}`;
     return { kind: "unfit", version, reason };
   }
   const directory = dirname(binary);
   const missing = missingCompanions(directory, tool, environment);
   if (missing.length > 0) {
-    const reason = `${binary} has no ${missing.join(" and no ")} beside it or on PATH`;
+    const reason = `${binary} requires ${missing.join(" and ")} in the same directory or on PATH`;
     return { kind: "broken", reason };
   }
   return { kind: "fits", installation: { binary, directory, version } };
@@ -109,27 +109,27 @@ function missingCompanions(
   environment: NodeJS.ProcessEnv,
 ): readonly string[] {
   return tool.companions.filter(
-    (name) => !isProgram(join(directory, name)) && findProgram(name, environment).length === 0,
+    (name) => !isExecutable(join(directory, name)) && findProgram(name, environment).length === 0,
   );
 }
 
-/** The version that a program reports, or why there is none. */
-type VersionAnswer = { readonly version: string } | { readonly complaint: string };
+/** The version that a binary reports, or why it could not be read. */
+type VersionResult = { readonly version: string } | { readonly problem: string };
 
-/** Runs a program for its version, with a temporary home so that nothing is left behind. */
-async function readVersion(binary: string, tool: Tool): Promise<VersionAnswer> {
+/** Uses a temporary home directory, so that nothing is left behind. */
+async function readVersion(binary: string, tool: Tool): Promise<VersionResult> {
   const home = await mkdtemp(join(tmpdir(), "version-"));
   try {
-    const { arguments: question, pattern } = tool.versionQuestion;
-    const answer = await execa(binary, question, {
+    const { arguments: args, pattern } = tool.versionQuestion;
+    const result = await execa(binary, args, {
       reject: false,
       timeout: 30_000,
       env: { PULUMI_HOME: home, PULUMI_SKIP_UPDATE_CHECK: "true" },
     });
-    if (answer.failed)
-      return { complaint: firstLine(answer.stderr) || firstLine(answer.shortMessage ?? "") };
-    const version = pattern.exec(answer.stdout)?.[1];
-    return version === undefined ? { complaint: "it tells no version" } : { version };
+    if (result.failed)
+      return { problem: firstLine(result.stderr) || firstLine(result.shortMessage ?? "") };
+    const version = pattern.exec(result.stdout)?.[1];
+    return version === undefined ? { problem: "it printed no version" } : { version };
   } finally {
     await rm(home, { recursive: true, force: true });
   }
@@ -141,12 +141,11 @@ function firstLine(text: string): string {
 
 /** All executable files with this name on PATH, in order. */
 export function findProgram(name: string, environment: NodeJS.ProcessEnv): string[] {
-  const folders = (environment.PATH ?? "").split(delimiter).filter(Boolean);
-  return folders.map((folder) => join(folder, name)).filter(isProgram);
+  const directories = (environment.PATH ?? "").split(delimiter).filter(Boolean);
+  return directories.map((directory) => join(directory, name)).filter(isExecutable);
 }
 
-/** Whether a path is an executable file. */
-function isProgram(path: string): boolean {
+function isExecutable(path: string): boolean {
   if (!statSync(path, { throwIfNoEntry: false })?.isFile()) return false;
   try {
     accessSync(path, constants.X_OK);
@@ -156,24 +155,27 @@ function isProgram(path: string): boolean {
   }
 }
 
-const markName = "installed.json";
+const recordFileName = "installed.json";
 
-/** Records the sizes of the checked programs, so that later look-ups need not run them. */
+/** Records the sizes of the verified binaries, so that later lookups need not run them. */
 export function markInstalled(directory: string, tool: Tool): void {
-  writeFileSync(join(directory, markName), `${JSON.stringify(programSizes(directory, tool))}\n`);
+  writeFileSync(
+    join(directory, recordFileName),
+    `${JSON.stringify(binarySizes(directory, tool))}\n`,
+  );
 }
 
-/** Whether the programs in a folder are still those that were checked. */
+/** Whether the binaries in a directory still have the recorded sizes. */
 function isInstalled(directory: string, tool: Tool): boolean {
   try {
-    const mark = readFileSync(join(directory, markName), "utf8");
-    return mark.trim() === JSON.stringify(programSizes(directory, tool));
+    const record = readFileSync(join(directory, recordFileName), "utf8");
+    return record.trim() === JSON.stringify(binarySizes(directory, tool));
   } catch {
     return false;
   }
 }
 
-function programSizes(directory: string, tool: Tool): Record<string, number> {
-  const programs = [tool.name, ...tool.companions];
-  return Object.fromEntries(programs.map((name) => [name, statSync(join(directory, name)).size]));
+function binarySizes(directory: string, tool: Tool): Record<string, number> {
+  const binaries = [tool.name, ...tool.companions];
+  return Object.fromEntries(binaries.map((name) => [name, statSync(join(directory, name)).size]));
 }

@@ -25,12 +25,12 @@ export function readDeclaration(text: string, name: string): Declaration {
       (ts.isInterfaceDeclaration(statement) || ts.isClassDeclaration(statement)) &&
       statement.name?.text === name,
   );
-  if (found === undefined) throw new Error(`nothing is declared by the name ${name}`);
+  if (found === undefined) throw new Error(`no interface or class is named ${name}`);
   return { documentation: documentationOf(found), members: found.members.flatMap(memberOf) };
 }
 
 /**
- * The texts that a type allows, as written in the code: a union of texts, or the entries of a constant list.
+ * The string values that a type allows, as written in the code: a union of literals, or the entries of a constant array.
  * Throws if there is no such type.
  */
 export function readChoices(text: string, name: string): readonly string[] {
@@ -39,7 +39,7 @@ export function readChoices(text: string, name: string): readonly string[] {
     (statement): statement is ts.TypeAliasDeclaration =>
       ts.isTypeAliasDeclaration(statement) && statement.name.text === name,
   );
-  if (found === undefined) throw new Error(`no type is declared by the name ${name}`);
+  if (found === undefined) throw new Error(`no type is named ${name}`);
   if (ts.isUnionTypeNode(found.type)) return found.type.types.map((type) => type.getText());
   const list = /^\(typeof (\w+)\)\[number\]$/.exec(found.type.getText())?.[1];
   return entriesOf(source, list ?? name);
@@ -54,7 +54,7 @@ function entriesOf(source: ts.SourceFile, name: string): readonly string[] {
         return list.elements.map((element) => element.getText());
     }
   }
-  throw new Error(`${name} is no list of texts`);
+  throw new Error(`${name} is not an array of strings`);
 }
 
 function memberOf(member: ts.TypeElement | ts.ClassElement): readonly Member[] {

@@ -70,7 +70,7 @@ export async function readUpstream({ factory, kubelet }: Sources): Promise<Upstr
   ]);
   const kubernetes = versionsOf(tags.stdout.split("\n").map((line) => line.replace(/.*\//, "")));
   if (talos.length === 0 || kubernetes.length === 0) throw new Error("A release list is empty.");
-  // A factory that does not know the parameter answers with all its versions.
+  // A factory that does not support the parameter returns all its versions.
   if (brokenTalos.some((version) => talos.includes(version)))
     throw new Error(`${factory} lists the same versions as available and as broken.`);
   return { talos, brokenTalos, kubernetes };
@@ -78,7 +78,7 @@ export async function readUpstream({ factory, kubelet }: Sources): Promise<Upstr
 
 async function readVersionList(url: string): Promise<readonly Version[]> {
   const response = await fetch(url, { signal: AbortSignal.timeout(timeout) });
-  if (!response.ok) throw new Error(`${url} answered with status ${String(response.status)}.`);
+  if (!response.ok) throw new Error(`${url} returned HTTP ${String(response.status)}.`);
   // Go encodes an empty list as null.
   return versionsOf(
     z
@@ -97,7 +97,7 @@ export interface Refresh {
   readonly file: ReleaseFile;
   /** What was changed in the file. */
   readonly changes: readonly string[];
-  /** What release lists cannot answer, and a maintainer must look up. */
+  /** What the release lists do not show, and a maintainer must look up. */
   readonly tasks: readonly string[];
 }
 
@@ -157,7 +157,7 @@ function refreshMinors(
   const changes: string[] = [];
   const tasks: string[] = [];
   const entries = old.map((entry) => {
-    // The current patch is a candidate too, so that a list that lags behind takes nothing back.
+    // The current patch is a candidate too, so that a lagging list cannot cause a downgrade.
     const good = [entry.latest, ...released].filter(
       (version) => minorOf(version) === entry.minor && isGood(version),
     );

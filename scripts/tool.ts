@@ -1,19 +1,19 @@
 import type { Platform, HostEnvironment } from "./environment";
 
-/** A program that tests and demo need, as data. */
+/** An external binary that tests or the demo need. */
 export interface Tool {
   readonly name: string;
   /** The version that is downloaded or built. */
   readonly version: string;
-  /** The suitable versions, in words. */
+  /** The suitable versions, for messages. */
   readonly wanted: string;
   readonly fits: (version: string) => boolean;
-  /** How to ask the program for its version. */
+  /** How to read the binary's version. */
   readonly versionQuestion: {
     readonly arguments: readonly string[];
     readonly pattern: RegExp;
   };
-  /** Further programs that this one needs, beside it or on PATH. */
+  /** Other binaries that this one needs, in the same directory or on PATH. */
   readonly companions: readonly string[];
   readonly variables: readonly PathVariable[];
   /** Undefined if there is no release with a published SHA-256. */
@@ -23,7 +23,7 @@ export interface Tool {
   readonly packageFiles: readonly { readonly file: string; readonly from: string }[];
 }
 
-/** An environment variable that names the program's path. */
+/** An environment variable that contains the binary's path. */
 export interface PathVariable {
   readonly name: string;
   /** Whether it names this exact version, so that any other version is an error. */
@@ -32,16 +32,16 @@ export interface PathVariable {
 
 /** The official release of a tool. */
 export interface Release {
-  /** Variable that replaces `address`, such as by a mirror. */
+  /** Variable that overrides `address`, for example with a mirror. */
   readonly addressVariable: string;
   readonly address: string;
-  /** Paths below the address. */
+  /** Paths relative to `address`. */
   readonly file: (platform: Platform) => string;
   readonly checksums: string | ((platform: Platform) => string);
   readonly form: "program" | "tar.gz";
 }
 
-/** A Go module below `tools/` that builds one program. */
+/** A Go module in `scripts/tools/` that builds one binary. */
 export interface GoBuild {
   readonly module: string;
   readonly package: string;
@@ -57,13 +57,12 @@ export interface Installation {
   readonly version: string;
 }
 
-/** One way to find or get a tool. */
+/** A source in which a tool is found, or from which it is installed. */
 export interface Way {
   readonly name: string;
   readonly look: (tool: Tool, host: HostEnvironment) => Promise<Outcome>;
 }
 
-/** The result of one way. */
 export type Outcome =
   | { readonly kind: "found"; readonly installation: Installation }
   | { readonly kind: "missing"; readonly reason: string };
@@ -76,7 +75,7 @@ export function missing(reason: string): Outcome {
   return { kind: "missing", reason };
 }
 
-/** A way that failed, and why. */
+/** A source that failed, and why. */
 export interface Attempt {
   readonly way: string;
   readonly reason: string;
@@ -84,13 +83,13 @@ export interface Attempt {
 
 const errorName = "ToolMissing";
 
-/** The error after all ways have failed, with their reasons and one piece of advice. Default: install the tool. */
+/** The error after all sources have failed, with their reasons and advice. The default advice is to install the tool. */
 export function toolMissing(tool: Tool, attempts: readonly Attempt[], advice?: string): Error {
   const width = Math.max(...attempts.map(({ way }) => way.length), 0);
   const tried = attempts.map(({ way, reason }) => `  ${way.padEnd(width)}  ${reason}`);
   const variable = tool.variables[0]?.name ?? "";
   const lines = [
-    `${tool.name} ${tool.wanted} could not be had. Tried:`,
+    `${tool.name} ${tool.wanted} is not available. Tried:`,
     ...tried,
     `Do this: ${advice ?? `install ${tool.name} ${tool.version} and set ${variable} to its path.`}`,
   ];

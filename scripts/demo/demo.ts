@@ -1,57 +1,58 @@
 import { currentHost, type Progress } from "../environment";
 import { findRealTools, getRealTools } from "./real-tools";
 import { parseScenario, usage } from "./scenario";
-import { tellRehearsal } from "./run-rehearsal";
-import { tellStorage } from "./run-storage";
-import { tellInMemory } from "./run-in-memory";
-import { tellWithRealTools } from "./run-with-real-tools";
+import { runRehearsal } from "./run-rehearsal";
+import { runStorage } from "./run-storage";
+import { runInMemory } from "./run-in-memory";
+import { runWithRealTools } from "./run-with-real-tools";
 
-/** `npm run demo`: returns the exit code, 0 only if the sandbox itself confirms the result. */
+/** `npm run demo`. Returns the exit code, which is 0 only if the simulator confirms the result. */
 export async function main(
   commandLine: readonly string[],
-  say: (text: string) => void,
+  print: (text: string) => void,
 ): Promise<number> {
   const scenario = parseScenario(commandLine);
-  const here = await findRealTools(scenario, currentHost());
-  const tellReal = tellers[scenario.name];
-  if (here.kind === "found") return tellReal(scenario, { tools: here, say });
-  const coming = meanwhile((progress) => getRealTools(scenario, currentHost(progress)));
-  say("The real pulumi and talosctl are not here yet. While they come, the story IN MEMORY:\n");
-  const exitCode = await tellInMemory(scenario, say);
-  say(
-    "\nThat was in memory. The same with the real pulumi and the real talosctl, once they are here:",
+  const installed = await findRealTools(scenario, currentHost());
+  const run = runners[scenario.name];
+  if (installed.kind === "found") return run(scenario, { tools: installed, print });
+  const installing = inBackground((progress) => getRealTools(scenario, currentHost(progress)));
+  print(
+    "pulumi and talosctl are not installed yet. While they are being installed, the scenario runs IN MEMORY:\n",
   );
-  const tools = await coming.finish(say);
-  if (tools.kind === "found") return tellReal(scenario, { tools, say });
-  say(`${tools.reason}\n\nSo it stays at the story in memory.`);
+  const exitCode = await runInMemory(scenario, print);
+  print(
+    "\nThat run was in memory. The same scenario follows with the real pulumi and talosctl, once they are installed:",
+  );
+  const tools = await installing.finish(print);
+  if (tools.kind === "found") return run(scenario, { tools, print });
+  print(`${tools.reason}\n\nOnly the in-memory scenario was run.`);
   return exitCode;
 }
 
-const tellers = { upgrade: tellWithRealTools, storage: tellStorage, rehearse: tellRehearsal };
+const runners = { upgrade: runWithRealTools, storage: runStorage, rehearse: runRehearsal };
 
 const heartbeatMs = 10_000;
 
-/** Work in the background of a story. */
-interface Meanwhile<Result> {
+interface BackgroundTask<Result> {
   /** Waits for the result, and prints progress from now on. */
-  finish(say: (line: string) => void): Promise<Result>;
+  finish(print: (line: string) => void): Promise<Result>;
 }
 
 /** Starts work at once. It prints nothing until `finish` is called. */
-export function meanwhile<Result>(
+function inBackground<Result>(
   work: (progress: Progress) => Promise<Result>,
-): Meanwhile<Result> {
-  let say: (line: string) => void = () => undefined;
+): BackgroundTask<Result> {
+  let print: (line: string) => void = () => undefined;
   let current: string | undefined;
   const progress: Progress = {
     note: (line) => {
-      say(line);
+      print(line);
     },
     step: async (title, step) => {
       current = title;
-      say(`${title} …`);
+      print(`${title} …`);
       const result = await step();
-      say(`${title}: done`);
+      print(`${title}: done`);
       current = undefined;
       return result;
     },
@@ -61,12 +62,12 @@ export function meanwhile<Result>(
   result.catch(() => undefined);
   return {
     finish: async (listener) => {
-      say = listener;
-      if (current !== undefined) say(`${current} …`);
+      print = listener;
+      if (current !== undefined) print(`${current} …`);
       const started = Date.now();
       const heartbeat = setInterval(() => {
         const seconds = Math.round((Date.now() - started) / 1000);
-        say(`${current ?? "the tools"}: still at it after ${seconds} s`);
+        print(`${current ?? "installing tools"}: still running after ${seconds} s`);
       }, heartbeatMs);
       return result.finally(() => {
         clearInterval(heartbeat);
@@ -75,14 +76,14 @@ export function meanwhile<Result>(
   };
 }
 
-async function runAsProgram(): Promise<void> {
-  const say = (text: string) => process.stdout.write(`${text}\n`);
+async function runCli(): Promise<void> {
+  const print = (text: string) => process.stdout.write(`${text}\n`);
   try {
-    process.exitCode = await main(process.argv.slice(2), say);
+    process.exitCode = await main(process.argv.slice(2), print);
   } catch (error) {
-    say(`${error instanceof Error ? error.message : String(error)}\n\n${usage}`);
+    print(`${error instanceof Error ? error.message : String(error)}\n\n${usage}`);
     process.exitCode = 1;
   }
 }
 
-if (require.main === module) void runAsProgram();
+if (require.main === module) void runCli();

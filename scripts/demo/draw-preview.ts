@@ -9,19 +9,19 @@ import { openSimulator, openStack } from "./run-with-real-tools";
 
 const columns = 100;
 
-/** Keeps the lines with changes and totals. Ids, unchanged inputs and local paths stay out. */
-const told = /^(?:Previewing|Resources:|\s+(?:[~\]]|\+ +(?:plan|\[\d)|\d))/;
+/** Keeps the lines with changes and totals, and drops IDs, unchanged inputs and local paths. */
+const relevantLine = /^(?:Previewing|Resources:|\s+(?:[~\]]|\+ +(?:plan|\[\d)|\d))/;
 
 /** Draws docs/preview.svg from the real engine's preview of a pending upgrade. */
 async function drawPreview(): Promise<void> {
   const scenario = parseScenario([]);
   const tools = await getRealTools(scenario, currentHost());
   if (tools.kind !== "found") throw new Error(tools.reason);
-  const folder = join(projectRoot(), "scratch", "preview");
-  const simulator = await openSimulator(scenario, folder);
+  const directory = join(projectRoot(), "scratch", "preview");
+  const simulator = await openSimulator(scenario, directory);
   let printed = "";
   const onOutput = (text: string): void => void (printed += text);
-  const stack = openStack(scenario, simulator, { tools, folder, onOutput });
+  const stack = openStack(scenario, simulator, { tools, directory, onOutput });
   try {
     await stack.create(simulator.talosconfig);
     await stack.set({ ...scenario.from });
@@ -32,7 +32,7 @@ async function drawPreview(): Promise<void> {
   } finally {
     simulator.stop();
   }
-  const lines = printed.split("\n").filter((line) => told.test(withoutColours(line)));
+  const lines = printed.split("\n").filter((line) => relevantLine.test(withoutColours(line)));
   await writeFile(
     join(projectRoot(), "docs", "preview.svg"),
     drawTerminal(["$ pulumi preview --diff", ...lines], columns),

@@ -24,7 +24,7 @@ ${rows.join("\n")}
 `;
 }
 
-// eslint-disable-next-line no-control-regex -- that is how a terminal is told of colours
+// eslint-disable-next-line no-control-regex -- ANSI color sequences start with ESC
 const sequence = /\u001b\[([\d;]*)m/;
 
 export function withoutColours(line: string): string {

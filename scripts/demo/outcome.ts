@@ -2,14 +2,14 @@ import type { ProofLevel } from "../../provider/backup/settings";
 import type { SimulatedCluster, SimulatedNode } from "../../simulator/cluster/types";
 import { describeVersions, type Scenario } from "./scenario";
 
-export interface Ending {
+export interface Summary {
   readonly sim: SimulatedCluster;
   readonly scenario: Scenario;
-  /** Real time per world time. */
+  /** Real time per unit of simulated time. */
   readonly factor: number;
-  /** What changed on the whole cluster, in order. */
+  /** Cluster-wide version changes, in order. */
   readonly hops: readonly string[];
-  /** Paths of the backups, with their sizes in bytes and the level of their proof. */
+  /** Each backup's path, size in bytes and verification level. */
   readonly backups: readonly {
     readonly path: string;
     readonly size: number;
@@ -18,15 +18,15 @@ export interface Ending {
 }
 
 /** Describes each hop, the total downtime of each node, and the backups. */
-export function describeEnding({ sim, scenario, factor, hops, backups }: Ending): string {
+export function describeSummary({ sim, scenario, factor, hops, backups }: Summary): string {
   return [
-    `Moved from ${describeVersions(scenario.from)} to ${describeVersions(scenario.to)} in ${counted(hops.length, "hop")}.`,
+    `Upgraded from ${describeVersions(scenario.from)} to ${describeVersions(scenario.to)} in ${counted(hops.length, "hop")}.`,
     ...hops.map((hop, index) => `  ${String(index + 1).padStart(2)}. ${hop}`),
     ...[...sim.nodes.keys()].map(
       (name) => `  ${name.padEnd(24)} ${describeDowntime(sim, name, factor)}`,
     ),
     ...backups.map(
-      ({ path, size, proof }) => `Backup: ${path} (${size} bytes, proven by ${proof})`,
+      ({ path, size, proof }) => `Backup: ${path} (${size} bytes, verification level: ${proof})`,
     ),
     ...(backups.length === 0 ? ["Backup: none was needed."] : []),
   ].join("\n");
@@ -43,29 +43,29 @@ function describeDowntime(sim: SimulatedCluster, name: string, factor: number): 
   const seconds = Math.round(total / 1000);
   const reboots = downs.length === 1 ? "" : ` in ${downs.length} reboots`;
   if (factor === 1) return `was down for ${seconds} s${reboots}`;
-  return `was down for ${seconds} s of its own time (${((total * factor) / 1000).toFixed(1)} s here)${reboots}`;
+  return `was down for ${seconds} s of simulated time (${((total * factor) / 1000).toFixed(1)} s of real time)${reboots}`;
 }
 
 function counted(count: number, what: string): string {
   return `${count} ${what}${count === 1 ? "" : "s"}`;
 }
 
-/** Prints whether the sandbox itself confirms the result. Returns the exit code. */
-export function tellVerdict(
+/** Prints whether the simulator confirms the result. Returns the exit code. */
+export function printVerdict(
   sim: SimulatedCluster,
   scenario: Scenario,
-  say: (text: string) => void,
+  print: (text: string) => void,
 ): number {
-  const complaints = complaintsOf(sim, scenario);
-  if (complaints.length === 0) {
-    say("The sandbox confirms every version, and no invariant was violated.");
+  const problems = findProblems(sim, scenario);
+  if (problems.length === 0) {
+    print("The simulator confirms every version, and no invariant was violated.");
     return 0;
   }
-  say(`The sandbox does not confirm it:\n${complaints.map((line) => `  ${line}`).join("\n")}`);
+  print(`The simulator found problems:\n${problems.map((line) => `  ${line}`).join("\n")}`);
   return 1;
 }
 
-function complaintsOf(sim: SimulatedCluster, { to }: Scenario): readonly string[] {
+function findProblems(sim: SimulatedCluster, { to }: Scenario): readonly string[] {
   const versions = [...sim.nodes.values()].flatMap((node) => [
     ...differs(`${node.name} runs Talos`, node.running.talosVersion, to.talosVersion),
     ...kubernetesVersionsOf(node).flatMap(({ component, version }) =>
@@ -82,7 +82,7 @@ function differs(subject: string, found: string | undefined, wanted: string): re
   return found === wanted ? [] : [`${subject} ${found ?? "nothing"} instead of ${wanted}`];
 }
 
-/** Records from now on. The returned function gives each version change of the whole cluster. */
+/** Starts recording. The returned function lists the cluster-wide version changes so far. */
 export function watchHops(sim: SimulatedCluster): () => readonly string[] {
   const seen: string[] = [];
   let last = pairOf(sim);
@@ -120,7 +120,7 @@ function movesBetween(before: Pair, now: Pair): readonly string[] {
     .map((component) => `${component} ${before[component]} → ${now[component]}`);
 }
 
-/** The Kubernetes versions that a node of the sandbox really runs, by component. */
+/** The Kubernetes versions that a simulated node actually runs, by component. */
 export function kubernetesVersionsOf(
   node: SimulatedNode,
 ): readonly { readonly component: string; readonly version: string | undefined }[] {

@@ -7,16 +7,16 @@ import { projectRoot } from "../project-root";
 
 import type { EtcdTools } from "./real-tools";
 
-/** A stack of this repository's program. Its state, home and configuration are in their own folder. */
+/** A stack of this repository's Pulumi program, with its own state, home and configuration. */
 export interface PulumiStack {
-  /** What a user exports before typing commands. */
+  /** The variables to export before running commands by hand. */
   readonly environment: Readonly<Record<string, string>>;
   readonly configFile: string;
   /** Creates the stack and encrypts the talosconfig into its configuration. */
   create(talosconfig: string): Promise<void>;
   /** Adds settings to the configuration. */
   set(settings: Readonly<Record<string, string>>): Promise<void>;
-  /** Runs a command of the engine and prints its output live. */
+  /** Runs a pulumi command and streams its output. */
   show(...command: readonly string[]): Promise<void>;
 }
 
@@ -32,29 +32,29 @@ export interface PulumiStackOptions {
   readonly backups: string;
   readonly proof: ProofLevel;
   readonly hazards: readonly string[];
-  /** Further settings of the configuration, as YAML values. */
+  /** Additional configuration, as YAML values. */
   readonly settings?: Readonly<Record<string, unknown>>;
-  /** Environment of the provider, in addition to the paths of its programs. */
+  /** The provider's environment, in addition to the paths of its binaries. */
   readonly variables: Readonly<Record<string, string>>;
-  /** Receives the output of `show`. Default: it goes to our terminal, live. */
+  /** Receives the output of `show`. By default it goes to the terminal. */
   readonly onOutput?: (text: string) => void;
 }
 
 export function pulumiStack(options: PulumiStackOptions): PulumiStack {
-  const { folder, pulumiDirectory, stack } = options;
-  const configFolder = join(folder, "stack");
-  const configFile = join(configFolder, `Pulumi.${stack}.yaml`);
+  const { folder: directory, pulumiDirectory, stack } = options;
+  const configDirectory = join(directory, "stack");
+  const configFile = join(configDirectory, `Pulumi.${stack}.yaml`);
   const environment = environmentOf(options);
   const program = join(pulumiDirectory, "pulumi");
-  const engine = (place: string, command: readonly string[], input: string) =>
-    runQuietly({ program, place, environment }, command, input);
+  const engine = (cwd: string, command: readonly string[], input: string) =>
+    runQuietly({ program, cwd, environment }, command, input);
   const onStack = ["--stack", stack, "--config-file", configFile];
   return {
     environment,
     configFile,
     create: async (talosconfig) => {
-      await writeFirstConfiguration(configFolder, options);
-      await engine(configFolder, ["stack", "init", stack, "--non-interactive"], "");
+      await writeFirstConfiguration(configDirectory, options);
+      await engine(configDirectory, ["stack", "init", stack, "--non-interactive"], "");
       const secret = ["config", "set", "--secret", "talosconfig", ...onStack];
       await engine(projectRoot(), secret, talosconfig);
     },
@@ -64,18 +64,24 @@ export function pulumiStack(options: PulumiStackOptions): PulumiStack {
       }
     },
     show: async (...command) => {
-      const place = { program, place: projectRoot(), environment };
-      const printed = await runShown(place, [...command, ...onStack], options.onOutput);
-      succeed(command, printed);
+      const launch = { program, cwd: projectRoot(), environment };
+      const printed = await runShown(launch, [...command, ...onStack], options.onOutput);
+      assertSuccess(command, printed);
     },
   };
 }
 
-function environmentOf({ folder, pulumiDirectory, talosctl, etcd, variables }: PulumiStackOptions) {
+function environmentOf({
+  folder: directory,
+  pulumiDirectory,
+  talosctl,
+  etcd,
+  variables,
+}: PulumiStackOptions) {
   return {
     PATH: [pulumiDirectory, process.env["PATH"] ?? ""].join(delimiter),
-    PULUMI_BACKEND_URL: `file://${join(folder, "state")}`,
-    PULUMI_HOME: join(folder, "home"),
+    PULUMI_BACKEND_URL: `file://${join(directory, "state")}`,
+    PULUMI_HOME: join(directory, "home"),
     PULUMI_CONFIG_PASSPHRASE: "",
     PULUMI_SKIP_UPDATE_CHECK: "true",
     PULUMI_TALOS_UPGRADE_TALOSCTL: talosctl,
@@ -89,15 +95,15 @@ function environmentOf({ folder, pulumiDirectory, talosctl, etcd, variables }: P
   };
 }
 
-// `stack init` always writes the configuration file beside Pulumi.yaml, even with --config-file.
+// `stack init` always writes the configuration file next to Pulumi.yaml, even with --config-file.
 async function writeFirstConfiguration(
-  configFolder: string,
-  { stack, folder, backups, proof, hazards, settings = {} }: PulumiStackOptions,
+  configDirectory: string,
+  { stack, folder: directory, backups, proof, hazards, settings = {} }: PulumiStackOptions,
 ): Promise<void> {
-  for (const name of ["state", "home"]) await mkdir(join(folder, name), { recursive: true });
-  await mkdir(configFolder, { recursive: true, mode: 0o700 });
+  for (const name of ["state", "home"]) await mkdir(join(directory, name), { recursive: true });
+  await mkdir(configDirectory, { recursive: true, mode: 0o700 });
   await writeFile(
-    join(configFolder, "Pulumi.yaml"),
+    join(configDirectory, "Pulumi.yaml"),
     stringify({ name: project, runtime: "nodejs" }),
   );
   const config = {
@@ -107,39 +113,43 @@ async function writeFirstConfiguration(
       Object.entries(settings).map(([name, value]) => [`${project}:${name}`, value]),
     ),
   };
-  await writeFile(join(configFolder, `Pulumi.${stack}.yaml`), stringify({ config }), {
+  await writeFile(join(configDirectory, `Pulumi.${stack}.yaml`), stringify({ config }), {
     mode: 0o600,
   });
 }
 
-interface Place {
+interface Launch {
   readonly program: string;
-  readonly place: string;
+  readonly cwd: string;
   readonly environment: Readonly<Record<string, string>>;
 }
 
-interface Ended {
+interface CommandResult {
   readonly exitCode: number | null;
   readonly printed: string;
 }
 
-async function runQuietly(place: Place, command: readonly string[], input: string): Promise<void> {
+async function runQuietly(
+  launch: Launch,
+  command: readonly string[],
+  input: string,
+): Promise<void> {
   let printed = "";
-  const child = start(place, command, ["pipe", "pipe", "pipe"]);
+  const child = start(launch, command, ["pipe", "pipe", "pipe"]);
   for (const stream of [child.stdout, child.stderr]) {
     stream?.on("data", (text: Buffer) => (printed += text.toString()));
   }
   child.stdin?.end(input);
-  succeed(command, { exitCode: await ended(child), printed });
+  assertSuccess(command, { exitCode: await ended(child), printed });
 }
 
 async function runShown(
-  place: Place,
+  launch: Launch,
   command: readonly string[],
   onOutput: ((text: string) => void) | undefined,
-): Promise<Ended> {
+): Promise<CommandResult> {
   const output = onOutput === undefined ? "inherit" : "pipe";
-  const child = start(place, command, ["ignore", output, output]);
+  const child = start(launch, command, ["ignore", output, output]);
   for (const stream of [child.stdout, child.stderr]) {
     stream?.on("data", (text: Buffer) => onOutput?.(text.toString()));
   }
@@ -147,11 +157,11 @@ async function runShown(
 }
 
 function start(
-  { program, place, environment }: Place,
+  { program, cwd, environment }: Launch,
   command: readonly string[],
   stdio: StdioOptions,
 ) {
-  return spawn(program, command, { cwd: place, env: { ...process.env, ...environment }, stdio });
+  return spawn(program, command, { cwd: cwd, env: { ...process.env, ...environment }, stdio });
 }
 
 function ended(child: ChildProcess): Promise<number | null> {
@@ -161,8 +171,8 @@ function ended(child: ChildProcess): Promise<number | null> {
   });
 }
 
-function succeed(command: readonly string[], { exitCode, printed }: Ended): void {
+function assertSuccess(command: readonly string[], { exitCode, printed }: CommandResult): void {
   if (exitCode === 0) return;
   const name = command[0] ?? "";
-  throw new Error(`pulumi ${name} ended with exit code ${String(exitCode)}.\n${printed}`);
+  throw new Error(`pulumi ${name} exited with code ${String(exitCode)}.\n${printed}`);
 }

@@ -5,13 +5,13 @@ import { isToolMissing, type Way } from "../tool";
 import { minorOf } from "../../provider/model/version";
 import type { Scenario } from "./scenario";
 
-/** Paths of the real programs, or why they are missing. */
+/** Paths of the real binaries, or why they are missing. */
 export type RealTools =
   | {
       readonly kind: "found";
       readonly pulumiDirectory: string;
       readonly talosctl: string;
-      /** Restores a backup, if the story asks for that proof. */
+      /** Only set if the scenario verifies the backup by restoring it. */
       readonly etcd: EtcdTools | undefined;
     }
   | { readonly kind: "missing"; readonly reason: string };
@@ -35,21 +35,21 @@ export function findRealTools(scenario: Scenario, host: HostEnvironment): Promis
   return realTools(scenario, lookUps, host);
 }
 
-/** The same, but downloads or builds what is missing. */
+/** Like `findRealTools`, but downloads or builds missing binaries. */
 export function getRealTools(scenario: Scenario, host: HostEnvironment): Promise<RealTools> {
   return realTools(scenario, allWays, host);
 }
 
 async function realTools(
   { to, proof }: Scenario,
-  ways: readonly Way[],
+  sources: readonly Way[],
   host: HostEnvironment,
 ): Promise<RealTools> {
   const version = talosctlOfMinor[minorOf(to.talosVersion)] ?? to.talosVersion;
   const pathOf = async (tool: Parameters<typeof getTool>[0]): Promise<string> =>
-    (await getTool(tool, ways, host)).binary;
+    (await getTool(tool, sources, host)).binary;
   try {
-    const { directory } = await getTool(pulumi, ways, host);
+    const { directory } = await getTool(pulumi, sources, host);
     return {
       kind: "found",
       pulumiDirectory: directory,

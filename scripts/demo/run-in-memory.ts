@@ -9,14 +9,14 @@ import { watchInvariants } from "../../simulator/invariants";
 import { createCluster } from "../../simulator/cluster/create-cluster";
 import { virtualClock } from "../../simulator/cluster/clocks";
 import { describeVersions, hazardsOf, type Scenario, workloadsOf } from "./scenario";
-import { describeEnding, tellVerdict, watchHops } from "./outcome";
+import { describeSummary, printVerdict, watchHops } from "./outcome";
 
 const backupDirectory = "/memory/backups";
 
-/** Plays the story without any program: our engine on the world's ports, in virtual time. Returns the exit code. */
-export async function tellInMemory(
+/** Runs the scenario on the in-process simulator in virtual time, without binaries. Returns the exit code. */
+export async function runInMemory(
   scenario: Scenario,
-  say: (text: string) => void,
+  print: (text: string) => void,
 ): Promise<number> {
   const clock = virtualClock();
   const { controlPlanes, workers, from, to } = scenario;
@@ -27,20 +27,20 @@ export async function tellInMemory(
   const ports = inProcessPorts(sim, {
     talosctlVersion: to.talosVersion,
     onLine: ({ text }) => {
-      say(`  ${text}`);
+      print(`  ${text}`);
     },
   });
   const request = requestOf(scenario);
   const planned = async () => makePlan(await observe(ports, request), request);
   const settle = <T>(promise: Promise<T>) => runInVirtualTime({ clock }, promise);
 
-  say(`A cluster in memory: ${controlPlanes}+${workers} nodes, ${describeVersions(from)}.`);
+  print(`A cluster in memory: ${controlPlanes}+${workers} nodes, ${describeVersions(from)}.`);
   const before = await settle(planned());
-  say(`\nPending:\n${listLines(before.plan.lines)}\n`);
+  print(`\nPending:\n${listLines(before.plan.lines)}\n`);
   const result = await settle(runUpgrade(upgradeOf(ports, request)));
-  if (result.kind === "failed") say(`\n${result.error.message}`);
+  if (result.kind === "failed") print(`\n${result.error.message}`);
   const after = await settle(planned());
-  say(`\nPending now:\n${listLines(after.plan.lines)}`);
+  print(`\nPending now:\n${listLines(after.plan.lines)}`);
 
   checker.finish();
   const { backup } = result;
@@ -48,8 +48,8 @@ export async function tellInMemory(
     backup === undefined
       ? []
       : [{ path: `${backup.path} (in memory)`, size: backup.size, proof: scenario.proof }];
-  say(`\n${describeEnding({ sim, scenario, factor: 1, hops: hops(), backups })}`);
-  const exitCode = tellVerdict(sim, scenario, say);
+  print(`\n${describeSummary({ sim, scenario, factor: 1, hops: hops(), backups })}`);
+  const exitCode = printVerdict(sim, scenario, print);
   return result.kind === "done" && after.plan.lines.length === 0 ? exitCode : 1;
 }
 
@@ -64,7 +64,7 @@ function requestOf(scenario: Scenario): Request {
     { environment: {}, programDirectory: "/memory", temporaryDirectories: [] },
   );
   if (parsed.kind === "request") return parsed.request;
-  throw new Error(`The story is no request: ${JSON.stringify(parsed)}`);
+  throw new Error(`The scenario is not a valid request: ${JSON.stringify(parsed)}`);
 }
 
 function upgradeOf(ports: InProcess, request: Request) {
@@ -79,7 +79,7 @@ function upgradeOf(ports: InProcess, request: Request) {
     observe: () => observe(ports, request),
     plan: (snapshot: Parameters<typeof makePlan>[0]) =>
       Promise.resolve(makePlan(snapshot, request)),
-    updateProfile: () => Promise.reject(new Error("The story has no profile file.")),
+    updateProfile: () => Promise.reject(new Error("The scenario has no profile file.")),
   };
 }
 

@@ -4,38 +4,38 @@ import { actAs } from "../../simulator/cluster/record";
 import type { SimulatedCluster } from "../../simulator/cluster/types";
 import { projectRoot } from "../project-root";
 import { describeVersions, type Scenario } from "./scenario";
-import { openSimulator, openStack, type RealStage } from "./run-with-real-tools";
-import { tellVerdict } from "./outcome";
+import { openSimulator, openStack, type RealRunOptions } from "./run-with-real-tools";
+import { printVerdict } from "./outcome";
 
 const rebalanceMs = 10_000;
 
 /**
- * Upgrades a cluster with Rook Ceph. The run waits for the storage, sets and clears a flag by hooks, is stopped
- * by a health check after the first node, goes on, and lets its first worker soak. Returns the exit code.
+ * Upgrades a cluster with Rook Ceph. The run waits for Ceph, sets and clears a flag with hooks, is stopped by a health
+ * check after the first node, resumes, and soaks its first worker. Returns the exit code.
  */
-export async function tellStorage(scenario: Scenario, stage: RealStage): Promise<number> {
-  const { say, folder = join(projectRoot(), "scratch", "demo") } = stage;
-  const simulator = await openSimulator(scenario, folder);
+export async function runStorage(scenario: Scenario, options: RealRunOptions): Promise<number> {
+  const { print, directory = join(projectRoot(), "scratch", "demo") } = options;
+  const simulator = await openSimulator(scenario, directory);
   const { sim } = simulator;
-  const flag = join(folder, "noout");
-  const tellFlag = (): void => {
-    say(
+  const flag = join(directory, "noout");
+  const printFlag = (): void => {
+    print(
       `\nThe flag noout is ${existsSync(flag) ? "set" : "clear"}, and ${upgraded(sim, scenario)}.`,
     );
   };
   try {
     const settings = settingsFor(flag);
-    const stack = openStack(scenario, simulator, { ...stage, folder, settings });
+    const stack = openStack(scenario, simulator, { ...options, directory, settings });
     installCeph(sim);
     await stack.create(simulator.talosconfig);
     await stack.set({ ...scenario.from });
-    say("The stack adopts a cluster with Ceph:");
+    print("The stack adopts a cluster with Ceph:");
     await stack.show("up", "--yes", "--skip-preview", "--suppress-outputs");
 
     await stack.set({ ...scenario.to });
     setHealth(sim, "HEALTH_WARN");
-    say(
-      `\nCeph rebalances. The upgrade to ${describeVersions(scenario.to)} waits for it. Once a node is upgraded, a disk breaks:`,
+    print(
+      `\nCeph is rebalancing, so the upgrade to ${describeVersions(scenario.to)} waits. After the first node, a disk fails:`,
     );
     setTimeout(() => {
       setHealth(sim, "HEALTH_OK");
@@ -46,15 +46,15 @@ export async function tellStorage(scenario: Scenario, stage: RealStage): Promise
       () => true,
     );
     unwatch();
-    tellFlag();
-    if (!isStopped) throw new Error("The health check has not stopped the upgrade.");
+    printFlag();
+    if (!isStopped) throw new Error("The health check did not stop the upgrade.");
 
-    say("\nThe disk is replaced, and the same command goes on:");
+    print("\nThe disk is replaced, and the same command resumes the upgrade:");
     setHealth(sim, "HEALTH_OK");
     await stack.show("up", "--yes", "--skip-preview", "--suppress-outputs");
-    tellFlag();
+    printFlag();
     simulator.checker?.finish();
-    return tellVerdict(sim, scenario, say);
+    return printVerdict(sim, scenario, print);
   } finally {
     simulator.stop();
   }
@@ -78,7 +78,7 @@ function settingsFor(flag: string): Readonly<Record<string, unknown>> {
   };
 }
 
-/** The Ceph operator. Its writes do not count as ours. */
+/** The Ceph operator. Its writes are not attributed to the upgrade. */
 const rook = "rook-ceph-operator";
 const group = "ceph.rook.io";
 const names = { kind: "CephCluster", plural: "cephclusters", singular: "cephcluster" };

@@ -7,72 +7,76 @@ import { type Simulator, startSimulator } from "../../simulator/start-simulator"
 import { projectRoot } from "../project-root";
 import { pulumiStack, type PulumiStack, type PulumiStackOptions } from "./pulumi-stack";
 import { describeVersions, factor, hazardsOf, type Scenario, workloadsOf } from "./scenario";
-import { describeEnding, type Ending, tellVerdict, watchHops } from "./outcome";
+import { describeSummary, type Summary, printVerdict, watchHops } from "./outcome";
 import type { RealTools } from "./real-tools";
 
-export interface RealStage {
+export interface RealRunOptions {
   readonly tools: Extract<RealTools, { kind: "found" }>;
-  readonly say: (text: string) => void;
-  /** For state, sandbox and backups. Default: `scratch/demo` of this repository, which git ignores. */
-  readonly folder?: string;
-  /** Receives the output of the engine. Default: it goes to our terminal, live. */
+  readonly print: (text: string) => void;
+  /** For state, simulator files and backups. Defaults to the git-ignored `scratch/demo`. */
+  readonly directory?: string;
+  /** Receives pulumi's output. By default it goes to the terminal. */
   readonly onOutput?: (text: string) => void;
 }
 
-/** Plays the story with the real engine and the real talosctl. Returns the exit code. */
-export async function tellWithRealTools(scenario: Scenario, stage: RealStage): Promise<number> {
-  const { tools, say, folder = join(projectRoot(), "scratch", "demo") } = stage;
-  const simulator = await openSimulator(scenario, folder);
+/** Runs the scenario with the real pulumi and talosctl. Returns the exit code. */
+export async function runWithRealTools(
+  scenario: Scenario,
+  options: RealRunOptions,
+): Promise<number> {
+  const { tools, print, directory = join(projectRoot(), "scratch", "demo") } = options;
+  const simulator = await openSimulator(scenario, directory);
   const hops = watchHops(simulator.sim);
   try {
-    say(
+    print(
       `A simulated cluster is up: ${describeNodes(scenario)}, ${describeVersions(scenario.from)}.`,
     );
-    say(`State, backups and logs lie in ${folder}.`);
-    const stack = openStack(scenario, simulator, { ...stage, folder });
-    await upgrade(scenario, { stack, simulator, say });
+    print(`State, backups and logs are stored in ${directory}.`);
+    const stack = openStack(scenario, simulator, { ...options, directory });
+    await upgrade(scenario, { stack, simulator, print });
     simulator.checker?.finish();
     const { sim } = simulator;
-    const ending = {
+    const summary = {
       sim,
       scenario,
       factor,
       hops: hops(),
-      backups: await listBackups(backupsIn(folder)),
+      backups: await listBackups(backupsIn(directory)),
     };
-    say(`\n${describeEnding(ending)}`);
-    const exitCode = tellVerdict(sim, scenario, say);
-    if (scenario.keep) await keepRunning(simulator, { stack, tools, say });
+    print(`\n${describeSummary(summary)}`);
+    const exitCode = printVerdict(sim, scenario, print);
+    if (scenario.keep) await keepRunning(simulator, { stack, tools, print });
     return exitCode;
   } finally {
     simulator.stop();
   }
 }
 
-/** The stack that upgrades the sandbox, in the same folder. */
+/** The stack that upgrades the simulated cluster. */
 export function openStack(
   scenario: Scenario,
   { mirrors }: Pick<Simulator, "mirrors">,
   {
     tools,
-    folder,
+    directory,
     onOutput,
     settings,
-  }: Pick<RealStage, "tools" | "onOutput"> & Pick<PulumiStackOptions, "folder" | "settings">,
+  }: Pick<RealRunOptions, "tools" | "onOutput"> &
+    Pick<PulumiStackOptions, "settings"> & { readonly directory: string },
 ): PulumiStack {
   return pulumiStack({
     ...tools,
     stack: "demo",
-    folder,
-    backups: backupsIn(folder),
+    folder: directory,
+    backups: backupsIn(directory),
     proof: scenario.proof,
     hazards: hazardsOf(scenario),
     variables: {
       PULUMI_TALOS_UPGRADE_MIRRORS: mirrors,
-      // The sandbox is faster than a real cluster, so the intervals between looks are shorter too.
+      // The simulator is faster than a real cluster, so poll more often.
       PULUMI_TALOS_UPGRADE_PACE: "0.1",
-      // The checkout may be in a temporary folder, where backups are otherwise refused. For the demo that is fine.
-      PULUMI_TALOS_UPGRADE_TEMPORARY_FOLDERS: join(folder, "tmp"),
+      // The checkout may be in a temporary directory, where backups are otherwise refused.
+      PULUMI_TALOS_UPGRADE_TEMPORARY_FOLDERS: join(directory, "tmp"),
       NO_PROXY: "127.0.0.1",
     },
     ...(onOutput && { onOutput }),
@@ -80,36 +84,38 @@ export function openStack(
   });
 }
 
-function backupsIn(folder: string): string {
-  return join(folder, "backups");
+function backupsIn(directory: string): string {
+  return join(directory, "backups");
 }
 
-interface Scene {
+interface DemoContext {
   readonly stack: PulumiStack;
   readonly simulator: Simulator;
-  readonly say: (text: string) => void;
+  readonly print: (text: string) => void;
 }
 
-async function upgrade(scenario: Scenario, { stack, simulator, say }: Scene): Promise<void> {
+async function upgrade(
+  scenario: Scenario,
+  { stack, simulator, print }: DemoContext,
+): Promise<void> {
   const show = async (...command: readonly string[]) => {
-    say(`\n$ pulumi ${command.join(" ")}`);
+    print(`\n$ pulumi ${command.join(" ")}`);
     await stack.show(...command);
   };
   await stack.create(simulator.talosconfig);
   await stack.set({ ...scenario.from });
-  say("\nThe stack adopts the cluster as it is:");
+  print("\nThe stack adopts the cluster as it is:");
   await show("up", "--yes", "--skip-preview", "--suppress-outputs");
   await stack.set({ ...scenario.to });
-  say(`\nThe stack's configuration now says ${describeVersions(scenario.to)}:`);
+  print(`\nThe stack's configuration now requests ${describeVersions(scenario.to)}:`);
   await show("preview", "--diff");
   await show("up", "--yes", "--skip-preview");
   await show("preview", "--expect-no-changes");
 }
 
-// Backups of earlier demos stay: we never delete one. The old state and the durations measured in the fast sandbox
-// go.
-async function clear(folder: string): Promise<void> {
-  const stored = await readdir(backupsIn(folder)).catch(() => []);
+// Removes the old state and the durations measured in the simulator. Backups of earlier demos are never deleted.
+async function clear(directory: string): Promise<void> {
+  const stored = await readdir(backupsIn(directory)).catch(() => []);
   const durations = stored.filter((name) => /^durations.*\.json$/.test(name));
   const old = [
     "state",
@@ -119,37 +125,37 @@ async function clear(folder: string): Promise<void> {
     ...durations.map((name) => join("backups", name)),
   ];
   for (const name of old) {
-    await rm(join(folder, name), { recursive: true, force: true });
+    await rm(join(directory, name), { recursive: true, force: true });
   }
-  await mkdir(folder, { recursive: true, mode: 0o700 });
+  await mkdir(directory, { recursive: true, mode: 0o700 });
 }
 
-/** Backups of earlier demos stay in the folder. Everything else is new. */
-export async function openSimulator(scenario: Scenario, folder: string): Promise<Simulator> {
-  await clear(folder);
+/** Resets the directory, except for the backups of earlier demos. */
+export async function openSimulator(scenario: Scenario, directory: string): Promise<Simulator> {
+  await clear(directory);
   const { controlPlanes, workers, from } = scenario;
   return startSimulator({
     sim: { ...from, controlPlanes, workers, workloads: workloadsOf(scenario) },
     factor,
     checker: {},
-    directory: join(folder, "sandbox"),
+    directory: join(directory, "sandbox"),
   });
 }
 
-/** The newest backups, according to their manifests. */
-async function listBackups(folder: string): Promise<Ending["backups"]> {
-  const names = await readdir(folder).catch(() => []);
+/** The latest backup, according to the manifests. */
+async function listBackups(directory: string): Promise<Summary["backups"]> {
+  const names = await readdir(directory).catch(() => []);
   const manifests = await Promise.all(
     names
       .filter((name) => name.endsWith(manifestEnding))
-      .map(async (name) => parseManifest(await readFile(join(folder, name), "utf8"))),
+      .map(async (name) => parseManifest(await readFile(join(directory, name), "utf8"))),
   );
   const [latest] = manifests
     .filter((manifest) => manifest !== undefined)
     .toSorted((left, right) => right.takenAt - left.takenAt);
   if (latest === undefined) return [];
   const { snapshot, proof } = latest;
-  return [{ path: join(folder, snapshot.name), size: snapshot.size, proof }];
+  return [{ path: join(directory, snapshot.name), size: snapshot.size, proof }];
 }
 
 function describeNodes({ controlPlanes, workers }: Scenario): string {
@@ -159,7 +165,7 @@ function describeNodes({ controlPlanes, workers }: Scenario): string {
 
 async function keepRunning(
   { talosconfigPath, kubeconfigPath, sim }: Simulator,
-  { stack, tools, say }: RealStage & { readonly stack: PulumiStack },
+  { stack, tools, print }: RealRunOptions & { readonly stack: PulumiStack },
 ): Promise<void> {
   const exported = {
     ...stack.environment,
@@ -170,11 +176,11 @@ async function keepRunning(
     .filter(([name]) => name !== "PATH")
     .map(([name, value]) => `  export ${name}='${value}'`);
   const address = [...sim.nodes.values()][0]?.address ?? "";
-  say(
-    `\nThe cluster stays up until Ctrl-C. In another terminal, in this folder:\n\n${lines.join("\n")}`,
+  print(
+    `\nThe cluster stays up until Ctrl-C. In another terminal, in this directory:\n\n${lines.join("\n")}`,
   );
-  say(`  ${tools.talosctl} -n ${address} health`);
+  print(`  ${tools.talosctl} -n ${address} health`);
   const pulumi = join(tools.pulumiDirectory, "pulumi");
-  say(`  ${pulumi} preview --diff --stack demo --config-file ${stack.configFile}`);
+  print(`  ${pulumi} preview --diff --stack demo --config-file ${stack.configFile}`);
   await once(process, "SIGINT");
 }

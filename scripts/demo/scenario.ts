@@ -17,23 +17,23 @@ interface Versions {
 
 const scenarioNames = ["upgrade", "storage", "rehearse"] as const;
 
-/** What the demo plays: a cluster, its versions and the requested ones. */
+/** A demo scenario: a cluster, its current versions and the target versions. */
 export interface Scenario {
   readonly name: (typeof scenarioNames)[number];
   readonly controlPlanes: number;
   readonly workers: number;
   readonly from: Versions;
   readonly to: Versions;
-  /** Level of proof for the backup before anything changes. */
+  /** Verification level of the pre-upgrade backup. */
   readonly proof: ProofLevel;
-  /** Leave the sandbox running at the end. */
+  /** Keep the simulator running at the end. */
   readonly keep: boolean;
 }
 
 export const usage =
-  "npm run demo -- [--story upgrade|storage|rehearse] [--from 1.12.0/1.34.1] [--to 1.13.0/1.35.1] [--nodes 3+2] [--proof read] [--keep]";
+  "npm run demo -- [--scenario upgrade|storage|rehearse] [--from 1.12.0/1.34.1] [--to 1.13.0/1.35.1] [--nodes 3+2] [--proof read] [--keep]";
 
-/** Reads the command line. @throws Error that names the wrong argument, or why the story cannot be played. */
+/** Parses the command line. Throws if an argument is invalid or the scenario cannot be run. */
 export function parseScenario(commandLine: readonly string[]): Scenario {
   const { values } = parseArgs({
     args: [...commandLine],
@@ -57,20 +57,21 @@ export function parseScenario(commandLine: readonly string[]): Scenario {
   };
   const refusals = refusalsOf(scenario);
   if (refusals.length === 0) return scenario;
-  const way = `--from ${values.from} --to ${values.to} --nodes ${values.nodes}`;
-  throw new Error(`${way}: ${refusals.join("\n")}`);
+  const flags = `--from ${values.from} --to ${values.to} --nodes ${values.nodes}`;
+  throw new Error(`${flags}: ${refusals.join("\n")}`);
 }
 
 function parseName(text: string): Scenario["name"] {
   const name = scenarioNames.find((each) => each === text);
-  if (name === undefined) throw new Error(`--story ${text}: write ${scenarioNames.join(" or ")}.`);
+  if (name === undefined)
+    throw new Error(`--scenario ${text}: expected ${scenarioNames.join(" or ")}.`);
   return name;
 }
 
 function parseNodes(text: string): Pick<Scenario, "controlPlanes" | "workers"> {
   const match = /^([1-9])(?:\+(\d{1,2}))?$/.exec(text);
   if (match === null) {
-    throw new Error(`--nodes ${text}: write control-plane nodes and workers, such as 3+2.`);
+    throw new Error(`--nodes ${text}: expected control-plane nodes and workers, such as 3+2.`);
   }
   return { controlPlanes: Number(match[1]), workers: Number(match[2] ?? 0) };
 }
@@ -80,10 +81,10 @@ function parseVersions(name: string, text: string): Versions {
   const talosVersion = parseVersion(talos);
   const kubernetesVersion = parseVersion(kubernetes);
   if (talosVersion === undefined || kubernetesVersion === undefined || rest.length > 0) {
-    throw new Error(`--${name} ${text}: write Talos/Kubernetes, such as 1.13.0/1.35.1.`);
+    throw new Error(`--${name} ${text}: expected Talos/Kubernetes, such as 1.13.0/1.35.1.`);
   }
   if (!talosReleases().includes(talosVersion)) {
-    throw new Error(`--${name} ${text}: the sandbox has no Talos ${talosVersion}.`);
+    throw new Error(`--${name} ${text}: the simulator does not have Talos ${talosVersion}.`);
   }
   return { talosVersion, kubernetesVersion };
 }
@@ -91,24 +92,26 @@ function parseVersions(name: string, text: string): Versions {
 function parseProof(text: string): ProofLevel {
   const proof = proofLevels.find((level) => level === text);
   if (proof === undefined) {
-    throw new Error(`--proof ${text}: write ${proofLevels.join(", ")}.`);
+    throw new Error(`--proof ${text}: expected one of ${proofLevels.join(", ")}.`);
   }
   return proof;
 }
 
-/** Why a story cannot be played. Empty: it can. */
+/** Reasons why the scenario cannot be run, if any. */
 function refusalsOf(scenario: Scenario): readonly string[] {
-  const way = wayOf(scenario);
-  if (way.kind === "refused") return way.refusals.map(({ message }) => message);
-  const isLegacy = way.hops.some(({ kind, from }) => kind === "talos" && !isAtLeastMinor(from, 13));
+  const path = upgradePath(scenario);
+  if (path.kind === "refused") return path.refusals.map(({ message }) => message);
+  const isLegacy = path.hops.some(
+    ({ kind, from }) => kind === "talos" && !isAtLeastMinor(from, 13),
+  );
   if (scenario.controlPlanes !== 2 || !isLegacy) return [];
-  // v1.14.0-rc.1 internal/pkg/etcd/etcd.go ValidateForUpgrade, which nodes before 1.13 ask.
-  return ["Talos before 1.13 upgrades no control-plane node of exactly two: take 1 or 3."];
+  // v1.14.0-rc.1 internal/pkg/etcd/etcd.go ValidateForUpgrade, which nodes before 1.13 call.
+  return ["Talos before 1.13 cannot upgrade a control plane of exactly two nodes: use 1 or 3."];
 }
 
-/** The hazards that the stack must allow for this story. */
+/** The hazards that the stack must allow for this scenario. */
 export function hazardsOf(scenario: Scenario): readonly string[] {
-  const { hops } = wayOf(scenario);
+  const { hops } = upgradePath(scenario);
   const isSmall = scenario.controlPlanes < 3 && hops.some(({ kind }) => kind === "talos");
   return allowed.filter((hazard) =>
     hazard === "control-plane-downtime"
@@ -117,11 +120,10 @@ export function hazardsOf(scenario: Scenario): readonly string[] {
   );
 }
 
-/** Hazards of a small control plane, which the demo allows by itself. It never downgrades or skips a minor. */
+/** Hazards of a small control plane, which the demo allows automatically. It never downgrades or skips a minor. */
 const allowed = ["control-plane-downtime", "etcd-minor-crossing"] as const;
 
-/** The hops of a story, or why there is no path. */
-function wayOf(scenario: Scenario): Path {
+function upgradePath(scenario: Scenario): Path {
   const { controlPlanes, workers, from, to } = scenario;
   const node = (role: Role): PathNode => ({
     role,
@@ -144,7 +146,7 @@ function wayOf(scenario: Scenario): Path {
   return findPath(request, builtInMatrix);
 }
 
-/** If there are enough workers for their pods to move during an upgrade: one with a budget, to rehearse also one that pauses. */
+/** If pods can move between workers: one workload with a PDB and, for `rehearse`, a single replica that has downtime. */
 export function workloadsOf({ name, workers }: Scenario): readonly WorkloadOptions[] {
   if (workers < 2) return [];
   const web = { namespace: "default", name: "web", replicas: workers + 1, minAvailable: workers };
@@ -157,5 +159,5 @@ export function describeVersions({ talosVersion, kubernetesVersion }: Versions):
   return `Talos ${talosVersion}, Kubernetes ${kubernetesVersion}`;
 }
 
-/** Real time per world time: a boot of a minute takes 1.2 s. */
+/** Real time per unit of simulated time: a one-minute boot takes 1.2 s. */
 export const factor = 0.02;

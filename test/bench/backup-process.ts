@@ -13,7 +13,7 @@ import { buildSnapshot } from "../support/snapshot-builder";
 export interface BackupTask {
   /** An existing snapshot, so that the time of talosctl is not measured. */
   readonly snapshotPath: string;
-  /** An empty folder on the same disk as the snapshot. */
+  /** An empty directory on the same disk as the snapshot. */
   readonly directory: string;
   readonly store: StoreSetting;
   /** Empty: not encrypted. */
@@ -27,16 +27,16 @@ export interface MeasuredBackup {
   readonly peakBytes: number;
 }
 
-/** Proves a snapshot, encrypts it if asked, stores it and reads it back. */
+/** Verifies a snapshot, optionally encrypts it, stores it and reads it back. */
 async function main(): Promise<void> {
   const task = JSON.parse(process.argv[2] ?? "") as BackupTask;
   const started = performance.now();
   await takeBackup(portsFor(task), optionsFor(task));
-  const told: MeasuredBackup = {
+  const measured: MeasuredBackup = {
     milliseconds: performance.now() - started,
     peakBytes: process.resourceUsage().maxRSS * 1024,
   };
-  process.stdout.write(JSON.stringify(told));
+  process.stdout.write(JSON.stringify(measured));
 }
 
 function portsFor({ snapshotPath }: BackupTask): BackupPorts {
@@ -57,7 +57,7 @@ function portsFor({ snapshotPath }: BackupTask): BackupPorts {
 }
 
 function optionsFor({ directory, store, recipients }: BackupTask): BackupOptions {
-  const unasked = () => Promise.reject(new Error("nothing is restored or counted"));
+  const unused = () => Promise.reject(new Error("nothing is restored or counted"));
   return {
     subject: backupSubjectOf(buildSnapshot()),
     directory: join(directory, "taken"),
@@ -70,8 +70,8 @@ function optionsFor({ directory, store, recipients }: BackupTask): BackupOptions
       encryption: recipients.length === 0 ? undefined : { recipients, passphrasePath: undefined },
     },
     tool: "bench",
-    restorations: { assertReady: unasked, restore: unasked },
-    countObjects: unasked,
+    restorations: { assertReady: unused, restore: unused },
+    countObjects: unused,
   };
 }
 

@@ -9,14 +9,14 @@ import {
   type TalosAccess,
 } from "../../provider/adapters/talos/talosconfig";
 
-/** Calls made with the gRPC library alone: no look at a cluster can be faster. */
+/** Calls made with the gRPC library alone: the lower bound for observing a cluster. */
 export interface MeasuredCalls {
   readonly milliseconds: number;
-  /** Processor time of one call. */
+  /** CPU time of one call. */
   readonly processorMs: number;
 }
 
-/** Calls `Version`, which has the smallest answer, on the nodes in turn. Prints the fastest of `repeats` rounds. */
+/** Calls `Version`, which has the smallest response, on the nodes in turn. Prints the fastest of `repeats` rounds. */
 async function main(): Promise<void> {
   const [talosconfig = "", calls = "0", inFlight = "1", repeats = "1", ...nodes] =
     process.argv.slice(2);
@@ -25,18 +25,18 @@ async function main(): Promise<void> {
   if (endpoint === undefined) throw new Error("The talosconfig has no endpoint.");
   const client = open(access, endpoint);
   const machine = callsOf(client, MachineService);
-  const ask = (node: string): Promise<VersionResponse> => {
+  const call = (node: string): Promise<VersionResponse> => {
     const metadata = new Metadata();
     metadata.set("node", node);
     return machine.version({}, metadata);
   };
   const [first = ""] = nodes;
-  await ask(first);
+  await call(first);
   const measured: MeasuredCalls[] = [];
   while (measured.length < Number(repeats)) {
     measured.push(
       await measure(Number(calls), Number(inFlight), (at) =>
-        ask(nodes[at % nodes.length] ?? first),
+        call(nodes[at % nodes.length] ?? first),
       ),
     );
   }
@@ -56,7 +56,7 @@ function open(access: TalosAccess, endpoint: Endpoint): Client {
     Buffer.from(text),
   );
   const secure = credentials.createSsl(ca, key, certificate, {
-    // The certificate names no address. This process only contacts the sandbox of the benchmark.
+    // The certificate contains no address. This process only contacts the benchmark's simulator.
     checkServerIdentity: () => undefined,
   });
   return new Client(`dns:${addressOf(endpoint)}`, secure, {
@@ -68,13 +68,13 @@ function open(access: TalosAccess, endpoint: Endpoint): Client {
 async function measure(
   calls: number,
   inFlight: number,
-  ask: (at: number) => Promise<unknown>,
+  call: (at: number) => Promise<unknown>,
 ): Promise<MeasuredCalls> {
   const used = process.cpuUsage();
   const started = performance.now();
-  let begun = 0;
+  let sent = 0;
   const lane = async (): Promise<void> => {
-    while (begun < calls) await ask((begun += 1));
+    while (sent < calls) await call((sent += 1));
   };
   await Promise.all(Array.from({ length: inFlight }, lane));
   const milliseconds = performance.now() - started;

@@ -1,6 +1,6 @@
 import { parseArgs } from "node:util";
 import { measureBackups } from "./measure-backups";
-import { measureChecks, measureLooks } from "./measure-observations";
+import { measureChecks, measureObservations } from "./measure-observations";
 import { measureLoading } from "./measure-loading";
 import { measurePlanning } from "./measure-planning";
 import { measurePreviews } from "./measure-previews";
@@ -18,7 +18,7 @@ interface BenchOptions {
 const measurements = {
   planning: measurePlanning,
   loading: measureLoading,
-  looks: measureLooks,
+  looks: measureObservations,
   checks: measureChecks,
   preview: measurePreviews,
   simulation: measureSimulation,
@@ -27,7 +27,7 @@ const measurements = {
   backups: measureBackups,
 } satisfies Record<string, (options: BenchOptions) => Promise<readonly Table[]>>;
 
-/** Left out by default: rolls take almost half an hour, backups 10 GiB of disk. */
+/** Skipped by default: `rolls` takes almost half an hour, and `backups` needs 10 GiB of disk. */
 const onlyByName: readonly string[] = ["rolls", "backups"];
 
 /**
@@ -41,10 +41,10 @@ async function main(): Promise<void> {
       "backup-mib": { type: "string", default: "2048" },
     },
   });
-  const strangers = (values.only ?? []).filter((name) => !(name in measurements));
-  if (strangers.length > 0) {
+  const unknown = (values.only ?? []).filter((name) => !(name in measurements));
+  if (unknown.length > 0) {
     const known = Object.keys(measurements).join(", ");
-    throw new Error(`--only ${strangers.join(", ")}: choose of ${known}.`);
+    throw new Error(`--only ${unknown.join(", ")}: expected one of ${known}.`);
   }
   const chosen = Object.entries(measurements).filter(
     ([name]) => values.only?.includes(name) ?? !onlyByName.includes(name),

@@ -12,20 +12,20 @@ import type { Table } from "./table";
 
 const rounds = 3;
 const megabyte = 1_000_000;
-const leastThroughput = 0.7;
-const mostMemory = 150;
+const minThroughput = 0.7;
+const maxMemoryMb = 150;
 
-/** Copies the file to the place of the backup, for comparison. Returns milliseconds. */
-interface Copying {
+/** The baseline: copies the file to the backup's destination. Returns milliseconds. */
+interface Baseline {
   readonly program: string;
-  readonly copy: (path: string, folder: string) => Promise<number>;
+  readonly copy: (path: string, workDirectory: string) => Promise<number>;
 }
 
-/** A way to store a backup. */
-interface Keeping {
+/** A store and encryption setting to measure. */
+interface BackupCase {
   readonly name: string;
-  readonly copying: Copying;
-  readonly task: (folder: string) => Pick<BackupTask, "store" | "recipients">;
+  readonly baseline: Baseline;
+  readonly task: (workDirectory: string) => Pick<BackupTask, "store" | "recipients">;
   readonly environment?: NodeJS.ProcessEnv;
 }
 
@@ -33,7 +33,7 @@ interface Keeping {
 type Rounds = ReadonlyMap<string, readonly number[]>;
 
 /**
- * Compares backups (proven, stored and read back) with `sha256sum` and a plain copy to the same place. The
+ * Compares backups (verified, stored and read back) with `sha256sum` and a plain copy to the same destination. The
  * fastest round counts.
  */
 export async function measureBackups({
@@ -41,36 +41,36 @@ export async function measureBackups({
 }: {
   readonly backupMebibytes: number;
 }): Promise<readonly Table[]> {
-  const folder = await mkdtemp(join(tmpdir(), "talos-upgrade-bench-"));
+  const workDirectory = await mkdtemp(join(tmpdir(), "talos-upgrade-bench-"));
   const server = await startS3Server(await storeDirectory(backupMebibytes));
   try {
-    const path = join(folder, "snapshot");
+    const path = join(workDirectory, "snapshot");
     await writeSnapshotFile(path, backupMebibytes);
-    const keepings = await allKeepings(server);
-    const copyings = [...new Set(keepings.map(({ copying }) => copying))];
+    const cases = await allCases(server);
+    const copiers = [...new Set(cases.map(({ baseline }) => baseline))];
     const copied = new Map<string, number[]>();
-    const kept = new Map<string, MeasuredBackup[]>();
+    const results = new Map<string, MeasuredBackup[]>();
     for (let round = 0; round < rounds; round += 1) {
       const { milliseconds: sum } = await runProgram("sha256sum", [path]);
-      for (const { program, copy } of copyings) {
-        const both = sum + (await copy(path, folder));
+      for (const { program, copy } of copiers) {
+        const both = sum + (await copy(path, workDirectory));
         copied.set(program, [...(copied.get(program) ?? []), both]);
       }
-      for (const keeping of keepings) {
-        const measured = await keep(keeping, path, folder);
-        kept.set(keeping.name, [...(kept.get(keeping.name) ?? []), measured]);
+      for (const backupCase of cases) {
+        const measured = await runBackup(backupCase, path, workDirectory);
+        results.set(backupCase.name, [...(results.get(backupCase.name) ?? []), measured]);
       }
     }
-    return [tableOf(backupMebibytes, { keepings, copied, kept })];
+    return [tableOf(backupMebibytes, { cases, copied, results })];
   } finally {
     await server.close();
-    await rm(folder, { recursive: true, force: true });
+    await rm(workDirectory, { recursive: true, force: true });
   }
 }
 
 /**
  * In memory if there is room: a real S3 server is another machine and does not slow down our disk. It needs
- * twice the space while it joins the parts.
+ * twice the space while it assembles a multipart upload.
  */
 async function storeDirectory(backupMebibytes: number): Promise<string> {
   const inMemory = "/dev/shm";
@@ -83,46 +83,49 @@ async function storeDirectory(backupMebibytes: number): Promise<string> {
   }
 }
 
-async function allKeepings(server: S3Server): Promise<readonly Keeping[]> {
+async function allCases(server: S3Server): Promise<readonly BackupCase[]> {
   const { generateX25519Identity, identityToRecipient } = await import("age-encryption");
   const recipient = await identityToRecipient(await generateX25519Identity());
-  const inFolder = (folder: string) =>
-    ({ kind: "folder", directory: join(folder, "kept") }) as const;
-  const copying = { program: "cp", copy: copyInFolder };
+  const inDirectory = (workDirectory: string) =>
+    ({ kind: "folder", directory: join(workDirectory, "kept") }) as const;
+  const baseline = { program: "cp", copy: copyToDirectory };
   return [
     {
-      name: "in a folder",
-      copying,
-      task: (folder) => ({ store: inFolder(folder), recipients: [] }),
+      name: "in a directory",
+      baseline,
+      task: (workDirectory) => ({ store: inDirectory(workDirectory), recipients: [] }),
     },
     {
-      name: "in a folder, encrypted",
-      copying,
-      task: (folder) => ({ store: inFolder(folder), recipients: [recipient] }),
+      name: "in a directory, encrypted",
+      baseline,
+      task: (workDirectory) => ({ store: inDirectory(workDirectory), recipients: [recipient] }),
     },
     ...(await inS3(server, recipient)),
   ];
 }
 
 /** Each round has its own prefix. Its objects are deleted with the server. */
-async function inS3(server: S3Server, recipient: string): Promise<readonly Keeping[]> {
+async function inS3(server: S3Server, recipient: string): Promise<readonly BackupCase[]> {
   const setting = await server.newBucket();
   const { accessKeyId, secretAccessKey } = server.credentials;
-  const copying = { program: "curl", copy: copyIntoBucket(server, setting) };
+  const baseline = { program: "curl", copy: copyIntoBucket(server, setting) };
   const environment = { AWS_ACCESS_KEY_ID: accessKeyId, AWS_SECRET_ACCESS_KEY: secretAccessKey };
-  const keeping = (name: string, recipients: readonly string[]): Keeping => ({
+  const backupCase = (name: string, recipients: readonly string[]): BackupCase => ({
     name,
-    copying,
-    task: (folder) => ({ store: { ...setting, prefix: basename(folder) }, recipients }),
+    baseline,
+    task: (workDirectory) => ({
+      store: { ...setting, prefix: basename(workDirectory) },
+      recipients,
+    }),
     environment,
   });
-  return [keeping("in S3 on this machine", []), keeping("in S3, encrypted", [recipient])];
+  return [backupCase("in S3 on this machine", []), backupCase("in S3, encrypted", [recipient])];
 }
 
-async function copyInFolder(path: string, folder: string): Promise<number> {
-  const copy = join(folder, "copy");
+async function copyToDirectory(path: string, workDirectory: string): Promise<number> {
+  const copy = join(workDirectory, "copy");
   const { milliseconds } = await runProgram("cp", [path, copy]);
-  await settle(copy);
+  await flushAndRemove(copy);
   return milliseconds;
 }
 
@@ -130,9 +133,9 @@ async function copyInFolder(path: string, folder: string): Promise<number> {
 function copyIntoBucket(
   { credentials, client }: S3Server,
   { endpoint, bucket, region }: S3Setting,
-): Copying["copy"] {
-  return async (path, folder) => {
-    const settings = join(folder, "curl-settings");
+): Baseline["copy"] {
+  return async (path, workDirectory) => {
+    const settings = join(workDirectory, "curl-settings");
     const lines = [
       `user = "${credentials.accessKeyId}:${credentials.secretAccessKey}"`,
       `aws-sigv4 = "aws:amz:${region ?? ""}:s3"`,
@@ -140,28 +143,28 @@ function copyIntoBucket(
       `noproxy = "*"`,
     ];
     await writeFile(settings, lines.join("\n"), { mode: 0o600 });
-    const place = `${endpoint ?? ""}/${bucket}/copy`;
+    const url = `${endpoint ?? ""}/${bucket}/copy`;
     const argv = ["--config", settings, "--silent", "--show-error", "--fail"];
-    const { milliseconds } = await runProgram("curl", [...argv, "--upload-file", path, place]);
+    const { milliseconds } = await runProgram("curl", [...argv, "--upload-file", path, url]);
     await client.send(new DeleteObjectCommand({ Bucket: bucket, Key: "copy" }));
     return milliseconds;
   };
 }
 
 /** Flushes the disk, so that one round does not slow down the next. */
-async function settle(path: string): Promise<void> {
+async function flushAndRemove(path: string): Promise<void> {
   const file = await open(path, "r");
   await file.sync();
   await file.close();
   await rm(path);
 }
 
-async function keep(
-  { task, environment }: Keeping,
+async function runBackup(
+  { task, environment }: BackupCase,
   path: string,
-  folder: string,
+  workDirectory: string,
 ): Promise<MeasuredBackup> {
-  const directory = await mkdtemp(join(folder, "backup-"));
+  const directory = await mkdtemp(join(workDirectory, "backup-"));
   const wanted: BackupTask = { snapshotPath: path, directory, ...task(directory) };
   const program = join(__dirname, "backup-process.js");
   const argv = [program, JSON.stringify(wanted)];
@@ -173,26 +176,26 @@ async function keep(
 function tableOf(
   mebibytes: number,
   measured: {
-    readonly keepings: readonly Keeping[];
+    readonly cases: readonly BackupCase[];
     readonly copied: Rounds;
-    readonly kept: ReadonlyMap<string, readonly MeasuredBackup[]>;
+    readonly results: ReadonlyMap<string, readonly MeasuredBackup[]>;
   },
 ): Table {
-  const { keepings, copied, kept } = measured;
+  const { cases, copied, results } = measured;
   const timeAndRate = (ms: number): readonly string[] => [
     `${(ms / 1_000).toFixed(1)} s`,
     `${((mebibytes * 1_000) / ms).toFixed(0)} MiB/s`,
   ];
   const fastestCopy = (program: string): number => Math.min(...(copied.get(program) ?? []));
-  const rows = keepings.map(({ name, copying: { program } }) => {
-    const runs = kept.get(name) ?? [];
+  const rows = cases.map(({ name, baseline: { program } }) => {
+    const runs = results.get(name) ?? [];
     const fastest = Math.min(...runs.map(({ milliseconds }) => milliseconds));
     const peak = Math.max(...runs.map(({ peakBytes }) => peakBytes)) / megabyte;
     return [
-      `proven, kept and read back ${name}`,
+      `verified, stored and read back ${name}`,
       ...timeAndRate(fastest),
-      `${(fastestCopy(program) / fastest).toFixed(2)}× ${program} (≥ ${leastThroughput}×)`,
-      `${peak.toFixed(0)} MB (< ${mostMemory} MB)`,
+      `${(fastestCopy(program) / fastest).toFixed(2)}× ${program} (≥ ${minThroughput}×)`,
+      `${peak.toFixed(0)} MB (< ${maxMemoryMb} MB)`,
     ];
   });
   const baselines = [...copied.keys()].map((program) => [
@@ -206,7 +209,7 @@ function tableOf(
   };
 }
 
-const pieceBytes = 1_048_576;
+const chunkBytes = 1_048_576;
 
 /** Writes an etcd snapshot of about this size: a small database, unused pages, and the checksum. */
 async function writeSnapshotFile(path: string, mebibytes: number): Promise<void> {
@@ -218,9 +221,9 @@ async function writeSnapshotFile(path: string, mebibytes: number): Promise<void>
       await file.write(bytes);
     };
     await write(buildEtcdDatabase(50));
-    const piece = Buffer.alloc(pieceBytes);
+    const chunk = Buffer.alloc(chunkBytes);
     for (let written = 0; written < mebibytes; written += 1) {
-      await write(randomFillSync(piece));
+      await write(randomFillSync(chunk));
     }
     await file.write(hash.digest());
     await file.sync();

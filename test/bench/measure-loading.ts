@@ -33,7 +33,7 @@ export async function measureLoading(): Promise<readonly Table[]> {
     beyond((loaded) => loaded.processorMs),
   ]);
   const title = `Loading what a preview needs, fastest of ${String(repeats)} (≤ ${String(limitMs)} ms beyond @pulumi/pulumi)`;
-  return [{ title, columns: ["module", "time", "processor"], rows }];
+  return [{ title, columns: ["module", "time", "CPU time"], rows }];
 }
 
 async function loadOnce(): Promise<LoadedModule[]> {

@@ -4,24 +4,24 @@ import { kubernetesApi } from "../../provider/adapters/kubernetes/kubernetes-api
 import { systemClock } from "../../provider/adapters/system/clock";
 import { findTalosctl } from "../../scripts/find-tools";
 import type { MeasuredCalls } from "./bare-calls-process";
-import type { MeasuredLook, MeasuredLooks } from "./observation-process";
+import type { MeasuredObservation, MeasuredObservations } from "./observation-process";
 import { runProgram, type SimulatorProcess, startSimulatorProcess } from "./programs";
 import { milliseconds, ratio, type Table } from "./table";
 
 const sizes = [5, 50, 500];
-/** Delay of every answer of the sandbox, in milliseconds. */
+/** Delay of every simulator response. */
 const latencyMs = 20;
 /** Requests that the provider sends in parallel. */
 const inFlight = 32;
-/** Looks in one process. The fastest counts, because other programs only ever slow one down. */
-const looksEach = 3;
+/** Observations per process. The fastest counts, because other load can only slow one down. */
+const repeats = 3;
 
-/** Compares the look of a preview with the commands of an administrator, on clusters of several sizes. */
-export async function measureLooks(): Promise<readonly Table[]> {
+/** Compares a preview's observation with the equivalent manual commands, on clusters of several sizes. */
+export async function measureObservations(): Promise<readonly Table[]> {
   const measured: MeasuredSize[] = [];
   for (const nodes of sizes) measured.push(await measureSize(nodes));
   return [
-    lookTable(measured),
+    observationTable(measured),
     callsTable(measured),
     latencyTable(measured),
     commandTable(measured),
@@ -30,7 +30,7 @@ export async function measureLooks(): Promise<readonly Table[]> {
 
 interface MeasuredSize {
   readonly startedIn: number;
-  readonly look: MeasuredLook;
+  readonly observation: MeasuredObservation;
   readonly peakBytes: number;
   readonly commands: MeasuredCommands;
   /** The same number of calls, made with the gRPC library alone. */
@@ -49,25 +49,26 @@ async function measureSize(nodes: number): Promise<MeasuredSize> {
     const talosctl = await findTalosctl("1.13.0");
     const commands = await measureCommands(simulator, talosctl);
     const { talosconfigPath, control } = simulator;
-    const argv = [lookProgram, talosconfigPath, control, String(looksEach)];
+    const argv = [observationProgram, talosconfigPath, control, String(repeats)];
     const environment = { ...simulator.environment, PULUMI_TALOS_UPGRADE_TALOSCTL: talosctl };
     const { stdout } = await runProgram(process.execPath, argv, environment);
-    const { looks, peakBytes } = JSON.parse(stdout) as MeasuredLooks;
-    const [look] = looks.toSorted(
-      (left, right) => left.whole.milliseconds - right.whole.milliseconds,
+    const { observations, peakBytes } = JSON.parse(stdout) as MeasuredObservations;
+    const [observation] = observations.toSorted(
+      (left, right) => left.total.milliseconds - right.total.milliseconds,
     );
-    if (look?.nodes !== nodes) throw new Error(`Not all of ${String(nodes)} nodes were read.`);
-    const bare = await measureBareCalls(simulator, look.whole.calls);
-    return { startedIn: simulator.startedIn, look, peakBytes, commands, bare };
+    if (observation?.nodes !== nodes)
+      throw new Error(`Not all of ${String(nodes)} nodes were read.`);
+    const bare = await measureBareCalls(simulator, observation.total.calls);
+    return { startedIn: simulator.startedIn, observation, peakBytes, commands, bare };
   } finally {
     await simulator.stop();
   }
 }
 
-/** Nodes of one talosctl command. The sandbox, a Node.js HTTP/2 server, accepts at most 128 header lines. */
+/** Nodes per talosctl command. The simulator, a Node.js HTTP/2 server, accepts at most 128 header lines. */
 const nodesAtOnce = 100;
 
-const lookProgram = join(__dirname, "observation-process.js");
+const observationProgram = join(__dirname, "observation-process.js");
 
 const bareProgram = join(__dirname, "bare-calls-process.js");
 
@@ -76,7 +77,7 @@ async function measureBareCalls(
   calls: number,
 ): Promise<MeasuredCalls> {
   const { nodes } = await simulator.state();
-  const counts = [calls, inFlight, looksEach].map(String);
+  const counts = [calls, inFlight, repeats].map(String);
   const addresses = nodes.map(({ address }) => address);
   const argv = [bareProgram, simulator.talosconfigPath, ...counts, ...addresses];
   return JSON.parse((await runProgram(process.execPath, argv)).stdout) as MeasuredCalls;
@@ -104,26 +105,26 @@ async function measureCommands(
   return { version, health, listNodes: performance.now() - started };
 }
 
-function lookTable(measured: readonly MeasuredSize[]): Table {
+function observationTable(measured: readonly MeasuredSize[]): Table {
   return {
-    title: `A look as a preview takes it, fastest of ${String(looksEach)} (answers held back for ${String(latencyMs)} ms)`,
+    title: `Observation in a preview, fastest of ${String(repeats)} (response latency ${String(latencyMs)} ms)`,
     columns: [
       "nodes",
       "observe",
       "plan",
-      "rehearse",
-      "processor",
+      "preflight",
+      "CPU time",
       "findings",
       "peak memory",
-      "sandbox started in",
+      "simulator startup",
     ],
-    rows: measured.map(({ look, peakBytes, startedIn }) => [
-      String(look.nodes),
-      milliseconds(look.observe.milliseconds),
-      milliseconds(look.planMs),
-      milliseconds(look.rehearse.milliseconds),
-      milliseconds(look.processorMs),
-      String(look.findings),
+    rows: measured.map(({ observation, peakBytes, startedIn }) => [
+      String(observation.nodes),
+      milliseconds(observation.observe.milliseconds),
+      milliseconds(observation.planMs),
+      milliseconds(observation.preflight.milliseconds),
+      milliseconds(observation.processorMs),
+      String(observation.findings),
       `${(peakBytes / 1024 / 1024).toFixed(0)} MiB`,
       milliseconds(startedIn),
     ]),
@@ -133,19 +134,19 @@ function lookTable(measured: readonly MeasuredSize[]): Table {
 /** Calls that grow with the number of nodes, and calls that do not. */
 function callsTable(measured: readonly MeasuredSize[]): Table {
   return {
-    title: "Calls of a look: of nodes, and of the cluster (observe + rehearse)",
-    columns: ["nodes", "calls", "of nodes", "each", "most of one node", "of the cluster"],
-    rows: measured.map(({ look }) => {
-      const { observe, rehearse, whole } = look;
-      const { calls } = whole;
-      const ofNodes = calls - observe.callsOfCluster - rehearse.callsOfCluster;
+    title: "Calls per observation, to nodes and cluster-wide (observe + preflight)",
+    columns: ["nodes", "calls", "to nodes", "per node", "max per node", "cluster-wide"],
+    rows: measured.map(({ observation }) => {
+      const { observe, preflight, total } = observation;
+      const { calls } = total;
+      const ofNodes = calls - observe.callsOfCluster - preflight.callsOfCluster;
       return [
-        String(look.nodes),
+        String(observation.nodes),
         String(calls),
         String(ofNodes),
-        `${(ofNodes / look.nodes).toFixed(1)} (≤ 8)`,
-        `${String(whole.mostPerNode)} (≤ 8)`,
-        `${String(observe.callsOfCluster)} + ${String(rehearse.callsOfCluster)}`,
+        `${(ofNodes / observation.nodes).toFixed(1)} (≤ 8)`,
+        `${String(total.mostPerNode)} (≤ 8)`,
+        `${String(observe.callsOfCluster)} + ${String(preflight.callsOfCluster)}`,
       ];
     }),
   };
@@ -159,20 +160,20 @@ function latencyTable(measured: readonly MeasuredSize[]): Table {
     columns: [
       "nodes",
       "observe",
-      "rehearse",
-      "whole look",
-      "as many calls of bare grpc-js",
-      "processor each",
+      "preflight",
+      "total",
+      "same calls with bare grpc-js",
+      "CPU per call",
     ],
-    rows: measured.map(({ look, bare }) => {
-      const { observe, rehearse } = look;
-      const limit = look.nodes >= 500 ? 1.3 : undefined;
+    rows: measured.map(({ observation, bare }) => {
+      const { observe, preflight } = observation;
+      const limit = observation.nodes >= 500 ? 1.3 : undefined;
       return [
-        String(look.nodes),
+        String(observation.nodes),
         ratio(observe.milliseconds, ideal(observe.calls)),
-        ratio(rehearse.milliseconds, ideal(rehearse.calls)),
-        ratio(look.whole.milliseconds, ideal(look.whole.calls), limit),
-        ratio(bare.milliseconds, ideal(look.whole.calls)),
+        ratio(preflight.milliseconds, ideal(preflight.calls)),
+        ratio(observation.total.milliseconds, ideal(observation.total.calls), limit),
+        ratio(bare.milliseconds, ideal(observation.total.calls)),
         `${bare.processorMs.toFixed(2)} ms`,
       ];
     }),
@@ -181,7 +182,7 @@ function latencyTable(measured: readonly MeasuredSize[]): Table {
 
 function commandTable(measured: readonly MeasuredSize[]): Table {
   return {
-    title: "The same clusters asked by hand, one command after the other",
+    title: "The same clusters queried with sequential manual commands",
     columns: [
       "nodes",
       "talosctl version",
@@ -189,19 +190,19 @@ function commandTable(measured: readonly MeasuredSize[]): Table {
       "LIST nodes",
       "sum",
       "observe ÷ sum",
-      "whole look ÷ sum",
+      "total ÷ sum",
     ],
-    rows: measured.map(({ look, commands }) => {
+    rows: measured.map(({ observation, commands }) => {
       const { version, health, listNodes } = commands;
       const sum = version + health + listNodes;
       return [
-        String(look.nodes),
+        String(observation.nodes),
         milliseconds(version),
         milliseconds(health),
         milliseconds(listNodes),
         milliseconds(sum),
-        ratio(look.observe.milliseconds, sum),
-        ratio(look.whole.milliseconds, sum),
+        ratio(observation.observe.milliseconds, sum),
+        ratio(observation.total.milliseconds, sum),
       ];
     }),
   };
@@ -210,31 +211,31 @@ function commandTable(measured: readonly MeasuredSize[]): Table {
 const nodes = 500;
 const checks = 50;
 
-/** Compares a look with many health checks of the user on every Node with one that has none. */
+/** Compares an observation with many user health checks on every Node to one with none. */
 export async function measureChecks(): Promise<readonly Table[]> {
   const simulator = await startSimulatorProcess({ workers: nodes - 3, latencyMs: 20 });
   try {
-    const lookWith = async (count: number): Promise<MeasuredLook> => {
+    const observeWith = async (count: number): Promise<MeasuredObservation> => {
       const program = join(__dirname, "observation-process.js");
       const { talosconfigPath, control, environment } = simulator;
-      const argv = [program, talosconfigPath, control, String(looksEach), String(count)];
+      const argv = [program, talosconfigPath, control, String(repeats), String(count)];
       const { stdout } = await runProgram(process.execPath, argv, environment);
-      const { looks } = JSON.parse(stdout) as MeasuredLooks;
-      const [fastest] = looks.toSorted(
-        (left, right) => left.whole.milliseconds - right.whole.milliseconds,
+      const { observations } = JSON.parse(stdout) as MeasuredObservations;
+      const [fastest] = observations.toSorted(
+        (left, right) => left.total.milliseconds - right.total.milliseconds,
       );
       if (fastest === undefined) throw new Error("Nothing was measured.");
       return fastest;
     };
-    const without = await lookWith(0);
-    const rows = [without, await lookWith(checks)].map((look, index) => [
+    const without = await observeWith(0);
+    const rows = [without, await observeWith(checks)].map((observation, index) => [
       index === 0 ? "none" : `${checks} checks of every Node`,
-      milliseconds(look.whole.milliseconds),
-      ratio(look.whole.milliseconds, without.whole.milliseconds),
-      milliseconds(look.processorMs),
-      String(look.whole.calls),
+      milliseconds(observation.total.milliseconds),
+      ratio(observation.total.milliseconds, without.total.milliseconds),
+      milliseconds(observation.processorMs),
+      String(observation.total.calls),
     ]);
-    const columns = ["health checks", "look", "beside none", "processor", "calls"];
+    const columns = ["health checks", "observation", "÷ none", "CPU time", "calls"];
     return [{ title: `Health checks on ${nodes} nodes`, columns, rows }];
   } finally {
     await simulator.stop();

@@ -27,13 +27,13 @@ class Empty extends pulumi.dynamic.Resource {
 new Empty();
 `;
 
-function ownProgram(talosVersion: string, talosconfigPath: string, folder: string): string {
+function ownProgram(talosVersion: string, talosconfigPath: string, directory: string): string {
   const request = {
     talosconfigPath,
     talosVersion,
     kubernetesVersion: "1.34.1",
     allow: ["etcd-minor-crossing"],
-    backup: { directory: join(folder, "backups") },
+    backup: { directory: join(directory, "backups") },
   };
   return `
 const { TalosClusterVersion } = require("pulumi-talos-upgrade");
@@ -63,27 +63,27 @@ async function withSimulator<T>(work: (simulator: SimulatorProcess) => Promise<T
 
 async function measure(
   simulator: SimulatorProcess,
-  folder: string,
+  directory: string,
   talosctl: string,
 ): Promise<Table> {
   const { talosconfigPath } = simulator;
   const environment = { ...simulator.environment, PULUMI_TALOS_UPGRADE_TALOSCTL: talosctl };
   const open = (name: string, source: string): Promise<Engine> =>
-    openProgram(join(folder, name), source, environment);
+    openProgram(join(directory, name), source, environment);
   return table({
     empty: await open("empty", emptyProgram),
-    reached: await open("reached", ownProgram("1.12.0", talosconfigPath, folder)),
-    pending: await open("pending", ownProgram("1.13.0", talosconfigPath, folder)),
+    reached: await open("reached", ownProgram("1.12.0", talosconfigPath, directory)),
+    pending: await open("pending", ownProgram("1.13.0", talosconfigPath, directory)),
   });
 }
 
 async function openProgram(
-  folder: string,
+  directory: string,
   source: string,
   environment: NodeJS.ProcessEnv,
 ): Promise<Engine> {
-  const program = makeProgram(join(folder, "program"), source);
-  const engine = await openEngine({ program, folder: join(folder, "engine"), environment });
+  const program = makeProgram(join(directory, "program"), source);
+  const engine = await openEngine({ program, folder: join(directory, "engine"), environment });
   await engine.init("bench");
   engine.configure("bench", {});
   return engine;

@@ -50,7 +50,7 @@ export async function measureRehearsals(): Promise<readonly Table[]> {
     return [
       {
         title: `rehearse, 3+${workers} nodes with ${workloads.length} workloads, on ${availableParallelism()} cores (≤ ${limitSeconds} s on two)`,
-        columns: ["upgrade", "runs", "time", "processor time"],
+        columns: ["upgrade", "runs", "time", "CPU time"],
         rows: [
           await measure("Talos", [...live, "1.34.1"]),
           await measure("Talos and Kubernetes", [...live, "1.35.1", "--save", "cluster.json"]),

@@ -15,37 +15,34 @@ import { ratio, type Table } from "./table";
 import type { MeasuredUpgrade } from "./upgrade-process";
 
 interface MeasuredRoll extends RollSize {
-  /** Real time per world time. Our own intervals shrink by the same factor. */
+  /** Real time per unit of simulated time. The provider's intervals shrink by the same factor. */
   readonly factor: number;
 }
 
 /**
- * A lower factor would distort the result: this machine plays all nodes, so looks already cost more world time
+ * A lower factor would distort the result: this machine simulates all nodes, so polls already cost more simulated time
  * than in a real cluster.
  */
 const sizes: readonly MeasuredRoll[] = [
   { controlPlanes: 3, workers: 10, parallel: 5, factor: 0.16 },
   { controlPlanes: 5, workers: 50, parallel: 10, factor: 0.32 },
 ];
-/** The loop looks at one node at a time, which is cheap, so its world can run faster. */
+/** The loop polls one node at a time, which is cheap, so its simulation can run faster. */
 const loopFactor = 0.08;
 const from = "1.13.0";
 const to = "1.13.9";
 const limit = 1.1;
-/** Interval of the polling loop, in milliseconds of world time. */
+/** Interval of the polling loop, in simulated milliseconds. */
 const pollMs = 10_000;
 
-/**
- * Rolls whole clusters with the real talosctl: our upgrade, then the loop of an administrator, each in its own
- * sandbox.
- */
+/** Upgrades clusters with the real talosctl: once with the provider and once with a shell-style loop, each in its own simulator. */
 export async function measureRolls(): Promise<readonly Table[]> {
   const talosctl = await findTalosctl(from);
   const rows: string[][] = [];
   for (const size of sizes) rows.push(await measureSize(size, talosctl));
   return [
     {
-      title: `Rolls over the wire, Talos ${from} → ${to}, in the time of the clusters`,
+      title: `Rolling upgrades with the real talosctl, Talos ${from} → ${to}, in simulated time`,
       columns: [
         "nodes",
         "workers at once",
@@ -76,7 +73,7 @@ async function measureSize(size: MeasuredRoll, talosctl: string): Promise<string
   return [
     `${String(controlPlanes)}+${String(workers)}`,
     String(parallel),
-    seconds(ownTimeOfNode()),
+    seconds(nodeUpgradeTime()),
     seconds(bound),
     seconds(ourTime),
     ratio(ourTime, bound, limit),
@@ -124,7 +121,7 @@ async function roll(
     {
       ...simulator.environment,
       PULUMI_TALOS_UPGRADE_TALOSCTL: talosctl,
-      // Files beside the sandbox are deleted with it.
+      // Files in the simulator's directory are deleted with it.
       PULUMI_TALOS_UPGRADE_TEMPORARY_FOLDERS: "",
       PULUMI_TALOS_UPGRADE_PACE: String(factor),
     },
@@ -160,11 +157,11 @@ interface RollSize {
   readonly parallel: number;
 }
 
-/** Time from the first component of a node that is Ready to the last, in milliseconds of world time. */
+/** Time between the first and the last component of a node becoming Ready, in simulated milliseconds. */
 const warmUpMs = 2_000;
 
-/** Time of one node from drain to Ready, in milliseconds of world time. */
-function ownTimeOfNode(): number {
+/** Time of one node from drain to Ready, in simulated milliseconds. */
+function nodeUpgradeTime(): number {
   const { podTermination, install, stopServices, boot, etcdRejoin, kubeletReady } =
     defaultDurations;
   const rejoin = Math.max(etcdRejoin, kubeletReady) + warmUpMs;
@@ -173,25 +170,25 @@ function ownTimeOfNode(): number {
 
 /** Waiting time of the quorum guards before drain and reboot, and of the checks afterwards. */
 function guardOfControlPlaneNode(): number {
-  return 2 * (guardPasses - 1) * guardIntervalMs + proof();
+  return 2 * (guardPasses - 1) * guardIntervalMs + verificationTime();
 }
 
-function proof(): number {
+function verificationTime(): number {
   return (checkPasses - 1) * checkIntervalMs;
 }
 
 /**
- * The minimum of a safe roll, in milliseconds of world time: image pulls, control-plane nodes one by one, one
- * worker alone, the other workers in full waves, and the pauses of guards and checks. The looks themselves are
- * not included.
+ * The lower bound of a safe rolling upgrade, in simulated milliseconds: image pulls, control-plane nodes one by one,
+ * one canary worker, the other workers in full waves, and the pauses of guards and checks. Excludes the polls
+ * themselves.
  */
 function criticalPath({ controlPlanes, workers, parallel }: RollSize): number {
   const waves = workers === 0 ? 0 : 1 + Math.ceil((workers - 1) / parallel);
   const pulls = Math.ceil((controlPlanes + workers) / pullsAtOnce);
   return (
     pulls * defaultDurations.pullImage +
-    controlPlanes * (ownTimeOfNode() + guardOfControlPlaneNode()) +
-    waves * (ownTimeOfNode() + proof()) +
-    proof()
+    controlPlanes * (nodeUpgradeTime() + guardOfControlPlaneNode()) +
+    waves * (nodeUpgradeTime() + verificationTime()) +
+    verificationTime()
   );
 }

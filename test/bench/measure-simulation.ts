@@ -7,7 +7,7 @@ import type { LargeRoll } from "./roll-process";
 import { runProgram } from "./programs";
 import { milliseconds, type Table } from "./table";
 
-/** The first runs are slower until their code is compiled, and a hunt is long. */
+/** The first runs are slower until the JIT has compiled their code, and real searches are long. */
 const warmUps = 200;
 const runs = 200;
 const runsWanted = 100;
@@ -19,17 +19,17 @@ export async function measureSimulation(): Promise<readonly Table[]> {
   return [await measureRuns(), await measureLargeRoll()];
 }
 
-/** Measured in processor time, which other programs do not change. */
+/** Measured in CPU time, which other load does not affect. */
 async function measureRuns(): Promise<Table> {
-  for (let seed = 1; seed <= warmUps; seed += 1) await play(seed);
+  for (let seed = 1; seed <= warmUps; seed += 1) await runSeed(seed);
   const fired: number[] = [];
   const used = process.cpuUsage();
-  for (let seed = 1; seed <= runs; seed += 1) fired.push(await play(seed));
+  for (let seed = 1; seed <= runs; seed += 1) fired.push(await runSeed(seed));
   const { user, system } = process.cpuUsage(used);
   const each = (user + system) / 1_000 / runs;
   return {
-    title: `Seeded runs of 3+2 nodes, both, two faults (≥ ${String(runsWanted)} a second and core)`,
-    columns: ["runs", "with two fired faults", "processor time a run", "runs a second and core"],
+    title: `Seeded runs of 3+2 nodes, Talos and Kubernetes, two faults (≥ ${String(runsWanted)} per second per core)`,
+    columns: ["runs", "with two fired faults", "CPU time per run", "runs per second per core"],
     rows: [
       [
         String(runs),
@@ -41,8 +41,8 @@ async function measureRuns(): Promise<Table> {
   };
 }
 
-/** One whole run with world, engine and referee. Returns the kinds of faults that fired. */
-async function play(seed: number): Promise<number> {
+/** One complete run with simulator, engine and invariant checker. Returns how many kinds of fault fired. */
+async function runSeed(seed: number): Promise<number> {
   const isLifecycle = seed % 2 === 0;
   const { sim, start } = simulate({
     sim: { seed, talosVersion: isLifecycle ? "1.13.0" : "1.12.0", kubernetesVersion: "1.34.1" },
@@ -72,8 +72,14 @@ async function measureLargeRoll(): Promise<Table> {
   const { stdout } = await runProgram(process.execPath, ["--expose-gc", program, String(workers)]);
   const roll = JSON.parse(stdout) as LargeRoll;
   return {
-    title: `A roll of 3+${String(workers)} nodes in virtual time, ten percent at once (engine ≤ ${String(megabytesAllowed)} MB)`,
-    columns: ["took", "virtual time", "world before", "world and engine at most", "the roll added"],
+    title: `A rolling upgrade of 3+${String(workers)} nodes in virtual time, ten percent at once (engine ≤ ${String(megabytesAllowed)} MB)`,
+    columns: [
+      "real time",
+      "virtual time",
+      "simulator before",
+      "peak with engine",
+      "added by the upgrade",
+    ],
     rows: [
       [
         `${roll.seconds.toFixed(0)} s`,

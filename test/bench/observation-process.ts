@@ -5,34 +5,31 @@ import type { Request } from "../../provider/model/request";
 import { type CallCounts } from "../../simulator/admission";
 import { callsOf } from "./programs";
 
-/** What one look at a cluster cost, phase by phase. */
-export interface MeasuredLook {
+/** The cost of one observation of a cluster, by phase. */
+export interface MeasuredObservation {
   readonly nodes: number;
   readonly observe: MeasuredPhase;
   readonly planMs: number;
-  readonly rehearse: MeasuredPhase;
+  readonly preflight: MeasuredPhase;
   /** From opening the connection to the last finding. */
-  readonly whole: MeasuredPhase;
+  readonly total: MeasuredPhase;
   readonly findings: number;
-  /** Processor time of this process. */
+  /** CPU time of this process. */
   readonly processorMs: number;
 }
 
 export interface MeasuredPhase {
   readonly milliseconds: number;
   readonly calls: number;
-  /**
-   * Calls that are made once for the whole cluster: lists of Kubernetes, and Talos calls that any endpoint can
-   * answer.
-   */
+  /** Cluster-wide calls: Kubernetes lists, and Talos calls that any endpoint can serve. */
   readonly callsOfCluster: number;
   /** Most calls of the Talos API to a single node. */
   readonly mostPerNode: number;
 }
 
-/** The result of a process that looked several times, as a preview does. */
-export interface MeasuredLooks {
-  readonly looks: readonly MeasuredLook[];
+/** The result of a process that observed the cluster several times, as a preview does. */
+export interface MeasuredObservations {
+  readonly observations: readonly MeasuredObservation[];
   /** Highest resident memory of the process, in bytes. */
   readonly peakBytes: number;
 }
@@ -40,16 +37,19 @@ export interface MeasuredLooks {
 async function main(): Promise<void> {
   const [talosconfig = "", control = "", times = "1", checks = "0"] = process.argv.slice(2);
   const request = requestFor(talosconfig, Number(checks));
-  const looks: MeasuredLook[] = [];
-  while (looks.length < Number(times)) looks.push(await look(request, control));
-  const told: MeasuredLooks = { looks, peakBytes: process.resourceUsage().maxRSS * 1024 };
-  process.stdout.write(JSON.stringify(told), () => {
+  const observations: MeasuredObservation[] = [];
+  while (observations.length < Number(times)) observations.push(await measure(request, control));
+  const measured: MeasuredObservations = {
+    observations,
+    peakBytes: process.resourceUsage().maxRSS * 1024,
+  };
+  process.stdout.write(JSON.stringify(measured), () => {
     // Timers of the first contact would keep the process alive.
     process.exit();
   });
 }
 
-/** Upgrades the sandbox's default Talos and Kubernetes by one minor each. */
+/** Upgrades the simulator's default Talos and Kubernetes by one minor each. */
 function requestFor(talosconfigPath: string, checks: number): Request {
   const healthChecks = Array.from({ length: checks }, (_, index) => ({
     apiVersion: "v1",
@@ -62,49 +62,49 @@ function requestFor(talosconfigPath: string, checks: number): Request {
     dependencies.inputContext(),
   );
   if (parsed.kind === "request") return parsed.request;
-  throw new Error(`The request is not taken: ${JSON.stringify(parsed)}`);
+  throw new Error(`The request is invalid: ${JSON.stringify(parsed)}`);
 }
 
 /**
- * Looks at the cluster as a preview does. The rehearsal starts while the cluster is still being observed, so a
- * phase counts the calls until its end, and the whole is measured separately.
+ * Observes the cluster as a preview does. The preflight checks start while the cluster is still being observed, so a
+ * phase counts the calls until its end, and the total is measured separately.
  */
-async function look(request: Request, control: string): Promise<MeasuredLook> {
+async function measure(request: Request, control: string): Promise<MeasuredObservation> {
   const used = process.cpuUsage();
   const began = await edge(control);
   let observed = began;
   let planned = 0;
   const { snapshot, findings } = await previewUpgrade(request, {
     ...dependencies,
-    openCluster: async (asked) => {
-      const cluster = await dependencies.openCluster(asked);
-      const observe = async (...told: Parameters<typeof cluster.observe>) => {
-        const seen = await cluster.observe(...told);
+    openCluster: async (options) => {
+      const cluster = await dependencies.openCluster(options);
+      const observe = async (...args: Parameters<typeof cluster.observe>) => {
+        const seen = await cluster.observe(...args);
         observed = await edge(control);
         return seen;
       };
       return { ...cluster, observe };
     },
-    rehearse: (rehearsal) => {
+    rehearse: (input) => {
       planned = performance.now();
-      return dependencies.rehearse(rehearsal);
+      return dependencies.rehearse(input);
     },
   });
   const ended = await edge(control);
-  if (planned === 0) throw new Error("The look had nothing to rehearse.");
+  if (planned === 0) throw new Error("The preview ran no preflight checks.");
   const { user, system } = process.cpuUsage(used);
   return {
     nodes: snapshot.nodes.length,
     findings: findings.length,
     observe: phase(began, observed, observed.reachedAt - began.leftAt),
     planMs: planned - observed.leftAt,
-    rehearse: phase(observed, ended, ended.reachedAt - planned),
-    whole: phase(began, ended, ended.reachedAt - began.leftAt),
+    preflight: phase(observed, ended, ended.reachedAt - planned),
+    total: phase(began, ended, ended.reachedAt - began.leftAt),
     processorMs: (user + system) / 1000,
   };
 }
 
-/** The border between two phases: the time, and the calls that the sandbox has counted so far. */
+/** The boundary between two phases: the time, and the calls that the simulator has counted so far. */
 interface Edge {
   readonly reachedAt: number;
   readonly calls: CallCounts;

@@ -21,7 +21,7 @@ export interface MeasuredLoop {
   readonly milliseconds: number;
 }
 
-/** The usual script around talosctl: upgrade a node, poll until it is Ready, check the cluster's health, go on. */
+/** The typical script around talosctl: upgrade a node, poll until it is Ready, check cluster health, repeat. */
 async function main(): Promise<void> {
   const request = JSON.parse(process.argv[2] ?? "{}") as LoopRequest;
   const kubernetes = kubernetesApi(readFileSync(request.kubeconfigPath, "utf8"), {

@@ -12,7 +12,7 @@ interface ProgramRun {
   readonly stdout: string;
 }
 
-/** Runs a program to its end. Rejects with its output if it fails. */
+/** Runs a command to completion. Rejects with its stderr if it fails. */
 export function runProgram(
   program: string,
   argv: readonly string[],
@@ -32,20 +32,20 @@ export function runProgram(
     child.on("close", (code) => {
       if (code === 0) resolve({ milliseconds: performance.now() - started, stdout });
       else {
-        const told = stderr.slice(-2_000);
-        reject(new Error(`${program} ended with exit code ${String(code)}:\n${told}`));
+        const tail = stderr.slice(-2_000);
+        reject(new Error(`${program} exited with code ${String(code)}:\n${tail}`));
       }
     });
   });
 }
 
-/** A sandbox in its own process, so that it does not block the measured one. */
+/** A simulator in its own process, so that it does not block the measured one. */
 export interface SimulatorProcess {
   readonly directory: string;
   readonly talosconfigPath: string;
   readonly kubeconfigPath: string;
   readonly control: string;
-  /** Environment for a process that uses the sandbox: its registries, and where backups may be stored. */
+  /** Environment for a process that uses the simulator: its registries, and where backups may be stored. */
   readonly environment: NodeJS.ProcessEnv;
   /** Milliseconds until it accepted connections. */
   readonly startedIn: number;
@@ -63,16 +63,16 @@ interface Description {
 export interface SimulatorRequest {
   readonly controlPlanes?: number;
   readonly workers: number;
-  /** Delay of every answer in milliseconds. Default: 0. */
+  /** Delay of every response. Default: 0. */
   readonly latencyMs?: number;
-  /** Real time per world time. Default: the sandbox's own. */
+  /** Real time per unit of simulated time. Defaults to the simulator's setting. */
   readonly factor?: number;
   readonly talosVersion?: string;
 }
 
 /** Starts a cluster, with 3 control-plane nodes by default. */
 export async function startSimulatorProcess(request: SimulatorRequest): Promise<SimulatorProcess> {
-  const directory = await mkdtemp(join(tmpdir(), "bench-sandbox-"));
+  const directory = await mkdtemp(join(tmpdir(), "bench-simulator-"));
   const { controlPlanes = 3, workers, latencyMs = 0, factor, talosVersion } = request;
   const argv = [
     ...["--nodes", `${String(controlPlanes)}+${String(workers)}`],
@@ -88,7 +88,7 @@ export async function startSimulatorProcess(request: SimulatorRequest): Promise<
   const ended = once(child, "exit");
   const [line] = (await Promise.race([
     once(createInterface(child.stdout), "line"),
-    ended.then(() => Promise.reject(new Error("the sandbox did not start"))),
+    ended.then(() => Promise.reject(new Error("the simulator did not start"))),
   ])) as [string];
   const startedIn = performance.now() - started;
   const { talosconfigPath, kubeconfigPath, control, mirrors } = JSON.parse(line) as Description;
@@ -103,7 +103,7 @@ export async function startSimulatorProcess(request: SimulatorRequest): Promise<
       NO_PROXY: "127.0.0.1",
     },
     startedIn,
-    state: () => ask<SimulatorState>(control, "/state"),
+    state: () => getJson<SimulatorState>(control, "/state"),
     stop: async () => {
       child.kill();
       await ended;
@@ -114,12 +114,12 @@ export async function startSimulatorProcess(request: SimulatorRequest): Promise<
 
 const simulatorProgram = join(__dirname, "../../simulator/cli.js");
 
-/** The calls that the sandbox has counted so far. */
+/** The calls that the simulator has counted so far. */
 export function callsOf(control: string): Promise<CallCounts> {
-  return ask<CallCounts>(control, "/calls");
+  return getJson<CallCounts>(control, "/calls");
 }
 
-async function ask<Answer>(control: string, path: string): Promise<Answer> {
+async function getJson<Body>(control: string, path: string): Promise<Body> {
   const response = await fetch(`${control}${path}`);
-  return (await response.json()) as Answer;
+  return (await response.json()) as Body;
 }

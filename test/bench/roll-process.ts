@@ -3,15 +3,15 @@ import { simulate } from "../simulation/simulate";
 /** The cost of a large roll in virtual time. Bytes are of live objects, after a garbage collection. */
 export interface LargeRoll {
   readonly seconds: number;
-  /** Memory of the world before the engine starts. */
+  /** Memory of the simulator before the engine starts. */
   readonly bytesBefore: number;
-  /** Highest memory of world and engine together. */
+  /** Peak memory of simulator and engine together. */
   readonly bytesAtMost: number;
   readonly virtualHours: number;
 }
 
 // Virtual time. Each measurement collects garbage, which is slow.
-const millisecondsBetweenLooks = 60_000;
+const sampleIntervalMs = 60_000;
 
 /** Upgrades 3 + <workers> nodes, ten percent of the workers in parallel. Needs node --expose-gc. */
 async function roll(workers: number): Promise<LargeRoll> {
@@ -27,11 +27,11 @@ async function roll(workers: number): Promise<LargeRoll> {
   const { clock } = simulation;
   const bytesBefore = liveBytes();
   let bytesAtMost = 0;
-  const look = (): void => {
+  const sample = (): void => {
     bytesAtMost = Math.max(bytesAtMost, liveBytes());
-    clock.after(millisecondsBetweenLooks, look);
+    clock.after(sampleIntervalMs, sample);
   };
-  look();
+  sample();
   const started = performance.now();
   const result = await simulation.start().run();
   if (result.kind === "failed") throw result.error;

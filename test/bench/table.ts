@@ -1,4 +1,3 @@
-/** A table of texts with a title. */
 export interface Table {
   readonly title: string;
   readonly columns: readonly string[];

@@ -1,7 +1,7 @@
 import type { Version } from "../../model/version";
 import type { FactoryVersions, Outcome, Questions } from "./http";
 
-/** Where some nodes get their Talos installer. */
+/** The source from which a group of nodes pulls the Talos installer. */
 export interface InstallerSource {
   /** The factory that builds it; undefined for a plain registry. */
   readonly factory: string | undefined;
@@ -19,25 +19,25 @@ export type Availability = (typeof availabilities)[number];
 export async function availabilityOf(
   version: Version,
   sources: readonly InstallerSource[],
-  questions: Questions,
+  queries: Questions,
 ): Promise<Availability> {
-  const results = await Promise.all(sources.map((source) => atSource(version, source, questions)));
+  const results = await Promise.all(sources.map((source) => atSource(version, source, queries)));
   return availabilities.find((each) => results.includes(each)) ?? "unknown";
 }
 
 async function atSource(
   version: Version,
   { factory, isDirect, imageOf }: InstallerSource,
-  questions: Questions,
+  queries: Questions,
 ): Promise<Availability> {
-  const versions = factory === undefined ? undefined : await questions.versions(factory);
+  const versions = factory === undefined ? undefined : await queries.versions(factory);
   if (versions?.kind === "answer") {
     if (versions.value.broken.includes(version)) return "broken";
     if (!versions.value.listed.includes(version)) return "missing";
     if (isDirect) return "available";
   } else if (isDirect && versions?.isUnreachable === true) return "unknown";
   const image = imageOf(version);
-  const exists = image === undefined ? undefined : await questions.exists(image);
+  const exists = image === undefined ? undefined : await queries.exists(image);
   if (exists?.kind !== "answer") return "unknown";
   return exists.value ? "available" : "missing";
 }
@@ -45,9 +45,9 @@ async function atSource(
 /** The version lists of the sources' factories, queried at the same time. */
 export function factoryLists(
   sources: readonly InstallerSource[],
-  questions: Questions,
+  queries: Questions,
 ): Promise<readonly Outcome<FactoryVersions>[]> {
-  return Promise.all(factoriesOf(sources).map((host) => questions.versions(host)));
+  return Promise.all(factoriesOf(sources).map((host) => queries.versions(host)));
 }
 
 export function factoriesOf(sources: readonly InstallerSource[]): readonly string[] {

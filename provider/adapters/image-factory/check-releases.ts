@@ -23,7 +23,7 @@ import { type PlannedImage, plannedImages, type ReleaseQuestion } from "./planne
 import { type Asked, type ImagePorts, type Outcome, type Questions, questionsTo } from "./http";
 
 interface ReleaseCheck extends ReleaseQuestion {
-  /** Requests that were made while planning, and are not repeated. */
+  /** Queries that were made while planning. Their results are reused. */
   readonly questions?: Questions | undefined;
   /** The release data, for suggestions. */
   readonly matrix?: SupportMatrix;
@@ -32,65 +32,64 @@ interface ReleaseCheck extends ReleaseQuestion {
 }
 
 /**
- * Asks registries and factories whether all that the plan installs exists, and tells which extensions come and go
- * with another schematic. What cannot be asked from here is a note. Asks each question once, at most eight at a
- * time.
+ * Checks with registries and factories that every image in the plan exists, and reports the extensions that a new
+ * schematic adds or removes. Whatever cannot be checked from this machine becomes a note.
  */
 export async function checkReleases(
-  question: ReleaseCheck,
+  check: ReleaseCheck,
   ports: ImagePorts,
 ): Promise<readonly Finding[]> {
-  const { questions = questionsTo(ports) } = question;
-  const images = plannedImages(question);
-  const asked = await Promise.all([
-    ...images.map((image) => askImage(image, question, questions)),
-    ...images.slice(-1).map((image) => askPatches(image, question, questions)),
-    askKubernetes(question, questions),
-    checkSchematicChanges(images, question.request, questions),
+  const queries = check.questions ?? questionsTo(ports);
+  const images = plannedImages(check);
+  const results = await Promise.all([
+    ...images.map((image) => checkImage(image, check, queries)),
+    ...images.slice(-1).map((image) => checkPatches(image, check, queries)),
+    askKubernetes(check, queries),
+    checkSchematicChanges(images, check.request, queries),
   ]);
-  const findings = asked.flatMap((part) => part.findings);
-  const unknown = asked.flatMap((part) => part.unknown);
-  return inOrder([...findings, ...unknownFindings(unknown), ...droppedDigests(images)]);
+  const findings = results.flatMap((part) => part.findings);
+  const unknown = results.flatMap((part) => part.unknown);
+  return sortFindings([...findings, ...unknownFindings(unknown), ...droppedDigests(images)]);
 }
 
-/** A registry is not asked for an image of which the factory has said why it cannot be there yet, or ever. */
-async function askImage(
+/** Skips the registry if the factory has already explained why the image does not exist. */
+async function checkImage(
   image: PlannedImage,
-  question: ReleaseCheck,
-  questions: Questions,
+  check: ReleaseCheck,
+  queries: Questions,
 ): Promise<Asked> {
-  const factory = await askFactory(image, question, questions);
+  const factory = await checkFactory(image, check, queries);
   if (factory.findings.length > 0) return factory;
-  const exists = await questions.exists(image.image);
+  const exists = await queries.exists(image.image);
   if (exists.kind === "unknown") {
     const unknown = [...factory.unknown, { what: image.image, reason: exists.reason }];
     return { findings: [], unknown };
   }
-  // What is there needs no word of its factory.
-  return exists.value ? nothing : { findings: [imageMissing(image)], unknown: factory.unknown };
+  // If the image exists, failed factory queries do not matter.
+  return exists.value ? noFindings : { findings: [imageMissing(image)], unknown: factory.unknown };
 }
 
-const nothing: Asked = { findings: [], unknown: [] };
+const noFindings: Asked = { findings: [], unknown: [] };
 
-async function askFactory(
+async function checkFactory(
   image: PlannedImage,
-  question: ReleaseCheck,
-  questions: Questions,
+  check: ReleaseCheck,
+  queries: Questions,
 ): Promise<Asked> {
-  const { request } = question;
+  const { request } = check;
   const { built, version } = image;
-  if (built?.factory === undefined) return nothing;
+  if (built?.factory === undefined) return noFindings;
   const { factory, schematic: id } = built;
   const [versions, schematic, extensions] = await Promise.all([
-    questions.versions(factory),
-    questions.schematic(factory, id),
-    questions.extensions(factory, version),
+    queries.versions(factory),
+    queries.schematic(factory, id),
+    queries.extensions(factory, version),
   ]);
   if (versions.kind === "answer" && !versions.value.listed.includes(version)) {
     const { listed, broken } = versions.value;
     const describe = broken.includes(version) ? versionBroken : versionMissing;
-    const isRequested = version === question.plan.hops.findLast(({ kind }) => kind === "talos")?.to;
-    const finding = describe(factory, version, goodOnes(listed, question));
+    const isRequested = version === check.plan.hops.findLast(({ kind }) => kind === "talos")?.to;
+    const finding = describe(factory, version, goodVersions(listed, check));
     return { findings: [isRequested ? finding : asIntermediate(finding, version)], unknown: [] };
   }
   const reasons = [versions, schematic, extensions].flatMap(reasonOf);
@@ -98,8 +97,9 @@ async function askFactory(
   const own = request.schematic?.id === id ? request.schematic : undefined;
   const isUnknown = schematic.kind === "answer" && schematic.value === undefined;
   const wanted = own?.extensions ?? schematicExtensions(contentOf(schematic));
-  const there = extensions.kind === "answer" ? extensions.value.map(({ name }) => name) : wanted;
-  const missing = extensionsWithout(wanted, there, image.replacedExtensions);
+  const available =
+    extensions.kind === "answer" ? extensions.value.map(({ name }) => name) : wanted;
+  const missing = extensionsWithout(wanted, available, image.replacedExtensions);
   const findings = [
     ...(isUnknown && own === undefined ? [schematicUnknown(factory, id)] : []),
     ...(isUnknown && own !== undefined ? [schematicNew(factory, id)] : []),
@@ -108,22 +108,22 @@ async function askFactory(
   return { findings, unknown };
 }
 
-/** The last image is that of the requested version. */
-async function askPatches(
+/** Notes a newer patch release. Called for the last image, which has the requested version. */
+async function checkPatches(
   { version, built }: PlannedImage,
-  question: ReleaseCheck,
-  questions: Questions,
+  check: ReleaseCheck,
+  queries: Questions,
 ): Promise<Asked> {
-  if (built?.factory === undefined) return nothing;
-  const versions = await questions.versions(built.factory);
-  if (versions.kind === "unknown" || !versions.value.listed.includes(version)) return nothing;
-  const newest = newestPatch(version, goodOnes(versions.value.listed, question)) ?? version;
+  if (built?.factory === undefined) return noFindings;
+  const versions = await queries.versions(built.factory);
+  if (versions.kind === "unknown" || !versions.value.listed.includes(version)) return noFindings;
+  const newest = newestPatch(version, goodVersions(versions.value.listed, check)) ?? version;
   return !isOlder(version, newest)
-    ? nothing
+    ? noFindings
     : { findings: [patchNewer(version, newest)], unknown: [] };
 }
 
-function goodOnes(
+function goodVersions(
   versions: readonly Version[],
   { isGood }: Pick<ReleaseCheck, "isGood">,
 ): readonly Version[] {
@@ -148,8 +148,8 @@ function unknownFindings(unknown: Asked["unknown"]): Finding[] {
 
 const severities = ["blocker", "warning", "note"] as const;
 
-/** Blockers first, each once, in an order that does not depend on which answer came first. */
-function inOrder(findings: readonly Finding[]): readonly Finding[] {
+/** Deduplicates and sorts, blockers first, so that the order does not depend on response times. */
+function sortFindings(findings: readonly Finding[]): readonly Finding[] {
   const distinct = new Map(
     findings.map((finding) => [`${finding.code} ${finding.message}`, finding]),
   );
@@ -158,7 +158,7 @@ function inOrder(findings: readonly Finding[]): readonly Finding[] {
   return [...distinct.values()].sort((left, right) => (rank(left) < rank(right) ? -1 : 1));
 }
 
-/** What `upgrade-k8s` pulls first for a version, and all that comes from a registry of the user's own. */
+/** The images that `upgrade-k8s` pulls first, plus all images from the user's own registry. */
 function imagesOf(version: Version, own: KubernetesImages): readonly string[] {
   const first = {
     "kube-apiserver": "registry.k8s.io/kube-apiserver",
@@ -167,47 +167,47 @@ function imagesOf(version: Version, own: KubernetesImages): readonly string[] {
   return Object.values({ ...first, ...own }).map((repository) => `${repository}:v${version}`);
 }
 
-/** Whether the images of each hop's Kubernetes are there. */
+/** Checks that the Kubernetes images of each hop exist. */
 export async function askKubernetes(
   { plan, snapshot, matrix }: Pick<ReleaseCheck, "plan" | "snapshot" | "matrix">,
-  questions: Questions,
+  queries: Questions,
 ): Promise<Asked> {
   const hops = plan.hops.filter(({ kind }) => kind === "kubernetes");
   const versions = [...new Set(hops.map(({ to }) => to))];
   const own = ownRepositories(snapshot.nodes);
   const known = (matrix?.kubernetes ?? []).map(({ latest }) => latest);
-  const released = goodOnes(known, {});
-  const asked = await Promise.all(
-    versions.map((version) => askVersion(version, { own, released }, questions)),
+  const released = goodVersions(known, {});
+  const results = await Promise.all(
+    versions.map((version) => checkVersion(version, { own, released }, queries)),
   );
   return {
-    findings: asked.flatMap(({ findings }) => findings),
-    unknown: asked.flatMap(({ unknown }) => unknown),
+    findings: results.flatMap(({ findings }) => findings),
+    unknown: results.flatMap(({ unknown }) => unknown),
   };
 }
 
-async function askVersion(
+async function checkVersion(
   version: Version,
   { own, released }: { readonly own: KubernetesImages; readonly released: readonly Version[] },
-  questions: Questions,
+  queries: Questions,
 ): Promise<Asked> {
-  const answers = await Promise.all(
+  const responses = await Promise.all(
     imagesOf(version, own).map(async (image) => ({
       image,
-      exists: await questions.exists(image),
+      exists: await queries.exists(image),
     })),
   );
-  const missing = answers.flatMap(({ image, exists }) =>
+  const missing = responses.flatMap(({ image, exists }) =>
     exists.kind === "answer" && !exists.value ? [image] : [],
   );
   const isOwn = (image: string) => Object.values(own).some((name) => image.startsWith(`${name}:`));
-  const [ofOwn, stock] = [missing.filter(isOwn), missing.filter((image) => !isOwn(image))];
+  const [custom, stock] = [missing.filter(isOwn), missing.filter((image) => !isOwn(image))];
   return {
     findings: [
       ...(stock.length === 0 ? [] : [kubernetesMissing(version, stock, released)]),
-      ...(ofOwn.length === 0 ? [] : [ownImagesMissing(version, ofOwn)]),
+      ...(custom.length === 0 ? [] : [ownImagesMissing(version, custom)]),
     ],
-    unknown: answers.flatMap(({ image, exists }) =>
+    unknown: responses.flatMap(({ image, exists }) =>
       exists.kind === "unknown" ? [{ what: image, reason: exists.reason }] : [],
     ),
   };

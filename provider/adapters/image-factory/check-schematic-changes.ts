@@ -11,31 +11,31 @@ import { listed, onlyName, overlayLost, shortId } from "./image-findings";
 import { type PlannedImage, type ReleaseQuestion, schematicFactories } from "./planned-images";
 import type { Asked, Questions } from "./http";
 
-/** Nodes that run the same and get the same. */
+/** Nodes with the same current schematic, extensions and target schematic. */
 interface SchematicChange {
   readonly from: Schematic | undefined;
   readonly to: string;
   readonly runs: readonly string[];
   readonly nodes: readonly string[];
-  /** Where the new schematic can be read. */
+  /** The factory that serves the new schematic. */
   readonly factory: string | undefined;
 }
 
 /**
- * Which extensions come and go on nodes that get another schematic. Those that would be lost without being given up
- * by `generic-image` are a blocker: behind an id, only the factory knows that they are missing. So is a board's
- * overlay, without which it does not boot.
+ * Reports the extensions that a new schematic adds or removes. Losing one is a blocker unless `generic-image` is
+ * allowed, because a schematic ID does not show what it contains. Losing an overlay is always a blocker, because the
+ * board would not boot.
  */
 export async function checkSchematicChanges(
   images: readonly PlannedImage[],
   request: Request,
-  questions: Questions,
+  queries: Questions,
 ): Promise<Asked> {
   const findings = await Promise.all(
     schematicChanges(images).map(async (change) => {
-      const content = await nextContent(change, request, questions);
+      const content = await nextContent(change, request, queries);
       if (content === undefined) return [];
-      const overlay = await lostOverlay(change, content, questions);
+      const overlay = await lostOverlay(change, content, queries);
       return [...describeChange(change, schematicExtensions(content), request), ...overlay];
     }),
   );
@@ -64,29 +64,29 @@ function changeOf(
   return { from: node.schematic, to: schematic, runs, nodes: [], factory };
 }
 
-/** The new schematic as YAML; undefined where it is unknown. */
+/** The new schematic as YAML, or undefined if it is unknown. */
 async function nextContent(
   { to, factory }: SchematicChange,
   { schematic }: Request,
-  questions: Questions,
+  queries: Questions,
 ): Promise<string | undefined> {
-  return schematic?.id === to ? schematic.canonicalYaml : contentAt(factory, to, questions);
+  return schematic?.id === to ? schematic.canonicalYaml : contentAt(factory, to, queries);
 }
 
 async function contentAt(
   factory: string | undefined,
   id: string,
-  questions: Questions,
+  queries: Questions,
 ): Promise<string | undefined> {
   if (factory === undefined) return undefined;
-  const known = await questions.schematic(factory, id);
+  const known = await queries.schematic(factory, id);
   const content = known.kind === "answer" ? (known.value ?? "") : "";
   return isSchematic(content) ? content : undefined;
 }
 
 /**
  * A factory always writes `customization` (image-factory pkg/schematic/schematic.go). A registry with copies of its
- * images may answer with a web page, as Harbor does (make/photon/portal/nginx.conf).
+ * images may respond with a web page, as Harbor does (make/photon/portal/nginx.conf).
  */
 function isSchematic(content: string): boolean {
   const fields = readSchematic(content);
@@ -96,27 +96,25 @@ function isSchematic(content: string): boolean {
 async function lostOverlay(
   { from, to, nodes, factory }: SchematicChange,
   content: string,
-  questions: Questions,
+  queries: Questions,
 ): Promise<Finding[]> {
   if (from === undefined) return [];
-  const runs = schematicOverlay(
-    (await contentAt(from.factory ?? factory, from.id, questions)) ?? "",
-  );
+  const runs = schematicOverlay((await contentAt(from.factory ?? factory, from.id, queries)) ?? "");
   const next = schematicOverlay(content);
   return runs === undefined || runs === next ? [] : [overlayLost({ nodes, runs, to, next })];
 }
 
 function describeChange(
   change: SchematicChange,
-  holds: readonly string[],
+  included: readonly string[],
   { allow }: Request,
 ): Finding[] {
   const { runs, nodes, from, to } = change;
-  const gone = extensionsWithout(runs, holds);
-  const come = extensionsWithout(holds, runs);
+  const removed = extensionsWithout(runs, included);
+  const added = extensionsWithout(included, runs);
   const changed = [
-    ...(come.length > 0 ? [`with ${come.join(", ")}`] : []),
-    ...(gone.length > 0 ? [`without ${gone.join(", ")}`] : []),
+    ...(added.length > 0 ? [`with ${added.join(", ")}`] : []),
+    ...(removed.length > 0 ? [`without ${removed.join(", ")}`] : []),
   ];
   const path = `from ${from === undefined ? "no schematic" : `schematic ${shortId(from.id)}`} to ${shortId(to)}`;
   const finding: Finding = {
@@ -124,24 +122,24 @@ function describeChange(
     severity: "note",
     node: onlyName(nodes),
     message: `${listed(nodes)}: ${path}, ${changed.length === 0 ? "with the same extensions" : changed.join(", ")}.`,
-    remedy: "If you want this change, do nothing.",
+    remedy: "No action is needed if this change is intended.",
   };
-  if (gone.length === 0 || allow.includes("generic-image")) return [finding];
-  return [finding, extensionsLost(change, holds, gone)];
+  if (removed.length === 0 || allow.includes("generic-image")) return [finding];
+  return [finding, extensionsLost(change, included, removed)];
 }
 
 function extensionsLost(
   { nodes, runs, to }: SchematicChange,
-  holds: readonly string[],
-  gone: readonly string[],
+  included: readonly string[],
+  removed: readonly string[],
 ): Finding {
-  const held = holds.length === 0 ? "none" : holds.join(", ");
+  const includedText = included.length === 0 ? "none" : included.join(", ");
   return {
     code: "extensions-lost",
     severity: "blocker",
     node: onlyName(nodes),
-    message: `${listed(nodes)} would lose ${gone.join(", ")}. Running: ${runs.join(", ")}. Schematic ${shortId(to)} has ${held}.`,
-    remedy: 'Request a schematic that has them too. To drop them, add "generic-image" to allow.',
+    message: `${listed(nodes)} would lose ${removed.join(", ")}. Running: ${runs.join(", ")}. Schematic ${shortId(to)} has ${includedText}.`,
+    remedy: 'Use a schematic that includes them. To remove them, add "generic-image" to allow.',
   };
 }
 
@@ -158,35 +156,35 @@ export function schematicExtensions(yaml: string): readonly string[] {
   return Array.isArray(names) ? names.filter((name) => typeof name === "string") : [];
 }
 
-/** Its fields; none where it cannot be read. */
+/** Returns no fields if the YAML is invalid. */
 function readSchematic(yaml: string): Readonly<Record<string, unknown>> {
   const read = fromYaml(yaml, longestFile, yamlValue);
   return fieldsOf(read.kind === "value" ? read.value : undefined);
 }
 
 /**
- * Makes the schematic that the request describes known to every factory that shall build an image of it, before a
- * node pulls one. Nothing where the request describes none. Throws SCHEMATIC_NOT_POSTED, SCHEMATIC_ID_DIFFERS.
+ * Uploads the request's schematic, if it has one, to every factory that builds an image from it. Must run before a
+ * node pulls that image. Throws SCHEMATIC_NOT_POSTED or SCHEMATIC_ID_DIFFERS.
  */
 export async function publishSchematic(
-  question: ReleaseQuestion,
+  query: ReleaseQuestion,
   factory: ImageFactory,
 ): Promise<void> {
-  const { schematic } = question.request;
+  const { schematic } = query.request;
   if (schematic === undefined) return;
-  for (const host of schematicFactories(question)) await ensureSchematic(factory, host, schematic);
+  for (const host of schematicFactories(query)) await ensureSchematic(factory, host, schematic);
 }
 
 /**
- * Makes a schematic known to a factory, unless it is. Changes no cluster. Throws UpgradeError SCHEMATIC_NOT_POSTED, and
- * SCHEMATIC_ID_DIFFERS where the factory gives it another id, so that no image of another content is ever installed.
+ * Uploads a schematic unless the factory has it. Throws SCHEMATIC_NOT_POSTED, or SCHEMATIC_ID_DIFFERS if the factory
+ * computes another ID, so that an image with different content is never installed.
  */
 export async function ensureSchematic(
   factory: ImageFactory,
   host: string,
   schematic: SchematicCustomization,
 ): Promise<void> {
-  const id = await inWords(host, () => idAt(factory, host, schematic));
+  const id = await withUploadError(host, () => idAt(factory, host, schematic));
   if (id === schematic.id) return;
   throw new UpgradeError("SCHEMATIC_ID_DIFFERS", {
     values: { factory: host, theirs: id, ours: schematic.id },
@@ -202,7 +200,7 @@ async function idAt(
   return known === undefined ? factory.createSchematic(host, canonicalYaml) : id;
 }
 
-async function inWords<T>(host: string, call: () => Promise<T>): Promise<T> {
+async function withUploadError<T>(host: string, call: () => Promise<T>): Promise<T> {
   try {
     return await call();
   } catch (error) {

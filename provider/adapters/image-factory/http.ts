@@ -16,74 +16,74 @@ export interface Question {
 export interface Answer {
   readonly status: number;
   readonly headers: Headers;
-  /** Where it came from in the end, after redirections. */
+  /** The final URL, after redirects. */
   readonly url: URL;
   readonly text: string;
 }
 
 const defaultDeadlineMs = 20_000;
-/** Waits before further attempts, in milliseconds. */
-const waits: readonly number[] = [300, 1_000];
-const longestWaitMs = 5_000;
-const mostRedirections = 5;
-/** The longest list, extensions of a version, is some 50 kB. */
-const mostBytes = 4 * 1024 * 1024;
+/** Delays between attempts, in milliseconds. */
+const retryDelaysMs: readonly number[] = [300, 1_000];
+const maxRetryDelayMs = 5_000;
+const maxRedirects = 5;
+/** The largest response, a version's list of extensions, is about 50 kB. */
+const maxBytes = 4 * 1024 * 1024;
 
 /**
- * Asks over HTTP, up to three times after 429 and 5xx, but only once where the host cannot be reached. Any status is
- * an answer. Throws PortError `unreachable`, and `other` for a redirection or an answer that is not acceptable.
+ * Sends an HTTP request and returns the response, whatever its status. Makes up to three attempts on 429 and 5xx, but
+ * only one if the host is unreachable. Throws PortError `unreachable`, or `other` for a bad redirect or response.
  */
-export async function ask(question: Question, options: WebOptions): Promise<Answer> {
-  for (const wait of waits) {
-    const answer = await follow(question, options);
-    if (!isTransient(answer)) return answer;
-    const asked = Number(answer.headers.get("retry-after") ?? 0) * 1000 || 0;
-    await options.clock.sleep(Math.min(Math.max(wait, asked), longestWaitMs));
+export async function ask(request: Question, options: WebOptions): Promise<Answer> {
+  for (const wait of retryDelaysMs) {
+    const response = await follow(request, options);
+    if (!isTransient(response)) return response;
+    const retryAfterMs = Number(response.headers.get("retry-after") ?? 0) * 1000 || 0;
+    await options.clock.sleep(Math.min(Math.max(wait, retryAfterMs), maxRetryDelayMs));
   }
-  return follow(question, options);
+  return follow(request, options);
 }
 
 function isTransient({ status }: Answer): boolean {
   return status === 429 || status >= 500;
 }
 
-async function follow(question: Question, options: WebOptions): Promise<Answer> {
-  let current = question;
-  for (let redirections = 0; redirections <= mostRedirections; redirections++) {
-    const answer = await askOnce(current, options);
-    const location = answer.headers.get("location");
-    if (answer.status < 300 || answer.status >= 400 || location === null) return answer;
+async function follow(request: Question, options: WebOptions): Promise<Answer> {
+  let current = request;
+  for (let redirects = 0; redirects <= maxRedirects; redirects++) {
+    const response = await sendOnce(current, options);
+    const location = response.headers.get("location");
+    if (response.status < 300 || response.status >= 400 || location === null) return response;
     current = redirected(current, location);
   }
-  throw failure(question.url, "redirects too often");
+  throw failure(request.url, "redirected too many times");
 }
 
-/** Credentials are for the host that asked for them, and a body is sent nowhere else. */
-function redirected(question: Question, location: string): Question {
-  if (question.method === "POST") throw failure(question.url, "redirects what was posted");
-  const url = resolveAddress(location, question.url);
-  if (url === undefined) throw failure(question.url, "redirects to an invalid address");
-  if (url.origin === question.url.origin) return { ...question, url };
-  const headers = Object.entries(question.headers ?? {}).filter(
+/** Never forwards credentials to another origin, and never redirects a POST. */
+function redirected(request: Question, location: string): Question {
+  if (request.method === "POST") throw failure(request.url, "redirected a POST request");
+  const url = resolveAddress(location, request.url);
+  if (url === undefined) throw failure(request.url, "redirected to an invalid URL");
+  if (url.origin === request.url.origin) return { ...request, url };
+  const headers = Object.entries(request.headers ?? {}).filter(
     ([name]) => name.toLowerCase() !== "authorization",
   );
-  return { ...question, url, headers: Object.fromEntries(headers) };
+  return { ...request, url, headers: Object.fromEntries(headers) };
 }
 
-async function askOnce(
+async function sendOnce(
   { method, url, headers, body }: Question,
   options: WebOptions,
 ): Promise<Answer> {
-  if (!isAllowed(url, options)) throw failure(url, "would be asked over plain HTTP");
+  if (!isAllowed(url, options)) throw failure(url, "cannot be contacted over plain HTTP");
   try {
-    const asked = {
+    const init = {
       method,
       headers: { "user-agent": "pulumi-talos-upgrade", ...headers },
       redirect: "manual" as const,
       signal: AbortSignal.timeout(options.deadlineMs ?? defaultDeadlineMs),
       ...(body === undefined ? {} : { body }),
     };
-    const response = await fetchThrough(url, asked, options.environment);
+    const response = await fetchThrough(url, init, options.environment);
     return {
       status: response.status,
       headers: response.headers,
@@ -102,7 +102,7 @@ async function bodyOf({ body }: Response, url: URL): Promise<string> {
   let bytes = 0;
   for await (const chunk of body as AsyncIterable<Uint8Array>) {
     bytes += chunk.length;
-    if (bytes > mostBytes) throw failure(url, "answers more than 4 MiB");
+    if (bytes > maxBytes) throw failure(url, "returned more than 4 MiB");
     chunks.push(chunk);
   }
   return Buffer.concat(chunks).toString("utf8");
@@ -112,11 +112,11 @@ function failure(url: URL, what: string): PortError {
   return new PortError({ kind: "other", message: `${url.host} ${what}` });
 }
 
-/** An answer that is none to the question, as PortError: `not-permitted` for 401 and 403, else `other`. */
+/** Converts an unexpected status to PortError: `not-permitted` for 401 and 403, `not-found` for 404, else `other`. */
 export function statusError({ status, url, text }: Answer): PortError {
   return new PortError({
     kind: kindOf(status),
-    message: `${url.host} answers ${status}${meaningOf(status)}${detailOf(text)}`,
+    message: `${url.host} returned HTTP ${status}${meaningOf(status)}${detailOf(text)}`,
   });
 }
 
@@ -126,51 +126,51 @@ function kindOf(status: number): PortFailure["kind"] {
 }
 
 function meaningOf(status: number): string {
-  if (status === 401) return ": it requires credentials, which this package does not have";
-  if (status === 403) return ": it does not permit this";
-  return status === 429 ? ": it gets too many requests" : "";
+  if (status === 401) return ": authentication is required, and this package has no credentials";
+  if (status === 403) return ": access denied";
+  return status === 429 ? ": too many requests" : "";
 }
 
-/** Factories answer with one plain line. Web pages and lists are no reason. */
+/** Factories return errors as one plain line. HTML and JSON bodies are not quoted. */
 function detailOf(text: string): string {
   const line = text.trim();
   return line === "" || /^[<[{]|\n/.test(line) ? "" : ` (${redact(line).slice(0, 200)})`;
 }
 
 const reasons: Readonly<Record<string, string>> = {
-  ENOTFOUND: "its name does not resolve",
-  EAI_AGAIN: "its name does not resolve at the moment",
-  ECONNREFUSED: "it refuses connections",
-  ECONNRESET: "it closes the connection",
-  UND_ERR_SOCKET: "it closes the connection",
-  EHOSTUNREACH: "there is no route to it",
-  ENETUNREACH: "there is no route to it",
-  ETIMEDOUT: "it does not answer in time",
-  UND_ERR_CONNECT_TIMEOUT: "it does not answer in time",
-  UND_ERR_HEADERS_TIMEOUT: "it does not answer in time",
-  UND_ERR_BODY_TIMEOUT: "it does not answer in time",
+  ENOTFOUND: "DNS lookup failed",
+  EAI_AGAIN: "DNS lookup failed temporarily",
+  ECONNREFUSED: "connection refused",
+  ECONNRESET: "connection closed by the server",
+  UND_ERR_SOCKET: "connection closed by the server",
+  EHOSTUNREACH: "no route to host",
+  ENETUNREACH: "no route to host",
+  ETIMEDOUT: "request timed out",
+  UND_ERR_CONNECT_TIMEOUT: "request timed out",
+  UND_ERR_HEADERS_TIMEOUT: "request timed out",
+  UND_ERR_BODY_TIMEOUT: "request timed out",
 };
 
 const certificateCode =
   /^(?:CERT_|ERR_TLS_|ERR_SSL_|UNABLE_TO_|SELF_SIGNED|DEPTH_ZERO_SELF_SIGNED|HOSTNAME_MISMATCH|EPROTO)/;
 
-/** What fetch threw, as PortError `unreachable` with the reason. */
+/** Converts an error from fetch to PortError `unreachable`. */
 export function unreachable(host: string, error: unknown): PortError {
   const message = `${host} cannot be reached: ${reasonOf(error)}`;
   return new PortError({ kind: "unreachable", message }, { cause: error });
 }
 
 function reasonOf(error: unknown): string {
-  if (error instanceof Error && error.name === "TimeoutError") return "it does not answer in time";
+  if (error instanceof Error && error.name === "TimeoutError") return "request timed out";
   if (error instanceof Error && error.name === "ProxyError") return error.message;
   const code = codeOf(error);
   if (certificateCode.test(code)) {
-    return `its certificate is not trusted (${code}); for your own authority set NODE_EXTRA_CA_CERTS`;
+    return `its certificate is not trusted (${code}); to trust a private CA, set NODE_EXTRA_CA_CERTS`;
   }
-  return reasons[code] ?? (code === "" ? "the connection fails" : `the connection fails (${code})`);
+  return reasons[code] ?? (code === "" ? "connection failed" : `connection failed (${code})`);
 }
 
-/** fetch hides the reason in the cause; several addresses give several. */
+/** fetch puts the code in `cause`, which is an AggregateError if the host has several addresses. */
 function codeOf(error: unknown): string {
   if (!(error instanceof Error)) return "";
   if ("code" in error && typeof error.code === "string") return error.code;
@@ -178,33 +178,29 @@ function codeOf(error: unknown): string {
   return codeOf(error.cause);
 }
 
-/** How factories and registries are asked. */
+/** Options for requests to factories and registries. */
 export interface WebOptions {
   readonly clock: Pick<Clock, "sleep">;
-  /**
-   * Longest time for one attempt, in milliseconds; 20000 by default. A factory builds an image on the first question
-   * for it.
-   */
+  /** Timeout of one attempt in milliseconds, 20000 by default. A factory builds an image on its first request. */
   readonly deadlineMs?: number;
-  /** Hosts, with their port where they have one, that are asked over plain HTTP. Loopback is always. */
+  /** Hosts (with port, if any) to contact over plain HTTP. Loopback addresses always are. */
   readonly insecure?: readonly string[];
   /**
-   * Where the questions to a host go instead: to another host, or to an address such as `https://mirror.local:8443`.
-   * Names in images stay as they are, as with containerd's mirrors.
+   * Maps a host to a mirror: another host, or a URL such as `https://mirror.local:8443`. Image names do not change,
+   * as with containerd's mirrors.
    */
   readonly mirrors?: Readonly<Record<string, string>>;
-  /** Variables of our own environment, where HTTPS_PROXY and NO_PROXY are looked for; none by default. */
+  /** Environment variables, for HTTPS_PROXY and NO_PROXY. Empty by default. */
   readonly environment?: Readonly<Record<string, string>>;
 }
 
-/** The address under which a host is asked: HTTPS, except loopback and what the options list. */
+/** The base URL of a host. Uses HTTPS except for loopback and `insecure` hosts. */
 export function addressOf(host: string, options: Pick<WebOptions, "insecure" | "mirrors">): URL {
   const target = mirrorOf(host, options) ?? host;
   if (target.includes("://")) return new URL(target);
   return new URL(`${isPlain(target, options) ? "http" : "https"}://${target}`);
 }
 
-/** Undefined for a host that is asked itself. */
 export function mirrorOf(
   host: string,
   { mirrors = {} }: Pick<WebOptions, "mirrors">,
@@ -212,12 +208,12 @@ export function mirrorOf(
   return Object.hasOwn(mirrors, host) ? mirrors[host] : undefined;
 }
 
-/** An address that may be relative to another; undefined where it is none. */
+/** Resolves a possibly relative URL. Returns undefined if it is invalid. */
 export function resolveAddress(text: string, base: URL): URL | undefined {
   return URL.canParse(text, base.href) ? new URL(text, base) : undefined;
 }
 
-/** Whether an address may be asked at all: plain HTTP only where it was agreed on. */
+/** Plain HTTP is allowed only for loopback and `insecure` hosts. */
 export function isAllowed(url: URL, options: Pick<WebOptions, "insecure">): boolean {
   return url.protocol === "https:" || (url.protocol === "http:" && isPlain(url.host, options));
 }
@@ -229,13 +225,12 @@ function isPlain(host: string, { insecure = [] }: Pick<WebOptions, "insecure">):
     : insecure.includes(host);
 }
 
-/** The servers that are asked. */
 export interface ImagePorts {
   readonly factory: ImageFactory;
   readonly registry: ImageRegistry;
 }
 
-/** What was answered, or why nothing was: a clause without full stop. */
+/** A query's result, or the reason that it failed (a clause without a final period). */
 export type Outcome<T> =
   | { readonly kind: "answer"; readonly value: T }
   | { readonly kind: "unknown"; readonly reason: string; readonly isUnreachable: boolean };
@@ -246,31 +241,30 @@ export interface FactoryVersions {
   readonly broken: readonly Version[];
 }
 
-/** The questions of one plan, each of which is asked once. */
+/** Factory and registry queries for one plan. Each result is cached. */
 export interface Questions {
   exists(image: string): Promise<Outcome<boolean>>;
   versions(factory: string): Promise<Outcome<FactoryVersions>>;
-  /** Undefined where the factory does not know it. */
+  /** The value is undefined if the factory does not have the schematic. */
   schematic(factory: string, id: string): Promise<Outcome<string | undefined>>;
   extensions(factory: string, version: Version): Promise<Outcome<readonly FactoryExtension[]>>;
 }
 
-/** Questions under way at the same time. */
-const mostAtOnce = 8;
+const maxConcurrentQueries = 8;
 
 export function questionsTo({ factory, registry }: ImagePorts): Questions {
-  const asked = new Map<string, Promise<Outcome<unknown>>>();
-  const inTurn = requestLimiter(mostAtOnce);
-  const once = <T>(name: string, question: () => Promise<T>): Promise<Outcome<T>> => {
-    const known = asked.get(name) as Promise<Outcome<T>> | undefined;
-    const outcome = known ?? inTurn(() => outcomeOf(question));
-    asked.set(name, outcome);
+  const cache = new Map<string, Promise<Outcome<unknown>>>();
+  const limit = requestLimiter(maxConcurrentQueries);
+  const once = <T>(name: string, query: () => Promise<T>): Promise<Outcome<T>> => {
+    const known = cache.get(name) as Promise<Outcome<T>> | undefined;
+    const outcome = known ?? limit(() => outcomeOf(query));
+    cache.set(name, outcome);
     return outcome;
   };
   // A factory that timed out is not waited for a second time.
   const unreachableHosts = new Map<string, Outcome<never>>();
-  const ofFactory = async <T>(host: string, name: string, question: () => Promise<T>) => {
-    const outcome = unreachableHosts.get(host) ?? (await once(`${host} ${name}`, question));
+  const ofFactory = async <T>(host: string, name: string, query: () => Promise<T>) => {
+    const outcome = unreachableHosts.get(host) ?? (await once(`${host} ${name}`, query));
     if (outcome.kind === "unknown" && outcome.isUnreachable) unreachableHosts.set(host, outcome);
     return outcome;
   };
@@ -296,9 +290,9 @@ async function listVersions(factory: ImageFactory, host: string): Promise<Factor
   return { listed, broken: broken.some((version) => listed.includes(version)) ? [] : broken };
 }
 
-async function outcomeOf<T>(question: () => Promise<T>): Promise<Outcome<T>> {
+async function outcomeOf<T>(query: () => Promise<T>): Promise<Outcome<T>> {
   try {
-    return { kind: "answer", value: await question() };
+    return { kind: "answer", value: await query() };
   } catch (error) {
     if (!(error instanceof PortError)) throw error;
     const reason = error.message.replace(/\.$/, "");
@@ -306,7 +300,7 @@ async function outcomeOf<T>(question: () => Promise<T>): Promise<Outcome<T>> {
   }
 }
 
-/** Findings, and what stayed unknown: what it was, and why. */
+/** Findings, plus what could not be checked and why. */
 export interface Asked {
   readonly findings: readonly Finding[];
   readonly unknown: readonly { readonly what: string; readonly reason: string }[];

@@ -14,21 +14,22 @@ import {
 } from "./http";
 
 /**
- * Asks image factories over HTTPS (image-factory docs/api.md). Throws PortError: `unreachable`, `not-permitted`,
- * `unsupported` where the host answers but is no factory, else `other`.
+ * Image Factory client (image-factory docs/api.md). Throws PortError: `unreachable`, `not-permitted`, `unsupported`
+ * if the host is not a factory, else `other`.
  */
 export function imageFactory(options: WebOptions): ImageFactory {
   const send = (
     factory: string,
     path: string,
-    question: Omit<Question, "url"> = { method: "GET" },
+    request: Omit<Question, "url"> = { method: "GET" },
   ): Promise<Answer> =>
-    ask({ ...question, url: new URL(path, addressOf(factory, options)) }, options);
+    ask({ ...request, url: new URL(path, addressOf(factory, options)) }, options);
   return {
     schematic: async (factory, id) => {
-      const answer = await send(factory, `/schematics/${id}`);
-      if (answer.status === 404) return isFactory(answer) ? undefined : raise(notFactory(factory));
-      return answer.status === 200 ? answer.text : raise(statusError(answer));
+      const response = await send(factory, `/schematics/${id}`);
+      if (response.status === 404)
+        return isFactory(response) ? undefined : raise(notFactory(factory));
+      return response.status === 200 ? response.text : raise(statusError(response));
     },
     createSchematic: async (factory, canonicalYaml) =>
       createdId(
@@ -43,39 +44,40 @@ export function imageFactory(options: WebOptions): ImageFactory {
     brokenVersions: async (factory) =>
       readVersions(factory, await send(factory, "/versions?broken=true")),
     extensions: async (factory, talosVersion) => {
-      const answer = await send(factory, `/version/v${talosVersion}/extensions/official`);
-      return readList(factory, answer).flatMap(readExtension);
+      const response = await send(factory, `/version/v${talosVersion}/extensions/official`);
+      return readList(factory, response).flatMap(readExtension);
     },
   };
 }
 
 /**
- * A factory says so in words; another server's 404 says nothing about schematics
- * (internal/frontend/http/configuration.go).
+ * A factory's 404 mentions the schematic (internal/frontend/http/configuration.go). A 404 from any other server does
+ * not mean that the schematic is missing.
  */
 function isFactory({ text }: Answer): boolean {
   return /schematic/i.test(text);
 }
 
-function createdId(factory: string, answer: Answer): string {
-  if (answer.status === 404 || answer.status === 405) throw notFactory(factory);
-  if (answer.status !== 201 && answer.status !== 200) throw statusError(answer);
-  const id = fieldOf(parseJson(factory, answer), "id");
+function createdId(factory: string, response: Answer): string {
+  if (response.status === 404 || response.status === 405) throw notFactory(factory);
+  if (response.status !== 201 && response.status !== 200) throw statusError(response);
+  const id = fieldOf(parseJson(factory, response), "id");
   if (typeof id !== "string") throw notFactory(factory);
   return id;
 }
 
-function readList(factory: string, answer: Answer): readonly unknown[] {
-  if (answer.status === 404 && answer.text.includes("page not found")) throw notFactory(factory);
-  if (answer.status !== 200) throw statusError(answer);
-  const list = parseJson(factory, answer);
+function readList(factory: string, response: Answer): readonly unknown[] {
+  if (response.status === 404 && response.text.includes("page not found"))
+    throw notFactory(factory);
+  if (response.status !== 200) throw statusError(response);
+  const list = parseJson(factory, response);
   if (list === null) return [];
   if (!Array.isArray(list)) throw notFactory(factory);
   return list;
 }
 
-function readVersions(factory: string, answer: Answer): readonly Version[] {
-  return readList(factory, answer).flatMap((tag) =>
+function readVersions(factory: string, response: Answer): readonly Version[] {
+  return readList(factory, response).flatMap((tag) =>
     typeof tag === "string" ? (parseVersion(tag) ?? []) : [],
   );
 }
@@ -101,7 +103,7 @@ function fieldOf(value: unknown, name: string): unknown {
 function notFactory(factory: string): PortError {
   return new PortError({
     kind: "unsupported",
-    message: `${factory} answers, but not as an image factory`,
+    message: `${factory} is reachable but is not an Image Factory`,
   });
 }
 
@@ -110,48 +112,48 @@ function raise(error: PortError): never {
 }
 
 /**
- * Asks container registries over HTTPS whether an image is there, anonymously. Throws PortError: `unreachable`, also
- * where a certificate is not trusted; `not-permitted` where strangers may not ask; else `other`.
+ * Checks anonymously whether an image exists in a container registry. Throws PortError: `unreachable` (also for an
+ * untrusted certificate), `not-permitted` if anonymous access is denied, else `other`.
  */
 export function imageRegistry(options: WebOptions): ImageRegistry {
   return {
     exists: async (reference) => {
-      const question = registryQuestion(reference, options);
-      if (question === undefined) {
+      const request = registryQuestion(reference, options);
+      if (request === undefined) {
         throw new PortError({ kind: "other", message: `${reference} is not an image reference` });
       }
-      return isThere(await askAsStranger(question, options));
+      return manifestExists(await sendAnonymously(request, options));
     },
   };
 }
 
-/** Some registries and proxies answer no HEAD. */
-async function askAsStranger(question: Question, options: WebOptions): Promise<Answer> {
-  const answer = await askWithToken(question, options);
-  return answer.status === 405 ? askWithToken({ ...question, method: "GET" }, options) : answer;
+/** Some registries and proxies do not support HEAD. */
+async function sendAnonymously(request: Question, options: WebOptions): Promise<Answer> {
+  const response = await sendWithToken(request, options);
+  return response.status === 405 ? sendWithToken({ ...request, method: "GET" }, options) : response;
 }
 
-async function askWithToken(question: Question, options: WebOptions): Promise<Answer> {
-  const answer = await ask(question, options);
-  if (answer.status !== 401) return answer;
-  const token = await bearerToken(answer, options);
-  if (token === undefined) return answer;
-  const headers = { ...question.headers, authorization: `Bearer ${token}` };
-  return ask({ ...question, url: answer.url, headers }, options);
+async function sendWithToken(request: Question, options: WebOptions): Promise<Answer> {
+  const response = await ask(request, options);
+  if (response.status !== 401) return response;
+  const token = await bearerToken(response, options);
+  if (token === undefined) return response;
+  const headers = { ...request.headers, authorization: `Bearer ${token}` };
+  return ask({ ...request, url: response.url, headers }, options);
 }
 
 /**
- * 404: there is none. 400 over HTTPS: a factory cannot make it (internal/frontend/http/http.go, MatchError), so it
- * cannot be pulled either. Over plain HTTP it may only mean that the server wants HTTPS.
+ * 400 over HTTPS means that a factory cannot build the image (internal/frontend/http/http.go, MatchError), so it counts
+ * as missing. Over plain HTTP, 400 may only mean that the server requires HTTPS.
  */
-function isThere(answer: Answer): boolean {
-  const isRefused = answer.status === 400 && answer.url.protocol === "https:";
-  if (answer.status === 404 || isRefused) return false;
-  if (answer.status >= 200 && answer.status < 300) return true;
-  throw statusError(answer);
+function manifestExists(response: Answer): boolean {
+  const isRefused = response.status === 400 && response.url.protocol === "https:";
+  if (response.status === 404 || isRefused) return false;
+  if (response.status >= 200 && response.status < 300) return true;
+  throw statusError(response);
 }
 
-/** Indexes and manifests, of OCI and of Docker; without Docker's, registries of old images answer 404. */
+/** OCI and Docker media types. Without Docker's, registries return 404 for older images. */
 const accept = [
   "application/vnd.oci.image.index.v1+json",
   "application/vnd.oci.image.manifest.v1+json",
@@ -160,15 +162,14 @@ const accept = [
 ].join(", ");
 
 /**
- * The question for an image's manifest (OCI distribution specification, "Pulling manifests"); undefined where the
- * text is no reference. Without tag and digest it is `latest`; names without a registry are Docker Hub's, as
- * containerd reads them.
+ * The request for an image's manifest (OCI distribution specification, "Pulling manifests"), or undefined for an
+ * invalid reference. As in containerd, the tag defaults to `latest` and the registry to Docker Hub.
  */
 export function registryQuestion(reference: string, options: WebOptions): Question | undefined {
   const image = parseImageReference(reference);
   if (image === undefined) return undefined;
   const host = image.registry ?? "docker.io";
-  // Such as `127.0.0.0.0.0.1:5000`, which looks like a name and is none.
+  // For example `127.0.0.0.0.0.1:5000`, which is a valid reference but not a valid host.
   if (!URL.canParse(`https://${host}`)) return undefined;
   const isHub = host === "docker.io" || host === "index.docker.io";
   const repository =
@@ -178,20 +179,20 @@ export function registryQuestion(reference: string, options: WebOptions): Questi
     options,
   );
   url.pathname = `/v2/${repository}/manifests/${image.digest ?? image.tag ?? "latest"}`;
-  // A mirror learns which registry is meant, as from containerd (containerd docs/hosts.md).
+  // `ns` names the upstream registry for the mirror (containerd docs/hosts.md).
   if (mirrorOf(host, options) !== undefined) url.searchParams.set("ns", host);
   return { method: "HEAD", url, headers: { accept } };
 }
 
-/** What a registry wants before it answers (distribution specification, token authentication). */
+/** A Bearer challenge (distribution specification, token authentication). */
 interface Challenge {
   readonly realm: string;
   readonly parameters: readonly (readonly [string, string])[];
 }
 
 /**
- * Fetches a token for anonymous reads; undefined where the registry's 401 names no place for it. Throws PortError,
- * `not-permitted` where anonymous reads are refused.
+ * Fetches a token for anonymous pulls. Returns undefined if the 401 response names no realm. Throws PortError,
+ * `not-permitted` if anonymous access is denied.
  */
 export async function bearerToken(
   refused: Answer,
@@ -201,9 +202,9 @@ export async function bearerToken(
   const url = challenge && resolveAddress(challenge.realm, refused.url);
   if (challenge === undefined || url === undefined) return undefined;
   for (const [name, value] of challenge.parameters) url.searchParams.set(name, value);
-  const answer = await ask({ method: "GET", url }, options);
-  if (answer.status !== 200) throw statusError(answer);
-  const token = tokenIn(answer.text);
+  const response = await ask({ method: "GET", url }, options);
+  if (response.status !== 200) throw statusError(response);
+  const token = tokenIn(response.text);
   if (token !== undefined) return token;
   const message = `${url.host} returned no token for ${refused.url.host}`;
   throw new PortError({ kind: "not-permitted", message });

@@ -4,7 +4,7 @@ import { parseImageReference } from "../../model/images";
 import { highestVersion, minorOf, type Version } from "../../model/version";
 import type { PlannedImage } from "./planned-images";
 
-/** Eight characters are enough to tell schematics apart by eye. */
+/** Eight characters are enough to distinguish schematics. */
 export function shortId(id: string): string {
   return `${id.slice(0, 8)}…`;
 }
@@ -30,11 +30,11 @@ export function versionMissing(
     code: "talos-version-missing",
     severity: "blocker",
     node: undefined,
-    message: `The factory ${factory} has no Talos ${version}.`,
+    message: `Image Factory ${factory} does not have Talos ${version}.`,
     remedy:
       newest === undefined
         ? `Request a Talos version that https://${factory}/versions lists.`
-        : `Write talosVersion: "${newest}", the newest good ${minorOf(version)} that it has: ${configSetCommand("talosVersion", newest)}.`,
+        : `Set talosVersion: "${newest}", the latest good ${minorOf(version)} release at the factory: ${configSetCommand("talosVersion", newest)}.`,
   };
 }
 
@@ -46,11 +46,11 @@ export function versionBroken(
   return {
     ...versionMissing(factory, version, known),
     code: "talos-version-broken",
-    message: `The factory ${factory} marks Talos ${version} as broken and does not build it.`,
+    message: `Image Factory ${factory} marks Talos ${version} as broken and does not build it.`,
   };
 }
 
-/** The same finding for a version that the plan only passes through, so that talosVersion is not what to change. */
+/** Adapts the finding to an intermediate hop, where changing talosVersion would not help. */
 export function asIntermediate(finding: Finding, version: Version): Finding {
   const minor = minorOf(version);
   return {
@@ -59,7 +59,7 @@ export function asIntermediate(finding: Finding, version: Version): Finding {
   };
 }
 
-/** Of the same minor. */
+/** The latest known patch release of the same minor version. */
 export function newestPatch(version: Version, known: readonly Version[]): Version | undefined {
   return highestVersion(known.filter((other) => minorOf(other) === minorOf(version)));
 }
@@ -69,8 +69,8 @@ export function patchNewer(version: Version, newest: Version): Finding {
     code: "talos-patch-newer",
     severity: "note",
     node: undefined,
-    message: `Talos ${minorOf(version)} has a newer patch than ${version}: ${newest}.`,
-    remedy: `Write talosVersion: "${newest}" to get its fixes (${configSetCommand("talosVersion", newest)}).`,
+    message: `Talos ${minorOf(version)} has a newer patch release than ${version}: ${newest}.`,
+    remedy: `Set talosVersion: "${newest}" to get its fixes (${configSetCommand("talosVersion", newest)}).`,
   };
 }
 
@@ -79,9 +79,9 @@ export function schematicUnknown(factory: string, id: string): Finding {
     code: "schematic-unknown",
     severity: "blocker",
     node: undefined,
-    message: `The factory ${factory} does not know schematic ${id}.`,
+    message: `Image Factory ${factory} does not have schematic ${id}.`,
     remedy:
-      "Set schematic with its content instead of schematicId, which posts it there. Or set factory to the host that knows it.",
+      "Set schematic to its content instead of schematicId, so that it is uploaded. Or set factory to the host that has it.",
   };
 }
 
@@ -90,8 +90,8 @@ export function schematicNew(factory: string, id: string): Finding {
     code: "schematic-new",
     severity: "note",
     node: undefined,
-    message: `The factory ${factory} does not know schematic ${id} yet.`,
-    remedy: "Do nothing: pulumi up posts it there before the first change.",
+    message: `Image Factory ${factory} does not have schematic ${id} yet.`,
+    remedy: "No action is needed: pulumi up uploads it before the first change.",
   };
 }
 
@@ -101,7 +101,7 @@ export function extensionMissing(image: PlannedImage, extensions: readonly strin
     code: "extension-missing",
     severity: "blocker",
     node: onlyName(names),
-    message: `The factory has no ${listed(extensions)} for Talos ${image.version}, which ${listed(names)} would need in ${image.image}.`,
+    message: `Image Factory does not have ${listed(extensions)} for Talos ${image.version}, required by ${listed(names)} in ${image.image}.`,
     remedy:
       "Request a Talos version that has them, or a schematic without them. If only the requested version has them, upgrade with the old schematic first.",
   };
@@ -123,7 +123,7 @@ export function overlayLost(loss: {
     severity: "blocker",
     node: onlyName(nodes),
     message: `${listed(nodes)} would lose overlay ${runs} and then not boot: schematic ${shortId(to)} has ${next}.`,
-    remedy: `Set schematic to one with overlay ${runs}. Or leave it out, if your boards need different overlays: each node then keeps its own.`,
+    remedy: `Use a schematic with overlay ${runs}. If your boards need different overlays, leave schematic unset so that each node keeps its own.`,
   };
 }
 
@@ -137,38 +137,38 @@ export function kubernetesMissing(
     code: "kubernetes-version-missing",
     severity: "blocker",
     node: undefined,
-    message: `Kubernetes ${version} does not exist: there is no ${listed(images)}.`,
+    message: `Kubernetes ${version} does not exist. Images not found: ${listed(images)}.`,
     remedy:
       newest === version
-        ? "Write a released kubernetesVersion."
-        : `Write kubernetesVersion: "${newest}", the newest known patch of ${minorOf(version)}: ${configSetCommand("kubernetesVersion", newest)}.`,
+        ? "Set kubernetesVersion to a released version."
+        : `Set kubernetesVersion: "${newest}", the latest known patch release of ${minorOf(version)}: ${configSetCommand("kubernetesVersion", newest)}.`,
   };
 }
 
-/** From the repositories that the machine configurations name. */
+/** For images from the repositories set in the machine configurations. */
 export function ownImagesMissing(version: Version, images: readonly string[]): Finding {
   return {
     code: "kubernetes-image-missing",
     severity: "blocker",
     node: undefined,
-    message: `The registry that the machine configurations name lacks Kubernetes ${version}: there is no ${images.join(", ")}.`,
-    remedy: "Push these images there, or write a kubernetesVersion that it has.",
+    message: `The registry set in the machine configurations does not have Kubernetes ${version}. Images not found: ${images.join(", ")}.`,
+    remedy: "Push these images to the registry, or set kubernetesVersion to a version that it has.",
   };
 }
 
-/** Everything that one host did not answer, in one finding. */
+/** One finding for all queries that failed for the same reason. */
 export function imagesUnknown(reason: string, subjects: readonly string[]): Finding {
   return {
     code: "image-unknown",
     severity: "note",
     node: undefined,
-    message: `Cannot check from this machine whether there is ${listed(subjects)}: ${reason}.`,
+    message: `Cannot check the availability of ${listed(subjects)} from this machine: ${reason}.`,
     remedy:
-      "Do nothing: the nodes pull it before the first change, and the upgrade stops there if they cannot.",
+      "No action is needed: the nodes pull it before the first change, and the upgrade stops if they cannot.",
   };
 }
 
-/** Nodes whose machine configuration pins the installer by a digest, which no other version's image can have. */
+/** Notes nodes whose machine configuration pins the installer by digest, which cannot carry over to a new version. */
 export function droppedDigests(images: readonly PlannedImage[]): readonly Finding[] {
   const unpinned = images.filter(({ image }) => parseImageReference(image)?.digest === undefined);
   const nodes = unpinned
@@ -181,7 +181,7 @@ export function droppedDigests(images: readonly PlannedImage[]): readonly Findin
       code: "digest-dropped",
       severity: "note",
       node: onlyName(names),
-      message: `The machine configuration of ${listed(names)} pins the installer by digest. A digest fits one version only, so the upgrade uses the tag.`,
+      message: `The machine configuration of ${listed(names)} pins the installer by digest. A digest identifies a single version, so the upgrade uses the tag.`,
       remedy: "To pin the new image too, set installerImage with its tag and digest.",
     },
   ];
@@ -191,17 +191,17 @@ function isPinned(image: string | undefined): boolean {
   return parseImageReference(image ?? "")?.digest !== undefined;
 }
 
-const most = 5;
+const maxListed = 5;
 
-/** Names for a sentence: all of a few, the first of many with how many more there are. */
+/** Joins names for a message. A long list is truncated with "and N more". */
 export function listed(names: readonly string[]): string {
   const distinct = [...new Set(names)];
-  if (distinct.length <= most) return distinct.join(", ");
-  const rest = distinct.length - most + 1;
-  return `${distinct.slice(0, most - 1).join(", ")} and ${rest} more`;
+  if (distinct.length <= maxListed) return distinct.join(", ");
+  const rest = distinct.length - maxListed + 1;
+  return `${distinct.slice(0, maxListed - 1).join(", ")} and ${rest} more`;
 }
 
-/** The only name, for a finding about one node. */
+/** The name if there is exactly one, for a finding about a single node. */
 export function onlyName(names: readonly string[]): string | undefined {
   return names.length === 1 ? names[0] : undefined;
 }

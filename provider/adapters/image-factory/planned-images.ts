@@ -5,7 +5,6 @@ import type { Request } from "../../model/request";
 import type { ClusterSnapshot } from "../../model/snapshot";
 import type { Version } from "../../model/version";
 
-/** What is to be asked about. */
 export interface ReleaseQuestion {
   readonly plan: Plan;
   readonly request: Request;
@@ -16,13 +15,13 @@ export interface ReleaseQuestion {
 export interface PlannedImage extends Pick<UpgradeNode, "replacedExtensions"> {
   readonly image: string;
   readonly version: Version;
-  /** The nodes that get it, by name. */
+  /** The nodes that install it, sorted by name. */
   readonly nodes: readonly Node[];
-  /** Its schematic and the factory that makes it; undefined where it comes from a plain registry. */
+  /** Its schematic and the factory that builds it. Undefined for an image from a plain registry. */
   readonly built: { readonly schematic: string; readonly factory: string | undefined } | undefined;
 }
 
-/** Every installer image of the plan's hops, once. */
+/** The distinct installer images of the plan. */
 export function plannedImages({ plan, request, snapshot }: ReleaseQuestion): PlannedImage[] {
   const nodesByName = new Map(snapshot.nodes.map((node) => [node.name, node]));
   const moves = plan.hops
@@ -39,13 +38,10 @@ export function plannedImages({ plan, request, snapshot }: ReleaseQuestion): Pla
   });
 }
 
-/**
- * Hosts of the factories that are to make images of the request's own schematic: they must know it before a node
- * pulls.
- */
-export function schematicFactories(question: ReleaseQuestion): readonly string[] {
-  const id = question.request.schematic?.id;
-  const own = plannedImages(question).filter(
+/** The factories that build images from the request's own schematic. They need it before a node pulls. */
+export function schematicFactories(query: ReleaseQuestion): readonly string[] {
+  const id = query.request.schematic?.id;
+  const own = plannedImages(query).filter(
     ({ built }) => id !== undefined && built?.schematic === id,
   );
   return [...new Set(own.flatMap(({ built }) => built?.factory ?? []))].sort();
@@ -53,7 +49,7 @@ export function schematicFactories(question: ReleaseQuestion): readonly string[]
 
 /**
  * A factory's images are `<host>/<platform>-installer[-secureboot]/<schematic>` (image-factory docs/api.md). A
- * longer path is a proxy's or a mirror's, which is no factory: the one that made the running image is behind it.
+ * longer path belongs to a proxy or mirror, which is assumed to front the factory of the running image.
  */
 export function builtBy(
   image: string,

@@ -3,52 +3,52 @@ import { UpgradeError } from "../../errors/upgrade-error";
 import { textIn } from "../../model/fields";
 import { PortError, type PortFailure } from "../../ports";
 
-/** What a failed request tells, without headers and without anything that the client put in. */
+/** Details of a failed request. Contains no headers and no request data. */
 export interface ApiFailure {
-  /** HTTP status; undefined where no answer came. */
+  /** HTTP status, or undefined if there was no response. */
   readonly code: number | undefined;
   /** Kubernetes' Status.message, or the text of the failure. */
   readonly message: string;
   /** Kubernetes' Status.details.causes. */
   readonly causes: readonly { readonly reason: string; readonly message: string }[];
-  /** Seconds that the server asks to wait. */
+  /** The Retry-After header. */
   readonly retryAfterSeconds: number | undefined;
 }
 
-/** What is told of one failure, in characters of a text and in causes: a server may write anything. */
-const longestText = 2_000;
-const mostCauses = 5;
+/** Limits on what is reported, because a server can send anything. */
+const maxTextLength = 2_000;
+const maxCauses = 5;
 
-/** Reads an error of @kubernetes/client-node or of the connection below it. */
+/** Parses an error from @kubernetes/client-node or from the connection. */
 export function readFailure(error: unknown): ApiFailure {
   const code = fieldOf(error, "code");
-  // An abort has a number of its own, which is no HTTP status.
+  // An abort error has a numeric code that is not an HTTP status.
   if (typeof code !== "number" || isTimeout(error)) return connectionFailure(error);
   const status = parseStatus(fieldOf(error, "body"));
   const causes = fieldOf(fieldOf(status, "details"), "causes");
   const retryAfter = fieldOf(fieldOf(error, "headers"), "retry-after");
   return {
     code,
-    message: toldIn(status, "message") ?? `HTTP status ${String(code)}`,
-    causes: (Array.isArray(causes) ? causes.slice(0, mostCauses) : []).map((cause: unknown) => ({
-      reason: toldIn(cause, "reason") ?? "",
-      message: toldIn(cause, "message") ?? "",
+    message: redactedField(status, "message") ?? `HTTP status ${String(code)}`,
+    causes: (Array.isArray(causes) ? causes.slice(0, maxCauses) : []).map((cause: unknown) => ({
+      reason: redactedField(cause, "reason") ?? "",
+      message: redactedField(cause, "message") ?? "",
     })),
     retryAfterSeconds: typeof retryAfter === "string" ? Number(retryAfter) || undefined : undefined,
   };
 }
 
-/** Half a secret would not be known for one, so it is cut last. */
-function toldIn(value: unknown, name: string): string | undefined {
+/** Redacts before truncating, because a truncated secret would not be recognized. */
+function redactedField(value: unknown, name: string): string | undefined {
   const text = textIn(fieldOf(value, name));
-  return text === undefined ? undefined : redact(text).slice(0, longestText);
+  return text === undefined ? undefined : redact(text).slice(0, maxTextLength);
 }
 
 function connectionFailure(error: unknown): ApiFailure {
   const text = error instanceof Error ? error.message : String(error);
   return {
     code: undefined,
-    message: isTimeout(error) ? "no answer in time" : text,
+    message: isTimeout(error) ? "request timed out" : text,
     causes: [],
     retryAfterSeconds: undefined,
   };
@@ -67,13 +67,13 @@ function parseStatus(body: unknown): unknown {
   }
 }
 
-/** The port's failure; `call` says what was asked. */
+/** `call` describes the request. */
 export function toPortError(error: unknown, call: string): PortError {
   if (error instanceof PortError) return error;
-  // No failure of the call: credentials that were read again and lead to another cluster, or cannot be read.
+  // Not a request failure: the reloaded credentials are unreadable or belong to another cluster.
   if (error instanceof UpgradeError) throw error;
-  if (isMisread(error)) {
-    const message = `${call}: the answer is not that of a Kubernetes API server`;
+  if (isParseError(error)) {
+    const message = `${call}: unexpected response, not from a Kubernetes API server`;
     return new PortError({ kind: "other", message }, { cause: error });
   }
   const failure = readFailure(error);
@@ -81,17 +81,17 @@ export function toPortError(error: unknown, call: string): PortError {
   return new PortError({ kind: kindOf(failure), message }, { cause: error });
 }
 
-/** What reading an answer of another shape throws. Its text would quote the answer. Node's own errors have a code. */
-function isMisread(error: unknown): boolean {
-  const isOfReading =
+/** Errors from parsing a malformed response, whose messages could quote it. Node's own errors have a code. */
+function isParseError(error: unknown): boolean {
+  const isParseErrorType =
     error instanceof SyntaxError ||
     error instanceof TypeError ||
     error instanceof RangeError ||
     error instanceof URIError;
-  return isOfReading && !("code" in error);
+  return isParseErrorType && !("code" in error);
 }
 
-/** What is made of an answer. Throws PortError where it is none; `call` says what was asked. */
+/** Runs a conversion of a response. Throws PortError if the response is malformed. */
 export function madeOf<T>(call: string, make: () => T): T {
   try {
     return make();
@@ -122,8 +122,8 @@ function kindOf({ code, message }: ApiFailure): PortFailure["kind"] {
 }
 
 /**
- * True where the same read may succeed a moment later: the server is busy or restarting, or the connection broke. A
- * server that is not there at all, or that gives no answer in time, is not asked again: it costs the whole time-out.
+ * Whether a read is worth retrying: the server is busy or restarting, or the connection was reset. Timeouts and
+ * unreachable servers are not retried, because each attempt could take the full timeout.
  */
 export function isTransient(error: unknown): boolean {
   const { code, message } = readFailure(error);
@@ -137,7 +137,7 @@ function fieldOf(value: unknown, name: string): unknown {
     : undefined;
 }
 
-/** What is read; undefined where it does not exist. Other failures stay failures. */
+/** Returns undefined if the object does not exist. Rethrows other errors. */
 export async function unlessAbsent<T>(read: Promise<T>): Promise<T | undefined> {
   try {
     return await read;

@@ -11,47 +11,41 @@ import { fileLimits, readUpTo } from "../../ports/file-limits";
 import { tunnelAgent } from "../system/proxies";
 import { KubeconfigError, type KubeconfigAccess, type PlainCredentials } from "./kubeconfig";
 
-/** What a request carries to be let in. Secret. */
+/** The credentials of a request. Secret. */
 export interface Authentication {
   readonly agent: HttpAgent;
   readonly headers: Readonly<Record<string, string>>;
 }
 
-/** Asked anew for each request: credentials may run out. `kept` connections serve further requests, others only one. */
+/** Called for every request, because credentials can expire. `kept` connections are reused, `single` ones are not. */
 export type Authenticate = (connection: "kept" | "single") => Promise<Authentication>;
 
 /**
- * How long a connection waits for its next request, in milliseconds. Long enough for the reads of one look; short
- * enough that a later request does not meet the connection to an API server that has gone meanwhile.
+ * Keep-alive timeout. Long enough for the reads of one poll, and short enough that a later request does not reuse a
+ * connection to an API server that has since gone down.
  */
 const idleMs = 1_000;
 
-/** After this time a credential plugin counts as hanging, in milliseconds. It may ask a human to log in. */
-const pluginMs = 120_000;
+/** Timeout for a credential plugin, which may prompt the user to log in. */
+const defaultPluginTimeoutMs = 120_000;
 
-/**
- * What leads to an API server, and the proxy to it that the environment names; one that the kubeconfig names comes
- * before it.
- */
+/** `proxy` comes from the environment. The kubeconfig's `proxy-url` takes precedence. */
 type ProxiedAccess = KubeconfigAccess & { readonly proxy?: string | undefined };
 
-/**
- * Credentials in the kubeconfig itself are used as they are; all others go through the full Kubernetes client, which
- * is heavy.
- */
+/** Uses inline credentials directly. All other kinds go through @kubernetes/client-node, which is slow to load. */
 export function authentication(
   kubeconfig: string,
   access: ProxiedAccess,
-  hangingAfterMs = pluginMs,
+  pluginTimeoutMs = defaultPluginTimeoutMs,
 ): Authenticate {
   const { plain, proxy } = access;
   const authenticate =
     plain !== undefined
       ? plainAuthentication(plain, proxy)
-      : sharedWhileUnderWay(fetchedAuthentication(kubeconfig, access, hangingAfterMs));
+      : singleFlight(fetchedAuthentication(kubeconfig, access, pluginTimeoutMs));
   return async (connection) => {
     const found = await authenticate(connection);
-    // A server, or a proxy before it, may repeat what it was sent.
+    // A server or proxy may echo the headers.
     rememberSecrets(JSON.stringify(found.headers));
     return found;
   };
@@ -72,7 +66,7 @@ function plainAuthentication(
 
 type Agents = Readonly<Record<"kept" | "single", HttpAgent>>;
 
-/** Certificates and key are read once: a look opens dozens of connections at the same time. Throws KubeconfigError. */
+/** Parses certificates and key once, because a poll opens dozens of connections. Throws KubeconfigError. */
 function agentsFor(tls: PlainCredentials["tls"], proxy: string | undefined): Agents {
   const shared = { ...tls, secureContext: secureContextOf(tls) };
   return {
@@ -93,7 +87,7 @@ function agentFor(options: AgentOptions, proxy: string | undefined): Agent {
 }
 
 function secureContextOf(tls: PlainCredentials["tls"]): SecureContext {
-  // An authority that is no certificate would be passed over, and the server be called a stranger.
+  // Node would ignore an invalid CA and then report the server as untrusted.
   const problems = [
     ...problemOf("certificate-authority-data", "certificate", tls.ca),
     ...problemOf("client-certificate-data", "certificate", tls.cert),
@@ -114,44 +108,44 @@ function problemOf(field: string, kind: "certificate" | "private key", pem: unkn
     else createPrivateKey(pem);
     return [];
   } catch {
-    return [`${field} is not the base64 of a PEM ${kind}`];
+    return [`${field} is not a base64-encoded PEM ${kind}`];
   }
 }
 
-/** Shares one fetch among all that wait for it: a credential plugin may take seconds, or ask a person. */
-function sharedWhileUnderWay<T>(fetch: () => Promise<T>): () => Promise<T> {
-  let underWay: Promise<T> | undefined;
+/** Concurrent callers share one fetch, because a credential plugin may take seconds or prompt the user. */
+function singleFlight<T>(fetch: () => Promise<T>): () => Promise<T> {
+  let inFlight: Promise<T> | undefined;
   return () => {
-    underWay ??= fetch().finally(() => {
-      underWay = undefined;
+    inFlight ??= fetch().finally(() => {
+      inFlight = undefined;
     });
-    return underWay;
+    return inFlight;
   };
 }
 
 /**
- * One client for all requests, since it keeps what a credential plugin told until that runs out. Rejects with
- * KubeconfigError: nothing here asks the cluster.
+ * Uses one client for all requests, because it caches a plugin's credential until it expires. Rejects with
+ * KubeconfigError. Does not contact the cluster.
  */
 function fetchedAuthentication(
   kubeconfig: string,
   { tokenFile, proxy }: ProxiedAccess,
-  longestMs: number,
+  timeoutMs: number,
 ): () => Promise<Authentication> {
   let loaded: Promise<LoadedKubeconfig> | undefined;
   return async () => {
     const { config, proxyUrl = proxy } = await (loaded ??= loadKubeconfig(kubeconfig));
     try {
-      const fetched = await answerWithin(longestMs, fetchAuthentication(config, proxyUrl));
+      const fetched = await answerWithin(timeoutMs, fetchAuthentication(config, proxyUrl));
       if (tokenFile === undefined) return fetched;
-      // The client passes over this field; it counts before a token in the kubeconfig (Kubernetes: client-go
+      // The client ignores tokenFile, which takes precedence over an inline token (Kubernetes: client-go
       // tools/clientcmd/api/types.go).
-      const bytes = await answerWithin(longestMs, readUpTo(tokenFile, fileLimits.default));
+      const bytes = await answerWithin(timeoutMs, readUpTo(tokenFile, fileLimits.default));
       const token = bytes.toString().trim();
       return { ...fetched, headers: { ...fetched.headers, Authorization: `Bearer ${token}` } };
     } catch (error) {
       if (error instanceof KubeconfigError) throw error;
-      const reason = whyNone(config.getCurrentUser(), error);
+      const reason = explainAuthFailure(config.getCurrentUser(), error);
       throw new KubeconfigError(reason, { cause: error });
     }
   };
@@ -169,10 +163,10 @@ async function loadKubeconfig(kubeconfig: string): Promise<LoadedKubeconfig> {
   try {
     config.loadFromString(kubeconfig);
   } catch (error) {
-    // Its parser knows another YAML than ours, and quotes the lines around what it does not know.
+    // Its YAML parser differs from ours, and its errors quote the surrounding lines.
     const { mark } = error as { readonly mark?: { readonly line: number } };
     const reason = mark
-      ? `the Kubernetes client cannot read its line ${mark.line + 1}`
+      ? `the Kubernetes client cannot parse line ${mark.line + 1}`
       : reasonOf(error);
     throw new KubeconfigError(reason, { cause: error });
   }
@@ -199,7 +193,7 @@ async function fetchAuthentication(
   };
 }
 
-/** The client reads these files whole, whatever their size. It reports their other problems itself. */
+/** The client reads these files without a size limit. It reports their other problems itself. */
 async function refuseLargeFiles(config: KubeConfig): Promise<void> {
   const { certFile, keyFile } = config.getCurrentUser() ?? {};
   for (const path of [config.getCurrentCluster()?.caFile, certFile, keyFile]) {
@@ -210,33 +204,33 @@ async function refuseLargeFiles(config: KubeConfig): Promise<void> {
   }
 }
 
-/** The client cannot renew an OpenID token, and says so in words of its own code. */
-function whyNone(user: User | null, error: unknown): string {
+/** The client cannot refresh an OIDC token, and its own error is not helpful. */
+function explainAuthFailure(user: User | null, error: unknown): string {
   const plugin = user?.exec as { readonly command?: string } | undefined;
   if (plugin?.command !== undefined) return pluginProblem(plugin.command, error);
   const provider = user?.authProvider as { readonly name?: string } | undefined;
   return provider?.name === "oidc"
-    ? `its OpenID token cannot be renewed here (${reasonOf(error)}): type kubectl get nodes with this kubeconfig, which renews it in the file`
+    ? `its OIDC token cannot be refreshed here (${reasonOf(error)}): run kubectl get nodes with this kubeconfig to refresh the token in the file`
     : reasonOf(error);
 }
 
-/** The client gives the error output of a plugin that failed as the error. */
+/** The client uses a failed plugin's stderr as the error message. */
 function pluginProblem(command: string, error: unknown): string {
   const name = `its credential plugin ${programIn([command])}`;
-  // Node quotes the whole command that it cannot start.
+  // Node's spawn error quotes the full command.
   const code = error instanceof Error && "syscall" in error ? codeOf(error) : "";
   if (code === "ENOENT") return `${name} is not installed here`;
-  const words = code || reasonOf(error);
-  return `${name} failed${words === "" ? "" : `: ${words}`}`;
+  const detail = code || reasonOf(error);
+  return `${name} failed${detail === "" ? "" : `: ${detail}`}`;
 }
 
-/** Of what is told of a failure: a plugin may write pages. */
-const longestReason = 500;
+/** A plugin may print pages of output. */
+const maxReasonLength = 500;
 
 function reasonOf(error: unknown): string {
-  // What cannot be read is a credential, and would be quoted.
-  if (error instanceof SyntaxError) return "it gave a credential that is no JSON";
+  // A parse error would quote the credential.
+  if (error instanceof SyntaxError) return "it returned a credential that is not valid JSON";
   const text = error instanceof Error ? error.message : String(error);
-  // Half a secret would not be known for one.
-  return redact(text.trim()).slice(-longestReason);
+  // Redact first: a truncated secret would not be recognized.
+  return redact(text.trim()).slice(-maxReasonLength);
 }

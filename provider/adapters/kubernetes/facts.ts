@@ -24,19 +24,19 @@ const plainVersion = /^v?\d+\.\d+\.\d+(?:-(?:alpha|beta|rc)\.\d+)?/;
 const cordonTaint = "node.kubernetes.io/unschedulable";
 
 /**
- * What vendors add to a version is left out: `v1.31.2+k3s1`. A Node that tells none, such as one of KWOK, is no
- * machine of Talos. Throws PortError where Talos runs it all the same.
+ * Drops vendor suffixes, as in `v1.31.2+k3s1`. A Node without a kubelet version, such as a KWOK node, is not a Talos
+ * machine. Throws PortError if such a Node reports Talos as its OS.
  */
 export function nodeFacts(node: V1Node): KubernetesNodeFacts {
   const name = node.metadata?.name ?? "";
-  const told = node.status?.nodeInfo?.kubeletVersion ?? "";
+  const reported = node.status?.nodeInfo?.kubeletVersion ?? "";
   const system = node.status?.nodeInfo?.osImage ?? "";
-  const kubeletVersion = parseVersion(plainVersion.exec(told)?.[0] ?? "");
+  const kubeletVersion = parseVersion(plainVersion.exec(reported)?.[0] ?? "");
   if (kubeletVersion === undefined && (name === "" || system.startsWith("Talos"))) {
-    const message = `node ${name}: "${told}" is no kubelet version`;
+    const message = `node ${name}: "${reported}" is not a valid kubelet version`;
     throw new PortError({ kind: "other", message });
   }
-  const other = told === "" ? "no kubelet" : `the kubelet "${told}"`;
+  const other = reported === "" ? "no kubelet" : `the kubelet "${reported}"`;
   const osImage = kubeletVersion === undefined && system === "" ? other : system;
   return {
     name,
@@ -53,11 +53,11 @@ export function nodeFacts(node: V1Node): KubernetesNodeFacts {
   };
 }
 
-/** Internal addresses first; names are left out. */
+/** Internal addresses first. Host names are omitted. */
 function addressesOf(node: V1Node): string[] {
-  const told = node.status?.addresses ?? [];
+  const reported = node.status?.addresses ?? [];
   return ["InternalIP", "ExternalIP"].flatMap((type) =>
-    told.filter((each) => each.type === type).map(({ address }) => address),
+    reported.filter((each) => each.type === type).map(({ address }) => address),
   );
 }
 
@@ -135,7 +135,7 @@ function hasCondition(
   return conditions?.some((each) => each.type === type && each.status === "True") ?? false;
 }
 
-/** `pods` may be those of any namespaces. */
+/** `pods` may include pods from other namespaces. */
 export function budgetFacts(budget: V1PodDisruptionBudget, pods: readonly PodFacts[]): BudgetFacts {
   const namespace = budget.metadata?.namespace ?? "";
   const { currentHealthy = 0, desiredHealthy = 0 } = budget.status ?? {};
@@ -168,7 +168,7 @@ export function budgetFacts(budget: V1PodDisruptionBudget, pods: readonly PodFac
 }
 
 /**
- * For a whole-number minAvailable the controller expects every matching pod, even one that has finished and will never
+ * For an integer minAvailable the controller expects every matching pod, even one that has finished and will never
  * be ready again (Kubernetes: pkg/controller/disruption/disruption.go, getExpectedPodCount).
  */
 function finishedIn({ metadata, spec }: V1PodDisruptionBudget, pods: readonly PodFacts[]): number {
@@ -181,7 +181,7 @@ function ownerKey({ controller }: PodFacts): string {
   return `${controller?.kind ?? ""}/${controller?.name ?? ""}`;
 }
 
-/** What the API server fills in where a pod names none (Kubernetes: pkg/apis/core/v1/defaults.go). */
+/** The API server's default (Kubernetes: pkg/apis/core/v1/defaults.go). */
 const defaultGracePeriodSeconds = 30;
 
 export function placedPodFacts(pod: V1Pod): PlacedPodFacts {
@@ -207,15 +207,15 @@ function placementOf({ metadata, spec }: V1Pod): PlacementFacts {
       matchFields.length === 0 &&
       matchExpressions.every(({ operator }) => !["Gt", "Lt"].includes(operator)),
   );
-  const repelled = podAntiAffinity?.requiredDuringSchedulingIgnoredDuringExecution ?? [];
-  const own = repelled.filter(
+  const antiAffinityTerms = podAntiAffinity?.requiredDuringSchedulingIgnoredDuringExecution ?? [];
+  const own = antiAffinityTerms.filter(
     ({ topologyKey, labelSelector }) =>
       topologyKey === "kubernetes.io/hostname" && isSelected(labelSelector, metadata?.labels ?? {}),
   );
   const ports = (spec?.containers ?? []).flatMap((container) => container.ports ?? []);
   const hasOtherRules =
     !hasSelectorsOnly ||
-    own.length < repelled.length ||
+    own.length < antiAffinityTerms.length ||
     (podAffinity?.requiredDuringSchedulingIgnoredDuringExecution ?? []).length > 0 ||
     (spec?.topologySpreadConstraints ?? []).some(
       (rule) => rule.whenUnsatisfiable === "DoNotSchedule",
@@ -267,7 +267,7 @@ interface Term {
   readonly matchFields?: readonly Requirement[];
 }
 
-/** One term is enough, so a term that names no nodes, such as that of a zone, lets any node in. */
+/** Terms are ORed, so one that names no nodes, such as a zone term, allows any node. */
 function nodesOf(terms: readonly Term[]): string[] | undefined {
   const named = terms.map(({ matchExpressions, matchFields }) =>
     [...(matchExpressions ?? []), ...(matchFields ?? [])].find(namesNodes),
@@ -290,20 +290,21 @@ interface Requesting {
 }
 
 /**
- * What the scheduler reserves for a pod: its containers and sidecars together, or the greediest moment of its start
- * where that is more, plus overhead; what the pod as a whole asks for replaces the sum (Kubernetes:
+ * What the scheduler reserves for a pod: the sum of its containers and sidecars, or the peak during initialization if
+ * that is higher, plus overhead. Pod-level requests replace the sum (Kubernetes:
  * staging/src/k8s.io/component-helpers/resource/helpers.go, PodRequests).
  */
 export function podRequests(spec: V1PodSpec | undefined): Capacity {
   if (spec === undefined) return nothing;
-  const whole = spec.resources?.requests;
+  const podLevel = spec.resources?.requests;
   const ofContainers = containerRequests(spec.containers, spec.initContainers ?? []);
-  const asked = {
-    cpuMillis: whole?.cpu === undefined ? ofContainers.cpuMillis : capacityOf(whole).cpuMillis,
+  const requested = {
+    cpuMillis:
+      podLevel?.cpu === undefined ? ofContainers.cpuMillis : capacityOf(podLevel).cpuMillis,
     memoryBytes:
-      whole?.memory === undefined ? ofContainers.memoryBytes : capacityOf(whole).memoryBytes,
+      podLevel?.memory === undefined ? ofContainers.memoryBytes : capacityOf(podLevel).memoryBytes,
   };
-  return sumOf([asked, capacityOf(spec.overhead)]);
+  return sumOf([requested, capacityOf(spec.overhead)]);
 }
 
 function containerRequests(
@@ -311,26 +312,26 @@ function containerRequests(
   initContainers: readonly Requesting[],
 ): Capacity {
   let sidecars = nothing;
-  const moments: Capacity[] = [];
+  const initPeaks: Capacity[] = [];
   for (const container of initContainers) {
     const own = requestsOf(container);
-    moments.push(sumOf([sidecars, own]));
-    // A sidecar stays, beside all that comes after it.
+    initPeaks.push(sumOf([sidecars, own]));
+    // A sidecar keeps running alongside all later containers.
     if (container.restartPolicy === "Always") sidecars = sumOf([sidecars, own]);
   }
-  return largestOf([sumOf([sidecars, ...containers.map(requestsOf)]), ...moments]);
+  return largestOf([sumOf([sidecars, ...containers.map(requestsOf)]), ...initPeaks]);
 }
 
 function requestsOf({ resources }: Requesting): Capacity {
   return capacityOf(resources?.requests);
 }
 
-/** Quantities by the name of the resource, as in `resources.requests`. */
+/** Quantities by resource name, as in `resources.requests`. */
 type ResourceList = Readonly<Record<string, string>>;
 
 export const nothing: Capacity = { cpuMillis: 0, memoryBytes: 0 };
 
-/** CPU and memory of a list; what it does not name counts as none. Parts round up, as the scheduler does. */
+/** Missing resources count as zero. Fractions round up, as in the scheduler. */
 export function capacityOf(list: ResourceList | undefined): Capacity {
   return {
     cpuMillis: Math.ceil(rounded(amountOf(list, "cpu") * 1000)),
@@ -348,7 +349,7 @@ export function sumOf(capacities: readonly Capacity[]): Capacity {
   );
 }
 
-/** The larger of each. */
+/** The maximum of each resource. */
 export function largestOf(capacities: readonly Capacity[]): Capacity {
   return {
     cpuMillis: Math.max(0, ...capacities.map(({ cpuMillis }) => cpuMillis)),
@@ -360,7 +361,7 @@ function amountOf(list: ResourceList | undefined, name: string): number {
   return parseQuantity(list?.[name] ?? "0") ?? 0;
 }
 
-/** 0.0011 × 1000 must not become 2 by what binary fractions add. */
+/** Removes floating-point error, which Math.ceil would turn into a whole unit. */
 function rounded(value: number): number {
   return Number(value.toFixed(6));
 }

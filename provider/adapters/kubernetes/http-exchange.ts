@@ -8,14 +8,14 @@ export interface HttpRequest {
   readonly method: "DELETE" | "GET" | "PATCH" | "POST" | "PUT";
   readonly url: string;
   readonly headers: Readonly<Record<string, string>>;
-  /** Empty sends none. */
+  /** An empty string sends no body. */
   readonly body: string;
   readonly authentication: Authentication;
-  /** Longest time until the whole answer is there, in milliseconds. */
+  /** Timeout for the complete response. */
   readonly timeoutMs: number;
 }
 
-/** An answer other than success. Its message has nothing of the request. */
+/** A non-2xx response. The message contains no request data. */
 export class HttpFailure extends Error {
   declare readonly code: number;
   declare readonly body: string;
@@ -31,8 +31,8 @@ export class HttpFailure extends Error {
 }
 
 /**
- * Sends a request and gives the body of its answer. Rejects with HttpFailure for an answer other than 2xx, with
- * TimeoutError at the deadline, and with what Node tells of a connection that fails.
+ * Sends a request and returns the response body. Rejects with HttpFailure for a non-2xx status, TimeoutError on
+ * timeout, and Node's error if the connection fails.
  */
 export async function exchange(request: HttpRequest): Promise<string> {
   const signal = AbortSignal.timeout(request.timeoutMs);
@@ -60,7 +60,7 @@ function send(request: HttpRequest, signal: AbortSignal): Promise<IncomingMessag
       headers: {
         accept: "application/json",
         "accept-encoding": "gzip",
-        // Node sends the body of a DELETE without it.
+        // Node does not set this header for DELETE.
         ...(body === "" ? {} : { "content-length": String(Buffer.byteLength(body)) }),
         ...headers,
         ...authentication.headers,
@@ -78,11 +78,11 @@ function send(request: HttpRequest, signal: AbortSignal): Promise<IncomingMessag
 
 async function bodyOf(response: IncomingMessage): Promise<string> {
   const chunks: Buffer[] = [];
-  for await (const chunk of unpacked(response)) chunks.push(chunk as Buffer);
+  for await (const chunk of decompressed(response)) chunks.push(chunk as Buffer);
   return Buffer.concat(chunks).toString("utf8");
 }
 
-function unpacked(response: IncomingMessage): Readable {
+function decompressed(response: IncomingMessage): Readable {
   if (response.headers["content-encoding"] !== "gzip") return response;
   const plain = createGunzip();
   response.on("error", (error) => plain.destroy(error));
@@ -90,11 +90,11 @@ function unpacked(response: IncomingMessage): Readable {
 }
 
 /**
- * Of a host with several addresses Node collects all failures into one without a message, and of an answer that
- * breaks off it tells no more than "aborted".
+ * For a host with several addresses, Node throws an AggregateError without a message. For a truncated response, its
+ * message is only "aborted".
  */
 function withReason(error: unknown): unknown {
   if (error instanceof AggregateError && error.message === "") return error.errors[0];
   if (!(error instanceof Error) || error.message !== "aborted") return error;
-  return new Error("the answer broke off (ECONNRESET)", { cause: error });
+  return new Error("the response was truncated (ECONNRESET)", { cause: error });
 }

@@ -5,15 +5,12 @@ import { resolvePath } from "../../model/home-directory";
 import { fromYaml, longestFile, withoutCircles, yamlValue } from "../../model/parse-yaml";
 import { PortError } from "../../ports";
 
-/** How to reach and convince an API server, as one context of a kubeconfig says. Secret. */
+/** The server and credentials of one kubeconfig context. Secret. */
 export interface KubeconfigAccess {
   readonly server: string;
-  /**
-   * Credentials that stand in the kubeconfig itself; undefined where they must be fetched, or come by a way that few
-   * use.
-   */
+  /** Inline credentials. Undefined if they must be fetched or use a less common mechanism. */
   readonly plain: PlainCredentials | undefined;
-  /** Path of a file whose content is the token, now and whenever it is written anew. */
+  /** Path of a file that contains the token. The token may be rotated. */
   readonly tokenFile?: string;
 }
 
@@ -23,10 +20,7 @@ export interface PlainCredentials {
   readonly token: string | undefined;
 }
 
-/**
- * Of a kubeconfig that leads to no cluster, however well that can be reached. Quotes nothing of it: the text is
- * secret.
- */
+/** The kubeconfig itself is unusable. The message never quotes it, because it is secret. */
 export class KubeconfigError extends PortError {
   /** A clause about the kubeconfig. */
   declare readonly reason: string;
@@ -52,7 +46,7 @@ export function parseKubeconfig(text: string): KubeconfigAccess {
   return {
     server: textIn(cluster.server) ?? "",
     plain: plainCredentials(cluster, user),
-    ...whereGiven("tokenFile", textIn(user.tokenFile)),
+    ...optionalField("tokenFile", textIn(user.tokenFile)),
   };
 }
 
@@ -74,17 +68,17 @@ function plainCredentials(cluster: Fields, user: Fields): PlainCredentials | und
   if (!isPlain) return undefined;
   return {
     tls: {
-      ...whereGiven("ca", decoded(cluster["certificate-authority-data"])),
-      ...whereGiven("cert", decoded(user["client-certificate-data"])),
-      ...whereGiven("key", decoded(user["client-key-data"])),
-      ...whereGiven("servername", textIn(cluster["tls-server-name"])),
+      ...optionalField("ca", decoded(cluster["certificate-authority-data"])),
+      ...optionalField("cert", decoded(user["client-certificate-data"])),
+      ...optionalField("key", decoded(user["client-key-data"])),
+      ...optionalField("servername", textIn(cluster["tls-server-name"])),
       ...(cluster["insecure-skip-tls-verify"] === true ? { rejectUnauthorized: false } : {}),
     },
     token: textIn(user.token),
   };
 }
 
-function whereGiven<Name extends string>(
+function optionalField<Name extends string>(
   name: Name,
   value: string | undefined,
 ): Partial<Record<Name, string>> {
@@ -98,7 +92,7 @@ function entryOf(list: unknown, name: unknown, kind: string): Fields | undefined
   return isFields(entry) ? entry : undefined;
 }
 
-/** The parser's own words may quote the text. */
+/** The parser's own errors may quote the input. */
 function readYaml(text: string): Fields | undefined {
   const read = fromYaml(text, longestFile, yamlValue);
   if (read.kind === "problem") throw new KubeconfigError(`it ${read.problem}`);
@@ -112,13 +106,13 @@ function decoded(value: unknown): string | undefined {
 
 type CompletedKubeconfig =
   | { readonly kind: "kubeconfig"; readonly text: string }
-  /** `context` is one that could be selected, where that solves the problem. Neither is secret. */
+  /** `context` is a context to select, if that would solve the problem. Neither field is secret. */
   | { readonly kind: "problem"; readonly reason: string; readonly context?: string };
 
 /**
  * Selects the only context if none is selected, and adds `https://` to a server without a scheme, as kubectl does
- * for a cluster with certificates (client-go rest/url_utils.go). The result is also what hooks get. A text that needs
- * neither, or that is no kubeconfig, stays as it is. Secret.
+ * for a cluster with certificates (client-go rest/url_utils.go). Hooks also receive the result. Input that needs
+ * neither change, or is not a kubeconfig, is returned unchanged. Secret.
  */
 export function completeKubeconfig(text: string): CompletedKubeconfig {
   const read = fromYaml(text, longestFile, (yaml) => withoutCircles(yamlValue(yaml)));
@@ -147,7 +141,7 @@ export function completeKubeconfig(text: string): CompletedKubeconfig {
   if (!URL.canParse(server) || !/^https?:/i.test(server))
     return {
       kind: "problem",
-      reason: "its server is not an address such as https://10.0.0.1:6443",
+      reason: "its server is not a URL such as https://10.0.0.1:6443",
     };
   if (server === given && selected === current) return { kind: "kubeconfig", text };
   cluster.server = server;
@@ -155,23 +149,24 @@ export function completeKubeconfig(text: string): CompletedKubeconfig {
   return { kind: "kubeconfig", text: JSON.stringify({ ...config, "current-context": selected }) };
 }
 
-/** A place in a kubeconfig where the name of a file stands. */
+/** A kubeconfig field that contains a file path. */
 interface Reference {
   readonly holder: Record<string, unknown>;
   readonly key: string;
 }
 
 /**
- * A kubeconfig whose relative file names are those of files beside it, as kubectl takes them (Kubernetes: client-go
- * tools/clientcmd/loader.go, ResolveLocalPaths). The folder is the kubeconfig's own. A text without such names, or
- * that is no kubeconfig, stays as it is. Secret.
+ * Resolves relative paths against the kubeconfig's directory, as kubectl does (Kubernetes: client-go
+ * tools/clientcmd/loader.go, ResolveLocalPaths). Input without relative paths, or that is not a kubeconfig, is
+ * returned unchanged. Secret.
  */
-export function withFilesBeside(kubeconfig: string, folder: string): string {
+export function withFilesBeside(kubeconfig: string, directory: string): string {
   const read = fromYaml(kubeconfig, longestFile, (text) => withoutCircles(yamlValue(text)));
   if (read.kind === "problem" || !isFields(read.value)) return kubeconfig;
   const references = referencesIn(read.value).filter(isRelative);
   if (references.length === 0) return kubeconfig;
-  for (const { holder, key } of references) holder[key] = resolvePath(folder, String(holder[key]));
+  for (const { holder, key } of references)
+    holder[key] = resolvePath(directory, String(holder[key]));
   // JSON is YAML, too.
   return JSON.stringify(read.value);
 }
@@ -187,7 +182,7 @@ function referencesIn({ clusters, users }: Fields): Reference[] {
   ];
 }
 
-/** A command without a slash is looked for in PATH. */
+/** A command without a slash is resolved through PATH. */
 function isRelative({ holder, key }: Reference): boolean {
   const name = holder[key];
   if (typeof name !== "string" || name === "" || isAbsolute(name)) return false;
@@ -199,21 +194,20 @@ function entriesOf(list: unknown, kind: string): Fields[] {
   return entries.map((entry) => (isFields(entry) ? entry[kind] : undefined)).filter(isFields);
 }
 
-/** What Kubernetes gives to a pod (Kubernetes documentation, "Accessing the Kubernetes API from a Pod"). Secret. */
+/** A pod's credentials (Kubernetes documentation, "Accessing the Kubernetes API from a Pod"). Secret. */
 interface PodCredentials {
   /** KUBERNETES_SERVICE_HOST and KUBERNETES_SERVICE_PORT. */
   readonly host: string;
   readonly port: string;
-  /** Of the pod's service account. */
+  /** The service account token. */
   readonly token: string;
   /** PEM. */
   readonly certificateAuthority: string;
 }
 
-/** Where the credentials of a pod's service account lie. */
 export const serviceAccountFolder = "/var/run/secrets/kubernetes.io/serviceaccount";
 
-/** A kubeconfig for the API server of the cluster in which we run. Secret. */
+/** A kubeconfig for the cluster that this process runs in. Secret. */
 export function inClusterKubeconfig({
   host,
   port,

@@ -34,7 +34,7 @@ export type { KubernetesApiOptions };
 type Client = () => Promise<KubernetesClient>;
 
 /**
- * The Kubernetes API of one kubeconfig. Connects with the first call. Reads are repeated after transient failures,
+ * The Kubernetes API for one kubeconfig. Connects on the first call. Reads are retried after transient failures;
  * writes are sent once. Every method throws PortError.
  */
 export function kubernetesApi(
@@ -130,10 +130,10 @@ function podsOf(namespace: string, read: ReadCluster): Promise<PodFacts[]> {
 function namespaceOf({ metadata }: V1PodDisruptionBudget): string {
   const namespace: unknown = metadata?.namespace;
   if (typeof namespace === "string") return namespace;
-  throw new TypeError("a disruption budget without a namespace");
+  throw new TypeError("PodDisruptionBudget without a namespace");
 }
 
-const listBudgets = "list disruption budgets";
+const listBudgets = "list PodDisruptionBudgets";
 
 interface ObjectRead<Kind, Facts> {
   readonly call: string;
@@ -168,15 +168,15 @@ const workloads: ReadonlySet<CountedResource> = new Set([
   "statefulsets",
 ]);
 
-/** One object of a list, and how many more there are (Kubernetes: apimachinery/pkg/apis/meta/v1, ListMeta). */
+/** A list page with one item and the remaining count (Kubernetes: apimachinery/pkg/apis/meta/v1, ListMeta). */
 interface FirstPage {
   readonly items?: readonly unknown[] | null;
   readonly metadata?: { readonly resourceVersion?: string; readonly remainingItemCount?: number };
 }
 
 /**
- * Counts objects without having them sent. A list without a resource version tells the newest, and the revision of
- * etcd that it is of (kubernetes.io/docs/reference/using-api/api-concepts, "Semantics for list"). Throws PortError.
+ * Counts objects without fetching them. A list without a resource version returns the latest state and its etcd
+ * revision (kubernetes.io/docs/reference/using-api/api-concepts, "Semantics for list"). Throws PortError.
  */
 async function objectCounts(read: ReadCluster): Promise<readonly ObjectCount[]> {
   const counts = await Promise.all(
@@ -193,8 +193,8 @@ async function count(read: ReadCluster, resource: CountedResource): Promise<Obje
     const { resourceVersion, remainingItemCount = 0 } = page?.metadata ?? {};
     const count = (page?.items?.length ?? 0) + remainingItemCount;
     const revision = typeof resourceVersion === "string" ? Number(resourceVersion) : Number.NaN;
-    if (!Number.isSafeInteger(revision)) throw unreadable(`${call}: the list tells no revision`);
-    if (!Number.isSafeInteger(count)) throw unreadable(`${call}: the list tells no count`);
+    if (!Number.isSafeInteger(revision)) throw unreadable(`${call}: the list has no revision`);
+    if (!Number.isSafeInteger(count)) throw unreadable(`${call}: the list has no count`);
     return { resource, count, revision };
   });
 }
@@ -212,7 +212,7 @@ async function unlessNotPermitted<T>(read: Promise<T>): Promise<T | undefined> {
   }
 }
 
-/** Asks once for the eviction of exactly this pod, not of a successor with its name. Throws PortError. */
+/** Sends one eviction request for this pod, never for a replacement with the same name. Throws PortError. */
 export async function evict(client: KubernetesClient, pod: PodIdentity): Promise<EvictionResult> {
   const { namespace, name } = pod;
   try {
@@ -225,7 +225,7 @@ export async function evict(client: KubernetesClient, pod: PodIdentity): Promise
     return { kind: "accepted" };
   } catch (error) {
     const failure = readFailure(error);
-    // Conflict: the precondition failed, or the pod was just being changed. Only its uid tells which.
+    // 409: either the UID precondition failed or the pod was being modified. Only its UID shows which.
     const isOver = failure.code === 404 || (failure.code === 409 && (await isGone(client, pod)));
     if (isOver) return { kind: "gone" };
     if (isRefusal(failure)) return refused(failure);
@@ -234,7 +234,7 @@ export async function evict(client: KubernetesClient, pod: PodIdentity): Promise
 }
 
 /**
- * 429 speaks for a budget, or for an API server with too much to do; more than one budget for a pod is a 500
+ * 429 comes from a PodDisruptionBudget or an overloaded API server. A pod covered by several PDBs causes a 500
  * (Kubernetes: eviction.go).
  */
 function isRefusal({ code, message }: ApiFailure): boolean {
@@ -272,7 +272,7 @@ async function isGone(client: KubernetesClient, pod: PodIdentity): Promise<boole
   }
 }
 
-/** Deletes exactly this pod with its own grace period, whatever its budget says. Throws PortError. */
+/** Deletes this pod with its own grace period, bypassing PodDisruptionBudgets. Throws PortError. */
 async function deletePod(client: KubernetesClient, pod: PodIdentity): Promise<void> {
   const { namespace, name, uid } = pod;
   try {
@@ -284,20 +284,19 @@ async function deletePod(client: KubernetesClient, pod: PodIdentity): Promise<vo
     });
   } catch (error) {
     const { code } = readFailure(error);
-    // Conflict: the precondition failed, so that another pod has its name by now.
+    // 409: the UID precondition failed, so the name now belongs to another pod.
     if (code === 404 || code === 409) return;
     throw toPortError(error, `delete pod ${namespace}/${name}`);
   }
 }
 
-/** One pod, and none of its successors with its name. */
+/** The UID distinguishes a pod from a replacement with the same name. */
 interface PodIdentity {
   readonly namespace: string;
   readonly name: string;
   readonly uid: string;
 }
 
-/** Path of a pod in the API. */
 function podPath({ namespace, name }: Pick<PodIdentity, "namespace" | "name">): string {
   return `/api/v1/namespaces/${encodeURIComponent(namespace)}/pods/${encodeURIComponent(name)}`;
 }

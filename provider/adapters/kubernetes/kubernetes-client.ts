@@ -5,18 +5,15 @@ import { exchange, HttpFailure, type HttpRequest } from "./http-exchange";
 import { parseKubeconfig } from "./kubeconfig";
 
 export interface KubernetesClientOptions {
-  /** Server URL in place of the kubeconfig's own. */
+  /** Overrides the kubeconfig's server URL. */
   readonly server: string | undefined;
-  /** Longest time of one request, in milliseconds. */
+  /** Timeout of one request. */
   readonly callTimeoutMs: number;
-  /** Every request waits here for its turn; its time begins after that. */
+  /** Limits concurrency. A request's timeout starts when it leaves the queue. */
   readonly limiter: RequestLimiter;
-  /**
-   * Reads the kubeconfig again, for a run that outlives it; undefined where it leads nowhere. By default the first
-   * one is all there is.
-   */
+  /** Reloads the kubeconfig, for a run that outlives its credentials. Returns undefined if it is unusable. */
   readonly renew?: (() => Promise<string | undefined>) | undefined;
-  /** Of the environment, where HTTPS_PROXY and NO_PROXY are looked for; none by default. */
+  /** Environment variables, for HTTPS_PROXY and NO_PROXY. Empty by default. */
   readonly variables?: Readonly<Record<string, string>>;
 }
 
@@ -28,41 +25,38 @@ export interface KubernetesWrite {
   readonly body: object;
 }
 
-/**
- * Requests to one API server. All reject with HttpFailure for a refusal, and with what Node tells of a broken
- * connection.
- */
+/** Requests to one API server. They reject with HttpFailure for an error status, or with Node's connection error. */
 export interface KubernetesClient {
-  /** GET of a path with its query; gives the JSON. */
+  /** `path` includes the query. Returns the parsed JSON. */
   readonly get: (path: string, accept?: string) => Promise<unknown>;
   readonly getText: (path: string) => Promise<string>;
-  /** A question with a body, which changes nothing and may be sent again: by default a POST of JSON. Gives the JSON. */
+  /** A request with a body but no side effects, so it can be retried. A JSON POST by default. Returns parsed JSON. */
   readonly ask: (
-    question: Pick<KubernetesWrite, "path" | "body"> & Partial<KubernetesWrite>,
+    request: Pick<KubernetesWrite, "path" | "body"> & Partial<KubernetesWrite>,
   ) => Promise<unknown>;
   /**
-   * Sends a change once, on a connection of its own: what becomes of it must never be in doubt because of an older
-   * one. Gives the body as text.
+   * Sends a write once, on a new connection, so that a stale connection cannot leave its outcome in doubt. Returns the
+   * response body.
    */
   readonly write: (write: KubernetesWrite) => Promise<string>;
 }
 
-/** Opens nothing yet. Throws PortError where the kubeconfig cannot be used; its words are never quoted. */
+/** Does not connect yet. Throws PortError if the kubeconfig is unusable, without quoting it. */
 export function kubernetesClient(
   kubeconfig: string,
   options: KubernetesClientOptions,
 ): KubernetesClient {
   const { callTimeoutMs: timeoutMs, limiter, renew } = options;
-  const onServer = renewable(wayTo(kubeconfig, options), {
+  const onServer = renewable(serverAccess(kubeconfig, options), {
     isRefused,
     renew:
       renew &&
       (async () => {
         const renewed = await renew();
-        return renewed === undefined ? undefined : wayTo(renewed, options);
+        return renewed === undefined ? undefined : serverAccess(renewed, options);
       }),
   });
-  const send = ({ path, connection, ...request }: Sending): Promise<string> =>
+  const send = ({ path, connection, ...request }: OutgoingRequest): Promise<string> =>
     onServer(({ server, authenticate }) =>
       limiter(async () =>
         exchange({
@@ -101,24 +95,24 @@ export function kubernetesClient(
 
 const jsonOf = (text: string): unknown => JSON.parse(text);
 
-interface Sending extends Pick<HttpRequest, "method" | "headers" | "body"> {
+interface OutgoingRequest extends Pick<HttpRequest, "method" | "headers" | "body"> {
   readonly path: string;
   readonly connection: "kept" | "single";
 }
 
-interface Way {
+interface ServerAccess {
   readonly server: string;
   readonly authenticate: Authenticate;
 }
 
-function wayTo(kubeconfig: string, options: KubernetesClientOptions): Way {
+function serverAccess(kubeconfig: string, options: KubernetesClientOptions): ServerAccess {
   const access = parseKubeconfig(kubeconfig);
   const server = (options.server ?? access.server).replace(/\/$/, "");
   const proxy = proxyTo(server, options);
   return { server, authenticate: authentication(kubeconfig, { ...access, proxy }) };
 }
 
-/** What a role may not do is 403, and no new credential of the same role would change that. */
+/** 403 is excluded: new credentials for the same role would be denied too. */
 function isRefused(error: unknown): boolean {
   if (error instanceof HttpFailure) return error.code === 401;
   return error instanceof Error && /certificate|ssl alert/i.test(error.message);
@@ -135,9 +129,8 @@ function proxyTo(
   return proxyFor({ host, port: Number(port || 443) }, variables)?.href;
 }
 
-/** A list as Kubernetes answers it. */
 interface List<Item> {
-  /** Go may write an empty list as null. */
+  /** Go may serialize an empty list as null. */
   readonly items?: readonly Item[] | null;
   readonly metadata?: { readonly continue?: string };
 }
@@ -148,10 +141,10 @@ export interface ListOptions {
   readonly accept?: string;
 }
 
-/** Objects in one page, as kubectl asks for them. */
+/** The same as kubectl's. */
 const pageSize = 500;
 
-/** All objects of a list, page by page. The path has no query. */
+/** Lists all objects, following pagination. `path` must have no query. */
 export async function listAll<Item>(
   { get }: Pick<KubernetesClient, "get">,
   path: string,
@@ -164,7 +157,7 @@ export async function listAll<Item>(
     if (fieldSelector !== undefined) query.set("fieldSelector", fieldSelector);
     if (next !== undefined) query.set("continue", next);
     const page = (await get(`${path}?${query.toString()}`, accept)) as List<Item>;
-    // Not spread: a server that knows no pages gives more than fit into one call.
+    // No spread: a server that ignores `limit` can return more items than a call accepts as arguments.
     for (const item of page.items ?? []) items.push(item);
     next = page.metadata?.continue;
   } while (next !== undefined && next !== "");

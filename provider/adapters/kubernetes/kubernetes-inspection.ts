@@ -17,13 +17,13 @@ const leases = "/apis/coordination.k8s.io/v1/namespaces/kube-node-lease/leases";
 
 const definitions = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions";
 
-/** Without the schemas, which are most of a CustomResourceDefinition. Servers that cannot do that send the whole. */
+/** Omits the schemas, which are most of a CRD. Servers that do not support this return the full objects. */
 const onlyMetadata =
   "application/json;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1,application/json";
 
 /**
- * The reads of the rehearsal over the Kubernetes API of one kubeconfig. Connects, and loads its client, with the
- * first call. Every call is repeated after transient failures. Every method throws PortError.
+ * The Kubernetes reads of the preflight checks. Loads the client and connects on the first call. Calls are retried
+ * after transient failures. Every method throws PortError.
  */
 export function kubernetesInspection(
   kubeconfig: string,
@@ -56,7 +56,9 @@ export function kubernetesInspection(
         make: ({ metadata }: Named) => metadata.name,
       }),
     permits: (call) =>
-      read(`ask for ${call.verb} on ${call.resource}`, (client) => askPermission(client, call)),
+      read(`check permission to ${call.verb} ${call.resource}`, (client) =>
+        askPermission(client, call),
+      ),
     object: objectFinder(read),
     refusal: refusalFinder(read),
   };
@@ -77,16 +79,16 @@ interface Lease extends Named {
   readonly spec?: { readonly renewTime?: string };
 }
 
-/** A lease that was never renewed tells no time. */
+/** A lease that was never renewed has no renewTime. */
 function leaseFacts({ metadata, spec }: Lease): { node: string; renewedAt: number }[] {
   const renewedAt = Date.parse(spec?.renewTime ?? "");
   return Number.isNaN(renewedAt) ? [] : [{ node: metadata.name, renewedAt }];
 }
 
-/** Reads a live object of any kind that the API serves; undefined where object, kind or API version does not exist. */
+/** Reads a live object of any kind. Returns undefined if the object, kind or API version does not exist. */
 type FindObject = (reference: ObjectReference) => Promise<Fields | undefined>;
 
-/** Objects come as they are, with no date or quantity interpreted. */
+/** Returns objects as plain JSON, without parsing dates or quantities. */
 export function objectFinder(read: ReadCluster): FindObject {
   const resourceOf = resourceFinder(read);
   return async (reference) => {
@@ -103,7 +105,7 @@ export function objectFinder(read: ReadCluster): FindObject {
 /** As `upgrade-k8s` of 1.13 writes it (v1.13.0 pkg/machinery/constants/constants.go, KubernetesFieldManagerName). */
 const dryRun = "dryRun=All&force=true&fieldManager=talos";
 
-/** Unprocessable Entity: the object itself is wrong. */
+/** Unprocessable Entity: the object is invalid. */
 const invalid = 422;
 
 function refusalFinder(read: ReadCluster): KubernetesInspection["refusal"] {
@@ -113,7 +115,7 @@ function refusalFinder(read: ReadCluster): KubernetesInspection["refusal"] {
     if (resource === undefined) return undefined;
     const path = `${pathOf(manifest, resource)}?${dryRun}`;
     try {
-      await read(`try ${manifest.kind} ${manifest.name}`, ({ ask }) =>
+      await read(`dry-run ${manifest.kind} ${manifest.name}`, ({ ask }) =>
         ask({
           ...{ method: "PATCH", contentType: "application/apply-patch+yaml" },
           ...{ path, body: manifest.object },
@@ -129,20 +131,17 @@ function refusalFinder(read: ReadCluster): KubernetesInspection["refusal"] {
 }
 
 function pathOf(reference: ObjectReference, { name, namespaced }: ServedResource): string {
-  const place = namespaced
+  const scope = namespaced
     ? ["namespaces", encodeURIComponent(reference.namespace || "default")]
     : [];
-  const object = [...place, name, encodeURIComponent(reference.name)];
+  const object = [...scope, name, encodeURIComponent(reference.name)];
   return [rootOf(reference.apiVersion), ...object].join("/");
 }
 
-/**
- * Where a user asks what it may do; every user that is let in may ask (kubernetes: bootstrap policy,
- * system:basic-user).
- */
+/** Every authenticated user may create these (Kubernetes: bootstrap policy, system:basic-user). */
 const path = "/apis/authorization.k8s.io/v1/selfsubjectaccessreviews";
 
-/** Asks whether our own user may do something. Nothing is changed by it: the review is not kept. */
+/** Checks whether the current user may make a call. The review is not persisted. */
 export async function askPermission(
   client: Pick<KubernetesClient, "ask">,
   call: ApiCall,
@@ -157,7 +156,7 @@ export async function askPermission(
     ...(call.name === undefined ? {} : { name: call.name }),
   };
   const inNamespace = namespace === "" ? {} : { namespace };
-  const answer = (await client.ask({
+  const review = (await client.ask({
     path,
     body: {
       apiVersion: "authorization.k8s.io/v1",
@@ -165,7 +164,7 @@ export async function askPermission(
       spec: { resourceAttributes: { ...attributes, ...inNamespace } },
     },
   })) as { readonly status?: { readonly allowed?: unknown } };
-  return answer.status?.allowed === true;
+  return review.status?.allowed === true;
 }
 
 const metric = "apiserver_requested_deprecated_apis";
@@ -224,7 +223,7 @@ interface ServedResource {
   readonly namespaced: boolean;
 }
 
-/** Lists the objects of any kind that the API serves; undefined where it serves none of that kind. */
+/** Lists objects of any kind. Returns undefined if the API server does not serve the kind. */
 export function objectLister(
   read: ReadCluster,
 ): (selection: ObjectSelection) => Promise<readonly Fields[] | undefined> {
@@ -232,11 +231,11 @@ export function objectLister(
   return async ({ apiVersion, kind, namespace, node, name }) => {
     const resource = await resourceOf({ apiVersion, kind });
     if (resource === undefined) return undefined;
-    const place =
+    const scope =
       resource.namespaced && namespace !== undefined
         ? ["namespaces", encodeURIComponent(namespace)]
         : [];
-    const path = [rootOf(apiVersion), ...place, resource.name].join("/");
+    const path = [rootOf(apiVersion), ...scope, resource.name].join("/");
     const fields = [
       ...(node === undefined ? [] : [`spec.nodeName=${node}`]),
       ...(name === undefined ? [] : [`metadata.name=${name}`]),
@@ -252,19 +251,19 @@ type FindResource = (
   reference: Pick<ObjectReference, "apiVersion" | "kind">,
 ) => Promise<ServedResource | undefined>;
 
-/** Asks once per API version, and again for a kind that was not there then: it may be served by now. */
+/** Caches discovery per API version. Repeats it for an unknown kind, which may have been added since. */
 function resourceFinder(read: ReadCluster): FindResource {
   const served = new Map<string, Promise<readonly ServedResource[]>>();
-  const ask = (apiVersion: string): Promise<readonly ServedResource[]> => {
-    const asked = discover(read, apiVersion);
-    served.set(apiVersion, asked);
-    asked.catch(() => served.delete(apiVersion));
-    return asked;
+  const refresh = (apiVersion: string): Promise<readonly ServedResource[]> => {
+    const discovery = discover(read, apiVersion);
+    served.set(apiVersion, discovery);
+    discovery.catch(() => served.delete(apiVersion));
+    return discovery;
   };
   return async ({ apiVersion, kind }) => {
     const known = served.get(apiVersion);
     const found = known && ofKind(await known, kind);
-    return found ?? ofKind(await ask(apiVersion), kind);
+    return found ?? ofKind(await refresh(apiVersion), kind);
   };
 }
 

@@ -5,7 +5,7 @@ import { toPortError, unlessAbsent } from "./api-failure";
 import type { KubernetesWrite } from "./kubernetes-client";
 import { type KubernetesApiOptions, lazyClient } from "./lazy-client";
 
-/** The journals of earlier releases over the Kubernetes API of one kubeconfig. Connects with the first call. */
+/** The journals that earlier releases stored in ConfigMaps. Connects on the first call. */
 export function kubernetesJournals(kubeconfig: string, options: KubernetesApiOptions): Journals {
   const { client, read } = options.client ?? lazyClient(kubeconfig, options);
   const find = (key: LeaseKey): Promise<ConfigMapObject | undefined> =>
@@ -66,17 +66,13 @@ function nameOf({ namespace, name }: LeaseKey): string {
   return `ConfigMap ${namespace}/${name}`;
 }
 
-/**
- * A ConfigMap as JSON. All of it may be missing, and what is there may be of any type: not every server is a
- * Kubernetes.
- */
+/** A ConfigMap as JSON. Any field may be missing or have the wrong type, because the response is not validated. */
 export interface ConfigMapObject {
   readonly metadata?: unknown;
   readonly data?: unknown;
   readonly binaryData?: unknown;
 }
 
-/** Under it stands the journal. */
 const dataKey = "journal.json";
 
 export function journalIn(object: ConfigMapObject | undefined): string | undefined {
@@ -84,7 +80,7 @@ export function journalIn(object: ConfigMapObject | undefined): string | undefin
   return typeof text === "string" ? text : undefined;
 }
 
-/** What the ConfigMap holds that is none of ours. */
+/** Keys that this package did not write. */
 export function otherKeysIn({ data, binaryData }: ConfigMapObject): readonly string[] {
   return [...Object.keys(fieldsOf(data)), ...Object.keys(fieldsOf(binaryData))].filter(
     (key) => key !== dataKey,

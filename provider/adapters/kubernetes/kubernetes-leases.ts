@@ -4,7 +4,7 @@ import { toPortError, unlessAbsent } from "./api-failure";
 import type { KubernetesWrite } from "./kubernetes-client";
 import { type KubernetesApiOptions, lazyClient } from "./lazy-client";
 
-/** Leases over the Kubernetes API of one kubeconfig. Connects with the first call. */
+/** The Lease API for one kubeconfig. Connects on the first call. */
 export function kubernetesLeases(kubeconfig: string, options: KubernetesApiOptions): Leases {
   const { client, read } = options.client ?? lazyClient(kubeconfig, options);
   const write = async (call: string, { key, ...request }: LeaseWrite): Promise<LeaseFacts> => {
@@ -40,7 +40,7 @@ export function kubernetesLeases(kubeconfig: string, options: KubernetesApiOptio
   };
 }
 
-/** Its name is the one that was asked for, whatever the answer says. */
+/** Uses the requested name, regardless of the name in the response. */
 function factsIn(body: unknown, { namespace, name }: LeaseKey): LeaseFacts {
   return { ...leaseFacts(body as LeaseObject), namespace, name };
 }
@@ -61,7 +61,7 @@ function nameOf({ namespace, name }: LeaseKey): string {
   return `lease ${namespace}/${name}`;
 }
 
-/** A Lease as JSON. Parts may be missing or of any type: not every server is a Kubernetes. */
+/** A Lease as JSON. Any field may be missing or have the wrong type, because the response is not validated. */
 export interface LeaseObject {
   readonly metadata?: Readonly<Record<string, unknown>>;
   readonly spec?: Readonly<Record<string, unknown>>;
@@ -95,7 +95,7 @@ export function leaseFacts({ metadata = {}, spec = {} }: LeaseObject): LeaseFact
   };
 }
 
-/** The object to be sent; with uid and resource version where they are known, which bind the write to that version. */
+/** The request body. Includes UID and resource version, if known, so that a concurrent change causes a conflict. */
 export function leaseObject(lease: LeaseKey & LeaseContent & Partial<LeaseFacts>): object {
   const { namespace, name, uid, resourceVersion, annotations } = lease;
   const version = uid === undefined ? {} : { uid, resourceVersion };

@@ -5,27 +5,27 @@ import type { KubernetesClient } from "./kubernetes-client";
 
 export interface KubernetesApiOptions {
   readonly clock: Clock;
-  /** Server URL in place of the kubeconfig's own, such as that of a tunnel. */
+  /** Overrides the kubeconfig's server URL, for example with a tunnel. */
   readonly server?: string | undefined;
-  /** Longest time of one request, in milliseconds; 10000 by default. */
+  /** Timeout of one request, 10000 by default. */
   readonly callTimeoutMs?: number;
-  /** Bounds the requests in flight; by default none waits for another. */
+  /** Limits concurrent requests. Unlimited by default. */
   readonly limiter?: RequestLimiter;
-  /** Of the environment, where HTTPS_PROXY and NO_PROXY are looked for; none by default. */
+  /** Environment variables, for HTTPS_PROXY and NO_PROXY. Empty by default. */
   readonly variables?: Readonly<Record<string, string>>;
-  /** Reads the kubeconfig again, for a run that outlives it. */
+  /** Reloads the kubeconfig, for a run that outlives its credentials. */
   readonly renew?: () => Promise<string | undefined>;
-  /** A client that is shared; by default one of its own. */
+  /** A shared client. By default a new one is created. */
   readonly client?: LazyClient;
 }
 
-/** Sends a read, again after transient failures. Throws PortError; `call` says what was asked. */
+/** Sends a read and retries transient failures. Throws PortError. `call` describes the request. */
 export type ReadCluster = <T>(
   call: string,
   send: (client: KubernetesClient) => Promise<T>,
 ) => Promise<T>;
 
-/** A client that connects, and loads itself, when it is first asked for. */
+/** A client that is loaded and connected on first use. */
 interface LazyClient {
   readonly client: () => Promise<KubernetesClient>;
   readonly read: ReadCluster;
@@ -51,34 +51,31 @@ async function openClient(
   return kubernetesClient(kubeconfig, {
     server: options.server,
     callTimeoutMs: options.callTimeoutMs ?? 10_000,
-    limiter: options.limiter ?? withoutWaiting,
+    limiter: options.limiter ?? unlimited,
     variables: options.variables ?? {},
     renew: options.renew,
   });
 }
 
-const withoutWaiting: RequestLimiter = (request) => request();
+const unlimited: RequestLimiter = (request) => request();
 
-/** Waits between the attempts of a read, in milliseconds. */
-const waits: readonly number[] = [250, 1_000, 2_000];
-const longestWaitMs = 5_000;
+/** Delays between the attempts of a read, in milliseconds. */
+const retryDelaysMs: readonly number[] = [250, 1_000, 2_000];
+const maxRetryDelayMs = 5_000;
 
-/**
- * Reads, again after transient failures (429, 5xx, broken connections). Throws PortError; `call` says what was
- * asked.
- */
+/** Retries transient failures (429, 5xx, connection resets). Throws PortError. `call` describes the request. */
 export async function readWithRetries<T>(
   clock: Clock,
   call: string,
   read: () => Promise<T>,
 ): Promise<T> {
-  for (const wait of waits) {
+  for (const wait of retryDelaysMs) {
     try {
       return await read();
     } catch (error) {
       if (!isTransient(error)) throw toPortError(error, call);
-      const asked = (readFailure(error).retryAfterSeconds ?? 0) * 1000;
-      await clock.sleep(Math.min(Math.max(wait, asked), longestWaitMs));
+      const retryAfterMs = (readFailure(error).retryAfterSeconds ?? 0) * 1000;
+      await clock.sleep(Math.min(Math.max(wait, retryAfterMs), maxRetryDelayMs));
     }
   }
   return read().catch((error: unknown) => {

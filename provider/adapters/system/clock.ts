@@ -1,10 +1,7 @@
 import { uptime } from "node:os";
 import type { Clock } from "../../ports";
 
-/**
- * Time counted on from the start of the process, so that setting the machine's clock neither ends a wait nor makes
- * it longer.
- */
+/** `now` is monotonic, so that changing the system clock neither shortens nor extends a wait. */
 export const systemClock: Clock = {
   now: () => Math.floor(performance.timeOrigin + performance.now()),
   timeOfDay: () => Date.now(),
@@ -15,7 +12,7 @@ export const systemClock: Clock = {
 };
 
 /**
- * The same clock, but time in which this machine is suspended counts as well. `performance.now` leaves it out on
+ * A clock that also counts time during which this machine is suspended. `performance.now` excludes that time on
  * Linux; `os.uptime` does not (libuv v1.x src/unix/linux.c uv_uptime, Linux fs/proc/uptime.c).
  */
 export function countingSuspension(clock: Clock, uptimeSeconds: () => number = uptime): Clock {
@@ -26,15 +23,12 @@ export function countingSuspension(clock: Clock, uptimeSeconds: () => number = u
   };
 }
 
-/**
- * A clock whose sleeps take a share of their time. A sandbox lives faster than a cluster: looks at it may follow
- * each other faster too. Time itself, and with it every deadline, stays what it is.
- */
+/** Scales sleeps by `pace`, to poll the simulator faster than a real cluster. Time and deadlines are unaffected. */
 export function pacedClock(clock: Clock, pace: number): Clock {
   return { ...clock, sleep: (ms) => clock.sleep(ms * pace) };
 }
 
-/** Calls back every so many milliseconds until the returned function is called. Does not keep the process alive. */
+/** Calls `callback` at an interval until the returned function is called. Does not keep the process alive. */
 export function repeatEvery(ms: number, callback: () => void): () => void {
   const timer = setInterval(callback, ms).unref();
   return () => {

@@ -32,7 +32,7 @@ export function withDetailedDiff(
 function install(script: string): boolean {
   if (isInstalled) return true;
   try {
-    // The messages of that server, which need not be from our copy of the SDK.
+    // The server's message classes, which may come from another copy of the SDK.
     const messages = createRequire(script)("../../proto/provider_pb") as typeof providerMessages;
     const { DiffResponse, PropertyDiff } = messages;
     const setChanges = Reflect.get(DiffResponse.prototype, "setChanges");

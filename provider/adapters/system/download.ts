@@ -7,37 +7,31 @@ import { pipeline } from "node:stream/promises";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { fetchThrough } from "./proxies";
 
-/**
- * Where releases are downloaded from: what a setting names, an address or a folder of this machine, else the usual
- * place. Undefined for `none`, which forbids it.
- */
-export function releasesAt(setting: string | undefined, usual: string): string | undefined {
+/** The base URL for releases: the setting (a URL or local directory), else the default. Undefined for `none`. */
+export function releasesAt(setting: string | undefined, defaultUrl: string): string | undefined {
   if (setting === "none") return undefined;
-  if (setting === undefined || setting === "") return usual;
+  if (setting === undefined || setting === "") return defaultUrl;
   return (isAbsolute(setting) ? pathToFileURL(setting).href : setting).replace(/\/+$/, "");
 }
 
-/** A published file, and the list that names its SHA-256. Both are URLs; `file:` is one too. */
+/** URLs of a published file and of its SHA-256 checksum list. `file:` URLs are supported. */
 export interface PublishedFile {
   readonly url: string;
   readonly checksums: string;
 }
 
 export interface DownloadLimits {
-  /** A server that has not begun to answer by then counts as not reached. In milliseconds, as all of these. */
+  /** Timeout for the response headers. A server that exceeds it counts as unreachable. */
   readonly answerMs: number;
-  /** A download that brings nothing for so long counts as cut off. */
+  /** A download that receives no data for this long counts as interrupted. */
   readonly silenceMs: number;
-  /** Servers that were not reached before, which are not tried again. */
+  /** Hosts that were unreachable earlier and are not tried again. */
   readonly unreachable: Set<string>;
-  /** Of the environment, where HTTPS_PROXY and NO_PROXY are looked for; none by default. */
+  /** Environment variables, for HTTPS_PROXY and NO_PROXY. Empty by default. */
   readonly variables?: Readonly<Record<string, string>>;
 }
 
-/**
- * Brings a published file, and keeps it only with the published SHA-256. One that was begun before goes on where it
- * ended. Throws an Error that says in words what came in between.
- */
+/** Downloads a file, resuming a partial download, and deletes it unless its SHA-256 matches the published one. */
 export async function downloadChecked(
   { url, checksums }: PublishedFile,
   file: string,
@@ -45,51 +39,56 @@ export async function downloadChecked(
 ): Promise<void> {
   const name = basename(new URL(url).pathname);
   const wanted = publishedSha256(await downloadText(checksums, limits), name);
-  if (!wanted) throw new Error(`${checksums} names no checksum of ${name}`);
+  if (!wanted) throw new Error(`${checksums} lists no checksum for ${name}`);
   await downloadFile(url, file, limits);
   const actual = await fileSha256(file);
   if (actual === wanted) return;
   await rm(file);
-  throw new Error(`${url} has the SHA-256 ${actual}, published is ${wanted}; the file was deleted`);
+  throw new Error(
+    `checksum mismatch for ${url}: SHA-256 is ${actual}, expected ${wanted}; the file was deleted`,
+  );
 }
 
-/** The text at an address. */
 async function downloadText(url: string, limits: DownloadLimits): Promise<string> {
-  const { response, silence } = await request(url, {}, limits);
+  const { response, idleTimeout } = await request(url, {}, limits);
   expectSuccess(url, response);
   try {
     return await response.text();
   } catch (error) {
-    throw cutOff(url, error);
+    throw interrupted(url, error);
   } finally {
-    silence.end();
+    idleTimeout.end();
   }
 }
 
-/** Brings a file; one that was begun before goes on where it ended. */
+/** Resumes a partial download. */
 async function downloadFile(url: string, file: string, limits: DownloadLimits): Promise<void> {
-  const begun = statSync(file, { throwIfNoEntry: false })?.size ?? 0;
-  const headers: Record<string, string> = begun > 0 ? { range: `bytes=${begun}-` } : {};
-  const { response, silence } = await request(url, headers, limits);
+  const offset = statSync(file, { throwIfNoEntry: false })?.size ?? 0;
+  const headers: Record<string, string> = offset > 0 ? { range: `bytes=${offset}-` } : {};
+  const { response, idleTimeout } = await request(url, headers, limits);
   try {
-    // The server holds nothing beyond what is here: whether that is all of it, the checksum tells.
+    // The server has no further bytes. The checksum shows whether the file is complete.
     if (response.status === 416) return;
     expectSuccess(url, response);
-    await writeBody(url, { response, silence }, file);
+    await writeBody(url, { response, idleTimeout }, file);
   } catch (error) {
     if (!response.ok) await rm(file, { force: true });
     throw error;
   } finally {
-    silence.end();
+    idleTimeout.end();
     await response.body?.cancel().catch(() => undefined);
   }
 }
 
-async function writeBody(url: string, { response, silence }: Answer, file: string): Promise<void> {
+async function writeBody(
+  url: string,
+  { response, idleTimeout }: Download,
+  file: string,
+): Promise<void> {
   if (!response.body) return;
   const listening = new Transform({
     transform(chunk, _encoding, next) {
-      silence.restart();
+      idleTimeout.restart();
       next(null, chunk);
     },
   });
@@ -98,38 +97,43 @@ async function writeBody(url: string, { response, silence }: Answer, file: strin
   try {
     await pipeline(Readable.fromWeb(response.body), listening, target);
   } catch (error) {
-    throw cutOff(url, error);
+    throw interrupted(url, error);
   }
 }
 
-interface Answer {
+interface Download {
   readonly response: Response;
-  readonly silence: Silence;
+  readonly idleTimeout: IdleTimeout;
 }
 
 async function request(
   url: string,
   headers: Record<string, string>,
   limits: DownloadLimits,
-): Promise<Answer> {
+): Promise<Download> {
   const { host, protocol } = new URL(url);
-  if (limits.unreachable.has(host)) throw new Error(`${host} could not be reached before`);
-  const silence = startSilence(limits);
+  if (limits.unreachable.has(host))
+    throw new Error(`${host} was unreachable on an earlier attempt`);
+  const idleTimeout = startIdleTimeout(limits);
   try {
     const response =
       protocol === "file:"
         ? responseOfFile(url)
-        : await fetchThrough(new URL(url), { headers, signal: silence.signal }, limits.variables);
-    silence.restart();
-    return { response, silence };
+        : await fetchThrough(
+            new URL(url),
+            { headers, signal: idleTimeout.signal },
+            limits.variables,
+          );
+    idleTimeout.restart();
+    return { response, idleTimeout };
   } catch (error) {
-    silence.end();
+    idleTimeout.end();
     if (host !== "") limits.unreachable.add(host);
     throw new Error(`${url} cannot be reached: ${reasonOf(error)}`, { cause: error });
   }
 }
 
-/** Node's fetch knows no files. */
+/** Node's fetch does not support `file:` URLs. */
 function responseOfFile(url: string): Response {
   const path = fileURLToPath(url);
   if (statSync(path, { throwIfNoEntry: false }) === undefined)
@@ -137,18 +141,18 @@ function responseOfFile(url: string): Response {
   return new Response(Readable.toWeb(createReadStream(path)) as ReadableStream);
 }
 
-interface Silence {
+interface IdleTimeout {
   readonly signal: AbortSignal;
   readonly restart: () => void;
   readonly end: () => void;
 }
 
-// Gives up when nothing comes: at first after answerMs, once the server has answered after silenceMs.
-function startSilence({ answerMs, silenceMs }: DownloadLimits): Silence {
+// Aborts after responseTimeoutMs without a response, and then after idleTimeoutMs without data.
+function startIdleTimeout({ answerMs, silenceMs }: DownloadLimits): IdleTimeout {
   const controller = new AbortController();
   const giveUpAfter = (milliseconds: number) =>
     setTimeout(() => {
-      controller.abort(new Error(`nothing came for ${milliseconds / 1000} s`));
+      controller.abort(new Error(`no data received for ${milliseconds / 1000} s`));
     }, milliseconds);
   let timer = giveUpAfter(answerMs);
   return {
@@ -164,16 +168,17 @@ function startSilence({ answerMs, silenceMs }: DownloadLimits): Silence {
 }
 
 function expectSuccess(url: string, response: Response): void {
-  if (!response.ok) throw new Error(`${url} answers ${response.status} ${response.statusText}`);
+  if (!response.ok)
+    throw new Error(`${url} returned HTTP ${response.status} ${response.statusText}`);
 }
 
-function cutOff(url: string, error: unknown): Error {
-  return new Error(`${url} was cut off: ${reasonOf(error)}`, { cause: error });
+function interrupted(url: string, error: unknown): Error {
+  return new Error(`the download of ${url} was interrupted: ${reasonOf(error)}`, { cause: error });
 }
 
 function reasonOf(error: unknown): string {
   if (!(error instanceof Error)) return String(error);
-  // fetch hides the reason that a person understands in the cause.
+  // fetch puts the useful message in `cause`.
   return error.cause instanceof Error ? error.cause.message : error.message;
 }
 
@@ -184,7 +189,7 @@ async function fileSha256(file: string): Promise<string> {
   return hash.digest("hex");
 }
 
-/** The SHA-256 that a published list (`<sum>  <name>` a line, or the sum of one file alone) gives for a file name. */
+/** Finds a file's SHA-256 in a checksum list: lines of `<sum>  <name>`, or a single sum. */
 function publishedSha256(list: string, name: string): string | undefined {
   if (/^[0-9a-f]{64}$/i.test(list.trim())) return list.trim().toLowerCase();
   for (const line of list.split("\n")) {

@@ -9,11 +9,11 @@ import type { Reporter } from "../../ports";
 import { systemClock } from "./clock";
 
 export interface EngineLogOptions {
-  /** The resource's URN, to which the lines belong that stay. */
+  /** URN of the resource that persistent messages are attached to. */
   readonly urn: string | undefined;
-  /** Address of the engine; by default this process's last argument, as the dynamic provider is started with. */
+  /** The engine's address. Defaults to the last process argument, which is where a dynamic provider receives it. */
   readonly address?: string | undefined;
-  /** Where lines go that no engine takes; stderr by default. */
+  /** Fallback for lines that cannot be sent to the engine. Prints to stderr by default. */
   readonly print?: (line: string) => void;
 }
 
@@ -29,20 +29,20 @@ export interface EngineLog extends Pick<Reporter, "status" | "info" | "warn"> {
   resourceStatus(line: string): void;
   /** Adds the rows that are new, in this order, below the resource's own. */
   addRows(rows: readonly ExtraRow[]): void;
-  /** Sets the text of such a row. When the run is over, only its name is left. */
+  /** Sets the text of an extra row. After the run, only the row's name remains. */
   row(row: ExtraRow, line: string): void;
   /**
-   * False when there was an engine and it does not answer within the time, in milliseconds, 5000 by default: then
-   * what this process does is recorded nowhere.
+   * False if there was an engine and it does not respond within the timeout (5000 by default). In that case nothing
+   * records what this process does.
    */
   answers(withinMs?: number): Promise<boolean>;
-  /** Ends when every line has been taken. */
+  /** Resolves when all lines have been sent. */
   flush(): Promise<void>;
   close(): void;
 }
 
-/** Longest wait for the engine to take one line, in milliseconds. */
-const takeMs = 5_000;
+/** Timeout for sending one line. */
+const sendTimeoutMs = 5_000;
 
 /**
  * Rows are ordered by the frame in which they first appear, and randomly within one frame. A frame takes 16 ms
@@ -59,10 +59,10 @@ export function engineText(text: string, { multiline = true } = {}): string {
 }
 
 /**
- * Progress in the CLI: `status` is shown while the step runs and left out of the final diagnostics, `info` and
- * `warn` stay with the resource. Lines keep their order. Without an engine they go to `print`.
+ * Reports progress to the Pulumi CLI. `status` is transient; `info` and `warn` remain in the resource's diagnostics.
+ * Lines keep their order. Without an engine they go to `print`.
  *
- * `status` goes to the row of the stack: that of the resource begins with what differs, which fills most terminals
+ * `status` uses the stack's row, because the resource's row starts with its diff, which fills most terminals
  * (pulumi/pulumi pkg/backend/display/rows.go, getInfoColumn).
  */
 export function engineLog(options: EngineLogOptions): EngineLog {
@@ -101,7 +101,7 @@ function connectedLog(address: string, urn: string, print: (line: string) => voi
 
   const send = (request: engineMessages.LogRequest, orElse: () => void): void => {
     sent = sent.then(async () => {
-      if (!(await isTaken(client, request))) orElse();
+      if (!(await trySend(client, request))) orElse();
     });
   };
   const added = new Set<string>();
@@ -141,7 +141,7 @@ function connectedLog(address: string, urn: string, print: (line: string) => voi
         fallback.row(row, line);
       });
     },
-    answers: (withinMs = takeMs) =>
+    answers: (withinMs = sendTimeoutMs) =>
       new Promise((resolve) => {
         client.waitForReady(Date.now() + withinMs, (error) => {
           resolve(error === undefined);
@@ -155,8 +155,8 @@ function connectedLog(address: string, urn: string, print: (line: string) => voi
 }
 
 /**
- * Pulumi draws a row for each URN that a line names, also where there is no such resource; neither state nor counts know
- * of it (pulumi/pulumi pkg/backend/display/progress.go, getRowForURN).
+ * Pulumi draws a row for every URN in a log message, even if no such resource exists. This affects neither state nor
+ * resource counts (pulumi/pulumi pkg/backend/display/progress.go, getRowForURN).
  */
 function rowOf({ label, target }: ExtraRow, urn: string): string {
   return [...urn.split("::").slice(0, 2), engineText(label, { multiline: false }), target].join(
@@ -165,8 +165,8 @@ function rowOf({ label, target }: ExtraRow, urn: string): string {
 }
 
 /**
- * Needed only below an engine: the command line runs without Pulumi. Its client takes credentials of its own copy of
- * grpc-js alone, which need not be ours.
+ * Loaded lazily, because the CLI runs without Pulumi. The engine client only accepts credentials from its own copy of
+ * grpc-js, which may differ from ours.
  */
 function loadEngine(): typeof engineClient & typeof engineMessages & typeof grpc {
   const load = createRequire(__filename);
@@ -195,13 +195,13 @@ function requestOf(
     .setEphemeral(kind.isTransient);
 }
 
-function isTaken(
+function trySend(
   client: engineClient.EngineClient,
   request: engineMessages.LogRequest,
 ): Promise<boolean> {
   return new Promise((resolve) => {
     try {
-      const options = { deadline: Date.now() + takeMs };
+      const options = { deadline: Date.now() + sendTimeoutMs };
       const { Metadata } = loadEngine();
       client.log(request, new Metadata(), options, (error) => {
         resolve(error === null);
@@ -216,13 +216,13 @@ function isTaken(
 const stderrFile = 2;
 
 /**
- * Prints a line to stderr at once, and never throws. After a killed Pulumi, the other end is closed: Pulumi's server
- * of dynamic providers would print that error to stderr, which fails again, and so on for ever.
+ * Writes a line to stderr synchronously and never throws. If Pulumi was killed, the pipe is closed, and its dynamic
+ * provider server would loop forever trying to print the write error to stderr.
  */
 export function printLine(line: string): void {
   try {
     writeSync(stderrFile, `${engineText(line)}\n`);
   } catch {
-    // The reader has gone, or is too slow.
+    // The reader has exited or is too slow.
   }
 }

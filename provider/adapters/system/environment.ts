@@ -8,32 +8,32 @@ import { releasesAt } from "./download";
 
 export const officialTalosReleases = "https://github.com/siderolabs/talos/releases/download";
 
-/** What this package takes from the process environment. Read once, where the lifecycle joins its ports. */
+/** Settings from the process environment. Read once, when the lifecycle's dependencies are created. */
 export interface Environment {
   /** Explicit path of talosctl, from PULUMI_TALOS_UPGRADE_TALOSCTL; undefined when unset or empty. */
   readonly talosctl: string | undefined;
   /**
-   * Where releases of Talos lie, from PULUMI_TALOS_UPGRADE_TALOS_RELEASES: an address, by default that of their
-   * makers, or a folder of this machine. Undefined for `none`: only programs of this machine are used.
+   * Base URL of Talos releases, from PULUMI_TALOS_UPGRADE_TALOS_RELEASES (a URL or local directory). Defaults to the
+   * official releases. Undefined for `none`, which disables downloads.
    */
   readonly talosReleases: string | undefined;
-  /** Explicit paths of etcd and etcdutl, from PULUMI_TALOS_UPGRADE_ETCD and PULUMI_TALOS_UPGRADE_ETCDUTL, likewise. */
+  /** Explicit paths of etcd and etcdutl, from PULUMI_TALOS_UPGRADE_ETCD and PULUMI_TALOS_UPGRADE_ETCDUTL. */
   readonly etcd: string | undefined;
   readonly etcdutl: string | undefined;
-  /** Folders of PATH, in order. */
+  /** Directories in PATH, in order. */
   readonly searchPath: readonly string[];
-  /** Our cache folder: `${XDG_CACHE_HOME}`, else `~/.cache` (macOS: `~/Library/Caches`), below it our own. */
+  /** This package's subdirectory of `${XDG_CACHE_HOME}`, or of `~/.cache` (macOS: `~/Library/Caches`). */
   readonly cacheFolder: string;
-  /** All variables, from which each child process gets what it needs. */
+  /** All variables. Each child process receives the ones it needs. */
   readonly variables: Readonly<Record<string, string>>;
 }
 
-/** The environment of this process, the only reader of process.env in the provider. */
+/** The only place in the provider that reads process.env. */
 export function readEnvironment(
   source: NodeJS.ProcessEnv = process.env,
   platform: NodeJS.Platform = process.platform,
 ): Environment {
-  // Git, its hooks, credential plugins and users' stores have all of it, and we tell what they say.
+  // Git, its hooks, credential plugins and custom stores see the full environment, and their output is logged.
   rememberSecrets(JSON.stringify(source));
   const separator = platform === "win32" ? ";" : ":";
   return {
@@ -44,7 +44,7 @@ export function readEnvironment(
     ),
     etcd: pathIn(source, "PULUMI_TALOS_UPGRADE_ETCD"),
     etcdutl: pathIn(source, "PULUMI_TALOS_UPGRADE_ETCDUTL"),
-    searchPath: (source.PATH ?? "").split(separator).filter((folder) => folder !== ""),
+    searchPath: (source.PATH ?? "").split(separator).filter((directory) => directory !== ""),
     cacheFolder: join(cacheHome(source, platform), "pulumi-talos-upgrade"),
     variables: definedVariables(source),
   };
@@ -82,7 +82,7 @@ export function ownVersion(from: string = __dirname): string {
   return typeof version === "string" ? version : "unknown";
 }
 
-/** The user, machine and process of this run, with an id of its own. */
+/** The user, host and process of this run, with a new run ID. */
 export function newHolder(): {
   readonly who: string;
   readonly host: string;
@@ -92,7 +92,7 @@ export function newHolder(): {
   return { who: userName(), host: hostname(), processId: process.pid, runId: randomUUID() };
 }
 
-/** A container's user may have no entry in the list of users: then userInfo throws (Node: os.userInfo). */
+/** os.userInfo throws if the user has no passwd entry, which is common in containers. */
 function userName(): string {
   try {
     return userInfo().username;
@@ -102,8 +102,8 @@ function userName(): string {
 }
 
 /**
- * The share that the variable PULUMI_TALOS_UPGRADE_PACE asks for, from 0.05 to 1. 1 for what is no such number: no
- * cluster is looked at more often because of a slip.
+ * Parses PULUMI_TALOS_UPGRADE_PACE, a factor from 0.05 to 1. Any other value means 1, so that a typo cannot increase
+ * the polling rate.
  */
 export function readPace(text: string | undefined): number {
   const pace = Number(text ?? "");
@@ -111,9 +111,8 @@ export function readPace(text: string | undefined): number {
 }
 
 /**
- * Where questions to registries and factories go instead:
- * `factory.talos.dev=http://127.0.0.1:8080,ghcr.io=mirror.local`. Names in images stay as they are. For sandboxes
- * and for networks from which only a mirror can be reached.
+ * Parses mirrors for registry and factory queries: `factory.talos.dev=http://127.0.0.1:8080,ghcr.io=mirror.local`.
+ * Image names do not change. Used with the simulator and on networks that can only reach a mirror.
  */
 export function readMirrors(text: string | undefined): Readonly<Record<string, string>> {
   const pairs = (text ?? "").split(",").flatMap((entry) => {

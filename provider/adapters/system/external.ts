@@ -8,16 +8,16 @@ import type { External, OutsideProgram, OutsideRequest, ProgramEnd } from "../..
 import { runChild } from "./run-child";
 import { expandHome } from "../../model/home-directory";
 
-interface OutsideOptions {
+interface ExternalOptions {
   readonly clock: Pick<Clock, "sleep">;
-  /** Of our own environment. */
+  /** This process's environment variables. */
   readonly variables: Readonly<Record<string, string>>;
-  /** Folders of PATH, in order. */
+  /** Directories in PATH, in order. */
   readonly searchPath: readonly string[];
 }
 
-/** Programs of this machine, and servers that the user names. */
-export function outside({ clock, variables, searchPath }: OutsideOptions): External {
+/** Runs local commands and sends requests to user-configured URLs. */
+export function outside({ clock, variables, searchPath }: ExternalOptions): External {
   return {
     run: (program) => run(program, variables),
     problemWithProgram: (command, directory) =>
@@ -26,19 +26,19 @@ export function outside({ clock, variables, searchPath }: OutsideOptions): Exter
       const { url, headers } = withoutCredentials(address);
       const options = { clock, deadlineMs, environment: variables, insecure: [url.host] };
       const json = { "content-type": "application/json" };
-      const question = {
+      const request = {
         method,
         url,
         headers: { ...headers, ...(body === undefined ? {} : json) },
         ...(body === undefined ? {} : { body: JSON.stringify(body) }),
       };
-      const { status, text } = await ask(question, options);
+      const { status, text } = await ask(request, options);
       return { status, text };
     },
   };
 }
 
-/** fetch takes no address with a password in it. */
+/** fetch rejects URLs that contain credentials. */
 function withoutCredentials(address: OutsideRequest["url"]): {
   readonly url: URL;
   readonly headers: Readonly<Record<string, string>>;
@@ -49,34 +49,34 @@ function withoutCredentials(address: OutsideRequest["url"]): {
   url.password = "";
   if (!user && !password) return { url, headers: {} };
   const token = Buffer.from(`${user ?? ""}:${password ?? ""}`).toString("base64");
-  // A server may repeat either.
+  // A server may echo either value.
   rememberSecrets(JSON.stringify({ password, token }));
   return { url, headers: { authorization: `Basic ${token}` } };
 }
 
-/** Enough for a shell script and for kubectl; nothing that Pulumi or a CI job keeps secret. */
-const wanted =
+/** Enough for shell scripts and kubectl. Excludes the secrets of Pulumi and CI jobs. */
+const inheritedVariables =
   /^(?:HOME|PATH|TMPDIR|LANG|LC_ALL|SSL_CERT_(?:FILE|DIR)|(?:https?|no|all)_proxy|XDG_\w+)$/i;
 
 async function run(
   { command, environment, deadlineMs, signal, onLine, secretsFolder }: OutsideProgram,
-  variables: OutsideOptions["variables"],
+  variables: ExternalOptions["variables"],
 ): Promise<ProgramEnd> {
   const { runChild } = await import("./run-child.js");
   const [name = "", ...argv] = command;
   const path = expandHome(name, variables["HOME"]);
-  const kept = Object.entries(variables).filter(([name]) => wanted.test(name));
+  const inherited = Object.entries(variables).filter(([name]) => inheritedVariables.test(name));
   const end = await runChild(
     {
       ...{ path, arguments: argv, supervision: { ...(secretsFolder && { secretsFolder }) } },
-      environment: { ...Object.fromEntries(kept), ...environment },
+      environment: { ...Object.fromEntries(inherited), ...environment },
     },
     { deadlineMs, ...(signal && { signal }), ...(onLine && { onLine }) },
   );
-  const words = ownWords(end.stderr || end.stdout, 2)
+  const lastLines = ownWords(end.stderr || end.stdout, 2)
     .join(" | ")
     .slice(0, 200);
-  const said = words === "" ? "" : `: ${words}`;
+  const output = lastLines === "" ? "" : `: ${lastLines}`;
   const program = programIn(command);
   if (end.notStarted !== undefined) {
     const outcome = `${program} cannot be started (${end.notStarted})${hintAt(path)}`;
@@ -85,19 +85,22 @@ async function run(
   if (end.timedOut)
     return {
       exitCode: undefined,
-      outcome: `${program} was ended after ${deadlineMs / 1000} s${said}`,
+      outcome: `${program} timed out after ${deadlineMs / 1000} s${output}`,
     };
   if (end.exitCode === undefined)
-    return { exitCode: undefined, outcome: `${program} was ended${said}` };
-  return { exitCode: end.exitCode, outcome: `${program} exited with code ${end.exitCode}${said}` };
+    return { exitCode: undefined, outcome: `${program} was terminated${output}` };
+  return {
+    exitCode: end.exitCode,
+    outcome: `${program} exited with code ${end.exitCode}${output}`,
+  };
 }
 
-/** Some people write a line for a shell. */
+/** A hint for users who passed a shell command line as the executable. */
 function hintAt(path: string): string {
-  return /\s/.test(path) ? ": write each of its arguments as a text of its own" : "";
+  return /\s/.test(path) ? ": pass each argument as a separate string" : "";
 }
 
-/** Looks where the system does (execvp(3)); on Windows also for the endings that may be left out. */
+/** Resolves the command as execvp(3) does. On Windows, also tries the implicit file extensions. */
 async function problemWithProgram(
   command: readonly string[],
   {
@@ -109,25 +112,25 @@ async function problemWithProgram(
   const { isProgram } = await import("./run-child.js");
   const path = expandHome(command[0] ?? "", home);
   const isPath = /[/\\]/.test(path);
-  const folders = isPath ? [""] : searchPath;
-  const endings = process.platform === "win32" ? ["", ".exe", ".cmd", ".bat"] : [""];
-  const files = folders.flatMap((folder) =>
-    endings.map((ending) => resolve(directory, folder, `${path}${ending}`)),
+  const directories = isPath ? [""] : searchPath;
+  const extensions = process.platform === "win32" ? ["", ".exe", ".cmd", ".bat"] : [""];
+  const files = directories.flatMap((searchDirectory) =>
+    extensions.map((extension) => resolve(directory, searchDirectory, `${path}${extension}`)),
   );
   for (const file of files) if (await isProgram(file)) return undefined;
   const program = programIn(command);
   const file = isPath
     ? resolve(directory, expandHome(program, home))
     : `${program} in PATH (${searchPath.join(delimiter)})`;
-  return `there is no executable file ${file}${hintAt(path)}`;
+  return `executable not found: ${file}${hintAt(path)}`;
 }
 
-// Hooks of the repository may run tests.
+// The repository's hooks may run tests.
 const deadlineMs = 300_000;
 
 /**
- * Commits one file with the user's own git: nothing else that is changed or staged there, and nothing is pushed.
- * Gives why it could not be done; undefined where it is.
+ * Commits one file with the user's git. Other modified or staged files are left alone, and nothing is pushed. Returns
+ * the reason for a failure, or undefined on success.
  */
 export async function commitFile(
   path: string,
@@ -144,7 +147,7 @@ export async function commitFile(
         dirname(expandHome(path, variables["HOME"])),
         ...commit,
       ],
-      // A question for a password would wait for ever.
+      // A password prompt would wait forever.
       environment: { ...variables, GIT_TERMINAL_PROMPT: "0" },
       supervision: {},
     },
@@ -152,6 +155,6 @@ export async function commitFile(
   );
   if (end.exitCode === 0) return undefined;
   if (end.notStarted !== undefined) return "git cannot be started";
-  if (end.timedOut) return "git did not end within 5 min";
+  if (end.timedOut) return "git timed out after 5 min";
   return ownWords(`${end.stdout}\n${end.stderr}`, 2).join(" | ") || "git failed";
 }

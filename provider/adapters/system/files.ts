@@ -7,14 +7,14 @@ import { fileLimits, readUpTo } from "../../ports/file-limits";
 import { answerWhileFed, answerWithin, piecesWithin } from "../../ports/waiting";
 import { codeOf, FileError, withFileError } from "../../ports/file-error";
 
-// A folder of a network may hang: longest waits, in milliseconds.
+// Timeouts, because a network file system can hang.
 const callMs = 120_000;
-/** For an etcd snapshot of gigabytes to be read, or what the system still holds of it to reach the disk. */
+/** For reading or syncing an etcd snapshot of several gigabytes. */
 const bigFileMs = 900_000;
 
 /**
- * The files of this machine. Every method throws FileError with path and reason, also where the disk does not
- * answer. Errors of a content that is written are passed on as they are.
+ * The local file system. Every method throws FileError with the path and reason, also on timeout. Errors from a
+ * stream that is being written are rethrown unchanged.
  */
 export const systemFiles: Files = {
   readText: (path, maxBytes = fileLimits.default) =>
@@ -24,27 +24,27 @@ export const systemFiles: Files = {
     }),
   writeText: (path, text, mode) =>
     onDisk("write", path, async () => {
-      // A file keeps its encoding; what cannot be read is replaced.
+      // Preserve the file's encoding. An unreadable file is simply replaced.
       const before = await readRange(path, 0, 3).catch(() => new Uint8Array());
       await writeAtomically(path, mode, encodeText(text, before));
       await removeAbandonedHalves(path);
     }),
   makeDirectory: (path, mode) =>
-    onDisk("make the folder", path, async () => {
-      const made = await mkdir(path, { recursive: true, mode });
-      // mkdir's mode passes through the umask; a folder that was there before keeps what its owner gave it.
-      if (made !== undefined) await chmod(path, mode);
+    onDisk("create the directory", path, async () => {
+      const created = await mkdir(path, { recursive: true, mode });
+      // The umask applies to mkdir's mode. An existing directory keeps its permissions.
+      if (created !== undefined) await chmod(path, mode);
     }),
   size: (path) => onDisk("read", path, async () => (await unlessAbsent(stat(path)))?.size),
   readBytes: (path, offset, length) => onDisk("read", path, () => readRange(path, offset, length)),
-  sha256: (path, length) => onDisk("read", path, () => hashBeginning(path, length), bigFileMs),
-  list: (directory) => onDisk("read the folder", directory, () => factsIn(directory)),
-  stream: (path) => withReadErrors(path, piecesWithin(callMs, piecesIn(path))),
+  sha256: (path, length) => onDisk("read", path, () => hashPrefix(path, length), bigFileMs),
+  list: (directory) => onDisk("read the directory", directory, () => factsIn(directory)),
+  stream: (path) => withReadErrors(path, piecesWithin(callMs, readChunks(path))),
   writeStream: (path, content, mode) => writeContent(path, content, mode),
   rename: (from, to) =>
     onDisk("rename", from, async () => {
       await rename(from, to);
-      await syncFolder(dirname(to));
+      await syncDirectory(dirname(to));
     }),
   remove: (path) => onDisk("remove", path, () => rm(path, { force: true })),
 };
@@ -67,16 +67,16 @@ async function unlessAbsent<T>(read: Promise<T>): Promise<T | undefined> {
   }
 }
 
-/** What the content fails with is thrown as it is: it is not the file that failed. */
+/** Rethrows errors from the source stream unchanged, because they are not file errors. */
 async function writeContent(
   path: string,
-  pieces: AsyncIterable<Uint8Array>,
+  chunks: AsyncIterable<Uint8Array>,
   mode: number,
 ): Promise<void> {
   let failure: { readonly error: unknown } | undefined;
   const watched = async function* () {
     try {
-      yield* pieces;
+      yield* chunks;
     } catch (error) {
       failure = { error };
       throw error;
@@ -91,7 +91,7 @@ async function writeContent(
   }
 }
 
-/** Readers see the old text or the new one, also when the machine stops in between. */
+/** Readers see either the old or the new content, even after a crash. */
 async function writeAtomically(
   path: string,
   mode: number,
@@ -108,26 +108,26 @@ async function writeAtomically(
       await file.close();
     }
     await rename(temporary, path);
-    await syncFolder(dirname(path));
+    await syncDirectory(dirname(path));
   } catch (error) {
     await rm(temporary, { force: true }).catch(() => undefined);
     throw error;
   }
 }
 
-/** Of a file that is read: the smaller, the longer gigabytes take. */
-const pieceBytes = 262_144;
+/** Read chunk size. Smaller chunks slow down large files. */
+const chunkBytes = 262_144;
 
-async function* piecesIn(path: string): AsyncGenerator<Uint8Array> {
-  yield* createReadStream(path, { highWaterMark: pieceBytes }) as AsyncIterable<Uint8Array>;
+async function* readChunks(path: string): AsyncGenerator<Uint8Array> {
+  yield* createReadStream(path, { highWaterMark: chunkBytes }) as AsyncIterable<Uint8Array>;
 }
 
 async function* withReadErrors(
   path: string,
-  pieces: AsyncGenerator<Uint8Array>,
+  chunks: AsyncGenerator<Uint8Array>,
 ): AsyncGenerator<Uint8Array> {
   try {
-    yield* pieces;
+    yield* chunks;
   } catch (error) {
     throw new FileError("read", path, error);
   }
@@ -139,18 +139,18 @@ async function factsIn(directory: string): Promise<readonly FileFacts[]> {
   return facts.filter((fact) => fact !== undefined);
 }
 
-/** Undefined for what is no file, or is gone since the folder was read. */
+/** Undefined if the entry is not a file or has been deleted since the directory was read. */
 async function factsOf(directory: string, name: string): Promise<FileFacts | undefined> {
   const found = await unlessAbsent(stat(join(directory, name)));
   if (found?.isFile() !== true) return undefined;
   return { name, size: found.size, modified: found.mtimeMs };
 }
 
-/** Makes the new name last; file systems that cannot sync a folder are left to their own ways. */
-async function syncFolder(path: string): Promise<void> {
-  const folder = await open(path, "r");
-  await folder.sync().catch(() => undefined);
-  await folder.close();
+/** Makes a rename durable. Ignores file systems that cannot sync a directory. */
+async function syncDirectory(path: string): Promise<void> {
+  const directory = await open(path, "r");
+  await directory.sync().catch(() => undefined);
+  await directory.close();
 }
 
 async function readRange(path: string, offset: number, length: number): Promise<Uint8Array> {
@@ -169,7 +169,7 @@ async function readRange(path: string, offset: number, length: number): Promise<
   }
 }
 
-async function hashBeginning(path: string, length: number): Promise<string> {
+async function hashPrefix(path: string, length: number): Promise<string> {
   const hash = createHash("sha256");
   if (length === 0) return hash.digest("hex");
   const file = await open(path, "r");
@@ -182,26 +182,28 @@ async function hashBeginning(path: string, length: number): Promise<string> {
   return hash.digest("hex");
 }
 
-/** A short text is written within moments: the writer of an older half was killed. */
+/** Small files are written quickly, so a partial file of this age was left by a killed writer. */
 const abandonedMs = 600_000;
 
-/** Where a file is written, beside its own place, until it is whole; each time another. */
+/** A unique temporary path next to the destination. */
 export function halfWrittenPath(path: string): string {
-  return join(dirname(path), `${beginningOf(path)}${randomBytes(6).toString("hex")}${ending}`);
+  return join(dirname(path), `${prefixOf(path)}${randomBytes(6).toString("hex")}${suffix}`);
 }
 
-/** Removes what killed writers of the file have left beside it. Never throws. */
+/** Removes partial files that killed writers left next to `path`. Never throws. */
 export async function removeAbandonedHalves(path: string): Promise<void> {
   try {
-    const folder = dirname(path);
-    const halves = (await readdir(folder)).filter((name) => isHalfOf(path, name));
-    if (halves.length === 0) return;
-    // By the clock of the disk, which may be another machine's.
+    const directory = dirname(path);
+    const partials = (await readdir(directory)).filter((name) => isPartialOf(path, name));
+    if (partials.length === 0) return;
+    // Use the file system's clock, which may belong to another machine.
     const { mtimeMs } = await stat(path);
     const time = mtimeMs - abandonedMs;
-    await Promise.allSettled(halves.map((half) => removeIfOlder(join(folder, half), time)));
+    await Promise.allSettled(
+      partials.map((partial) => removeIfOlder(join(directory, partial), time)),
+    );
   } catch {
-    // The file itself is written.
+    // Cleanup is best effort; the file itself was written.
   }
 }
 
@@ -210,46 +212,43 @@ async function removeIfOlder(path: string, time: number): Promise<void> {
   if (mtimeMs < time) await rm(path);
 }
 
-const ending = ".part";
+const suffix = ".part";
 const random = /^[0-9a-f]{12}$/;
 
-function beginningOf(path: string): string {
+function prefixOf(path: string): string {
   return `.${basename(path)}.`;
 }
 
-function isHalfOf(path: string, name: string): boolean {
-  const beginning = beginningOf(path);
-  if (!name.startsWith(beginning) || !name.endsWith(ending)) return false;
-  return random.test(name.slice(beginning.length, -ending.length));
+function isPartialOf(path: string, name: string): boolean {
+  const prefix = prefixOf(path);
+  if (!name.startsWith(prefix) || !name.endsWith(suffix)) return false;
+  return random.test(name.slice(prefix.length, -suffix.length));
 }
 
 interface Encoding {
   readonly unit: "utf8" | "utf16le";
-  /** The higher byte of each unit stands first. */
-  readonly isSwapped: boolean;
-  readonly isMarked: boolean;
+  /** Big-endian. */
+  readonly isBigEndian: boolean;
+  readonly hasBom: boolean;
 }
 
-/**
- * How a text is stored, as its first bytes tell: Windows saves UTF-16 or a mark in front unless it is told otherwise
- * (YAML 1.2.2, 5.2).
- */
+/** Detects the encoding from the first bytes (YAML 1.2.2, 5.2). Windows tools often write UTF-16 or a BOM. */
 function encodingOf(bytes: Uint8Array): Encoding {
   const [first = 0, second = 0, third] = bytes;
   if (first === 0xef && second === 0xbb && third === 0xbf)
-    return { unit: "utf8", isSwapped: false, isMarked: true };
-  const mark = (first << 8) + second;
-  const isMarked = mark === 0xfffe || mark === 0xfeff;
-  const isWide = isMarked || (bytes.length > 1 && (first === 0) !== (second === 0));
-  const isSwapped = mark === 0xfeff || (isWide && first === 0);
-  return { unit: isWide ? "utf16le" : "utf8", isSwapped, isMarked };
+    return { unit: "utf8", isBigEndian: false, hasBom: true };
+  const bom = (first << 8) + second;
+  const hasBom = bom === 0xfffe || bom === 0xfeff;
+  const isWide = hasBom || (bytes.length > 1 && (first === 0) !== (second === 0));
+  const isBigEndian = bom === 0xfeff || (isWide && first === 0);
+  return { unit: isWide ? "utf16le" : "utf8", isBigEndian, hasBom };
 }
 
-/** The text without its byte order mark. Throws where the bytes are no text. */
+/** Decodes and strips the byte order mark. Throws if the bytes are not text. */
 export function decodeText(bytes: Buffer): string {
-  const { unit, isSwapped } = encodingOf(bytes);
+  const { unit, isBigEndian } = encodingOf(bytes);
   try {
-    const ordered = isSwapped ? Buffer.from(bytes).swap16() : bytes;
+    const ordered = isBigEndian ? Buffer.from(bytes).swap16() : bytes;
     const text = new TextDecoder(unit === "utf8" ? "utf-8" : "utf-16le", { fatal: true }).decode(
       ordered,
     );
@@ -260,11 +259,11 @@ export function decodeText(bytes: Buffer): string {
   throw new Error("it is neither UTF-8 nor UTF-16: save it as UTF-8");
 }
 
-/** The text as the file was stored whose first bytes are given. */
+/** Encodes the text like the file whose first bytes are `before`. */
 export function encodeText(text: string, before: Uint8Array): string | Buffer {
-  const { unit, isSwapped, isMarked } = encodingOf(before);
-  const marked = isMarked ? `\ufeff${text}` : text;
-  if (unit === "utf8") return marked;
-  const bytes = Buffer.from(marked, unit);
-  return isSwapped ? bytes.swap16() : bytes;
+  const { unit, isBigEndian, hasBom } = encodingOf(before);
+  const withBom = hasBom ? `\ufeff${text}` : text;
+  if (unit === "utf8") return withBom;
+  const bytes = Buffer.from(withBom, unit);
+  return isBigEndian ? bytes.swap16() : bytes;
 }

@@ -9,17 +9,16 @@ import { rememberSecrets } from "../../errors/redact";
 import { answerWithin } from "../../ports/waiting";
 import { codeOf } from "../../ports/file-error";
 
-/** Longest way to a server through its proxy, in milliseconds. */
+/** Timeout for connecting to a server through its proxy. */
 const defaultTimeoutMs = 10_000;
 
-/** A proxy led nowhere. */
 class ProxyError extends Error {
   override readonly name = "ProxyError";
 }
 
 /**
- * A connection to a server through a proxy: `http://`, `https://`, and `socks5://` with or without its `h`, which
- * looks names up itself, as for talosctl. Rejects with why the proxy does not help; never tells its password.
+ * Connects through an `http://`, `https://`, `socks5://` or `socks5h://` proxy. As with talosctl, the proxy resolves
+ * host names. Errors never contain the proxy's password.
  */
 export async function connectThrough(
   proxy: URL,
@@ -29,20 +28,20 @@ export async function connectThrough(
   const name = `the proxy ${proxy.protocol}//${proxy.host}`;
   const isSocks = /^socks5?h?:$/.test(proxy.protocol);
   if (!isSocks && !/^https?:$/.test(proxy.protocol)) {
-    throw new ProxyError(`${name} cannot be used: write http://, https:// or socks5://`);
+    throw new ProxyError(`${name} has an unsupported scheme: use http://, https:// or socks5://`);
   }
   try {
     return await (isSocks ? bySocks : byConnect)(proxy, server, timeoutMs);
   } catch (error) {
-    const reason = reasons[codeOf(error)] ?? `does not help: ${messageOf(error)}`;
+    const reason = reasons[codeOf(error)] ?? `failed: ${messageOf(error)}`;
     throw new ProxyError(`${name} ${reason}`, { cause: error });
   }
 }
 
 const reasons: Readonly<Record<string, string>> = {
-  ECONNREFUSED: "refuses connections",
-  ECONNRESET: "closes the connection: does it speak another protocol than its address says?",
-  ENOTFOUND: "has a name that does not resolve",
+  ECONNREFUSED: "refused the connection",
+  ECONNRESET: "closed the connection: check that its URL has the right scheme",
+  ENOTFOUND: "cannot be resolved in DNS",
 };
 
 function messageOf(error: unknown): string {
@@ -84,21 +83,21 @@ async function byConnect(proxy: URL, { host, port }: ProxiedServer, timeout: num
         : { "proxy-authorization": `Basic ${Buffer.from(credential).toString("base64")}` }),
     },
   });
-  request.on("response", (answer) =>
-    request.destroy(new Error(`it answers ${String(answer.statusCode)}`)),
+  request.on("response", (response) =>
+    request.destroy(new Error(`it returned HTTP ${String(response.statusCode)}`)),
   );
-  // It may fail after the wait is over.
+  // The request may still fail after the timeout.
   request.on("error", () => undefined);
   request.end();
   const connected = answerWithin(timeout, once(request, "connect"));
   connected.catch(() => request.destroy());
-  const [answer, socket] = (await connected) as [{ statusCode: number }, Socket];
-  if (answer.statusCode === 200) return socket;
+  const [response, socket] = (await connected) as [{ statusCode: number }, Socket];
+  if (response.statusCode === 200) return socket;
   socket.destroy();
-  throw new Error(`it answers ${String(answer.statusCode)}`);
+  throw new Error(`it returned HTTP ${String(response.statusCode)}`);
 }
 
-/** For HTTPS requests that take the proxy which talosctl would take. */
+/** An HTTPS agent that selects a proxy as talosctl does. */
 export function proxyAgent(variables: Parameters<typeof proxyFor>[1]): Agent {
   return tunnelAgent({ keepAlive: true, maxSockets: 50 }, (server) => proxyFor(server, variables));
 }
@@ -109,11 +108,11 @@ export function tunnelAgent(
   proxyTo: (server: ProxiedServer) => URL | undefined,
 ): Agent {
   const agent = new Agent(agentOptions);
-  const straight = agent.createConnection.bind(agent);
+  const connectDirectly = agent.createConnection.bind(agent);
   agent.createConnection = (options, done) => {
     const server = { host: options.host ?? "localhost", port: Number(options.port ?? 443) };
     const proxy = proxyTo(server);
-    if (proxy === undefined) return straight(options, done);
+    if (proxy === undefined) return connectDirectly(options, done);
     connectThrough(proxy, server)
       .then((socket) => startTls(socket, options as ConnectionOptions))
       .then(
@@ -135,7 +134,7 @@ function startTls(socket: Socket, options: ConnectionOptions): Socket {
   }
 }
 
-interface Asked {
+interface FetchOptions {
   readonly method?: string;
   readonly headers: Readonly<Record<string, string>>;
   readonly body?: string;
@@ -147,83 +146,75 @@ type ProxyVariables = Readonly<Record<string, string>>;
 
 const agents = new WeakMap<ProxyVariables, Agent>();
 
-/**
- * `fetch`, through the proxy that talosctl would take: that of Node.js goes by the environment only where it was
- * started so.
- */
+/** `fetch` through the proxy that talosctl would use. Node's fetch ignores proxy variables unless started with a flag. */
 export async function fetchThrough(
   url: URL,
-  asked: Asked,
+  init: FetchOptions,
   variables: ProxyVariables = {},
-  redirections = 5,
+  redirects = 5,
 ): Promise<Response> {
   const server = { host: url.hostname.replace(/^\[|\]$/g, ""), port: Number(url.port || 443) };
   if (url.protocol !== "https:" || proxyFor(server, variables) === undefined) {
-    return fetch(url, asked);
+    return fetch(url, init);
   }
   const agent = agents.get(variables) ?? proxyAgent(variables);
   agents.set(variables, agent);
-  const { body, headers, method = "GET", signal } = asked;
+  const { body, headers, method = "GET", signal } = init;
   try {
     const request = requestSecure(url, { agent, method, headers, ...(signal && { signal }) });
     // An aborted request emits its error only once the proxy has responded, after the wait below has ended.
     request.on("error", () => undefined);
     request.end(body);
-    const [answer] = (await once(request, "response", { signal })) as [IncomingMessage];
-    const status = answer.statusCode ?? 0;
-    const { location } = answer.headers;
-    if (asked.redirect !== "manual" && location !== undefined && redirections > 0) {
-      answer.resume();
-      return await fetchThrough(new URL(location, url), asked, variables, redirections - 1);
+    const [response] = (await once(request, "response", { signal })) as [IncomingMessage];
+    const status = response.statusCode ?? 0;
+    const { location } = response.headers;
+    if (init.redirect !== "manual" && location !== undefined && redirects > 0) {
+      response.resume();
+      return await fetchThrough(new URL(location, url), init, variables, redirects - 1);
     }
     const isEmpty = method === "HEAD" || [204, 205, 304].includes(status);
-    if (isEmpty) answer.resume();
-    return new Response(isEmpty ? null : (Readable.toWeb(answer) as ReadableStream), {
+    if (isEmpty) response.resume();
+    return new Response(isEmpty ? null : (Readable.toWeb(response) as ReadableStream), {
       status,
-      headers: Object.entries(answer.headersDistinct).flatMap(([name, values = []]) =>
+      headers: Object.entries(response.headersDistinct).flatMap(([name, values = []]) =>
         values.map((value): [string, string] => [name, value]),
       ),
     });
   } catch (error) {
-    // Node wraps why it was aborted.
+    // Node wraps the abort reason.
     throw signal?.aborted === true ? signal.reason : error;
   }
 }
 
-/** A server to be reached by TLS. An IPv6 address stands without brackets. */
+/** A TLS server. An IPv6 address has no brackets. */
 interface ProxiedServer {
   readonly host: string;
   readonly port: number;
 }
 
-/** Variables of the environment, by name. */
 type Variables = Readonly<Record<string, string | undefined>>;
 
 /**
- * The proxy that talosctl and kubectl take to a server, by HTTPS_PROXY and NO_PROXY (golang.org/x/net
- * http/httpproxy/proxy.go); undefined where they connect directly, as always to this machine. It may hold a
- * password.
+ * The proxy that talosctl and kubectl use for a server, according to HTTPS_PROXY and NO_PROXY (golang.org/x/net
+ * http/httpproxy/proxy.go). Undefined for a direct connection, which loopback always is. May contain a password.
  */
 export function proxyFor(server: ProxiedServer, variables: Variables = {}): URL | undefined {
   const proxy = valueOf(variables, "HTTPS_PROXY");
-  if (proxy === "" || isExcepted(server, valueOf(variables, "NO_PROXY"))) return undefined;
+  if (proxy === "" || bypassesProxy(server, valueOf(variables, "NO_PROXY"))) return undefined;
   const address = /^[a-z0-9]+:\/\//i.test(proxy) ? proxy : `http://${proxy}`;
-  // talosctl quotes one that it cannot read, as it was given.
+  // talosctl quotes an invalid proxy URL verbatim.
   rememberSecrets(address);
   return URL.canParse(address) ? new URL(address) : undefined;
 }
 
-/**
- * Why the proxy in the environment is not used, to explain a server that does not answer; undefined where all is
- * well.
- */
+/** Explains why a proxy set in the environment is ignored, as a hint for an unreachable server. */
 export function unusedProxy(variables: Variables): string | undefined {
   const proxy = valueOf(variables, "HTTPS_PROXY");
   if (proxy !== "" && proxyFor({ host: "api", port: 443 }, { HTTPS_PROXY: proxy }) === undefined) {
-    return "HTTPS_PROXY is no address of a proxy: write http://host:port or socks5://host:port.";
+    return "HTTPS_PROXY is not a valid proxy URL: use http://host:port or socks5://host:port.";
   }
   return proxy === "" && valueOf(variables, "ALL_PROXY") !== ""
-    ? "ALL_PROXY is set, but talosctl, kubectl and this package go by HTTPS_PROXY alone: if only the proxy leads to the cluster, set that."
+    ? "ALL_PROXY is set, but talosctl, kubectl and this package only use HTTPS_PROXY. If the cluster is only reachable through the proxy, set HTTPS_PROXY."
     : undefined;
 }
 
@@ -231,20 +222,20 @@ function valueOf(variables: Variables, name: string): string {
   return (variables[name] ?? "") || (variables[name.toLowerCase()] ?? "");
 }
 
-function isExcepted(server: ProxiedServer, exceptions: string): boolean {
+function bypassesProxy(server: ProxiedServer, exceptions: string): boolean {
   const host = server.host.toLowerCase().replace(/\.$/, "");
   if (host === "localhost" || isInNetwork(host, "127.0.0.0/8") || host === "::1") return true;
   return exceptions
     .split(",")
     .map((entry) => entry.trim().toLowerCase())
-    .some((entry) => entry !== "" && fits({ host, port: server.port }, entry));
+    .some((entry) => entry !== "" && matchesEntry({ host, port: server.port }, entry));
 }
 
 /**
- * `*`, an address, a network, or a domain with all below it; `.domain` and `*.domain` are those below it alone. All
- * but networks may have a port.
+ * Matches a NO_PROXY entry: `*`, an IP address, a CIDR, or a domain with its subdomains. `.domain` and `*.domain`
+ * match subdomains only. Entries other than CIDRs may have a port.
  */
-function fits({ host, port }: ProxiedServer, entry: string): boolean {
+function matchesEntry({ host, port }: ProxiedServer, entry: string): boolean {
   if (entry === "*" || isInNetwork(host, entry)) return true;
   const [, name = entry, only] =
     /^\[?([^\]]*?)\]?:(\d+)$/.exec(isIP(entry) === 6 ? "" : entry) ?? [];

@@ -1,19 +1,19 @@
 import { rmSync } from "node:fs";
 
 /**
- * A process of its own that removes a folder, its only argument, when its standard input closes, which the system
- * does for us however we end, also by SIGKILL.
+ * Runs as a separate process and removes the directory given as its argument when stdin closes. The operating system
+ * closes stdin however the parent exits, including SIGKILL.
  */
-function removeAtTheEnd(folder: string): void {
-  // In a session of its own only we end it.
+function removeOnParentExit(directory: string): void {
+  // Only the parent's exit may end this process.
   for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const)
     process.on(signal, () => undefined);
   process.stdin.resume();
   process.stdin.once("close", () => {
-    rmSync(folder, { recursive: true, force: true });
+    rmSync(directory, { recursive: true, force: true });
     process.exit(0);
   });
 }
 
-const [, , folder] = process.argv;
-if (folder !== undefined) removeAtTheEnd(folder);
+const [, , directory] = process.argv;
+if (directory !== undefined) removeOnParentExit(directory);

@@ -5,64 +5,61 @@ import { redactOutput } from "../../errors/redact";
 import type { CommandOptions, CommandResult } from "../../ports";
 import { answerWithin } from "../../ports/waiting";
 
-/** A program to be started without a shell. */
+/** A command to run without a shell. */
 export interface Program {
   readonly path: string;
   readonly arguments: readonly string[];
-  /** All variables that it gets. */
+  /** Its complete environment. */
   readonly environment: Readonly<Record<string, string>>;
-  /** Its working directory; ours by default. */
+  /** Working directory. Defaults to that of this process. */
   readonly directory?: string;
-  /**
-   * With it, the program and all that it has started end with us, even when we are killed. It costs about 30 ms.
-   */
+  /** If set, the child and its descendants exit with this process, even after SIGKILL. Costs about 30 ms. */
   readonly supervision?: Supervision;
 }
 
-/** What is to be removed when we are killed while a program runs. */
+/** What to remove if this process is killed while the child runs. */
 export interface Supervision {
-  /** A folder. */
   readonly secretsFolder?: string;
-  /** What the program has begun to write. */
+  /** A file that the child is writing. */
   readonly unfinishedFile?: string;
 }
 
 export interface ChildOptions extends CommandOptions {
-  /** From the interrupt until SIGKILL, in milliseconds; 10000 by default. */
+  /** Time from SIGINT to SIGKILL, 10000 by default. */
   readonly graceMs?: number;
-  /** From the deadline until a program that no signal ends is waited for no more, in milliseconds; 60000 by default. */
+  /** How long after the deadline to wait for a child that cannot be killed, 60000 by default. */
   readonly patienceMs?: number;
-  /** What it prints to stdout is wanted as it is, with its secrets and from the beginning. It must be told to nobody. */
+  /** Returns stdout complete and unredacted. The caller must never log it. */
   readonly hasSecretOutput?: boolean;
 }
 
 export interface ChildEnd extends CommandResult {
-  /** Node's code of the failure, where the system does not start the program. */
+  /** Node's error code, if the child could not be started. */
   readonly notStarted: string | undefined;
 }
 
-/** A folder of PATH may lie on a network disk that is gone: longest look there, in milliseconds. */
-const lookMs = 10_000;
+/** A directory in PATH may be on a network file system that hangs. */
+const statTimeoutMs = 10_000;
 
-/** Whether a file is there that can be started. */
+/** Whether the path is an executable file. */
 export async function isProgram(path: string): Promise<boolean> {
   try {
-    await answerWithin(lookMs, access(path, constants.X_OK));
-    return (await answerWithin(lookMs, stat(path))).isFile();
+    await answerWithin(statTimeoutMs, access(path, constants.X_OK));
+    return (await answerWithin(statTimeoutMs, stat(path))).isFile();
   } catch {
     return false;
   }
 }
 
-/** What a program has written before it ended is read by then, in milliseconds. */
+/** Time allowed for reading the remaining output after the child exits. */
 const readingMs = 1_000;
 
 /**
- * Runs a program to its end, and interrupts, then kills it at its deadline. However it ended is a value; secrets are
- * removed from its output.
+ * Runs a command to completion. At the deadline it is interrupted, then killed. Failures are returned, not thrown.
+ * Secrets are redacted from the output.
  */
 export async function runChild(program: Program, options: ChildOptions): Promise<ChildEnd> {
-  // Only now: it takes almost as long to load as all the rest of a preview, and many previews start nothing.
+  // Loaded lazily: execa takes almost as long to load as the rest of a preview, and many previews run no command.
   const { execa } = await import("execa");
   const { deadlineMs, signal, onLine, graceMs = 10_000, patienceMs = 60_000 } = options;
   const { hasSecretOutput = false } = options;
@@ -78,22 +75,24 @@ export async function runChild(program: Program, options: ChildOptions): Promise
     stderr: stderr.watch,
     buffer: false,
     reject: false,
-    // Zero would be no deadline.
+    // Zero would disable the timeout.
     timeout: Math.max(1, deadlineMs),
     cancelSignal: signal,
     killSignal: "SIGINT",
   });
-  // A process that it has left in another group may hold its streams open for ever.
+  // A descendant in another process group may hold the streams open forever.
   child.once("exit", () => {
     const release = () => [child.stdout, child.stderr].forEach((stream) => stream.destroy());
     setTimeout(() => setImmediate(release), readingMs).unref();
   });
-  // Not even SIGKILL ends a program that reads from a disk that is gone: execa would wait for ever.
+  // Even SIGKILL cannot end a process that is blocked on a dead disk, and execa would wait forever.
   const end = await answerWithin(deadlineMs + patienceMs, child).catch(() => undefined);
   const isInterrupted = end === undefined || end.timedOut || end.isCanceled;
   return {
     notStarted:
-      child.pid === undefined ? (end?.code ?? "") : toldBySupervisor(end?.exitCode, stderr.text()),
+      child.pid === undefined
+        ? (end?.code ?? "")
+        : supervisorErrorCode(end?.exitCode, stderr.text()),
     exitCode: isInterrupted ? undefined : end.exitCode,
     signal: end?.signal ?? (end?.isCanceled === true ? "SIGINT" : undefined),
     timedOut: end?.timedOut ?? true,
@@ -103,32 +102,32 @@ export async function runChild(program: Program, options: ChildOptions): Promise
   };
 }
 
-// The supervisor kills its program in time; it is killed itself only when it does not.
-const supervisorSpareMs = 5_000;
+// The supervisor kills the child itself. It is only killed if it fails to do so within this margin.
+const supervisorMarginMs = 5_000;
 
-/** The program itself or, where it is supervised, its supervisor, which ends it when its standard input closes. */
-function launchOf({ path, arguments: given, supervision }: Program, graceMs: number) {
-  // Windows has no process groups, and ends by itself what we have started.
+/** Launches the command directly, or through the supervisor, which terminates it when its own stdin closes. */
+function launchOf({ path, arguments: args, supervision }: Program, graceMs: number) {
+  // Windows has no process groups, and terminates child processes itself.
   if (supervision === undefined || process.platform === "win32") {
     const settings = { stdin: "ignore", forceKillAfterDelay: graceMs } as const;
-    return { file: path, argv: given, settings };
+    return { file: path, argv: args, settings };
   }
   const { secretsFolder = "", unfinishedFile = "" } = supervision;
   const supervisor = join(__dirname, "supervisor.js");
   return {
     file: process.execPath,
-    argv: [supervisor, String(graceMs), secretsFolder, unfinishedFile, path, ...given],
-    // A session of its own: signals to our group, which Pulumi and terminals send, must not end it before its program.
+    argv: [supervisor, String(graceMs), secretsFolder, unfinishedFile, path, ...args],
+    // A separate session, so that signals from Pulumi or a terminal do not end the supervisor before its child.
     settings: {
       stdin: "pipe",
       detached: true,
-      forceKillAfterDelay: graceMs + supervisorSpareMs,
+      forceKillAfterDelay: graceMs + supervisorMarginMs,
     } as const,
   };
 }
 
-/** What the supervisor says of a program that the system does not start. */
-function toldBySupervisor(exitCode: number | undefined, stderr: string): string | undefined {
+/** The error code that the supervisor prints if it cannot start the command. */
+function supervisorErrorCode(exitCode: number | undefined, stderr: string): string | undefined {
   if (exitCode !== 126) return undefined;
   return /^supervisor: cannot start: (?<code>\w*)$/m.exec(stderr)?.groups?.["code"];
 }
@@ -136,23 +135,23 @@ function toldBySupervisor(exitCode: number | undefined, stderr: string): string 
 /** Characters kept of each stream. */
 const outputLimit = 64 * 1024;
 
-/** Hands out a stream's lines as they come, without empty ones, and keeps the end of its text. */
-function watchLines(onLine: ChildOptions["onLine"], isKeptWhole = false) {
+/** Passes non-empty lines to `onLine` as they arrive, and keeps the tail of the stream. */
+function watchLines(onLine: ChildOptions["onLine"], keepsAll = false) {
   let kept = "";
   function* transform(line: unknown): Generator<unknown> {
     const text = String(line);
     kept += text;
-    if (kept.length > 2 * outputLimit && !isKeptWhole) kept = endOf(kept);
+    if (kept.length > 2 * outputLimit && !keepsAll) kept = redactedTail(kept);
     if (text.trim() !== "") onLine?.(redactOutput(text.trimEnd()));
     yield line;
   }
   return {
     watch: { transform, preserveNewlines: true },
-    text: () => (isKeptWhole ? kept : endOf(kept)),
+    text: () => (keepsAll ? kept : redactedTail(kept)),
   };
 }
 
-/** Half a secret would not be known for one, so it is cut last. */
-function endOf(output: string): string {
+/** Redacts before truncating, because a truncated secret would not be recognized. */
+function redactedTail(output: string): string {
   return redactOutput(output).slice(-outputLimit);
 }

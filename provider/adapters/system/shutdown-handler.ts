@@ -1,28 +1,28 @@
 import { constants } from "node:os";
 
-/** What it returns, where it is a promise, is waited for. */
+/** A returned promise is awaited. */
 type Action = (signal: NodeJS.Signals) => unknown;
 
-const endings: readonly NodeJS.Signals[] = ["SIGINT", "SIGTERM", "SIGHUP"];
+const signals: readonly NodeJS.Signals[] = ["SIGINT", "SIGTERM", "SIGHUP"];
 const actions = new Set<Action>();
 let isEnding = false;
 
 /**
- * So long, in milliseconds, promises of actions are waited for: Pulumi kills a provider 5 s after its SIGINT
+ * How long to wait for asynchronous actions. Pulumi kills a provider 5 s after SIGINT
  * (sdk/go/common/util/cmdutil/child_unix.go), and talosctl's supervisor takes another second.
  */
 export const lastWordsMs = 2_500;
 
 /**
- * Runs a short action at SIGINT, SIGTERM or SIGHUP. The signal then takes its usual effect: other listeners decide,
- * else it ends this process. It waits for actions that give promises, up to `lastWordsMs` or the next signal; other
- * listeners then see it twice. Returns the way to take the action back.
+ * Runs a short action on SIGINT, SIGTERM or SIGHUP. The signal then has its usual effect: other listeners handle it,
+ * or it terminates the process. Asynchronous actions are awaited for up to `shutdownTimeoutMs` or until the next
+ * signal; other listeners then receive the signal twice. Returns a function that unregisters the action.
  */
 export function beforeSignalEnd(action: Action): () => void {
-  // First in line: listeners that end the process only when no other one is left, as those of libraries that start
-  // programs, must not see this one.
+  // Prepended: some libraries, such as execa, only terminate the process if theirs is the last listener, so this one
+  // must be gone when they run.
   if (actions.size === 0 && !isEnding)
-    for (const signal of endings) process.prependListener(signal, actAndEnd);
+    for (const signal of signals) process.prependListener(signal, handleSignal);
   actions.add(action);
   return () => {
     actions.delete(action);
@@ -30,8 +30,8 @@ export function beforeSignalEnd(action: Action): () => void {
   };
 }
 
-function actAndEnd(signal: NodeJS.Signals): void {
-  const promises = isEnding ? [] : actAll(signal);
+function handleSignal(signal: NodeJS.Signals): void {
+  const promises = isEnding ? [] : runActions(signal);
   if (promises.length > 0) {
     void endAfter(promises, signal);
     return;
@@ -40,13 +40,13 @@ function actAndEnd(signal: NodeJS.Signals): void {
   if (process.listenerCount(signal) === 0) endBy(signal);
 }
 
-function actAll(signal: NodeJS.Signals): readonly Promise<unknown>[] {
-  const given = [...actions].map((action) => action(signal));
+function runActions(signal: NodeJS.Signals): readonly Promise<unknown>[] {
+  const results = [...actions].map((action) => action(signal));
   actions.clear();
-  return given.filter((each) => each instanceof Promise);
+  return results.filter((each) => each instanceof Promise);
 }
 
-/** Keeps listening meanwhile, so that no library takes itself for the last listener. */
+/** Keeps listening while it waits, so that no library assumes that it has the last listener. */
 async function endAfter(
   promises: readonly Promise<unknown>[],
   signal: NodeJS.Signals,
@@ -59,7 +59,7 @@ async function endAfter(
   else process.kill(process.pid, signal);
 }
 
-/** The first process of a container is ended by no signal that it does not listen to (pid_namespaces(7)). */
+/** PID 1 in a container ignores signals for which it has no handler (pid_namespaces(7)). */
 function endBy(signal: NodeJS.Signals): void {
   if (process.pid === 1) process.exit(128 + constants.signals[signal]);
   process.kill(process.pid, signal);
@@ -67,5 +67,5 @@ function endBy(signal: NodeJS.Signals): void {
 
 function stopListening(): void {
   isEnding = false;
-  for (const signal of endings) process.off(signal, actAndEnd);
+  for (const signal of signals) process.off(signal, handleSignal);
 }

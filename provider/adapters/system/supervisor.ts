@@ -2,60 +2,55 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { rmSync } from "node:fs";
 
 /**
- * Stands between us and a program, as a process of its own: ends the program when its standard input closes, which
- * the system does for us however we end, also by SIGKILL. It leads a session of its own, so that only we can end it,
- * and ends as the program does: with its exit code or by its signal. It starts the program without execa, which
- * would take longer to load than all of this.
+ * Runs as a separate process between the provider and a command, and terminates the command when stdin closes. The
+ * operating system closes stdin however the parent exits, including SIGKILL. The supervisor leads its own session, so
+ * only the parent can stop it, and exits with the command's exit code or signal. It avoids execa, which is slow to load.
  *
- * Arguments: the milliseconds that the program has after an interrupt; the folder of secrets and the file that the
- * program is writing, to be removed when we are gone (or empty); the program, its arguments. Exits with 126 where
- * the program cannot be started, and says why.
+ * Arguments: the grace period after SIGINT in milliseconds; the secrets directory and the partial output file to
+ * remove if the parent dies (or empty strings); the executable; its arguments. If the command cannot be started,
+ * prints the error code and exits with 126.
  */
 function supervise([
   graceText = "",
   secrets = "",
   unfinished = "",
   path = "",
-  ...given
+  ...args
 ]: readonly string[]): void {
   const interrupt = (): void => {
-    endWithin(child, "SIGINT", Number(graceText));
+    terminateWithin(child, "SIGINT", Number(graceText));
   };
-  // Before the program runs: a signal that comes before they stand ends this process alone, and the program would go
-  // on.
+  // Install the handlers first. Otherwise an early signal would terminate the supervisor and orphan the command.
   for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) process.on(signal, interrupt);
-  // The leader of its own group: whatever it starts ends with it.
-  const child = spawn(path, given, { stdio: ["ignore", "inherit", "inherit"], detached: true });
+  // Its own process group, so that its descendants can be terminated with it.
+  const child = spawn(path, args, { stdio: ["ignore", "inherit", "inherit"], detached: true });
   child.once("error", (error) => {
     console.error(`supervisor: cannot start: ${"code" in error ? String(error.code) : ""}`);
     process.exit(126);
   });
   child.once("exit", (code, signal) => {
-    void endTheRest(child).then(() => {
-      endAsTheChild(code, signal);
+    void terminateLeftovers(child).then(() => {
+      exitLikeChild(code, signal);
     });
   });
   process.stdin.resume();
   process.stdin.once("close", () => {
     remove(secrets);
-    // Once more when the program has ended: until then it writes on, and talosctl makes a talosconfig that is
-    // missing, empty, with its folder (Talos v1.13 pkg/machinery/client/config/config.go, Open).
+    // Remove them again after the command exits: it keeps writing until then, and talosctl recreates a missing
+    // talosconfig and its directory (Talos v1.13 pkg/machinery/client/config/config.go, Open).
     child.prependOnceListener("exit", () => {
       remove(secrets);
       remove(unfinished);
     });
-    endWithin(child, "SIGTERM", orphanGraceMs);
+    terminateWithin(child, "SIGTERM", orphanGraceMs);
   });
 }
 
-/** How long a program has to end once we are gone. */
+/** Grace period for the command after the parent has died. */
 const orphanGraceMs = 1_000;
 
-/**
- * Processes that a program leaves in its group may end by themselves, as `tee` does. Then they are ended, so that
- * they change nothing later.
- */
-async function endTheRest(child: ChildProcess): Promise<void> {
+/** Gives leftover processes in the group, such as `tee`, time to exit, then terminates them so they change nothing later. */
+async function terminateLeftovers(child: ChildProcess): Promise<void> {
   for (const signal of ["SIGTERM", "SIGKILL"] as const) {
     const until = performance.now() + orphanGraceMs;
     while (performance.now() < until) {
@@ -70,15 +65,15 @@ function remove(path: string): void {
   if (path !== "") rmSync(path, { recursive: true, force: true });
 }
 
-/** Where the program has no time, it gets no signal that it could answer either. */
-function endWithin(child: ChildProcess, signal: NodeJS.Signals, graceMs: number): void {
+/** With no grace period, sends SIGKILL immediately so that the command cannot react. */
+function terminateWithin(child: ChildProcess, signal: NodeJS.Signals, graceMs: number): void {
   signalGroup(child, graceMs === 0 ? "SIGKILL" : signal);
   setTimeout(() => {
     signalGroup(child, "SIGKILL");
   }, graceMs);
 }
 
-/** Gives whether a process is left in it; signal 0 only asks. */
+/** Returns whether the group still has a process. Signal 0 only checks. */
 function signalGroup({ pid }: ChildProcess, signal: NodeJS.Signals | 0): boolean {
   if (pid === undefined) return false;
   try {
@@ -88,7 +83,7 @@ function signalGroup({ pid }: ChildProcess, signal: NodeJS.Signals | 0): boolean
   }
 }
 
-function endAsTheChild(code: number | null, signal: NodeJS.Signals | null): void {
+function exitLikeChild(code: number | null, signal: NodeJS.Signals | null): void {
   if (signal === null) process.exit(code ?? 1);
   for (const each of ["SIGINT", "SIGTERM", "SIGHUP"] as const) process.removeAllListeners(each);
   process.kill(process.pid, signal);

@@ -14,42 +14,39 @@ import { dirname, join } from "node:path";
 import { codeOf, FileError, unusableFile } from "../../ports/file-error";
 import { beforeSignalEnd } from "./shutdown-handler";
 
-/** A folder, mode 0700, for secrets that a child process has to read from files. */
+/** A directory with mode 0700, for secrets that a child process must read from files. */
 export interface ScratchFolder {
   readonly path: string;
   /** Writes a file, mode 0600, and returns its path. Throws FILE_UNUSABLE. */
   write(name: string, text: string): string;
   /** A file that exists only while it is used. */
   lend(name: string, text: string): LentFile;
-  /** Removes the folder with all that is in it. May be called more than once. */
+  /** Removes the directory recursively. Idempotent. */
   remove(): void;
 }
 
-/** A secret that is on disk only while it is used, so that a process killed between two uses leaves none. */
+/** A secret that is on disk only while in use, so that a process killed between uses leaves nothing behind. */
 export interface LentFile {
   readonly path: string;
-  /**
-   * Has the file lie there, mode 0600, for as long as the work takes, and as any other that uses it meanwhile.
-   * Throws FILE_UNUSABLE.
-   */
+  /** Keeps the file on disk, mode 0600, until `work` and all concurrent uses finish. Throws FILE_UNUSABLE. */
   use<T>(work: () => Promise<T>): Promise<T>;
 }
 
 const prefix = "pulumi-talos-upgrade-";
-/** How the removal after our death is taken back, by path. */
+/** For each live directory, the function that cancels its remover process. */
 const live = new Map<string, () => void>();
 let stopWatchingSignals = (): void => undefined;
 
 /**
- * Makes a scratch folder. `remove` removes it, and so does the end of this process, also by SIGKILL. A signal
- * removes it at once, even where another listener keeps the process alive. What is left all the same is removed when
- * the next folder is made. Throws FILE_UNUSABLE.
+ * Creates a temporary directory. It is removed by `remove` or when this process exits, even by SIGKILL. A signal
+ * removes it immediately, even if another listener keeps the process alive. Any leftovers are removed when the next
+ * directory is created. Throws FILE_UNUSABLE.
  */
 export function makeScratchFolder(parent: string = tmpdir()): ScratchFolder {
   removeAbandoned(parent, prefix);
-  const path = makePrivateFolder(parent);
-  watchForTheEnd();
-  // Before any secret lies in it.
+  const path = makePrivateDirectory(parent);
+  watchForExit();
+  // Before any secret is written to it.
   live.set(path, removeAfterDeath(path));
   return {
     path,
@@ -62,15 +59,15 @@ export function makeScratchFolder(parent: string = tmpdir()): ScratchFolder {
   };
 }
 
-/** Lends a scratch folder to the work and removes it on every way out. */
+/** Runs `work` with a temporary directory and always removes it afterwards. */
 export async function withScratchFolder<T>(
-  work: (folder: ScratchFolder) => Promise<T>,
+  work: (directory: ScratchFolder) => Promise<T>,
 ): Promise<T> {
-  const folder = makeScratchFolder();
+  const directory = makeScratchFolder();
   try {
-    return await work(folder);
+    return await work(directory);
   } finally {
-    folder.remove();
+    directory.remove();
   }
 }
 
@@ -78,9 +75,9 @@ function writePrivate(file: string, text: string): string {
   try {
     writeFileSync(file, text, { mode: 0o600, flag: "wx" });
   } catch (error) {
-    // A disk that is full takes the beginning of a secret.
+    // A full disk can leave part of the secret behind.
     if (codeOf(error) !== "EEXIST") rmSync(file, { force: true });
-    // The folder itself is gone when this is read.
+    // The temporary directory no longer exists when the user reads the error.
     const parent = dirname(dirname(file));
     throw unusableFile(new FileError("write", file, error, parent));
   }
@@ -104,17 +101,17 @@ function lentFile(path: string, text: string): LentFile {
   };
 }
 
-/** mkdtemp makes folders with mode 0700. */
-function makePrivateFolder(parent: string): string {
+/** mkdtemp creates directories with mode 0700. */
+function makePrivateDirectory(parent: string): string {
   let path: string | undefined;
   try {
     path = mkdtempSync(join(parent, prefix));
-    markAsOurs(path);
+    writeOwnerFile(path);
     return path;
   } catch (error) {
-    // Without its mark no later run would take it for ours.
+    // Without the owner file, no later run would clean it up.
     if (path !== undefined) rmSync(path, { recursive: true, force: true });
-    throw unusableFile(new FileError("make a folder in", parent, error, parent));
+    throw unusableFile(new FileError("create a directory in", parent, error, parent));
   }
 }
 
@@ -128,7 +125,7 @@ function removeAll(): void {
   for (const path of live.keys()) removeNow(path);
 }
 
-function watchForTheEnd(): void {
+function watchForExit(): void {
   if (live.size > 0) return;
   process.on("exit", removeAll);
   stopWatchingSignals = beforeSignalEnd(removeAll);
@@ -139,48 +136,48 @@ function stopWatching(): void {
   stopWatchingSignals();
 }
 
-const markName = "owner";
+const ownerFileName = "owner";
 
-/** Writes into a folder which process it belongs to. Throws Node's error of the file operation. */
-export function markAsOurs(folder: string): void {
-  const text = JSON.stringify({ place: place(), pid: process.pid });
-  writeFileSync(join(folder, markName), text, { mode: 0o600, flag: "wx" });
+/** Records this process as the directory's owner. Throws Node's file system error. */
+export function writeOwnerFile(directory: string): void {
+  const text = JSON.stringify({ place: pidNamespace(), pid: process.pid });
+  writeFileSync(join(directory, ownerFileName), text, { mode: 0o600, flag: "wx" });
 }
 
 /**
- * Removes the marked folders of this user whose process was killed: only those of this machine and container, where
- * a number that no process has tells that its owner is gone. Never throws.
+ * Removes this user's directories whose owner process no longer exists. Only considers those from the same host and
+ * PID namespace, where the PID can be checked. Never throws.
  */
 export function removeAbandoned(parent: string, prefix: string): void {
   for (const name of namesIn(parent)) {
-    const folder = join(parent, name);
-    if (name.startsWith(prefix) && isAbandoned(folder)) removeIfWeMay(folder);
+    const directory = join(parent, name);
+    if (name.startsWith(prefix) && isAbandoned(directory)) tryRemove(directory);
   }
 }
 
-function namesIn(folder: string): readonly string[] {
+function namesIn(directory: string): readonly string[] {
   try {
-    return readdirSync(folder);
+    return readdirSync(directory);
   } catch {
     return [];
   }
 }
 
-function isAbandoned(folder: string): boolean {
+function isAbandoned(directory: string): boolean {
   try {
-    const { uid } = lstatSync(folder);
+    const { uid } = lstatSync(directory);
     if (process.getuid !== undefined && uid !== process.getuid()) return false;
-    const mark: unknown = JSON.parse(readFileSync(join(folder, markName), "utf8"));
-    if (typeof mark !== "object" || mark === null) return false;
-    if (!("place" in mark) || !("pid" in mark) || typeof mark.pid !== "number") return false;
-    return mark.place === place() && !isAlive(mark.pid);
+    const owner: unknown = JSON.parse(readFileSync(join(directory, ownerFileName), "utf8"));
+    if (typeof owner !== "object" || owner === null) return false;
+    if (!("place" in owner) || !("pid" in owner) || typeof owner.pid !== "number") return false;
+    return owner.place === pidNamespace() && !isAlive(owner.pid);
   } catch {
     return false;
   }
 }
 
-/** Process numbers mean nothing elsewhere: in another container, or on another machine that shares the folder. */
-function place(): string {
+/** A PID is meaningless in another container, or on another host that shares the directory. */
+function pidNamespace(): string {
   try {
     return `${hostname()} ${readlinkSync("/proc/self/ns/pid")}`;
   } catch {
@@ -193,33 +190,33 @@ function isAlive(pid: number): boolean {
     process.kill(pid, 0);
     return true;
   } catch (error) {
-    // Another user's process exists, but may not be signalled.
+    // EPERM means that the process exists but belongs to another user.
     return !(error instanceof Error && "code" in error && error.code === "ESRCH");
   }
 }
 
-function removeIfWeMay(folder: string): void {
+function tryRemove(directory: string): void {
   try {
-    rmSync(folder, { recursive: true, force: true });
+    rmSync(directory, { recursive: true, force: true });
   } catch {
     // The next run tries again.
   }
 }
 
 /**
- * Removes a folder when this process is gone, also after SIGKILL, by a process of its own. If that cannot be
- * started, the folder stays. Returns the way to take it back.
+ * Starts a process that removes the directory when this process exits, even by SIGKILL. If it cannot be started, the
+ * directory remains. Returns a function that cancels the removal.
  */
-export function removeAfterDeath(folder: string): () => void {
-  const remover = spawn(process.execPath, [join(__dirname, "remover.js"), folder], {
+export function removeAfterDeath(directory: string): () => void {
+  const remover = spawn(process.execPath, [join(__dirname, "remover.js"), directory], {
     env: {},
     stdio: ["pipe", "ignore", "ignore"],
-    // A session of its own: signals to our group, which Pulumi and terminals send, must not end it before us.
+    // A separate session, so that signals from Pulumi or a terminal do not end the remover first.
     detached: true,
   });
   remover.once("error", () => undefined);
   remover.stdin.once("error", () => undefined);
-  // It must not keep us alive.
+  // It must not keep this process alive.
   remover.unref();
   if (remover.stdin instanceof Socket) remover.stdin.unref();
   return () => {

@@ -5,7 +5,7 @@ import { closeSync, openSync } from "node:fs";
  * The width of the terminal while Pulumi draws its live table there. Undefined when Pulumi prints one line per message,
  * as with `--diff`, `--json` and in CI.
  *
- * The engine does not tell providers which display it uses. Only the table puts the terminal into raw mode
+ * Providers cannot query which display the engine uses. Only the table puts the terminal into raw mode
  * (pulumi/pulumi pkg/backend/display/progress.go, ShowProgressEvents).
  */
 export function liveTableWidth(readSettings: () => string = terminalSettings): number | undefined {

@@ -1,17 +1,17 @@
-/** A value that JSON carries without loss, as the Pulumi engine needs it. */
+/** A value that survives JSON serialization, as the Pulumi engine requires. */
 export type WireValue =
   null | boolean | number | string | readonly WireValue[] | { readonly [key: string]: WireValue };
 
 /**
- * A deep copy that is safe to give to the Pulumi engine: properties that are undefined are left out. Throws
- * TypeError, with the property path, on what JSON would lose: functions, symbols, bigint, NaN and Infinity, class
- * instances (Date, Map, Buffer, …), undefined in a list, and circles.
+ * A deep copy that is safe to pass to the Pulumi engine. Undefined properties are omitted. Throws TypeError with the
+ * property path for anything JSON cannot represent: functions, symbols, bigint, NaN, Infinity, class instances,
+ * undefined array items and circular references.
  */
 export function toWire(value: unknown): WireValue {
   return copy(value, "", []);
 }
 
-function copy(value: unknown, path: string, above: readonly object[]): WireValue {
+function copy(value: unknown, path: string, ancestors: readonly object[]): WireValue {
   switch (typeof value) {
     case "string":
     case "boolean":
@@ -20,15 +20,15 @@ function copy(value: unknown, path: string, above: readonly object[]): WireValue
       if (!Number.isFinite(value)) return refuse(path, String(value));
       return value;
     case "object":
-      return value === null ? null : copyObject(value, path, above);
+      return value === null ? null : copyObject(value, path, ancestors);
     default:
       return refuse(path, typeof value);
   }
 }
 
-function copyObject(value: object, path: string, above: readonly object[]): WireValue {
-  if (above.includes(value)) return refuse(path, "circle");
-  const here = [...above, value];
+function copyObject(value: object, path: string, ancestors: readonly object[]): WireValue {
+  if (ancestors.includes(value)) return refuse(path, "circular reference");
+  const here = [...ancestors, value];
   if (Array.isArray(value)) {
     return Array.from(value, (item, index) => copy(item, `${path}[${String(index)}]`, here));
   }
@@ -44,6 +44,6 @@ function copyObject(value: object, path: string, above: readonly object[]): Wire
 
 function refuse(path: string, what: string): never {
   throw new TypeError(
-    `${path === "" ? "the value" : path} is a ${what}, which the engine cannot carry`,
+    `${path === "" ? "the value" : path} is a ${what}, which cannot be sent to the Pulumi engine`,
   );
 }

@@ -4,16 +4,16 @@ import { pipeline } from "node:stream";
 import { connectThrough } from "../system/proxies";
 import type { Endpoint } from "./talosconfig";
 
-/** Leads from this machine to one endpoint. */
+/** A local tunnel to one endpoint. */
 interface Bridge extends Endpoint {
-  /** Why the proxy led nowhere last; undefined where it did. */
+  /** The error of the last proxy connection, or undefined if it succeeded. */
   readonly problem: () => string | undefined;
   readonly close: () => void;
 }
 
 /**
- * Takes connections on loopback and passes them on through a proxy. gRPC for Node.js knows http:// proxies alone,
- * prints what fails there, and takes no socket of ours.
+ * Accepts connections on loopback and forwards them through a proxy. grpc-js only supports http:// proxies, logs
+ * their failures, and does not accept an existing socket.
  */
 export async function openBridge(
   proxy: URL,
@@ -26,9 +26,9 @@ export async function openBridge(
     sockets.add(client);
     client.once("close", () => sockets.delete(client)).on("error", () => undefined);
     connectThrough(proxy, endpoint, timeoutMs).then(
-      (far) => {
+      (upstream) => {
         problem = undefined;
-        pipeline(client, far, client, () => undefined);
+        pipeline(client, upstream, client, () => undefined);
       },
       (error: unknown) => {
         problem = error instanceof Error ? error.message : String(error);

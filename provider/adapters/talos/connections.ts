@@ -21,16 +21,16 @@ export interface Connection {
 
 export interface ConnectionOptions {
   readonly clock: Clock;
-  /** After this time without any endpoint that accepts, the cluster counts as unreachable, in milliseconds. */
+  /** The cluster counts as unreachable if no endpoint accepts a connection within this time. */
   readonly connectTimeoutMs: number;
-  /** A connection on which a call waits is asked for a sign of life so often, in milliseconds. */
+  /** Keepalive ping interval while a call is pending. */
   readonly keepAliveMs: number;
-  /** Of the environment, where HTTPS_PROXY and NO_PROXY are looked for; none by default. */
+  /** Environment variables, for HTTPS_PROXY and NO_PROXY. Empty by default. */
   readonly variables?: Readonly<Record<string, string>>;
 }
 
 interface Connections {
-  /** Calls the endpoint that answered last; while one is unavailable, the others in turn. */
+  /** Calls the endpoint that responded last, and fails over to the others while it is unavailable. */
   onAny<T>(call: (connection: Connection) => Promise<T>): Promise<T>;
   /** Calls this endpoint only. */
   on<T>(endpoint: Endpoint, call: (connection: Connection) => Promise<T>): Promise<T>;
@@ -39,24 +39,20 @@ interface Connections {
 
 interface OpenConnection extends Connection {
   readonly channel: Channel;
-  /** Where its bytes go: the endpoint, or the bridge that leads there through a proxy. */
-  readonly way: Way;
-  /**
-   * Connects where nothing stands, but not after the end: a channel that is asked for more then would keep the
-   * process alive.
-   */
+  readonly route: Route;
+  /** Starts connecting if idle, but not after `close`, when that would keep the process alive. */
   readonly connectivity: () => connectivityState;
   readonly close: () => void;
 }
 
-/** Opens nothing yet: the first call connects. Throws PortError `unreachable` where no endpoint answers. */
+/** Connects on the first call. Calls throw PortError `unreachable` if no endpoint responds. */
 export function openConnections(access: TalosAccess, options: ConnectionOptions): Connections {
   const opening = Promise.all(
     access.endpoints.map((endpoint) => connect(access, endpoint, options)),
   );
   let preferred: OpenConnection | undefined;
 
-  async function attemptInTurn<T>(
+  async function attemptWithFailover<T>(
     candidates: readonly OpenConnection[],
     call: (connection: Connection) => Promise<T>,
   ): Promise<T> {
@@ -69,17 +65,17 @@ export function openConnections(access: TalosAccess, options: ConnectionOptions)
         preferred = connection;
         return outcome.value;
       }
-      const { reason, answers } = outcome;
-      const { endpoint, way } = connection;
-      failures.push({ endpoint, way, reason: way.problem() ?? reason, answers });
+      const { reason, isConnected } = outcome;
+      const { endpoint, route } = connection;
+      failures.push({ endpoint, route, reason: route.problem() ?? reason, isConnected });
     }
     throw unreachable(await explained(access, failures, options.connectTimeoutMs));
   }
 
   return {
-    onAny: async (call) => attemptInTurn(preferredFirst(await opening, preferred), call),
+    onAny: async (call) => attemptWithFailover(preferredFirst(await opening, preferred), call),
     on: async (endpoint, call) =>
-      attemptInTurn(
+      attemptWithFailover(
         (await opening).filter((connection) => connection.endpoint.text === endpoint.text),
         call,
       ),
@@ -98,7 +94,7 @@ function preferredFirst(
   return connections.toSorted((a, b) => Number(b === preferred) - Number(a === preferred));
 }
 
-/** All connect at once, and the first that is ready is asked first: silent endpoints cost nothing. */
+/** Connects to all endpoints at once and puts the first ready one first, so unresponsive ones cause no delay. */
 async function firstReadyFirst(
   candidates: readonly OpenConnection[],
   deadline: Deadline,
@@ -115,33 +111,33 @@ async function firstReadyFirst(
 
 interface Deadline {
   readonly clock: Clock;
-  /** By its `now`. */
+  /** In terms of `clock.now()`. */
   readonly at: number;
 }
 
 type Outcome<T> =
   | { readonly kind: "value"; readonly value: T }
-  | ({ readonly kind: "unavailable" } & Pick<EndpointFailure, "reason" | "answers">);
+  | ({ readonly kind: "unavailable" } & Pick<EndpointFailure, "reason" | "isConnected">);
 
 async function attempt<T>(
   connection: OpenConnection,
   call: (connection: Connection) => Promise<T>,
   deadline: Deadline,
 ): Promise<Outcome<T>> {
-  // A refused connection is called all the same: the failure of the call tells the reason, at once.
+  // Make the call even if the connection was refused: it fails immediately and provides the reason.
   if ((await settle(connection, deadline)) === "silent") {
-    return { kind: "unavailable", reason: "nothing answers", answers: false };
+    return { kind: "unavailable", reason: "connection timed out", isConnected: false };
   }
   try {
     return { kind: "value", value: await call(connection) };
   } catch (error) {
     if (codeOf(error) !== grpcCode.unavailable) throw error;
-    const answers = connection.channel.getConnectivityState(false) === connectivityState.READY;
-    return { kind: "unavailable", reason: detailsOf(error), answers };
+    const isConnected = connection.channel.getConnectivityState(false) === connectivityState.READY;
+    return { kind: "unavailable", reason: detailsOf(error), isConnected };
   }
 }
 
-/** Waits until the connection stands, has failed, or the deadline is over. */
+/** Waits until the connection is ready or has failed, or the deadline passes. */
 async function settle(
   { channel, connectivity }: OpenConnection,
   { clock, at }: Deadline,
@@ -152,7 +148,7 @@ async function settle(
     if (state === connectivityState.TRANSIENT_FAILURE) return "failed";
     if (state === connectivityState.SHUTDOWN) return "failed";
     const hasChanged = await new Promise<boolean>((resolve) => {
-      // gRPC takes a time of day.
+      // gRPC expects wall-clock time.
       const until = timeOfDay(clock) + at - clock.now();
       channel.watchConnectivityState(state, until, (error) => {
         resolve(error === undefined);
@@ -164,13 +160,13 @@ async function settle(
 
 interface EndpointFailure {
   readonly endpoint: Endpoint;
-  readonly way: Way;
+  readonly route: Route;
   readonly reason: string;
-  /** Its connection still stands, so it is the node behind it that does not answer. */
-  readonly answers: boolean;
+  /** The endpoint is still connected, so it is the target node that is unreachable. */
+  readonly isConnected: boolean;
 }
 
-/** Where gRPC gives no reason, or the connection broke before it could be read, the connection itself is asked. */
+/** If gRPC gives no reason, or the connection was reset first, probes the endpoint over TLS to find one. */
 function explained(
   access: TalosAccess,
   failures: readonly EndpointFailure[],
@@ -179,30 +175,32 @@ function explained(
   return Promise.all(
     failures.map(async (failure) => {
       if (!/^Failed to connect$|ECONNRESET|EPIPE/.test(failure.reason)) return failure;
-      const refusal = await refusedCertificate(access, failure.endpoint, timeoutMs, failure.way);
+      const refusal = await refusedCertificate(access, failure.endpoint, timeoutMs, failure.route);
       return { ...failure, reason: refusal ?? failure.reason };
     }),
   );
 }
 
 function unreachable(failures: readonly EndpointFailure[]): PortError {
-  const ofNode = new Set(failures.flatMap(({ answers, reason }) => (answers ? reason : [])));
-  if (ofNode.size > 0) {
-    const message = `the Talos endpoint answers, the node does not: ${[...ofNode].join("; ")}`;
+  const nodeErrors = new Set(
+    failures.flatMap(({ isConnected, reason }) => (isConnected ? reason : [])),
+  );
+  if (nodeErrors.size > 0) {
+    const message = `the Talos endpoint is reachable, but the node is not: ${[...nodeErrors].join("; ")}`;
     return new PortError({ kind: "unreachable", message });
   }
-  const told = failures.map(({ endpoint, reason }) => `${endpoint.text}: ${reason}`);
+  const details = failures.map(({ endpoint, reason }) => `${endpoint.text}: ${reason}`);
   return new PortError({
     kind: failures.some(({ reason }) => isCertificateFailure(reason))
       ? "not-permitted"
       : "unreachable",
-    message: `no Talos endpoint answers: ${told.join("; ")}`,
+    message: `no Talos endpoint is reachable: ${details.join("; ")}`,
   });
 }
 
-/** Where a connection's bytes go. */
-interface Way extends Endpoint {
-  /** Why the proxy on it led nowhere last; undefined where there is none, or it did. */
+/** The address to connect to: the endpoint itself, or a bridge through a proxy. */
+interface Route extends Endpoint {
+  /** The error of the last proxy connection. Undefined if it succeeded or there is no proxy. */
   readonly problem: () => string | undefined;
   readonly close: () => void;
 }
@@ -213,12 +211,12 @@ async function connect(
   options: ConnectionOptions,
 ): Promise<OpenConnection> {
   const proxy = proxyOf(access, endpoint, options);
-  const way =
+  const route =
     proxy === undefined
       ? { ...endpoint, problem: () => undefined, close: () => undefined }
       : await openBridge(proxy, endpoint, options.connectTimeoutMs);
   const secure = clientCredentials(access, endpoint);
-  const target = `dns:${addressOf(way)}`;
+  const target = `dns:${addressOf(route)}`;
   const channel = new Channel(target, secure, {
     ...channelOptions(endpoint, options),
     ...(proxy === undefined ? {} : { "grpc.default_authority": addressOf(endpoint) }),
@@ -228,17 +226,17 @@ async function connect(
     endpoint,
     client: new Client(target, secure, { channelOverride: channel }),
     channel,
-    way,
+    route,
     connectivity: () => channel.getConnectivityState(isOpen),
     close: () => {
       isOpen = false;
       channel.close();
-      way.close();
+      route.close();
     },
   };
 }
 
-/** What the talosconfig names comes first, also where that is none. */
+/** The talosconfig's setting takes precedence, including `direct`. */
 function proxyOf(
   { proxy }: TalosAccess,
   endpoint: Endpoint,
@@ -262,7 +260,7 @@ function clientCredentials(access: TalosAccess, endpoint: Endpoint): ChannelCred
 }
 
 /**
- * Bytes that an endpoint may send before it waits for us. All nodes answer on one connection, and HTTP/2's default
+ * HTTP/2 flow control window. All nodes respond on one connection, and the default
  * of 64 KiB (RFC 9113, 6.9.2) is less than two machine configurations.
  */
 const windowBytes = 4 * 1024 * 1024;
@@ -282,12 +280,12 @@ function channelOptions(endpoint: Endpoint, { keepAliveMs }: ConnectionOptions):
     "grpc.initial_reconnect_backoff_ms": 500,
     "grpc.max_reconnect_backoff_ms": 2000,
     "grpc.enable_retries": 0,
-    // Neither a service configuration in DNS nor statistics of channels are needed.
+    // DNS service configs and channelz are not needed.
     "grpc.service_config_disable_resolution": 1,
     "grpc.enable_channelz": 0,
-    // It knows other variables than talosctl, and only http:// proxies.
+    // gRPC reads different proxy variables than talosctl, and only supports http:// proxies.
     "grpc.enable_http_proxy": 0,
-    // RFC 6066 allows no address as a server name; the identity is checked against the endpoint's own host above.
+    // RFC 6066 forbids an IP address as the server name. clientCredentials checks the identity against the real host.
     "grpc.ssl_target_name_override": isAddress(endpoint) ? "talos" : endpoint.host,
   };
 }

@@ -1,7 +1,7 @@
 import { createHash, createPrivateKey, type KeyObject, X509Certificate } from "node:crypto";
 import { remembered } from "../../model/memoize";
 
-/** PEM texts of a talosconfig's context. Secret: `key`. */
+/** PEM credentials of a talosconfig context. `key` is secret. */
 export interface TalosCredentials {
   readonly ca: string;
   readonly certificate: string;
@@ -9,7 +9,7 @@ export interface TalosCredentials {
 }
 
 interface EncodedCredentials {
-  /** Base64 of PEM, each as it stands in the talosconfig. */
+  /** Base64-encoded PEM, as stored in the talosconfig. */
   readonly ca: string;
   readonly crt: string;
   readonly key: string;
@@ -19,20 +19,22 @@ type Decoded =
   | { readonly kind: "credentials"; readonly credentials: TalosCredentials }
   | { readonly kind: "problems"; readonly problems: readonly string[] };
 
-/** Decodes and examines the credentials at the given time (ms since 1970). Problems never quote a secret. */
+/** Decodes the credentials and validates them at `now` (Unix time in ms). Problems never quote a secret. */
 export function decodeCredentials(encoded: EncodedCredentials, now: number): Decoded {
   const ca = readCertificate(encoded.ca);
   const certificate = readCertificate(encoded.crt);
   const key = readKey(encoded.key);
   const problems = [
-    ...(ca === undefined ? ["ca is not the base64 of a PEM certificate"] : validity("ca", ca, now)),
+    ...(ca === undefined
+      ? ["ca is not a base64-encoded PEM certificate"]
+      : validity("ca", ca, now)),
     ...(certificate === undefined
-      ? ["crt is not the base64 of a PEM certificate"]
+      ? ["crt is not a base64-encoded PEM certificate"]
       : validity("crt", certificate, now)),
-    ...(key === undefined ? ["key is not the base64 of a PEM private key"] : []),
+    ...(key === undefined ? ["key is not a base64-encoded PEM private key"] : []),
   ];
   if (certificate !== undefined && key !== undefined && !certificate.checkPrivateKey(key)) {
-    problems.push("key does not belong to the certificate in crt");
+    problems.push("key does not match the certificate in crt");
   }
   if (ca === undefined || certificate === undefined || key === undefined || problems.length > 0) {
     return { kind: "problems", problems };
@@ -49,7 +51,7 @@ function decode(base64: string): string {
   return Buffer.from(base64, "base64").toString("utf8");
 }
 
-/** Certificates, unlike keys, are no secret. Each call of the lifecycle reads the same two. */
+/** Cached, because every lifecycle call parses the same two certificates. Unlike keys, they are not secret. */
 const readCertificate = remembered(10, (base64): X509Certificate | undefined => {
   try {
     return new X509Certificate(decode(base64));
@@ -70,7 +72,7 @@ function readKey(base64: string): KeyObject | undefined {
   }
 }
 
-/** In the problem of a certificate that the clock of this machine may explain. */
+/** Identifies the problem that a wrong local clock can cause. */
 export const notYetValid = "is not valid before";
 
 function validity(name: string, certificate: X509Certificate, now: number): string[] {
@@ -79,7 +81,7 @@ function validity(name: string, certificate: X509Certificate, now: number): stri
   }
   if (Date.parse(certificate.validFrom) > now) {
     return [
-      `the certificate in ${name} ${notYetValid} ${dayOf(certificate.validFrom)}: is the clock of this machine right?`,
+      `the certificate in ${name} ${notYetValid} ${dayOf(certificate.validFrom)}: check the clock of this machine`,
     ];
   }
   return [];
@@ -89,10 +91,7 @@ function dayOf(date: string): string {
   return new Date(date).toISOString().slice(0, 10);
 }
 
-/**
- * SHA-256, hexadecimal, of the authority that signs for a cluster's Talos API: it tells clusters apart, and is no
- * secret.
- */
+/** The SHA-256 fingerprint (hex) of the Talos API's CA. It identifies the cluster and is not secret. */
 export function authorityOf({ ca }: Pick<TalosCredentials, "ca">): string {
   return createHash("sha256").update(new X509Certificate(ca).raw).digest("hex");
 }

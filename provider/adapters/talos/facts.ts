@@ -27,12 +27,12 @@ import type { EtcdAlarms, EtcdMembers, EtcdStatus, ServiceList, Version } from "
 
 // `toLegacyObject` breaks node:tls for the whole process unless that is loaded before (Node 20.20).
 
-/** Throws PortError where the node tells no full version. */
+/** Throws PortError if the node does not report a full version. */
 export function versionFacts(message: Version): TalosVersionFacts {
   const tag = message.version?.tag ?? "";
   const build = parseBuildVersion(tag);
   if (build === undefined) {
-    throw new PortError({ kind: "other", message: `"${tag}" is no Talos version` });
+    throw new PortError({ kind: "other", message: `"${tag}" is not a valid Talos version` });
   }
   return {
     talosVersion: build.release,
@@ -43,7 +43,7 @@ export function versionFacts(message: Version): TalosVersionFacts {
 }
 
 /**
- * A service without a health check counts as healthy, as in Talos' own verdict (v1.13
+ * A service without a health check counts as healthy, as it does in Talos (v1.13
  * controllers/runtime/machine_status.go). States: v1.13 internal/app/machined/pkg/system/events.
  */
 export function serviceFacts(service: ServiceList["services"][number]): ServiceFacts {
@@ -60,11 +60,11 @@ export function serviceFacts(service: ServiceList["services"][number]): ServiceF
 }
 
 /**
- * Errors about alarms and a missing leader, which other fields tell. Their text differs between versions and even
+ * Errors about alarms and a missing leader, which other fields already report. Their text varies by version and by
  * builds (etcd v3.7 server/etcdserver/api/v3rpc/maintenance.go, Status; google.golang.org/protobuf
  * internal/detrand).
  */
-const toldByOthers = /\balarm:|^etcdserver: no leader$/;
+const reportedElsewhere = /\balarm:|^etcdserver: no leader$/;
 
 export function etcdStatusFacts(status: NonNullable<EtcdStatus["memberStatus"]>): EtcdStatusFacts {
   return {
@@ -74,7 +74,7 @@ export function etcdStatusFacts(status: NonNullable<EtcdStatus["memberStatus"]>)
     raftIndex: Number(status.raftIndex),
     raftAppliedIndex: Number(status.raftAppliedIndex),
     isLearner: status.isLearner,
-    errors: status.errors.filter((error) => !toldByOthers.test(error)),
+    errors: status.errors.filter((error) => !reportedElsewhere.test(error)),
     databaseSizeBytes: Number(status.dbSize),
   };
 }
@@ -89,7 +89,7 @@ export function etcdMemberFacts(member: EtcdMembers["members"][number]): EtcdMem
   };
 }
 
-/** NONE has no name: it is no alarm. */
+/** NONE is not an alarm, so it has no name. */
 const alarmNames: readonly string[] = ["", "NOSPACE", "CORRUPT"];
 
 /** Such as `NOSPACE 8e9e05c52164694d`. Numbers: api/machine/machine.proto, EtcdMemberAlarm.AlarmType, NONE is 0. */
@@ -106,7 +106,7 @@ export function memberIdText(id: bigint): string {
 }
 
 /**
- * What a talosconfig's client certificate (PEM) permits: Talos takes the organizations of its subject as roles (v1.13.0
+ * The roles and expiry of a client certificate (PEM). Talos uses the subject's organizations as roles (v1.13.0
  * pkg/grpc/middleware/authz/injector.go).
  */
 export function accessFacts(certificate: string): AccessFacts {
@@ -118,15 +118,15 @@ export function accessFacts(certificate: string): AccessFacts {
   };
 }
 
-/** Node gives one organization as a text, several as a list, and no subject at all where it is empty. */
+/** Node returns one organization as a string, several as an array, and undefined for an empty subject. */
 function organizationsOf(subject: { readonly O?: string | string[] } | undefined): string[] {
   return [subject?.O ?? []].flat();
 }
 
 /**
  * The objects in `yaml_spec` of one resource Manifests.kubernetes.talos.dev, which is a list (v1.13.0
- * pkg/machinery/resources/k8s/manifest.go). A Secret comes without its data: one of them is the bootstrap token.
- * Throws where the text is no YAML, or too long.
+ * pkg/machinery/resources/k8s/manifest.go). Secret data is removed, because it includes the bootstrap token.
+ * Throws if the YAML is invalid or too long.
  */
 export function manifestFacts(yaml: string): ManifestFacts[] {
   const read = fromYaml(yaml, longestAnswer, (text) => withoutCircles(yamlValue(text)));
@@ -151,10 +151,10 @@ function withoutSecrets({ data: _data, stringData: _stringData, ...rest }: Field
   return rest;
 }
 
-/** A resource's spec as YAML: texts, lists and maps. Scalars stay texts, whatever they look like. */
+/** A resource spec parsed from YAML. All scalars are strings. */
 export type SpecValue = string | readonly SpecValue[] | { readonly [key: string]: SpecValue };
 
-/** Where a kind of COSI resource lies. Types and namespaces: Talos v1.14 pkg/machinery/resources. */
+/** The type and namespace of a COSI resource (Talos v1.14 pkg/machinery/resources). */
 export interface ResourceKind {
   readonly type: string;
   readonly namespace: string;
@@ -174,7 +174,7 @@ export const resourceKinds = {
   manifests: { type: "Manifests.kubernetes.talos.dev", namespace: "controlplane" },
 } as const satisfies Record<string, ResourceKind>;
 
-/** A member found by discovery. `id` is the resource's: the name of its Kubernetes node. */
+/** A discovered cluster member. The resource `id` is the name of its Kubernetes node. */
 export function memberFacts(id: string, spec: SpecValue): DiscoveredMember {
   const nodeId = textAt(spec, "nodeId");
   return {
@@ -229,7 +229,7 @@ export function diagnosticLine(spec: SpecValue): string {
 
 /**
  * Reads `yaml_spec`. No scalar is interpreted, so that an extension version `1.10` stays as it is.
- * Throws where the text is no YAML, or too long.
+ * Throws if the YAML is invalid or too long.
  */
 export function parseSpec(yaml: string): SpecValue {
   const read = fromYaml(
@@ -241,7 +241,7 @@ export function parseSpec(yaml: string): SpecValue {
   return read.value ?? "";
 }
 
-/** Reads specs as `parseSpec`, each text once: what most nodes say is the same. Forgets all after a thousand texts. */
+/** A caching `parseSpec`, because most nodes return identical specs. The cache is cleared at 1000 entries. */
 export function specParser(): (yaml: string) => SpecValue {
   const known = new Map<string, SpecValue>();
   return (yaml) => {
@@ -254,19 +254,19 @@ export function specParser(): (yaml: string) => SpecValue {
   };
 }
 
-/** The text below these keys; empty when there is none. */
+/** The string at this path, or an empty string. */
 export function textAt(spec: SpecValue, ...keys: readonly string[]): string {
   const value = valueAt(spec, keys);
   return typeof value === "string" ? value : "";
 }
 
-/** The list below these keys; empty when there is none. */
+/** The list at this path, or an empty list. */
 export function listAt(spec: SpecValue, ...keys: readonly string[]): readonly SpecValue[] {
   const value = valueAt(spec, keys);
   return Array.isArray(value) ? (value as readonly SpecValue[]) : [];
 }
 
-/** True when the value below these keys is `true`. */
+/** Whether the value at this path is `true`. */
 export function flagAt(spec: SpecValue, ...keys: readonly string[]): boolean {
   return textAt(spec, ...keys) === "true";
 }
@@ -281,12 +281,12 @@ function valueAt(spec: SpecValue, keys: readonly string[]): SpecValue | undefine
 }
 
 /**
- * The machine configuration in `yaml_spec`: nodes from Talos 1.12 on wrap it into one YAML string, older ones give
+ * The machine configuration in `yaml_spec`. From Talos 1.12, nodes wrap it in one YAML string; older ones return
  * the raw, possibly multi-document text (annotation `talos.dev/yaml-spec`: v1.12
  * pkg/machinery/resources/config/machine_config.go).
  */
 export function unwrapMachineConfiguration(yaml: string): string {
-  // A text that begins like this is no single scalar, and most of it need not be parsed.
+  // Fast path: input that starts with a mapping key is not a single scalar and needs no parsing.
   if (/^(?:\s*#.*\n)*\s*(?:---[ \t]*\n\s*)?[A-Za-z][\w.-]*:(?:\s|$)/.test(yaml)) return yaml;
   const literal = unwrapLiteral(yaml);
   if (literal !== undefined) return literal;
@@ -298,8 +298,8 @@ export function unwrapMachineConfiguration(yaml: string): string {
 }
 
 /**
- * The text of a literal block scalar, as Go's YAML writes a text of several lines (YAML 1.2.2, 8.1.2). Undefined for
- * anything else, and where the scalar is not the whole of it.
+ * The content of a literal block scalar, which is how Go's YAML encoder writes multi-line strings (YAML 1.2.2, 8.1.2).
+ * Undefined unless the entire input is such a scalar.
  */
 function unwrapLiteral(yaml: string): string | undefined {
   const [, chomping, indent] = /^\|([+-]?)\n\n*( +)(?=[^ \n])/.exec(yaml) ?? [];
@@ -308,12 +308,12 @@ function unwrapLiteral(yaml: string): string | undefined {
   if (lines.some((line) => line !== "" && !line.startsWith(indent))) return undefined;
   const text = lines.map((line) => line.slice(indent.length)).join("\n");
   if (chomping === "+") return text;
-  const bare = withoutLastBreaks(text);
+  const bare = trimTrailingNewlines(text);
   return chomping === "-" || bare.length === text.length ? bare : `${bare}\n`;
 }
 
-/** A pattern would begin anew at every break of the text. */
-function withoutLastBreaks(text: string): string {
+/** A regular expression would take quadratic time on input with many newlines. */
+function trimTrailingNewlines(text: string): string {
   let end = text.length;
   while (text[end - 1] === "\n") end -= 1;
   return text.slice(0, end);

@@ -5,23 +5,23 @@ import type { TalosAccess } from "./talosconfig";
 
 export interface TalosApiOptions {
   readonly clock: Clock;
-  /** Longest time of one call, in milliseconds; 10000 by default. */
+  /** Timeout of one call, 10000 by default. */
   readonly callTimeoutMs?: number;
-  /** Longest search for an endpoint that accepts, in milliseconds; 10000 by default. */
+  /** Timeout for connecting to any endpoint, 10000 by default. */
   readonly connectTimeoutMs?: number;
-  /** How often a connection on which a call waits is asked for a sign of life, in milliseconds; 4000 by default. */
+  /** Keepalive ping interval while a call is pending, 4000 by default. */
   readonly keepAliveMs?: number;
-  /** Bounds the calls in flight; by default none waits for another. */
+  /** Limits concurrent calls. Unlimited by default. */
   readonly limiter?: RequestLimiter;
-  /** Of the environment, where HTTPS_PROXY and NO_PROXY are looked for; none by default. */
+  /** Environment variables, for HTTPS_PROXY and NO_PROXY. Empty by default. */
   readonly variables?: Readonly<Record<string, string>>;
-  /** Reads the talosconfig again, for a run that outlives it. */
+  /** Reloads the talosconfig, for a run that outlives its credentials. */
   readonly renew?: () => Promise<TalosAccess>;
-  /** A connection that is shared, and that its owner closes; by default one of its own. */
+  /** A shared client, which its owner closes. By default a new one is created. */
   readonly client?: LazyTalosClient;
 }
 
-/** A client that connects, and loads gRPC, when it is first asked for. */
+/** A client that loads gRPC and connects on first use. */
 interface LazyTalosClient {
   readonly client: () => Promise<TalosClient>;
   /** Closes the connection, if it was opened. */
@@ -50,10 +50,10 @@ async function openClient(access: TalosAccess, options: TalosApiOptions): Promis
     callTimeoutMs: options.callTimeoutMs ?? 10_000,
     connectTimeoutMs: options.connectTimeoutMs ?? 10_000,
     keepAliveMs: options.keepAliveMs ?? 4_000,
-    limiter: options.limiter ?? withoutWaiting,
+    limiter: options.limiter ?? unlimited,
     variables: options.variables ?? {},
     renew: options.renew,
   });
 }
 
-const withoutWaiting: RequestLimiter = (request) => request();
+const unlimited: RequestLimiter = (request) => request();

@@ -10,8 +10,8 @@ import {
   text,
 } from "./wire-format";
 
-// The fields that we read of Talos' answers, by their numbers in simulator/proto/definitions. Generated messages would take
-// each preview 80 ms of processor time to load.
+// The response fields that are read, by their numbers in simulator/proto/definitions. Loading generated message classes
+// would add 80 ms of CPU time to every preview.
 
 export type Version = Message<typeof version>;
 export const version = {
@@ -62,7 +62,7 @@ export const etcdAlarms = {
 export type Image = Message<typeof image>;
 export const image = { name: text(2) };
 
-/** A part of a file. */
+/** A chunk of a file. */
 export const data = { bytes: bytes(2) };
 
 export type Resource = NonNullable<Message<typeof resourceAnswer>["resource"]>;
@@ -73,7 +73,7 @@ export const resourceAnswer = {
   }),
 };
 
-/** An answer with a message of each node that was asked. */
-export function ofEachNode<Answer extends Fields>(answer: Answer) {
-  return { messages: each(message(1, answer)) };
+/** A response with one message per queried node. */
+export function ofEachNode<Shape extends Fields>(fields: Shape) {
+  return { messages: each(message(1, fields)) };
 }

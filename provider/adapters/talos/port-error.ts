@@ -32,19 +32,16 @@ export function codeOf(error: unknown): number | undefined {
   return typeof error.code === "number" ? error.code : undefined;
 }
 
-/** What a failed call says, without gRPC's own prefix, times and addresses. */
+/** The reason for a failed call, without gRPC's prefix, timestamps and addresses. */
 export function detailsOf(error: unknown): string {
-  if (codeOf(error) === grpcCode.deadlineExceeded) return "no answer in time";
+  if (codeOf(error) === grpcCode.deadlineExceeded) return "request timed out";
   if (error instanceof Error && "details" in error && typeof error.details === "string") {
     return lastErrorIn(error.details) ?? dialErrorIn(error.details) ?? error.details;
   }
   return error instanceof Error ? error.message : String(error);
 }
 
-/**
- * grpc-js wraps a failed connection's reason (load-balancer-pick-first.js); the time makes each such text unlike the
- * last.
- */
+/** grpc-js wraps a connection error (load-balancer-pick-first.js) and adds a timestamp that makes each message unique. */
 function lastErrorIn(details: string): string | undefined {
   const match =
     /^No connection established\. Last error: (.*?)(?: \(\d{4}-[^()]*\))?\. Resol/s.exec(details);
@@ -52,7 +49,7 @@ function lastErrorIn(details: string): string | undefined {
 }
 
 /**
- * apid passes on how grpc-go wraps the failure of its own connection to a node (google.golang.org/grpc
+ * apid forwards grpc-go's wrapper around the error of its own connection to a node (google.golang.org/grpc
  * internal/transport, ConnectionError).
  */
 function dialErrorIn(details: string): string | undefined {
@@ -62,23 +59,23 @@ function dialErrorIn(details: string): string | undefined {
 }
 
 /**
- * True where the other side's certificate, or ours in its eyes, is the reason. gRPC folds it into Unavailable, so that
- * only the text of Node's TLS tells; it is used for the kind of a failure that waiting does not heal.
+ * Whether the server or client certificate was rejected, which retrying cannot fix. gRPC reports this as Unavailable,
+ * so only Node's TLS message identifies it.
  */
 export function isCertificateFailure(details: string): boolean {
   return /certificate|altnames|ssl alert|tlsv1 alert/i.test(details);
 }
 
-/** Of a failure, in characters: a server may write anything. */
-const longestDetails = 2_000;
+/** A server can send a message of any length. */
+const maxDetailsLength = 2_000;
 
-/** The port's failure for an error of a call; `call` says what was asked, and of which node. */
+/** `call` describes the request and its target node. */
 export function toPortError(error: unknown, call: string): PortError {
   if (error instanceof PortError) return error;
   const code = codeOf(error);
   const kind = code === undefined ? "other" : (kinds[code] ?? "other");
   return new PortError(
-    { kind, message: `${call}: ${redact(detailsOf(error)).slice(0, longestDetails)}` },
+    { kind, message: `${call}: ${redact(detailsOf(error)).slice(0, maxDetailsLength)}` },
     { cause: error },
   );
 }

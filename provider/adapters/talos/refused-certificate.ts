@@ -1,26 +1,26 @@
 import { connect, checkServerIdentity } from "node:tls";
 import { type Endpoint, isAddress, type TalosAccess } from "./talosconfig";
 
-/** As OpenSSL words them; others speak of something else. */
+/** OpenSSL's names for the TLS alerts that concern certificates. */
 const certificateAlert =
   /alert (?:(?:bad|unsupported) certificate|certificate [a-z]+|unknown ca|access denied)/i;
 
 /**
- * Why an endpoint rejects our client certificate; undefined where it does not, or not within the time, in
- * milliseconds. In TLS 1.3 the refusal comes after the handshake, and gRPC says only "Failed to connect". `way` is
- * where to connect, such as a bridge through a proxy.
+ * Why an endpoint rejects the client certificate, or undefined if it does not do so within the timeout. In TLS 1.3 the
+ * rejection arrives after the handshake, and gRPC only reports "Failed to connect". `route` is the address to connect
+ * to, such as a bridge through a proxy.
  */
 export function refusedCertificate(
   access: TalosAccess,
   endpoint: Endpoint,
   timeoutMs: number,
-  way = endpoint,
+  route = endpoint,
 ): Promise<string | undefined> {
   return new Promise((resolve) => {
     let isSecure = false;
     const socket = connect({
-      host: way.host,
-      port: way.port,
+      host: route.host,
+      port: route.port,
       ...(isAddress(endpoint) ? {} : { servername: endpoint.host }),
       ca: access.ca,
       cert: access.certificate,
@@ -36,7 +36,7 @@ export function refusedCertificate(
     socket.on("secureConnect", () => {
       isSecure = true;
     });
-    // The first thing that a satisfied HTTP/2 server sends are its settings.
+    // An HTTP/2 server that accepts the client sends its SETTINGS frame first.
     socket.on("data", () => {
       end(undefined);
     });

@@ -27,8 +27,8 @@ import type { TalosClient, Target } from "./talos-client";
 export type { TalosApiOptions };
 
 /**
- * Reads of the Talos API over gRPC with mTLS, for nodes of Talos 1.9 to 1.14. Connects, and loads gRPC, with the first
- * read. Every method throws PortError.
+ * Read-only Talos API client (gRPC with mTLS) for Talos 1.9 to 1.14. Loads gRPC and connects on the first read. Every
+ * method throws PortError.
  */
 export function talosApi(access: TalosAccess, options: TalosApiOptions): TalosApi {
   const { client, close } = options.client ?? lazyTalosClient(access, options);
@@ -37,7 +37,7 @@ export function talosApi(access: TalosAccess, options: TalosApiOptions): TalosAp
     ...machineReads(client),
     ...clusterReads(resources),
     ...nodeReads(resources),
-    endpointsBeside: endpointsBesideOf(access.endpoints, resources),
+    endpointsBeside: otherEndpointsFinder(access.endpoints, resources),
     close,
   };
 }
@@ -45,8 +45,8 @@ export function talosApi(access: TalosAccess, options: TalosApiOptions): TalosAp
 type Client = () => Promise<TalosClient>;
 
 /**
- * Where kubelet reads the UUID that ours is compared with (cAdvisor: utils/sysfs/sysfs.go, GetSystemUUID). Talos'
- * SystemInformation may tell another one (v1.13.0 pkg/machinery/meta/constants.go, UUIDOverride).
+ * The files from which the kubelet reads its system UUID (cAdvisor: utils/sysfs/sysfs.go, GetSystemUUID). Talos'
+ * SystemInformation may report a different one (v1.13.0 pkg/machinery/meta/constants.go, UUIDOverride).
  */
 const uuidFiles = ["/sys/class/dmi/id/product_uuid", "/etc/machine-id"];
 
@@ -116,7 +116,7 @@ function parsed<T>({ type }: ResourceKind, yaml: string, parse: (yaml: string) =
   try {
     return parse(yaml);
   } catch (error) {
-    const message = `the spec of ${type} is no YAML`;
+    const message = `the spec of ${type} is not valid YAML`;
     throw new PortError({ kind: "other", message }, { cause: error });
   }
 }
@@ -152,7 +152,7 @@ function nodeReads(resources: Resources) {
       const bootedSigned = textAt(found, "pcrSigningKeyFingerprint") !== "";
       return {
         secureBoot: flagAt(found, "secureBoot"),
-        // Talos 1.8 and 1.9 do not tell it, and have no other unified kernel images than signed ones
+        // Talos 1.8 and 1.9 do not report bootedWithUKI, and all their unified kernel images are signed
         // (v1.9.6 …/controllers/runtime/security_state.go, …/runtime/v1alpha1/bootloader/bootloader.go).
         bootedWithUki: flagAt(found, "bootedWithUKI") || bootedSigned,
         bootedSigned,
@@ -174,8 +174,8 @@ async function unlessAbsent<T>(read: Promise<T>): Promise<T | undefined> {
   }
 }
 
-/** Names are asked once: an endpoint's does not change, and a node in the middle of its upgrade cannot tell. */
-function endpointsBesideOf(
+/** Caches node names: an endpoint's name does not change, and a node cannot respond in the middle of its upgrade. */
+function otherEndpointsFinder(
   endpoints: readonly Endpoint[],
   resources: Resources,
 ): TalosApi["endpointsBeside"] {
@@ -194,15 +194,12 @@ function endpointsBesideOf(
     });
 }
 
-/** A connection of its own. */
+/** Owns its connection. */
 export interface OpenTalosInspection extends TalosInspection {
   close(): void;
 }
 
-/**
- * The reads of the rehearsal over the Talos API. Connects, and loads gRPC, with the first read. Every method throws
- * PortError.
- */
+/** The Talos reads of the preflight checks. Loads gRPC and connects on the first read. Every method throws PortError. */
 export function talosInspection(
   access: TalosAccess,
   options: TalosApiOptions,
@@ -219,7 +216,7 @@ export function talosInspection(
       const persistent = await unlessAbsent(textOf("persistent"));
       return persistent !== undefined && persistent !== (await textOf("v1alpha1"));
     },
-    // Only endpoints are asked, and those are control-plane nodes.
+    // Only endpoints are queried, and those are control-plane nodes.
     manifests: async () => {
       const kind = resourceKinds.manifests;
       return (await texts("any", kind)).flatMap(({ yaml }) => parsed(kind, yaml, manifestFacts));
@@ -229,7 +226,7 @@ export function talosInspection(
   };
 }
 
-/** The label is that of the partition, not of its file system; whole disks have none. */
+/** Uses the partition label, not the file system label. Disks have none. */
 function volumeFacts(spec: SpecValue): VolumeFacts {
   return { label: textAt(spec, "partition_label"), sizeBytes: Number(textAt(spec, "size")) };
 }

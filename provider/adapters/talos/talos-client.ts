@@ -11,18 +11,18 @@ import type { Endpoint, TalosAccess } from "./talosconfig";
 import { decode, encode, type Fields, type Message, type Request } from "./wire-format";
 
 export interface TalosClientOptions extends ConnectionOptions {
-  /** Longest time of one call, in milliseconds. */
+  /** Timeout of one call. */
   readonly callTimeoutMs: number;
-  /** Every call waits here for its turn; its deadlines begin after that. */
+  /** Limits concurrency. A call's deadlines start when it leaves the queue. */
   readonly limiter: RequestLimiter;
-  /** Reads the talosconfig again, for a run that outlives it; by default the first one is all there is. */
+  /** Reloads the talosconfig, for a run that outlives its credentials. */
   readonly renew?: (() => Promise<TalosAccess>) | undefined;
 }
 
-/** A node's address for apid to forward to, an endpoint itself, or whichever endpoint answers. */
+/** A node address for apid to forward to, a specific endpoint, or any reachable endpoint. */
 export type Target = { readonly node: string } | { readonly endpoint: Endpoint } | "any";
 
-/** The calls of the Talos API that we use, unparsed. Every one throws PortError. */
+/** The Talos API calls that this package uses, with raw responses. Every call throws PortError. */
 export interface TalosClient {
   version(target: Target): Promise<messages.Version>;
   services(target: Target): Promise<messages.ServiceList>;
@@ -31,7 +31,7 @@ export interface TalosClient {
   etcdMembers(target: Target): Promise<messages.EtcdMembers>;
   etcdAlarms(target: Target): Promise<messages.EtcdAlarms>;
   readFile(target: Target, path: string): Promise<string>;
-  /** Of containerd's namespace of the system. */
+  /** Images in containerd's system namespace. */
   images(target: Target): Promise<readonly messages.Image[]>;
   kubeconfig(): Promise<string>;
   resource(target: Target, kind: ResourceKind, id: string): Promise<messages.Resource>;
@@ -39,7 +39,7 @@ export interface TalosClient {
   close(): void;
 }
 
-/** Loads gRPC, so import it where a cluster is really asked. */
+/** This module loads gRPC, so import it lazily. */
 export function talosClient(access: TalosAccess, options: TalosClientOptions): TalosClient {
   const first = openConnections(access, options);
   const opened = [first];
@@ -57,9 +57,9 @@ export function talosClient(access: TalosAccess, options: TalosClientOptions): T
       }),
   });
 
-  const ask: Ask = (target, question) => {
+  const invoke: Invoke = (target, rpc) => {
     const send = ({ client }: Connection) =>
-      answersTo(question, client, metadataFor(target), {
+      collectResponses(rpc, client, metadataFor(target), {
         deadline: timeOfDay(options.clock) + options.callTimeoutMs,
       });
     return onConnections(async (connections) => {
@@ -68,23 +68,23 @@ export function talosClient(access: TalosAccess, options: TalosClientOptions): T
           isEndpoint(target) ? connections.on(target.endpoint, send) : connections.onAny(send),
         );
       } catch (error) {
-        throw toPortError(error, `${question.name}${describe(target)}`);
+        throw toPortError(error, `${rpc.name}${describe(target)}`);
       }
     });
   };
 
   return {
-    ...machineCalls(ask),
-    ...resourceCalls(ask),
+    ...machineCalls(invoke),
+    ...resourceCalls(invoke),
     close: () => {
-      // Calls that were under way when another was refused end on the connection on which they began.
+      // Calls in flight during a credential reload finish on their original connection, so several may be open.
       isClosed = true;
       for (const each of opened) each.close();
     },
   };
 }
 
-/** What a role may not do is "not authorized", and no new credential of the same role would change that. */
+/** "not authorized" is excluded: new credentials for the same role would be denied too. */
 function isRefused(error: unknown): boolean {
   return (
     error instanceof PortError &&
@@ -93,75 +93,72 @@ function isRefused(error: unknown): boolean {
   );
 }
 
-/** A call, and what is read of its answers. */
-interface Question<Answer extends Fields> {
-  /** As its failure calls it. */
+/** An RPC and the response fields to decode. */
+interface Rpc<Shape extends Fields> {
+  /** Used in error messages. */
   readonly name: string;
   readonly path: string;
   readonly request?: Request;
-  readonly answer: Answer;
+  readonly response: Shape;
 }
 
-type Ask = <Answer extends Fields>(
-  target: Target,
-  question: Question<Answer>,
-) => Promise<Message<Answer>[]>;
+type Invoke = <Shape extends Fields>(target: Target, rpc: Rpc<Shape>) => Promise<Message<Shape>[]>;
 
-/** Takes every answer as a stream: a single one is a stream of one message. */
-function answersTo<Answer extends Fields>(
-  { path, request = [], answer }: Question<Answer>,
+/** Treats every response as a stream. A unary response is a stream of one message. */
+function collectResponses<Shape extends Fields>(
+  { path, request = [], response }: Rpc<Shape>,
   client: Client,
   metadata: Metadata,
   options: CallOptions,
-): Promise<Message<Answer>[]> {
-  const read = (bytes: Buffer): Message<Answer> => decode(answer, bytes);
+): Promise<Message<Shape>[]> {
+  const read = (bytes: Buffer): Message<Shape> => decode(response, bytes);
   return new Promise((resolve, reject) => {
-    const answers: Message<Answer>[] = [];
+    const received: Message<Shape>[] = [];
     client
       .makeServerStreamRequest(path, encode, read, request, metadata, options)
-      .on("data", (message: Message<Answer>) => answers.push(message))
+      .on("data", (message: Message<Shape>) => received.push(message))
       .on("error", reject)
       .on("end", () => {
-        resolve(answers);
+        resolve(received);
       });
   });
 }
 
-function machineCalls(ask: Ask) {
+function machineCalls(invoke: Invoke) {
   const path = (method: string): string => `/machine.MachineService/${method}`;
-  const askNode = async <Answer extends Fields>(
+  const invokeOnNode = async <Shape extends Fields>(
     target: Target,
     name: string,
-    answer: Answer,
+    response: Shape,
     request: Request = [],
-  ): Promise<Message<Answer>> => {
-    const question = { name, path: path(name), request, answer: messages.ofEachNode(answer) };
-    const [reply] = await ask(target, question);
+  ): Promise<Message<Shape>> => {
+    const rpc = { name, path: path(name), request, response: messages.ofEachNode(response) };
+    const [reply] = await invoke(target, rpc);
     return present(reply?.messages[0], name);
   };
   return {
-    version: (target) => askNode(target, "Version", messages.version),
-    services: (target) => askNode(target, "ServiceList", messages.serviceList),
-    etcdStatus: (target) => askNode(target, "EtcdStatus", messages.etcdStatus),
+    version: (target) => invokeOnNode(target, "Version", messages.version),
+    services: (target) => invokeOnNode(target, "ServiceList", messages.serviceList),
+    etcdStatus: (target) => invokeOnNode(target, "EtcdStatus", messages.etcdStatus),
     etcdMembers: (target) => {
       const queryLocal = 1;
-      return askNode(target, "EtcdMemberList", messages.etcdMembers, [queryLocal]);
+      return invokeOnNode(target, "EtcdMemberList", messages.etcdMembers, [queryLocal]);
     },
-    etcdAlarms: (target) => askNode(target, "EtcdAlarmList", messages.etcdAlarms),
+    etcdAlarms: (target) => invokeOnNode(target, "EtcdAlarmList", messages.etcdAlarms),
     readFile: async (target, file) => {
-      const question = { name: `Read ${file}`, path: path("Read"), request: [file] };
-      const parts = await ask(target, { ...question, answer: messages.data });
+      const rpc = { name: `Read ${file}`, path: path("Read"), request: [file] };
+      const parts = await invoke(target, { ...rpc, response: messages.data });
       return Buffer.concat(parts.map(({ bytes }) => bytes)).toString("utf8");
     },
     images: (target) => {
       // common.ContainerdNamespace, NS_SYSTEM
       const request = [1];
-      const question = { name: "ImageList", path: path("ImageList"), request };
-      return ask(target, { ...question, answer: messages.image });
+      const rpc = { name: "ImageList", path: path("ImageList"), request };
+      return invoke(target, { ...rpc, response: messages.image });
     },
     kubeconfig: async () => {
       const name = "Kubeconfig";
-      const parts = await ask("any", { name, path: path(name), answer: messages.data });
+      const parts = await invoke("any", { name, path: path(name), response: messages.data });
       return readKubeconfigArchive(parts.map(({ bytes }) => bytes)).catch((error: unknown) => {
         throw toPortError(error, name);
       });
@@ -169,25 +166,25 @@ function machineCalls(ask: Ask) {
   } satisfies Partial<TalosClient>;
 }
 
-function resourceCalls(ask: Ask) {
-  const answer = messages.resourceAnswer;
+function resourceCalls(invoke: Invoke) {
+  const response = messages.resourceAnswer;
   return {
     resource: async (target, { namespace, type }, id) => {
       const request = [namespace, type, id];
-      const question = { name: `Get ${type}`, path: "/cosi.resource.State/Get", request, answer };
-      const [reply] = await ask(target, question);
+      const rpc = { name: `Get ${type}`, path: "/cosi.resource.State/Get", request, response };
+      const [reply] = await invoke(target, rpc);
       return present(reply?.resource, type);
     },
     resources: async (target, { namespace, type }) => {
       const request = [namespace, type];
-      const question = { name: `List ${type}`, path: "/cosi.resource.State/List", request, answer };
-      const replies = await ask(target, question);
+      const rpc = { name: `List ${type}`, path: "/cosi.resource.State/List", request, response };
+      const replies = await invoke(target, rpc);
       return replies.map(({ resource }) => present(resource, type));
     },
   } satisfies Partial<TalosClient>;
 }
 
-/** apid forwards a call with the metadata `node` one to one and unchanged (v1.13 internal/app/apid/pkg/director). */
+/** apid proxies a call with `node` metadata to that node unchanged (v1.13 internal/app/apid/pkg/director). */
 function metadataFor(target: Target): Metadata {
   const metadata = new Metadata();
   if (target !== "any" && "node" in target) metadata.set("node", target.node);
@@ -205,18 +202,18 @@ function describe(target: Target): string {
 
 function present<Value>(value: Value | undefined, name: string): Value {
   if (value !== undefined) return value;
-  throw new PortError({ kind: "other", message: `${name}: the answer is empty` });
+  throw new PortError({ kind: "other", message: `${name}: the response is empty` });
 }
 
 const blockBytes = 512;
-const longestArchiveBytes = 16 * 1024 * 1024;
+const maxArchiveBytes = 16 * 1024 * 1024;
 
 /**
- * The one file of the .tar.gz in which Talos hands out a kubeconfig. Talos does not close its tar writer, so that the
+ * Extracts the kubeconfig from the .tar.gz that Talos returns. Talos does not close its tar writer, so the
  * padding and the end marker are missing (v1.13 v1alpha1_server.go, Kubeconfig); both are added before reading.
  */
 export async function readKubeconfigArchive(chunks: readonly Uint8Array[]): Promise<string> {
-  const tar = gunzipSync(Buffer.concat(chunks), { maxOutputLength: longestArchiveBytes });
+  const tar = gunzipSync(Buffer.concat(chunks), { maxOutputLength: maxArchiveBytes });
   const padding = Buffer.alloc(
     2 * blockBytes + ((blockBytes - (tar.length % blockBytes)) % blockBytes),
   );
@@ -227,5 +224,5 @@ export async function readKubeconfigArchive(chunks: readonly Uint8Array[]): Prom
     for await (const part of entry) parts.push(part as Uint8Array);
     return Buffer.concat(parts).toString("utf8");
   }
-  throw new Error("the archive holds no file");
+  throw new Error("the archive contains no file");
 }

@@ -5,14 +5,14 @@ import type { Fields } from "../../model/fields";
 import { fromYaml, longestFile, yamlDocument, yamlValue } from "../../model/parse-yaml";
 import { decodeCredentials, notYetValid, type TalosCredentials } from "./credentials";
 
-/** How to reach a cluster's Talos API, taken from one context of a talosconfig. Secret. */
+/** The endpoints and credentials of one talosconfig context. Secret. */
 export interface TalosAccess extends TalosCredentials {
   readonly context: string;
   /** At least one. */
   readonly endpoints: readonly Endpoint[];
   /**
-   * Address of the proxy to take instead of the environment's, or `direct` (Talos v1.14
-   * pkg/machinery/client/dialer/proxy.go). May hold a password.
+   * A proxy URL that overrides the environment, or `direct` (Talos v1.14
+   * pkg/machinery/client/dialer/proxy.go). May contain a password.
    */
   readonly proxy?: string;
 }
@@ -21,7 +21,7 @@ type ParsedTalosconfig =
   | { readonly kind: "access"; readonly access: TalosAccess }
   | {
       readonly kind: "problems";
-      /** Sentences without full stop; never secret. */
+      /** Clauses without a final period. Never secret. */
       readonly problems: readonly string[];
       readonly advice: TalosconfigAdvice;
     };
@@ -36,16 +36,13 @@ interface TalosconfigAdvice {
 }
 
 interface TalosconfigOptions {
-  /** Name of the context; the talosconfig's own choice by default. */
+  /** Defaults to the talosconfig's current context. */
   readonly context?: string | undefined;
-  /** Milliseconds since 1970, for the validity of certificates. */
+  /** Unix time in milliseconds, for checking certificate validity. */
   readonly now: number;
 }
 
-/**
- * Reads a talosconfig (Talos v1.14 pkg/machinery/client/config/config.go) and tells everything that is wrong with
- * it.
- */
+/** Parses a talosconfig (Talos v1.14 pkg/machinery/client/config/config.go) and reports all its problems. */
 export function parseTalosconfig(text: string, options: TalosconfigOptions): ParsedTalosconfig {
   const read = fromYaml(text, longestFile, (yaml) => yamlValue(yaml, { schema: "failsafe" }));
   if (read.kind === "problem") return problem(`it ${read.problem}`, { cause: "syntax" });
@@ -81,7 +78,7 @@ function parseContext(name: string, context: Fields, now: number): ParsedTalosco
     ...(texts.length === 0 ? ["endpoints is empty"] : []),
     ...texts
       .filter((_, index) => endpoints[index] === undefined)
-      // A password may stand before the host.
+      // The host may be preceded by a password.
       .map((text) => JSON.stringify(text.replace(/^.*@/s, "…@")))
       .map((text) => `endpoint ${text} is not a host, host:port or https address`),
   ];
@@ -141,7 +138,9 @@ export function withCurrentContext(text: string, context: string): string {
 function missingCredentials(context: Fields, encoded: Readonly<Record<string, string>>): string[] {
   const auth = fieldsOf(context.auth);
   if (auth?.siderov1 !== undefined || auth?.basic !== undefined) {
-    return ["it signs in through Omni or a password; a client certificate (crt and key) is needed"];
+    return [
+      "it authenticates through Omni or with a password; a client certificate (crt and key) is needed",
+    ];
   }
   return Object.entries(encoded)
     .filter(([, value]) => value === "")
@@ -173,9 +172,9 @@ const apidPort = 50000;
 
 /** A Talos API endpoint of a talosconfig. */
 export interface Endpoint {
-  /** As it stands in the talosconfig. */
+  /** As written in the talosconfig. */
   readonly text: string;
-  /** Name or address, an IPv6 address without brackets. */
+  /** Host name or IP address. An IPv6 address has no brackets. */
   readonly host: string;
   readonly port: number;
 }
@@ -216,32 +215,32 @@ export function addressOf({ host, port }: Endpoint): string {
   return `${isIPv6(host) ? `[${host}]` : host}:${String(port)}`;
 }
 
-/** True when the host is an address and not a name. */
+/** Whether the host is an IP address. */
 export function isAddress({ host }: Endpoint): boolean {
   return isIP(host) !== 0;
 }
 
 interface EndpointNames {
   readonly endpoints: readonly Endpoint[];
-  /** Name of the node that an endpoint is; undefined when it does not tell. */
+  /** The endpoint's node name, or undefined if it does not respond. */
   readonly nameOf: (endpoint: Endpoint) => Promise<string | undefined>;
-  /** Name of the node at an address; undefined where it is unknown. */
+  /** The name of the node at an address, or undefined if it is unknown. */
   readonly nameOfNode: (node: string) => Promise<string | undefined>;
 }
 
 /**
- * Endpoints, as written, of other nodes: the node's own goes away when it reboots. Endpoints whose node is unknown
- * count only when no other is left; where nothing is known, all are returned.
+ * The endpoints that belong to other nodes, because the node's own endpoint goes down when it reboots. Returns all
+ * endpoints if none is known to belong to another node.
  */
 export async function endpointsBeside(node: string, names: EndpointNames): Promise<string[]> {
   const [nodeName, ...endpointNames] = await Promise.all([
     names.nameOfNode(node),
     ...names.endpoints.map(names.nameOf),
   ]);
-  const beside = names.endpoints.filter((endpoint, index) => {
+  const others = names.endpoints.filter((endpoint, index) => {
     const name = endpointNames[index];
     const isKnown = name !== undefined && nodeName !== undefined;
     return isKnown && name !== nodeName && endpoint.host !== node;
   });
-  return (beside.length > 0 ? beside : names.endpoints).map(({ text }) => text);
+  return (others.length > 0 ? others : names.endpoints).map(({ text }) => text);
 }

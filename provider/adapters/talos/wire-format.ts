@@ -1,16 +1,16 @@
 import { BinaryReader, BinaryWriter, WireType } from "@bufbuild/protobuf/wire";
 
-/** A field of a message that we read. */
+/** A protobuf field to decode. */
 export interface Field<Value> {
   readonly number: number;
   readonly type: WireType;
-  /** Its value in a message that does not have it. */
+  /** The value if the field is not in the message. */
   readonly absent: Value;
-  /** The value with what comes next in the message; `before` is what came earlier. */
+  /** Reads the next occurrence of the field. `before` is the value so far. */
   read(reader: BinaryReader, before: Value): Value;
 }
 
-/** The fields of a message that we read, by our names for them. All others are skipped. */
+/** The fields to decode, by name. All others are skipped. */
 export type Fields = Readonly<Record<string, Field<unknown>>>;
 
 export type Message<Shape extends Fields> = {
@@ -31,12 +31,12 @@ export function flag(number: number): Field<boolean> {
   return { number, type: WireType.Varint, absent: false, read: (reader) => reader.bool() };
 }
 
-/** One of an enumeration. */
+/** An enum field. */
 export function choice(number: number): Field<number> {
   return { number, type: WireType.Varint, absent: 0, read: (reader) => reader.int32() };
 }
 
-/** Of 64 bits, not below zero. */
+/** A uint64 field. */
 export function integer(number: number): Field<bigint> {
   const read = (reader: BinaryReader): bigint => BigInt(reader.uint64());
   return { number, type: WireType.Varint, absent: 0n, read };
@@ -59,7 +59,7 @@ export function each<Value>(field: Field<Value>): Field<readonly NonNullable<Val
   };
 }
 
-/** Throws where the bytes are no message. */
+/** Throws if the bytes are not a valid message. */
 export function decode<Shape extends Fields>(fields: Shape, encoded: Uint8Array): Message<Shape> {
   const known = Object.entries(fields);
   const values = Object.fromEntries(known.map(([name, { absent }]) => [name, absent]));
@@ -73,7 +73,7 @@ export function decode<Shape extends Fields>(fields: Shape, encoded: Uint8Array)
   return values as Message<Shape>;
 }
 
-/** The values of a message whose fields are numbered from 1 on. */
+/** The values of a message whose fields are numbered consecutively from 1. */
 export type Request = readonly (string | number)[];
 
 export function encode(values: Request): Buffer {

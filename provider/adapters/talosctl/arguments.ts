@@ -3,15 +3,14 @@ import type { RebootMode } from "../../model/request";
 import { isAtLeastMinor, type Version } from "../../model/version";
 import type { HealthOptions, UpgradeKubernetesCommand, ValidationMode } from "../../ports";
 
-/** The nodes that a command is about, and its credentials. */
+/** The node that a command targets, and the credentials to use. */
 export interface CommandTarget {
-  /** Path of the talosconfig: a file, mode 0600, of a scratch folder. */
+  /** A file with mode 0600 in a temporary directory. */
   readonly talosconfigPath: string;
-  /** Undefined leaves the choice to the talosconfig. */
+  /** Undefined uses the talosconfig's current context. */
   readonly context: string | undefined;
-  /** The one node. */
   readonly node: string;
-  /** Endpoints to go through; empty means those of the talosconfig. */
+  /** If empty, the talosconfig's endpoints are used. */
   readonly endpoints: readonly string[];
 }
 
@@ -19,16 +18,16 @@ interface UpgradeTask {
   readonly target: CommandTarget;
   readonly clientVersion: Version;
   readonly image: string;
-  /** Ask for MachineService.Upgrade also where the node has the newer API. */
+  /** Use MachineService.Upgrade even if the node has the newer API. */
   readonly legacy: boolean;
   readonly rebootMode: RebootMode;
   readonly deadlineMs: number;
 }
 
 /**
- * Never --preserve, --force or --stage: since Talos 1.8 --preserve protects nothing, and from 1.12.9 and 1.13.4 on
- * it switches Talos' own etcd check off. Clients from 1.13 on would drain, and uncordon what a human cordoned: the
- * drain is ours. Older clients know the legacy path alone.
+ * Never passes --preserve, --force or --stage. Since Talos 1.8 --preserve protects nothing, and from 1.12.9 and 1.13.4
+ * it disables Talos' own etcd check. Clients from 1.13 would drain the node and uncordon it even if an operator had
+ * cordoned it, so this package drains instead. Older clients only support the legacy API.
  */
 export function upgradeArguments(task: UpgradeTask): string[] {
   return [
@@ -52,16 +51,15 @@ interface UpgradeKubernetesTask extends Pick<
   readonly target: CommandTarget;
   readonly clientVersion: Version;
   readonly to: Version;
-  /** Let Talos delete manifests that it no longer wants. */
+  /** Let Talos delete objects that are no longer in its manifests. */
   readonly prune: boolean;
 }
 
 /**
- * Always --to: the default is talosctl's own built-in version. With --from it need not find the version in the
- * images of pods, which up to 1.13 it cannot where they have a digest or their registry a port
- * (pkg/cluster/kubernetes/detect.go). Clients from 1.13 on delete what is no longer among the manifests, which may
- * be the cluster's network, unless told not to. Documentation and examples are left out of the machine
- * configuration, which would grow with every run.
+ * Always passes --to, which defaults to talosctl's built-in version. With --from, talosctl need not detect the version
+ * from pod images, which up to 1.13 fails for a digest or a registry with a port (pkg/cluster/kubernetes/detect.go).
+ * By default, clients from 1.13 prune objects that are no longer in the manifests, which may include the CNI. Docs and
+ * examples are omitted, because they would grow the machine configuration on every run.
  */
 export function upgradeKubernetesArguments(task: UpgradeKubernetesTask): string[] {
   const keepsManifests = isAtLeastMinor(task.clientVersion, 13) && !task.prune;
@@ -80,26 +78,25 @@ export function upgradeKubernetesArguments(task: UpgradeKubernetesTask): string[
 }
 
 /**
- * Into the containerd namespace of the system, where installers are looked for (Talos v1.13.0
- * cmd/talosctl/cmd/talos/upgrade.go). Only nodes from 1.13 on keep it there for the upgrade; older ones pull again
- * by themselves.
+ * Pulls into containerd's system namespace, where the upgrade looks for installers (Talos v1.13.0
+ * cmd/talosctl/cmd/talos/upgrade.go). Only nodes from 1.13 reuse that image; older ones pull it again.
  */
 export function imagePullArguments(target: CommandTarget, image: string): string[] {
   return ["image", "pull", ...connectionFlags(target), "--namespace", "system", image];
 }
 
-/** Writes the file itself, which gets its name when it is whole. */
+/** talosctl writes the file itself and renames it when it is complete. */
 export function etcdSnapshotArguments(target: CommandTarget, path: string): string[] {
   return ["etcd", "snapshot", ...connectionFlags(target), path];
 }
 
-/** The member that is asked gives its leadership away; one that does not lead does nothing (v1.9 to v1.14 etcd.go). */
+/** The target member gives up leadership. Does nothing on a follower (v1.9 to v1.14 etcd.go). */
 export function forfeitLeadershipArguments(target: CommandTarget): string[] {
   return ["etcd", "forfeit-leadership", ...connectionFlags(target)];
 }
 
 /**
- * Talos' own checks of the whole cluster, run by one control-plane node (Talos v1.14
+ * Talos' own cluster health checks, run by one control-plane node (Talos v1.14
  * cmd/talosctl/cmd/talos/health.go).
  */
 export function healthArguments(
@@ -121,15 +118,15 @@ function listFlag(name: string, addresses: readonly string[] = []): string[] {
   return addresses.length === 0 ? [] : [name, addresses.join(",")];
 }
 
-/** Reads one file and asks no cluster (Talos v1.9 to v1.14 cmd/talosctl/cmd/talos/validate.go). */
+/** Reads one file and does not contact the cluster (Talos v1.9 to v1.14 cmd/talosctl/cmd/talos/validate.go). */
 export function validateArguments(path: string, mode: ValidationMode): string[] {
   return ["validate", "--config", path, "--mode", mode];
 }
 
-/** The client's own version; asks no cluster. */
+/** Prints the client version without contacting the cluster. */
 export const versionArguments: readonly string[] = ["version", "--client", "--short"];
 
-/** The flags that every command against a cluster gets. Exactly one node: talosctl works on several at once. */
+/** Flags for every cluster command. Always exactly one node, because talosctl acts on all given nodes at once. */
 function connectionFlags(target: CommandTarget): string[] {
   return [
     "--talosconfig",
@@ -141,7 +138,7 @@ function connectionFlags(target: CommandTarget): string[] {
   ];
 }
 
-/** talosctl's own deadline, so that it ends by itself, with its own words, a little before we end it. Go duration. */
+/** A Go duration slightly shorter than our deadline, so that talosctl times out first and prints its own error. */
 function ownDeadline(deadlineMs: number): string {
   const marginMs = Math.min(10_000, deadlineMs / 10);
   return `${String(Math.max(1, Math.floor((deadlineMs - marginMs) / 1000)))}s`;

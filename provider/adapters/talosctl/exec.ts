@@ -2,20 +2,17 @@ import { UpgradeError } from "../../errors/upgrade-error";
 import type { CommandResult } from "../../ports";
 import { type ChildOptions, type Program, runChild } from "../system/run-child";
 
-/**
- * Runs a program with the few of the variables given that it needs. However it ended is a value; throws
- * TALOSCTL_NOT_STARTED where it cannot be started.
- */
+/** Runs a command with a minimal environment. Returns failures, but throws TALOSCTL_NOT_STARTED if it cannot start. */
 export async function exec(program: Program, options: ChildOptions): Promise<CommandResult> {
   const environment = childEnvironment(program.environment);
   const { notStarted, ...end } = await runChild({ ...program, environment }, options);
-  if (notStarted !== undefined) throw refusedStart(program.path, notStarted);
+  if (notStarted !== undefined) throw startError(program.path, notStarted);
   return end;
 }
 
 /**
- * Home for known folders, proxies because talosctl honours them, and where certificates and temporary files lie.
- * Without TALOSCONFIG and TALOS_HOME, so that no other cluster's access is ever taken.
+ * Keeps the variables for the home directory, proxies, CA certificates and temporary files. Drops TALOSCONFIG and
+ * TALOS_HOME, so that another cluster's credentials are never used.
  */
 function childEnvironment(environment: Readonly<Record<string, string>>): Record<string, string> {
   const wanted =
@@ -24,19 +21,19 @@ function childEnvironment(environment: Readonly<Record<string, string>>): Record
   return { ...Object.fromEntries(kept), NO_COLOR: "1" };
 }
 
-function refusedStart(path: string, code: string): UpgradeError {
+function startError(path: string, code: string): UpgradeError {
   const reasons: Readonly<Record<string, string>> = {
     ENOENT: "there is no such file",
     EACCES: "it is not executable",
-    ENOEXEC: "it is not a program for this machine",
-    EBADARCH: "it is not a program for this machine",
+    ENOEXEC: "it is not a valid executable for this platform",
+    EBADARCH: "it is not a valid executable for this platform",
     ETXTBSY: "it is being written",
   };
-  const reason = reasons[code] ?? "the system refused it";
+  const reason = reasons[code] ?? "the operating system refused to start it";
   return new UpgradeError("TALOSCTL_NOT_STARTED", { values: { path, reason } });
 }
 
-/** Why a talosctl failed, for messages only: what is done next is decided from the cluster, never from this. */
+/** Why talosctl failed. For messages only: decisions are based on the cluster's state, never on this. */
 export interface CommandFailure {
   readonly kind:
     | "upgrade-mutex-held"
@@ -57,7 +54,7 @@ export interface CommandFailure {
     | "deadline-exceeded"
     | "unreachable"
     | "unknown-flag";
-  /** A sentence without full stop. */
+  /** A clause without a final period. */
   readonly message: string;
 }
 
@@ -67,7 +64,7 @@ interface FailurePattern {
   readonly message: (found: Readonly<Record<string, string | undefined>>) => string;
 }
 
-/** The first that fits is told, so the special ones stand before the general ones. Texts: talosctl 1.9 to 1.14. */
+/** The first match wins, so specific patterns come before general ones. Based on talosctl 1.9 to 1.14. */
 const failurePatterns: readonly FailurePattern[] = [
   {
     kind: "upgrade-mutex-held",
@@ -77,7 +74,7 @@ const failurePatterns: readonly FailurePattern[] = [
   {
     kind: "etcd-not-healthy",
     pattern: /error validating etcd for upgrade: (?<reason>[^\n]+)/i,
-    message: ({ reason }) => `Talos says that etcd is not ready for an upgrade: ${reason ?? ""}`,
+    message: ({ reason }) => `Talos reports that etcd is not ready for an upgrade: ${reason ?? ""}`,
   },
   {
     kind: "image-not-found",
@@ -101,63 +98,65 @@ const failurePatterns: readonly FailurePattern[] = [
   {
     kind: "installer-failed",
     pattern: /upgrade failed with exit code (?<code>\d+)/i,
-    message: ({ code }) => `the installer ended with exit code ${code ?? ""}`,
+    message: ({ code }) => `the installer exited with code ${code ?? ""}`,
   },
   {
     kind: "upgrade-in-progress",
     pattern: /(?:another (?:install|upgrade)[^\n]*in progress|sequence is locked|error: locked)/i,
-    message: () => "another upgrade or reboot of this node is under way",
+    message: () => "another upgrade or reboot of this node is in progress",
   },
   {
     kind: "drain-blocked",
     pattern: /(?:violate the pod's disruption budget|error draining node|failed to drain)/i,
-    message: () => "pods of the node could not be evicted",
+    message: () => "the node's pods could not be evicted",
   },
   {
     kind: "path-not-supported",
     pattern: /unsupported upgrade path (?<path>\S+)/i,
-    message: ({ path }) => `this talosctl does not know the Kubernetes step ${path ?? ""}`,
+    message: ({ path }) =>
+      `this talosctl does not support the Kubernetes upgrade path ${path ?? ""}`,
   },
   {
     kind: "path-not-supported",
     pattern:
       /(?:upgrades|compatibility) (?:to|with) version (?<version>\S+) (?:are|is) not supported/i,
-    message: ({ version }) => `this talosctl does not know Talos ${version ?? ""}`,
+    message: ({ version }) => `this talosctl does not support Talos ${version ?? ""}`,
   },
   {
     kind: "removed-api-in-use",
     pattern: /found (?:resources|removed|feature gates)[^\n]*/i,
-    message: () => "the cluster uses something that the new Kubernetes version no longer has",
+    message: () => "the cluster uses an API or feature that the new Kubernetes version has removed",
   },
   {
     kind: "snapshot-incomplete",
     pattern: /sha256 checksum not found \(size (?<size>\d+)\)/i,
-    message: ({ size }) => `the etcd snapshot broke off at ${size ?? ""} bytes`,
+    message: ({ size }) => `the etcd snapshot was truncated at ${size ?? ""} bytes`,
   },
   {
     kind: "certificate",
     pattern: /(?:x509: (?<reason>[^"\n]+)|tls: (?<alert>[^"\n]*certificate[^"\n]*))/i,
-    message: ({ reason, alert }) => `the certificates do not fit: ${reason ?? alert ?? ""}`,
+    message: ({ reason, alert }) => `certificate verification failed: ${reason ?? alert ?? ""}`,
   },
   {
     kind: "not-authorized",
     pattern: /(?:code = PermissionDenied desc = (?<reason>[^"\n]+)|not authorized)/i,
-    message: ({ reason }) => `the talosconfig may not do this: ${reason ?? "not authorized"}`,
+    message: ({ reason }) =>
+      `the talosconfig lacks the required permission: ${reason ?? "not authorized"}`,
   },
   {
     kind: "not-supported-by-node",
     pattern: /code = Unimplemented desc = (?<reason>[^"\n]+)/i,
-    message: ({ reason }) => `the node does not know this call: ${reason ?? ""}`,
+    message: ({ reason }) => `the node does not support this call: ${reason ?? ""}`,
   },
   {
     kind: "connection-refused",
     pattern: /dial tcp (?<address>\S+): connect: connection refused/i,
-    message: ({ address }) => `nothing answers at ${address ?? ""}`,
+    message: ({ address }) => `the connection to ${address ?? ""} was refused`,
   },
   {
     kind: "deadline-exceeded",
     pattern: /(?:context deadline exceeded|code = DeadlineExceeded)/i,
-    message: () => "it did not finish in time",
+    message: () => "the operation timed out",
   },
   {
     kind: "unreachable",
@@ -167,22 +166,19 @@ const failurePatterns: readonly FailurePattern[] = [
   {
     kind: "unknown-flag",
     pattern: /unknown (?:shorthand )?flag: (?<flag>\S+)/i,
-    message: ({ flag }) => `this talosctl does not know the flag ${flag ?? ""}`,
+    message: ({ flag }) => `this talosctl does not support the flag ${flag ?? ""}`,
   },
 ];
 
-/**
- * talosctl ends with what failed; patterns that go back would take minutes for megabytes. In characters of each
- * stream.
- */
-const longestRead = 16_384;
+/** Characters searched at the end of each stream, where the error is. Backtracking over megabytes would take minutes. */
+const maxSearchLength = 16_384;
 
-/** The failure that talosctl's output tells of; undefined when it fits no known one. */
+/** Classifies talosctl's output. Returns undefined if it matches no known failure. */
 export function explainFailure(output: {
   readonly stdout: string;
   readonly stderr: string;
 }): CommandFailure | undefined {
-  const text = `${output.stderr.slice(-longestRead)}\n${output.stdout.slice(-longestRead)}`;
+  const text = `${output.stderr.slice(-maxSearchLength)}\n${output.stdout.slice(-maxSearchLength)}`;
   for (const { kind, pattern, message } of failurePatterns) {
     const match = pattern.exec(text);
     if (match !== null) return { kind, message: message(match.groups ?? {}).trim() };

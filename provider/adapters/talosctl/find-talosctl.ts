@@ -15,13 +15,13 @@ import { isProgram } from "../system/run-child";
 import { readVersion } from "./talosctl";
 
 export interface TalosctlRequest {
-  /** The Talos version asked for, where the run changes it. */
+  /** The requested Talos version, if the run changes it. */
   readonly target: Version | undefined;
   /** Talos versions of the cluster's nodes. */
   readonly running: readonly Version[];
   /** Minors whose early clients must not be used; none by default. */
   readonly defective?: readonly DefectiveClients[];
-  /** What `readVersionsAhead` has read for this look; by default nothing. */
+  /** The result of `readVersionsAhead` for this observation, if any. */
   readonly ahead?: Promise<VersionsAhead> | undefined;
 }
 
@@ -42,24 +42,21 @@ export function defectOf(
   );
 }
 
-/** Versions of programs, by their paths. */
+/** Binary versions by path. */
 export type VersionsAhead = ReadonlyMap<string, Version>;
 
 export interface TalosctlPlaces {
-  /** Explicit path: when given, no other place is looked at. */
+  /** An explicit path. If set, no other location is searched. */
   readonly explicit: string | undefined;
-  /** Folders of PATH, in order. */
+  /** Directories in PATH, in order. */
   readonly searchPath: readonly string[];
-  /** Our cache folder; below it `talosctl/<version>/<platform>-<arch>/talosctl`. */
+  /** The cache directory, which contains `talosctl/<version>/<platform>-<arch>/talosctl`. */
   readonly cacheFolder: string;
   /** As Node.js names them: `linux`, `darwin`; `x64`, `arm64`. */
   readonly platform: string;
   readonly arch: string;
   readonly environment: Readonly<Record<string, string>>;
-  /**
-   * Address of the Talos releases, from which a talosctl that is not here is downloaded into the cache; undefined
-   * where none may be.
-   */
+  /** Base URL from which a missing talosctl is downloaded into the cache. Undefined if downloads are disabled. */
   readonly releases: string | undefined;
 }
 
@@ -69,43 +66,42 @@ export interface FoundTalosctl {
 }
 
 /**
- * The best talosctl for a cluster: the target's own version, else the newest patch of its minor, else the nearest
- * newer minor; never an older minor than the target and than any node, which may not know the newer methods and
- * refuses newer nodes (talosctl 1.11.0 says so of nodes on 1.13). Throws TALOSCTL_MISSING or TALOSCTL_TOO_OLD,
- * naming every place looked at.
+ * Selects a talosctl: the target version, else the latest patch of its minor, else the nearest newer minor. Never
+ * selects a minor older than the target or any node, because such a client may lack newer methods and rejects newer
+ * nodes (talosctl 1.11.0 rejects nodes on 1.13). Throws TALOSCTL_MISSING or TALOSCTL_TOO_OLD with the searched locations.
  */
 export async function findTalosctl(
   request: TalosctlRequest,
-  places: TalosctlPlaces,
+  locations: TalosctlPlaces,
 ): Promise<FoundTalosctl> {
   const wanted = highestVersion([...request.running, ...(request.target ? [request.target] : [])]);
   const exact = request.target ?? wanted;
-  const programs = await candidates(places);
-  const versionOf = versionReader((await request.ahead) ?? new Map(), places.environment);
-  const { found, unusable } = await readAll(programs, versionOf);
-  const fitting = found
-    .filter(({ version }) => wanted === undefined || fits(version, wanted))
+  const binaries = await candidates(locations);
+  const versionOf = versionReader((await request.ahead) ?? new Map(), locations.environment);
+  const { found, unusable } = await readAll(binaries, versionOf);
+  const compatible = found
+    .filter(({ version }) => wanted === undefined || isCompatible(version, wanted))
     .filter(({ version }) => defectOf(version, request) === undefined)
     .toSorted((a, b) => preference(a.version, b.version, exact));
-  for (const each of fitting) {
+  for (const each of compatible) {
     if (await isAsNamed(each, versionOf)) {
       return { path: each.path, version: each.version };
     }
     unusable.push(each.path);
   }
-  throw notFound({ request, places, wanted, found, unusable });
+  throw notFound({ request, locations, wanted, found, unusable });
 }
 
 /**
- * Reads, while the cluster is still being looked at, what `findTalosctl` is going to ask of the programs: the
- * version of each whose folder does not tell it, and of the target's own. Never throws.
+ * Prefetches, while the cluster is being observed, the versions that `findTalosctl` will need: those of binaries outside
+ * the cache, and of the cached target version. Never throws.
  */
 export async function readVersionsAhead(
   target: Version | undefined,
-  places: TalosctlPlaces,
+  locations: TalosctlPlaces,
 ): Promise<VersionsAhead> {
-  const versionOf = versionReader(new Map(), places.environment);
-  const expected = (await candidates(places)).filter(
+  const versionOf = versionReader(new Map(), locations.environment);
+  const expected = (await candidates(locations)).filter(
     ({ named }) => named === undefined || named === target,
   );
   const read = await Promise.all(
@@ -116,7 +112,7 @@ export async function readVersionsAhead(
   );
 }
 
-function fits(client: Version, wanted: Version): boolean {
+function isCompatible(client: Version, wanted: Version): boolean {
   return isAtLeastMinor(client, minorNumber(wanted));
 }
 
@@ -133,46 +129,46 @@ function preference(left: Version, right: Version, exact: Version | undefined): 
   return isSameMinor ? compareVersions(right, left) : compareVersions(left, right);
 }
 
-/** A program found; its version where the folder's name tells it, which spares starting all that the cache holds. */
+/** `named` is the version in a cache directory's name, which avoids running every cached binary. */
 interface Candidate {
   readonly path: string;
   readonly named: Version | undefined;
 }
 
-async function candidates(places: TalosctlPlaces): Promise<readonly Candidate[]> {
-  if (places.explicit !== undefined) return [{ path: places.explicit, named: undefined }];
-  const { own, released } = namesOfTalosctl(places);
-  const onPath = places.searchPath.flatMap((folder) =>
-    [own, released].map((name) => ({ path: join(folder, name), named: undefined })),
+async function candidates(locations: TalosctlPlaces): Promise<readonly Candidate[]> {
+  if (locations.explicit !== undefined) return [{ path: locations.explicit, named: undefined }];
+  const { own, released } = namesOfTalosctl(locations);
+  const onPath = locations.searchPath.flatMap((directory) =>
+    [own, released].map((name) => ({ path: join(directory, name), named: undefined })),
   );
-  const all = [...onPath, ...(await cached(places))];
-  const isThere = await Promise.all(all.map(({ path }) => isProgram(path)));
-  return all.filter((_, index) => isThere[index]);
+  const all = [...onPath, ...(await cached(locations))];
+  const exists = await Promise.all(all.map(({ path }) => isProgram(path)));
+  return all.filter((_, index) => exists[index]);
 }
 
-/** The name that a talosctl has in our cache and usually elsewhere, and the one by which it is released. */
+/** The usual file name of talosctl, and the name of its release asset. */
 export function namesOfTalosctl({ platform, arch }: Pick<TalosctlPlaces, "platform" | "arch">): {
   readonly own: string;
   readonly released: string;
 } {
-  const [system, ending] = platform === "win32" ? ["windows", ".exe"] : [platform, ""];
+  const [system, extension] = platform === "win32" ? ["windows", ".exe"] : [platform, ""];
   const processor = arch === "x64" ? "amd64" : arch;
-  return { own: `talosctl${ending}`, released: `talosctl-${system}-${processor}${ending}` };
+  return { own: `talosctl${extension}`, released: `talosctl-${system}-${processor}${extension}` };
 }
 
-async function cached(places: TalosctlPlaces): Promise<Candidate[]> {
-  const { cacheFolder, platform, arch } = places;
-  const folder = join(cacheFolder, "talosctl");
-  const names = await readdir(folder).catch((): string[] => []);
+async function cached(locations: TalosctlPlaces): Promise<Candidate[]> {
+  const { cacheFolder, platform, arch } = locations;
+  const directory = join(cacheFolder, "talosctl");
+  const names = await readdir(directory).catch((): string[] => []);
   return names.flatMap((name) => {
     const named = parseVersion(name);
-    const path = join(folder, name, `${platform}-${arch}`, namesOfTalosctl(places).own);
+    const path = join(directory, name, `${platform}-${arch}`, namesOfTalosctl(locations).own);
     return named === undefined ? [] : [{ path, named }];
   });
 }
 
 interface Known extends FoundTalosctl {
-  /** The version comes from the program itself. */
+  /** The version was reported by the binary itself. */
   readonly isRead: boolean;
 }
 
@@ -200,7 +196,7 @@ async function isAsNamed(
   return isRead || (await versionOf(path)) === version;
 }
 
-/** Undefined where a program is not usable. */
+/** Returns undefined if the binary is unusable. */
 type VersionReader = (path: string) => Promise<Version | undefined>;
 
 function versionReader(
@@ -219,12 +215,12 @@ function versionReader(
 
 function notFound(search: {
   readonly request: TalosctlRequest;
-  readonly places: TalosctlPlaces;
+  readonly locations: TalosctlPlaces;
   readonly wanted: Version | undefined;
   readonly found: readonly FoundTalosctl[];
   readonly unusable: readonly string[];
 }): UpgradeError {
-  const { request, places, wanted, unusable } = search;
+  const { request, locations, wanted, unusable } = search;
   const usable = search.found.filter(({ path }) => !unusable.includes(path));
   const seen = [
     ...usable.map(({ path, version }) =>
@@ -236,9 +232,9 @@ function notFound(search: {
   ];
   const values = {
     looked:
-      places.explicit === undefined
-        ? `PATH and ${join(places.cacheFolder, "talosctl")}`
-        : `PULUMI_TALOS_UPGRADE_TALOSCTL=${places.explicit}`,
+      locations.explicit === undefined
+        ? `PATH and ${join(locations.cacheFolder, "talosctl")}`
+        : `PULUMI_TALOS_UPGRADE_TALOSCTL=${locations.explicit}`,
     seen: seen.length === 0 ? "nothing" : seen.join(", "),
     wanted: wanted === undefined ? "any version" : `${minorOf(wanted)} or newer`,
     download:

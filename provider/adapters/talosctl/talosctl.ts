@@ -20,31 +20,25 @@ import {
 import { exec, explainFailure } from "./exec";
 
 interface TalosctlOptions {
-  /** Path of the program. */
+  /** Path of the binary. */
   readonly path: string;
-  /**
-   * Path of the talosconfig: a file, mode 0600, of a folder with mode 0700, that lives as long as this value is
-   * used.
-   */
+  /** A file with mode 0600 in a directory with mode 0700. It must exist for as long as the client is used. */
   readonly talosconfigPath: string;
   readonly context: string | undefined;
-  /** Variables of our own environment; talosctl gets the few that it needs. */
+  /** This process's environment variables. talosctl receives only those that it needs. */
   readonly environment: Readonly<Record<string, string>>;
-  /**
-   * Folder of secrets, such as the talosconfig's, that is to go when we are killed while a command runs; by default
-   * none.
-   */
+  /** A directory with secrets, such as the talosconfig, to remove if this process is killed during a command. */
   readonly secretsFolder?: string;
 }
 
-/** Longest time of `version --client`, in milliseconds: generous, for a first start from a slow disk. */
+/** Timeout of `version --client`. Generous, to allow for a first start from a slow disk. */
 const versionMs = 30_000;
 
-/** Changes by the real command line: one node a call, secrets in files only. Throws UpgradeError TALOSCTL_… */
+/** Runs talosctl against one node per call, with secrets in files only. Throws UpgradeError TALOSCTL_… */
 export function talosctl(options: TalosctlOptions): Talosctl {
-  let asked: Promise<Version> | undefined;
+  let cachedVersion: Promise<Version> | undefined;
   const version = (): Promise<Version> =>
-    (asked ??= readVersion(options.path, options.environment));
+    (cachedVersion ??= readVersion(options.path, options.environment));
   const { secretsFolder } = options;
   const supervised = secretsFolder === undefined ? {} : { secretsFolder };
   const program = { path: options.path, environment: options.environment };
@@ -80,8 +74,8 @@ export function talosctl(options: TalosctlOptions): Talosctl {
           rebootMode,
           deadlineMs: command.deadlineMs,
         }),
-        // An interrupted installation can still end in a reboot, which client 1.13 asks for with a context of its own
-        // (v1.13.0 cmd/talosctl/cmd/talos/upgrade.go). Nothing is lost with a killed one: the node is looked at.
+        // After SIGINT, client 1.13 can still request the reboot, using a separate context (v1.13.0
+        // cmd/talosctl/cmd/talos/upgrade.go). Killing it is safe, because the node's state is observed afterwards.
         { ...command, graceMs: 0 },
       ),
     upgradeKubernetes: async ({ node, ...task }, command) =>
@@ -95,8 +89,7 @@ export function talosctl(options: TalosctlOptions): Talosctl {
       ),
     forfeitLeadership: (node, command) => run(forfeitLeadershipArguments(target(node)), command),
     pullImage: (node, image, command) => run(imagePullArguments(target(node), image), command),
-    // It reads one file, changes nothing and ends by itself at once: without the supervisor that would take longer
-    // to start.
+    // Unsupervised: it only reads one file and finishes faster than the supervisor starts.
     validateConfiguration: (text, { mode }, command) =>
       withPrivateFile(dirname(options.talosconfigPath), text, async (path) =>
         withExplanation(
@@ -112,14 +105,14 @@ function withExplanation(result: CommandResult): CommandResult {
 }
 
 /**
- * Where `etcd snapshot` writes until the file is whole; a talosctl that is killed leaves it (Talos v1.14
+ * Where `etcd snapshot` writes until the file is complete. A killed talosctl leaves it behind (Talos v1.14
  * cmd/talosctl/cmd/talos/etcd.go).
  */
 function unfinishedSnapshot(path: string): string {
   return `${path}.part`;
 }
 
-/** The version of a talosctl. Throws TALOSCTL_NOT_STARTED, and TALOSCTL_UNREADABLE where it tells no version. */
+/** Throws TALOSCTL_NOT_STARTED, or TALOSCTL_UNREADABLE if the binary prints no version. */
 export async function readVersion(
   path: string,
   environment: Readonly<Record<string, string>>,
@@ -131,9 +124,9 @@ export async function readVersion(
   return version;
 }
 
-/** Reads `Talos v1.13.0`, and what builds of one's own print in its place; undefined when it is neither. */
+/** Parses `Talos v1.13.0`, or the `Tag:` line of a custom build. Returns undefined for anything else. */
 export function parseClientVersion(stdout: string): Version | undefined {
-  // Within a line: what goes over line ends reads a long run of them again from each.
+  // The pattern stays within one line, because matching across many newlines would take quadratic time.
   const match = /^(?:Talos |[ \t]*Tag:[ \t]+)(?<tag>v\S{1,200})[ \t\r]*$/m.exec(stdout);
   return match?.groups?.tag === undefined
     ? undefined
@@ -141,30 +134,30 @@ export function parseClientVersion(stdout: string): Version | undefined {
 }
 
 /**
- * Gives a secret text to a program as a file, mode 0600, in a folder of its own, mode 0700, below the given one. The
- * file is gone when the use is over, however it ends. Throws FILE_UNUSABLE where it cannot be written.
+ * Writes a secret to a file with mode 0600 in a new subdirectory of `parent` with mode 0700, and always removes it
+ * after `use`. Throws FILE_UNUSABLE if it cannot be written.
  */
 export async function withPrivateFile<T>(
   parent: string,
   text: string,
   use: (path: string) => Promise<T>,
 ): Promise<T> {
-  // The program quotes what it does not know, with its value.
+  // talosctl quotes unknown fields with their values.
   rememberSecrets(text);
   const writing = async <Made>(made: Promise<Made>): Promise<Made> => {
     try {
       return await made;
     } catch (error) {
-      // The given folder is for secrets, and gone when this is read.
+      // `parent` is a temporary directory that no longer exists when the user reads the error.
       throw unusableFile(new FileError("write a file in", parent, error, dirname(parent)));
     }
   };
-  const folder = await writing(mkdtemp(join(parent, "file-")));
+  const directory = await writing(mkdtemp(join(parent, "file-")));
   try {
-    const path = join(folder, "machine-configuration.yaml");
+    const path = join(directory, "machine-configuration.yaml");
     await writing(writeFile(path, text, { mode: 0o600, flag: "wx" }));
     return await use(path);
   } finally {
-    await rm(folder, { recursive: true, force: true });
+    await rm(directory, { recursive: true, force: true });
   }
 }

@@ -1,6 +1,6 @@
-// Prints Talos' own tables of compatibility as JSON: for each Talos minor the host minors over which it may be installed, and the
-// Kubernetes minors that it accepts, each a list of minors of major 1. tables.json holds what it printed last: after a change of
-// go.mod run `go run . > tables.json` here and `npx prettier --write tables.json`.
+// Prints Talos' own compatibility tables as JSON. For each Talos minor, it lists the host minors that can be upgraded to it and the
+// Kubernetes minors that it supports, all of major version 1. tables.json contains the last output. After changing go.mod,
+// run `go run . > tables.json` and `npx prettier --write tables.json` in this directory.
 package main
 
 import (
@@ -26,7 +26,7 @@ type row struct {
 func main() {
 	rows := []row{}
 	for minor := oldestTalos; minor <= newestTalos; minor++ {
-		if next := ask(minor); len(next.Hosts) > 0 {
+		if next := rowFor(minor); len(next.Hosts) > 0 {
 			rows = append(rows, next)
 		}
 	}
@@ -38,20 +38,20 @@ func main() {
 	}
 }
 
-func ask(minor int) row {
+func rowFor(minor int) row {
 	target := talos(minor)
-	answer := row{Talos: fmt.Sprintf("1.%d", minor), Hosts: []int{}, Kubernetes: []int{}}
+	result := row{Talos: fmt.Sprintf("1.%d", minor), Hosts: []int{}, Kubernetes: []int{}}
 	for host := 0; host <= newestTalos+2; host++ {
 		if target.UpgradeableFrom(talos(host)) == nil {
-			answer.Hosts = append(answer.Hosts, host)
+			result.Hosts = append(result.Hosts, host)
 		}
 	}
 	for kubernetes := oldestKubernetes; kubernetes <= newestKubernetes; kubernetes++ {
 		if kubernetesVersion(kubernetes).SupportedWith(target) == nil {
-			answer.Kubernetes = append(answer.Kubernetes, kubernetes)
+			result.Kubernetes = append(result.Kubernetes, kubernetes)
 		}
 	}
-	return answer
+	return result
 }
 
 func talos(minor int) *compatibility.TalosVersion {

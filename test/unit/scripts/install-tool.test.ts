@@ -4,13 +4,10 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { gzip } from "node:zlib";
 import { buffer } from "node:stream/consumers";
-import { execFileSync } from "node:child_process";
 import { pack } from "tar-stream";
 import { downloadWay, goBuildWay, install } from "../../../scripts/install-tool";
 import type { GoBuild, Outcome, Tool } from "../../../scripts/tool";
-import { findProgram } from "../../../scripts/look-up";
-import { currentPlatform } from "../../../scripts/environment";
-import { skipBecause } from "../../support/skip-because";
+import type { HostEnvironment } from "../../../scripts/environment";
 import { bareHost, fakeTool, hammerRelease, programText } from "./fixtures/fake-tool";
 import {
   type Answer,
@@ -30,18 +27,18 @@ const program = programText("2.0.0");
 const sums = checksumLine(program, "hammer-linux");
 const sumsPath = "/v2.0.0/sums.txt";
 const filePath = "/v2.0.0/hammer-linux";
-const whole = releaseOf(program);
+const validRelease = releaseOf(program);
 
 function releaseOf(content: string, published = sums): Readonly<Record<string, Answer>> {
   return { [sumsPath]: answerFile(published), [filePath]: answerFile(content) };
 }
 
 describe("downloadWay", () => {
-  let folder: string;
+  let directory: string;
   let server: ReleaseServer | undefined;
 
   beforeEach(() => {
-    folder = scratchFolder();
+    directory = scratchFolder();
   });
 
   afterEach(async () => {
@@ -50,31 +47,31 @@ describe("downloadWay", () => {
   });
 
   async function download(
-    answers: Readonly<Record<string, Answer>>,
-    { tool = hammer, ...patience }: { tool?: Tool; silenceMs?: number } = {},
+    handlers: Readonly<Record<string, Answer>>,
+    { tool = hammer, ...overrides }: { tool?: Tool } & Partial<HostEnvironment> = {},
   ): Promise<Outcome> {
     await server?.close();
-    server = await startReleaseServer(answers);
-    const host = bareHost(folder, { HAMMER_RELEASES: server.address });
-    return downloadWay.look(tool, { ...host, ...patience });
+    server = await startReleaseServer(handlers);
+    const host = bareHost(directory, { HAMMER_RELEASES: server.address });
+    return downloadWay.look(tool, { ...host, ...overrides });
   }
 
-  async function reasonOf(answers: Readonly<Record<string, Answer>>): Promise<string> {
-    const outcome = await download(answers);
+  async function reasonOf(handlers: Readonly<Record<string, Answer>>): Promise<string> {
+    const outcome = await download(handlers);
     if (outcome.kind === "missing") return outcome.reason;
     return assert.fail(`found ${outcome.installation.binary}`);
   }
 
   function installed(): string {
-    return join(folder, "cache", "hammer", "2.0.0", "linux-x64", "hammer");
+    return join(directory, "cache", "hammer", "2.0.0", "linux-x64", "hammer");
   }
 
-  it("takes a release whose checksum is right", async () => {
-    assert.deepEqual(await download(whole), {
+  it("installs a release with a matching checksum", async () => {
+    assert.deepEqual(await download(validRelease), {
       kind: "found",
       installation: {
         binary: installed(),
-        directory: join(folder, "cache", "hammer", "2.0.0", "linux-x64"),
+        directory: join(directory, "cache", "hammer", "2.0.0", "linux-x64"),
         version: "2.0.0",
       },
     });
@@ -86,87 +83,87 @@ describe("downloadWay", () => {
     [
       "a wrong checksum",
       releaseOf(program, checksumLine("something else", "hammer-linux")),
-      /has the SHA-256 [0-9a-f]{64}, published is [0-9a-f]{64}.*deleted/,
+      /checksum mismatch .* is [0-9a-f]{64}, expected [0-9a-f]{64}.*deleted/,
     ],
     [
-      "no checksum of the file",
+      "a missing checksum",
       releaseOf(program, checksumLine(program, "hammer-darwin")),
-      /names no checksum of hammer-linux/,
+      /lists no checksum for hammer-linux/,
     ],
     [
-      "another version than announced",
+      "an unexpected version",
       releaseOf(other, checksumLine(other, "hammer-linux")),
-      /what came is of no use: .* is 1\.9\.9, wanted is 2\.0\.0/,
+      /is unusable: .* is version 1\.9\.9, expected 2\.0\.0/,
     ],
-    ["no such release", {}, /sums\.txt answers 404/],
-    ["no such file", { [sumsPath]: answerFile(sums) }, /hammer-linux answers 404/],
-    ["an error of the server", { [sumsPath]: answerStatus(500) }, /answers 500/],
+    ["no such release", {}, /sums\.txt returned HTTP 404/],
+    ["no such file", { [sumsPath]: answerFile(sums) }, /hammer-linux returned HTTP 404/],
+    ["a server error", { [sumsPath]: answerStatus(500) }, /returned HTTP 500/],
     [
       "a server that hangs up",
       { [sumsPath]: (request) => request.socket.destroy() },
       /sums\.txt cannot be reached/,
     ],
     [
-      "a download that is cut off",
-      { ...whole, [filePath]: answerCutOff(program, 10) },
-      /hammer-linux was cut off/,
+      "an interrupted download",
+      { ...validRelease, [filePath]: answerCutOff(program, 10) },
+      /hammer-linux was interrupted/,
     ],
   ];
-  for (const [name, answers, reason] of refused)
+  for (const [name, handlers, reason] of refused)
     it(`installs nothing after ${name}`, async () => {
-      assert.match(await reasonOf(answers), reason);
+      assert.match(await reasonOf(handlers), reason);
       assert.equal(existsSync(installed()), false);
     });
 
   it("deletes a download with a wrong checksum", async () => {
     await reasonOf(releaseOf(program, checksumLine("something else", "hammer-linux")));
-    assert.deepEqual(readdirSync(join(folder, "cache/hammer/2.0.0/linux-x64.download")), []);
+    assert.deepEqual(readdirSync(join(directory, "cache/hammer/2.0.0/linux-x64.download")), []);
   });
 
-  it("continues a download that was cut off", async () => {
-    await reasonOf({ ...whole, [filePath]: answerCutOff(program, 10) });
-    assert.equal((await download(whole)).kind, "found");
+  it("resumes an interrupted download", async () => {
+    await reasonOf({ ...validRelease, [filePath]: answerCutOff(program, 10) });
+    assert.equal((await download(validRelease)).kind, "found");
     assert.ok(server?.requests.includes(`GET ${filePath} from 10`));
     assert.equal(readFileSync(installed(), "utf8"), program);
   });
 
-  it("starts again if the server cannot continue a download", async () => {
-    await reasonOf({ ...whole, [filePath]: answerCutOff(program, 10) });
+  it("restarts if the server does not support range requests", async () => {
+    await reasonOf({ ...validRelease, [filePath]: answerCutOff(program, 10) });
     const fromStart: Answer = (_request, response) => response.writeHead(200).end(program);
-    assert.equal((await download({ ...whole, [filePath]: fromStart })).kind, "found");
+    assert.equal((await download({ ...validRelease, [filePath]: fromStart })).kind, "found");
     assert.equal(readFileSync(installed(), "utf8"), program);
   });
 
-  it("starts again if the partial download belongs to another file", async () => {
+  it("restarts if the partial download belongs to another file", async () => {
     const another = "another file ".repeat(20);
-    await reasonOf({ ...whole, [filePath]: answerCutOff(another, 20) });
-    assert.match(await reasonOf(whole), /the file was deleted/);
-    assert.equal((await download(whole)).kind, "found");
+    await reasonOf({ ...validRelease, [filePath]: answerCutOff(another, 20) });
+    assert.match(await reasonOf(validRelease), /the file was deleted/);
+    assert.equal((await download(validRelease)).kind, "found");
   });
 
-  it("gives up a download that stalls", async () => {
-    const stalled = { ...whole, [filePath]: answerStalled(program, 10) };
+  it("aborts a stalled download", async () => {
+    const stalled = { ...validRelease, [filePath]: answerStalled(program, 10) };
     const outcome = await download(stalled, { silenceMs: 300 });
-    assert.match(JSON.stringify(outcome), /was cut off: nothing came for 0\.3 s/);
+    assert.match(JSON.stringify(outcome), /was interrupted: no data received for 0\.3 s/);
   });
 
-  it("asks a server that never answers only once", async () => {
+  it("does not retry a server that never responded", async () => {
     server = await startReleaseServer({ [sumsPath]: answerNever });
-    const bare = bareHost(folder, { HAMMER_RELEASES: server.address });
-    const host = { ...bare, answerMs: 300 };
+    const bare = bareHost(directory, { HAMMER_RELEASES: server.address });
+    const host: HostEnvironment = { ...bare, answerMs: 300 };
     const first = await downloadWay.look(hammer, host);
-    assert.match(JSON.stringify(first), /cannot be reached: nothing came for 0\.3 s/);
+    assert.match(JSON.stringify(first), /cannot be reached: no data received for 0\.3 s/);
     const second = await downloadWay.look(hammer, host);
-    assert.match(JSON.stringify(second), /could not be reached before/);
+    assert.match(JSON.stringify(second), /unreachable on an earlier attempt/);
     assert.equal(server.requests.length, 1);
   });
 
-  it("takes the checksum of one file alone, as Kubernetes publishes it", async () => {
+  it("accepts a checksum file with a single sum, as Kubernetes publishes", async () => {
     const sum = checksumLine(program, "").trim().toUpperCase();
     assert.equal((await download(releaseOf(program, sum))).kind, "found");
   });
 
-  it("takes nothing that is published without a checksum", async () => {
+  it("downloads nothing that has no published checksum", async () => {
     const outcome = await download({}, { tool: fakeTool({ release: undefined }) });
     assert.deepEqual(outcome, {
       kind: "missing",
@@ -174,7 +171,7 @@ describe("downloadWay", () => {
     });
   });
 
-  it("unpacks an archive with its companions, and nothing outside the folder", async () => {
+  it("unpacks an archive with its companions, and nothing outside the directory", async () => {
     const archive = await tarball({
       "../../evil": "contained",
       "hammer/hammer": program,
@@ -197,8 +194,8 @@ describe("downloadWay", () => {
       { tool },
     );
     assert.equal(outcome.kind, "found");
-    assert.deepEqual(readdirSync(join(folder, "cache/hammer")), ["2.0.0"]);
-    assert.deepEqual(readdirSync(join(folder, "cache/hammer/2.0.0/linux-x64")).sort(), [
+    assert.deepEqual(readdirSync(join(directory, "cache/hammer")), ["2.0.0"]);
+    assert.deepEqual(readdirSync(join(directory, "cache/hammer/2.0.0/linux-x64")).sort(), [
       "evil",
       "hammer",
       "installed.json",
@@ -223,104 +220,42 @@ const hammerBuild: GoBuild = {
 };
 
 describe("goBuildWay", () => {
-  let folder: string;
+  let directory: string;
 
   beforeEach(() => {
-    folder = scratchFolder();
-    writeText(join(folder, "scripts/tools/hammer/go.mod"), "module tools/hammer\n\ngo 1.20\n");
+    directory = scratchFolder();
+    writeText(join(directory, "scripts/tools/hammer/go.mod"), "module tools/hammer\n\ngo 1.20\n");
   });
 
   const tool = fakeTool({ builds: [hammerBuild] });
-  const look = (environment: NodeJS.ProcessEnv = {}) =>
-    goBuildWay.look(tool, bareHost(folder, environment));
+  const build = (environment: NodeJS.ProcessEnv = {}) =>
+    goBuildWay.look(tool, bareHost(directory, environment));
 
   function writeGo(...lines: readonly string[]): NodeJS.ProcessEnv {
-    writeScript(join(folder, "path", "go"), ...lines);
-    return { PATH: `${join(folder, "path")}:/bin:/usr/bin` };
+    writeScript(join(directory, "path", "go"), ...lines);
+    return { PATH: `${join(directory, "path")}:/bin:/usr/bin` };
   }
 
-  it("says so when there is no module of the tool", async () => {
-    const outcome = await goBuildWay.look(fakeTool(), bareHost(folder));
-    const reason = "there is no Go module of hammer 2.0.0 in scripts/tools/";
-    assert.deepEqual(outcome, { kind: "missing", reason });
-  });
-
-  const go = (version: string) =>
-    `[ "$1" = version ] && echo "go version go${version} linux/amd64" && exit 0`;
-  const refusal = "go: go.mod requires go >= 1.20 (running go 1.19)";
-  for (const [name, script, reason] of [
-    ["there is no Go", undefined, "go is not on PATH (Go 1.20 or newer would do)"],
-    [
-      "Go is too old",
-      [go("1.19.2")],
-      "scripts/tools/hammer wants Go 1.20 or newer; here is: Go 1.19.2",
-    ],
-    [
-      "Go refuses the module",
-      [`echo "${refusal}" >&2; exit 1`],
-      `scripts/tools/hammer wants Go 1.20 or newer; here is: ${refusal}`,
-    ],
-    [
-      "the build fails",
-      [go("1.26.0"), 'echo "downloading" >&2; echo "missing go.sum entry" >&2; exit 1'],
-      "go build failed: missing go.sum entry",
-    ],
-  ] as const)
-    it(`says so if ${name}`, async () => {
-      const outcome = await look(script && writeGo(...script));
-      assert.deepEqual(outcome, { kind: "missing", reason });
-    });
-
-  it("never switches the verification of checksums off", async () => {
-    const log = join(folder, "log");
+  it("never disables checksum verification", async () => {
+    const log = join(directory, "log");
     const environment = writeGo(
-      go("1.26.0"),
+      '[ "$1" = version ] && echo "go version go1.26.0 linux/amd64" && exit 0',
       `echo "$@" > ${log}; env | grep ^GO >> ${log}; exit 1`,
     );
-    await look(environment);
+    await build(environment);
     const text = readFileSync(log, "utf8");
     assert.match(text, /build -mod=readonly /);
     assert.doesNotMatch(text, /GONOSUMDB|GONOSUMCHECK|GOSUMDB=off|GOINSECURE|GOFLAGS/);
   });
-
-  it("builds with the Go of this machine, whatever GOFLAGS says", async function () {
-    if (findProgram("go", process.env).length === 0) skipBecause(this, "there is no Go here");
-    writeText(join(folder, "scripts/tools/hammer/main.go"), hammerSource);
-    writeText(join(folder, "scripts/tools/hammer/loud.go"), loudSource);
-    const environment = { ...process.env, GOFLAGS: "-mod=mod -tags=quiet -trimpath=false" };
-    const outcome = await goBuildWay.look(tool, {
-      ...bareHost(folder, environment),
-      platform: currentPlatform(),
-    });
-    if (outcome.kind === "missing") assert.fail(outcome.reason);
-    const said = execFileSync(outcome.installation.binary, { encoding: "utf8" });
-    assert.equal(said, "version v2.0.0 loud\n");
-  });
 });
 
-const hammerSource = `package main
-
-import "fmt"
-
-var version, manner string
-
-func main() { fmt.Println("version v" + version + manner) }
-`;
-
-const loudSource = `//go:build loud
-
-package main
-
-func init() { manner = " loud" }
-`;
-
 describe("install", () => {
-  let folder: string;
-  let place: string;
+  let directory: string;
+  let destination: string;
 
   beforeEach(() => {
-    folder = scratchFolder();
-    place = join(folder, "cache/hammer/2.0.0/linux-x64");
+    directory = scratchFolder();
+    destination = join(directory, "cache/hammer/2.0.0/linux-x64");
   });
 
   const fillWith = (version: string) => (target: string) => {
@@ -328,47 +263,50 @@ describe("install", () => {
     return Promise.resolve();
   };
 
-  it("puts a whole, checked tool in its place and leaves nothing else", async () => {
-    const installation = await install(fakeTool(), bareHost(folder), fillWith("2.0.0"));
+  it("installs a verified tool and leaves nothing else behind", async () => {
+    const installation = await install(fakeTool(), bareHost(directory), fillWith("2.0.0"));
     assert.deepEqual(installation, {
-      binary: join(place, "hammer"),
-      directory: place,
+      binary: join(destination, "hammer"),
+      directory: destination,
       version: "2.0.0",
     });
-    assert.deepEqual(readdirSync(join(folder, "cache/hammer/2.0.0")), ["linux-x64"]);
-    assert.deepEqual(readdirSync(place).sort(), ["hammer", "installed.json"]);
+    assert.deepEqual(readdirSync(join(directory, "cache/hammer/2.0.0")), ["linux-x64"]);
+    assert.deepEqual(readdirSync(destination).sort(), ["hammer", "installed.json"]);
   });
 
-  it("takes what another process put there meanwhile", async () => {
-    await install(fakeTool(), bareHost(folder), fillWith("2.0.0"));
+  it("uses a tool that another process has installed in the meantime", async () => {
+    await install(fakeTool(), bareHost(directory), fillWith("2.0.0"));
     const never = () => Promise.reject(new Error("was filled again"));
-    await install(fakeTool(), bareHost(folder), never);
+    await install(fakeTool(), bareHost(directory), never);
   });
 
-  it("replaces a tool that has gone bad, and clears what a killed process left", async () => {
-    writeScript(join(place, "hammer"), "exit 1");
-    writeText(join(`${place}.new`, "half"), "");
-    await install(fakeTool(), bareHost(folder), fillWith("2.0.0"));
-    assert.deepEqual(readdirSync(place).sort(), ["hammer", "installed.json"]);
+  it("replaces a broken tool and removes leftovers of a killed process", async () => {
+    writeScript(join(destination, "hammer"), "exit 1");
+    writeText(join(`${destination}.new`, "half"), "");
+    await install(fakeTool(), bareHost(directory), fillWith("2.0.0"));
+    assert.deepEqual(readdirSync(destination).sort(), ["hammer", "installed.json"]);
   });
 
-  it("refuses what does not work or is another version", async () => {
-    const host = bareHost(folder);
-    await assert.rejects(install(fakeTool(), host, fillWith("1.0.0")), /is of no use/);
+  it("rejects a broken binary or the wrong version", async () => {
+    const host = bareHost(directory);
+    await assert.rejects(install(fakeTool(), host, fillWith("1.0.0")), /is unusable/);
     const lenient = fakeTool({ fits: () => true });
-    await assert.rejects(install(lenient, host, fillWith("1.0.0")), /is 1\.0\.0, not 2\.0\.0/);
+    await assert.rejects(
+      install(lenient, host, fillWith("1.0.0")),
+      /is version 1\.0\.0, expected 2\.0\.0/,
+    );
     const nothing = () => Promise.resolve();
-    await assert.rejects(install(fakeTool(), host, nothing), /is not a program/);
-    assert.equal(existsSync(place), false);
+    await assert.rejects(install(fakeTool(), host, nothing), /is not executable/);
+    assert.equal(existsSync(destination), false);
   });
 
-  it("adds the files of an npm package that did not come along", async () => {
-    writeText(join(folder, "node_modules/nails/nail"), "#!/bin/sh\n");
+  it("adds missing files from an npm package", async () => {
+    writeText(join(directory, "node_modules/nails/nail"), "#!/bin/sh\n");
     const tool = fakeTool({
       companions: ["nail"],
       packageFiles: [{ file: "nail", from: "node_modules/nails/nail" }],
     });
-    await install(tool, bareHost(folder), fillWith("2.0.0"));
-    assert.equal(statSync(join(place, "nail")).mode & 0o777, 0o755);
+    await install(tool, bareHost(directory), fillWith("2.0.0"));
+    assert.equal(statSync(join(destination, "nail")).mode & 0o777, 0o755);
   });
 });

@@ -37,28 +37,28 @@ const patchesOf = ({ talos, kubernetes }: ReleaseFile) =>
   [...talos, ...kubernetes].map(({ latest }) => latest).join(" ");
 
 describe("refreshFile", () => {
-  let folder: string;
+  let directory: string;
   let server: ReleaseServer | undefined;
-  const path = () => join(folder, "releases.json");
+  const path = () => join(directory, "releases.json");
 
   before(() => {
-    folder = mkdtempSync(join(tmpdir(), "refresh-releases-"));
+    directory = mkdtempSync(join(tmpdir(), "refresh-releases-"));
     const input = [
       "commit refs/heads/main\nmark :1\ncommitter a <a@example.org> 0 +0000\ndata 0\n",
       ...recordedTags("kubelet").map((tag) => `reset refs/tags/${tag}\nfrom :1\n`),
     ].join("\n");
-    execFileSync("git", ["init", "--quiet", "--bare", folder]);
-    execFileSync("git", ["-C", folder, "fast-import", "--quiet"], { input });
+    execFileSync("git", ["init", "--quiet", "--bare", directory]);
+    execFileSync("git", ["-C", directory, "fast-import", "--quiet"], { input });
   });
   beforeEach(() => {
     writeFileSync(path(), JSON.stringify(old));
   });
   afterEach(() => server?.close());
   after(() => {
-    rmSync(folder, { recursive: true });
+    rmSync(directory, { recursive: true });
   });
 
-  /** The factory answers with a JSON list of tags (image-factory 26b95ca, docs/api.md). */
+  /** The factory returns a JSON list of tags (image-factory 26b95ca, docs/api.md). */
   async function serve(available: unknown, broken: unknown) {
     server = await startReleaseServer({
       "/versions": answerFile(JSON.stringify(available)),
@@ -66,10 +66,10 @@ describe("refreshFile", () => {
         ? {}
         : { "/versions?broken=true": answerFile(JSON.stringify(broken)) }),
     });
-    return { factory: server.address, kubelet: folder };
+    return { factory: server.address, kubelet: directory };
   }
 
-  it("takes the newest patches, lists what needs a maintainer, and then changes nothing more", async () => {
+  it("updates the latest patches, lists maintainer tasks, and is idempotent", async () => {
     const sources = await serve(recordedTags("talos"), null);
     const summary = await refreshFile(path(), sources, "2026-08-22");
     const text = readFileSync(path(), "utf8");
@@ -86,7 +86,7 @@ describe("refreshFile", () => {
 
   for (const [title, available, broken] of [
     ["an empty list", [], []],
-    ["a response that is no list", { error: "maintenance" }, []],
+    ["a response that is not a list", { error: "maintenance" }, []],
     ["a failed request", ["v1.12.9"], undefined],
     ["a factory that ignores the parameter", ["v1.12.9"], ["v1.12.9"]],
   ] as const) {

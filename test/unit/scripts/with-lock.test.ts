@@ -30,12 +30,12 @@ describe("withLock", () => {
     utimesSync(lock, then, then);
   }
 
-  it("answers what the work answers and leaves nothing behind", async () => {
+  it("returns the work's result and leaves nothing behind", async () => {
     assert.equal(await withLock(lock, () => Promise.resolve(7)), 7);
     assert.deepEqual(readdirSync(dirname(lock)), []);
   });
 
-  it("is free again when the work fails", async () => {
+  it("is released if the work fails", async () => {
     await assert.rejects(
       withLock(lock, () => Promise.reject(new Error("no"))),
       /no/,
@@ -43,7 +43,7 @@ describe("withLock", () => {
     assert.equal(await withLock(lock, () => Promise.resolve(1)), 1);
   });
 
-  it("lets one after the other in and tells whom it waits for", async () => {
+  it("serializes callers and reports the current holder", async () => {
     let inside = 0;
     const holders: string[] = [];
     const work = async () => {
@@ -59,7 +59,7 @@ describe("withLock", () => {
     assert.deepEqual(readdirSync(dirname(lock)), []);
   });
 
-  it("keeps processes apart, of whom some are killed while they hold it", async function () {
+  it("excludes other processes, even if some are killed while holding it", async function () {
     const log = join(dirname(lock), "log");
     const children = Array.from({ length: 6 }, (_, index) => lockingProcess(lock, log, index < 2));
     await Promise.all(children.map((child) => once(child, "exit")));
@@ -73,13 +73,14 @@ describe("withLock", () => {
     }
   });
 
-  it("takes over from an owner of this machine that is dead", async () => {
+  it("takes over from a dead owner on this host", async () => {
     writeOwner({ host: hostname(), pids: [await deadPid()] });
     assert.equal(await withLock(lock, () => Promise.resolve(1)), 1);
   });
 
-  it("takes over from a dead owner whose parent does not care", async function () {
-    if (process.platform !== "linux") skipBecause(this, "only Linux tells such a process apart");
+  it("takes over from a zombie owner", async function () {
+    if (process.platform !== "linux")
+      skipBecause(this, "zombie processes can only be detected on Linux");
     const parent = spawn("/bin/sh", ["-c", "sleep 0 & echo $!; exec sleep 20"]);
     const [line] = (await once(parent.stdout, "data")) as [Buffer];
     writeOwner({ host: hostname(), pids: [Number(line.toString())] });
@@ -87,7 +88,7 @@ describe("withLock", () => {
     parent.kill();
   });
 
-  it("waits while a process that the dead owner named is alive", async () => {
+  it("waits while a child process of the dead owner is alive", async () => {
     writeOwner({ host: hostname(), pids: [await deadPid(), process.pid] });
     const waiting = withLock(lock, () => Promise.resolve("in"), { pollMs: 5 });
     assert.equal(await Promise.race([waiting, sleep(100, "waits")]), "waits");
@@ -95,7 +96,7 @@ describe("withLock", () => {
     assert.equal(await waiting, "in");
   });
 
-  it("takes over from another machine that has not been heard of for a minute", async () => {
+  it("takes over from another host after a minute without a heartbeat", async () => {
     writeOwner({ host: "elsewhere", pids: [process.pid] });
     const waiting = withLock(lock, () => Promise.resolve("in"), { pollMs: 5 });
     assert.equal(await Promise.race([waiting, sleep(100, "waits")]), "waits");
@@ -103,14 +104,14 @@ describe("withLock", () => {
     assert.equal(await waiting, "in");
   });
 
-  it("takes over a lock whose owner cannot be read, after a while", async () => {
+  it("takes over a stale lock with an unreadable owner file", async () => {
     mkdirSync(lock, { recursive: true });
     writeText(join(lock, "owner.json"), "");
     age(61);
     assert.equal(await withLock(lock, () => Promise.resolve(1)), 1);
   });
 
-  it("lets the work name a process that keeps the lock", async () => {
+  it("lets the work register a child process as a holder", async () => {
     await withLock(lock, (held) => {
       held.keepFor(4242);
       const owner = JSON.parse(readFileSync(join(lock, "owner.json"), "utf8")) as {

@@ -5,55 +5,55 @@ import { join } from "node:path";
 import { findRealTools } from "../../../../scripts/demo/real-tools";
 import { currentHost } from "../../../../scripts/environment";
 import { parseScenario } from "../../../../scripts/demo/scenario";
-import { tellRehearsal } from "../../../../scripts/demo/run-rehearsal";
-import { tellStorage } from "../../../../scripts/demo/run-storage";
-import { tellWithRealTools } from "../../../../scripts/demo/run-with-real-tools";
+import { runRehearsal } from "../../../../scripts/demo/run-rehearsal";
+import { runStorage } from "../../../../scripts/demo/run-storage";
+import { runWithRealTools } from "../../../../scripts/demo/run-with-real-tools";
 import { projectRoot } from "../../../../scripts/project-root";
 import { removeFolder } from "../../../support/remove-folder";
 
 describe("the demo with real tools", () => {
-  const folder = join(projectRoot(), "scratch", `demo-${randomBytes(4).toString("hex")}`);
+  const directory = join(projectRoot(), "scratch", `demo-${randomBytes(4).toString("hex")}`);
 
   after(() => {
-    removeFolder(folder);
+    removeFolder(directory);
   });
 
-  const told = async (tell: typeof tellStorage, ...commandLine: string[]): Promise<string> => {
+  const outputOf = async (run: typeof runStorage, ...commandLine: string[]): Promise<string> => {
     const scenario = parseScenario(commandLine);
     const tools = await findRealTools(scenario, currentHost());
     assert.ok(tools.kind === "found");
-    const said: string[] = [];
-    const say = (text: string) => said.push(text);
-    const exitCode = await tell(scenario, { tools, say, folder, onOutput: say });
-    const text = said.join("\n");
+    const lines: string[] = [];
+    const print = (text: string) => lines.push(text);
+    const exitCode = await run(scenario, { tools, print, directory, onOutput: print });
+    const text = lines.join("\n");
     assert.equal(exitCode, 0, text);
     return text;
   };
 
-  it("adopts, previews, upgrades and previews again, and the sandbox confirms it", async () => {
-    const text = await told(tellWithRealTools, "--nodes", "1+1", "--proof", "restore");
+  it("adopts, previews and upgrades a cluster, and the simulator confirms the result", async () => {
+    const text = await outputOf(runWithRealTools, "--nodes", "1+1", "--proof", "restore");
     assert.match(text, /~ talosVersion\s*: "1\.12\.0" => "1\.13\.0"/);
     assert.match(text, /\$ pulumi preview --expect-no-changes/);
-    assert.match(text, /The sandbox confirms every version, and no invariant was violated\./);
+    assert.match(text, /The simulator confirms every version, and no invariant was violated\./);
     assert.match(text, /revision \d+, \d+ keys, restored in \d+\.\d s/);
-    assert.match(text, /Backup: .*\.snapshot \(\d+ bytes, proven by restore\)/);
+    assert.match(text, /Backup: .*\.snapshot \(\d+ bytes, verification level: restore\)/);
   });
 
-  it("waits for the storage, is stopped by a health check with one node upgraded, and goes on", async () => {
-    const text = await told(tellStorage, "--story", "storage", "--nodes", "1+1");
+  it("waits for storage, stops at a failing health check after one node, and resumes", async () => {
+    const text = await outputOf(runStorage, "--scenario", "storage", "--nodes", "1+1");
     assert.match(
       text,
       /HEALTH_ERR[^]*The flag noout is clear, and Talos 1\.13\.0 is on 1 of 2 nodes/,
     );
     assert.match(text, /The flag noout is clear, and Talos 1\.13\.0 is on 2 of 2 nodes\./);
-    assert.match(text, /The sandbox confirms every version, and no invariant was violated\./);
+    assert.match(text, /The simulator confirms every version, and no invariant was violated\./);
   });
 
-  it("rehearses an upgrade, does it, and draws both beside each other", async () => {
-    const text = await told(tellRehearsal, "--story", "rehearse", "--nodes", "1+1");
+  it("rehearses an upgrade, runs it, and compares the two in the report", async () => {
+    const text = await outputOf(runRehearsal, "--scenario", "rehearse", "--nodes", "1+1");
     assert.match(text, /Simulated upgrade \(\d+ runs\)\n {2}Duration: +~\d+ min/);
-    assert.match(text, /The sandbox confirms every version, and no invariant was violated\./);
+    assert.match(text, /The simulator confirms every version, and no invariant was violated\./);
     assert.match(text, /Rehearsed: \d+ .*; nodes in the same order/);
-    assert.match(await readFile(join(folder, "report.html"), "utf8"), /As it was rehearsed/);
+    assert.match(await readFile(join(directory, "report.html"), "utf8"), /<h2>Rehearsal<\/h2>/);
   });
 });

@@ -27,34 +27,38 @@ import { smallSimulated } from "../../../simulator/cluster/fixtures/small-world"
 import { notingClock } from "./fake-web";
 import { builtImage, type QuestionShape, releaseQuestion } from "./release-question";
 
-interface Place {
+interface Fixture {
   readonly sim: SimulatedCluster;
-  /** Everything that was asked for, in order. */
-  readonly asked: readonly string[];
-  readonly ask: (shape: QuestionShape) => Promise<readonly Finding[]>;
+  /** All queries, in order. */
+  readonly queries: readonly string[];
+  readonly check: (options: QuestionShape) => Promise<readonly Finding[]>;
 }
 
-/** A world in memory, and what is asked of it. */
-function place(): Place {
+/** A simulated cluster whose factory and registry record their queries. */
+function createFixture(): Fixture {
   const { sim, play } = smallSimulated();
   const lifeline = createLifeline(sim);
-  const asked: string[] = [];
+  const queries: string[] = [];
   const ports: ImagePorts = {
     factory: imageFactoryPort(sim, lifeline),
     registry: imageRegistryPort(sim, lifeline),
   };
-  const noting = <T extends object>(port: T): T =>
+  const recording = <T extends object>(port: T): T =>
     Object.fromEntries(
       Object.entries(port).map(([name, call]: [string, (...rest: unknown[]) => unknown]) => [
         name,
         (...rest: unknown[]) => {
-          asked.push([name, ...rest].join(" "));
+          queries.push([name, ...rest].join(" "));
           return call(...rest);
         },
       ]),
     ) as T;
-  const noted = { factory: noting(ports.factory), registry: noting(ports.registry) };
-  return { sim, asked, ask: (shape) => play(checkReleases(releaseQuestion(shape), noted)) };
+  const recorded = { factory: recording(ports.factory), registry: recording(ports.registry) };
+  return {
+    sim,
+    queries,
+    check: (options) => play(checkReleases(releaseQuestion(options), recorded)),
+  };
 }
 
 function customization(...extensions: string[]): SchematicCustomization {
@@ -64,7 +68,7 @@ function customization(...extensions: string[]): SchematicCustomization {
   return schematic;
 }
 
-function briefly(findings: readonly Finding[]): string[] {
+function summarize(findings: readonly Finding[]): string[] {
   return findings.map(({ severity, code, message }) => `${severity} ${code}: ${message}`);
 }
 
@@ -73,77 +77,77 @@ const vanilla = (version: string) => ({
   image: builtImage(vanillaSchematicId, version),
 });
 
-describe("askReleases", () => {
-  it("finds nothing where everything is there, and asks each question once", async () => {
-    const { asked, ask } = place();
+describe("checkReleases", () => {
+  it("reports nothing if all images exist, and sends each query once", async () => {
+    const { queries, check } = createFixture();
     const shape = { talos: [vanilla("1.13.14"), vanilla("1.14.8")], kubernetes: ["1.35.1"] };
-    assert.deepEqual(await ask(shape), []);
-    assert.deepEqual([...asked].sort(), [...new Set(asked)].sort());
-    assert.equal(asked.filter((question) => question.startsWith("exists")).length, 4);
-    assert.equal(asked.filter((question) => question.startsWith("versions")).length, 1);
+    assert.deepEqual(await check(shape), []);
+    assert.deepEqual([...queries].sort(), [...new Set(queries)].sort());
+    assert.equal(queries.filter((query) => query.startsWith("exists")).length, 4);
+    assert.equal(queries.filter((query) => query.startsWith("versions")).length, 1);
   });
 
-  it("blocks what does not exist: a Talos version, an image, a Kubernetes version", async () => {
-    const { sim, ask } = place();
+  it("blocks a missing Talos version, image or Kubernetes version", async () => {
+    const { sim, check } = createFixture();
     const missing = builtImage(vanillaSchematicId, "1.13.14");
     armFault(sim, { kind: "image-missing", reference: missing });
-    const findings = await ask({
+    const findings = await check({
       talos: [vanilla("1.13.14"), vanilla("1.13.99")],
       kubernetes: ["1.35.99"],
     });
-    assert.deepEqual(briefly(findings), [
+    assert.deepEqual(summarize(findings), [
       `blocker image-missing: Image ${missing} for demo-control-plane-1, demo-control-plane-2, demo-control-plane-3, demo-worker-1, demo-worker-2 does not exist.`,
-      "blocker kubernetes-version-missing: Kubernetes 1.35.99 does not exist: there is no registry.k8s.io/kube-apiserver:v1.35.99, ghcr.io/siderolabs/kubelet:v1.35.99.",
-      "blocker talos-version-missing: The factory factory.talos.dev has no Talos 1.13.99.",
+      "blocker kubernetes-version-missing: Kubernetes 1.35.99 does not exist. Images not found: registry.k8s.io/kube-apiserver:v1.35.99, ghcr.io/siderolabs/kubelet:v1.35.99.",
+      "blocker talos-version-missing: Image Factory factory.talos.dev does not have Talos 1.13.99.",
     ]);
     assert.equal(
       findings.at(-1)?.remedy,
-      'Write talosVersion: "1.13.14", the newest good 1.13 that it has: pulumi config set talosVersion 1.13.14.',
+      'Set talosVersion: "1.13.14", the latest good 1.13 release at the factory: pulumi config set talosVersion 1.13.14.',
     );
   });
 
-  it("notes a newer patch of the version with which the plan ends", async () => {
-    const { ask } = place();
-    const findings = await ask({ talos: [vanilla("1.12.1"), vanilla("1.13.0")] });
-    assert.deepEqual(briefly(findings), [
-      "note talos-patch-newer: Talos 1.13 has a newer patch than 1.13.0: 1.13.14.",
+  it("notes a newer patch release of the target version", async () => {
+    const { check } = createFixture();
+    const findings = await check({ talos: [vanilla("1.12.1"), vanilla("1.13.0")] });
+    assert.deepEqual(summarize(findings), [
+      "note talos-patch-newer: Talos 1.13 has a newer patch release than 1.13.0: 1.13.14.",
     ]);
   });
 
-  it("blocks a schematic that only its id names and that the factory does not know", async () => {
-    const { ask } = place();
+  it("blocks a schematic ID that the factory does not have", async () => {
+    const { check } = createFixture();
     const id = "ab".repeat(32);
-    const [finding, ...more] = await ask({
+    const [finding, ...more] = await check({
       talos: [{ to: "1.13.14", image: builtImage(id, "1.13.14") }],
     });
     assert.deepEqual(more, []);
     assert.equal(finding?.code, "schematic-unknown");
-    assert.match(finding.remedy, /Set schematic with its content/);
+    assert.match(finding.remedy, /Set schematic to its content/);
   });
 
-  it("notes a customization that is to be posted, and what it changes", async () => {
-    const { ask, asked } = place();
+  it("notes a schematic that will be uploaded, and the extensions it changes", async () => {
+    const { check, queries } = createFixture();
     const schematic = customization("siderolabs/zfs", "siderolabs/gvisor");
-    const findings = await ask({
+    const findings = await check({
       talos: [{ to: "1.13.14", image: builtImage(schematic.id, "1.13.14") }],
       request: { schematic, schematicId: schematic.id },
       eachNode: { extensions: [{ name: "gvisor", version: "1" }] },
     });
-    assert.deepEqual(briefly(findings), [
+    assert.deepEqual(summarize(findings), [
       "note schematic-change: demo-control-plane-1, demo-control-plane-2, demo-control-plane-3, demo-worker-1, demo-worker-2: " +
         `from schematic 37656798… to ${schematic.id.slice(0, 8)}…, with siderolabs/zfs.`,
-      `note schematic-new: The factory factory.talos.dev does not know schematic ${schematic.id} yet.`,
+      `note schematic-new: Image Factory factory.talos.dev does not have schematic ${schematic.id} yet.`,
     ]);
-    assert.ok(!asked.some((question) => question.startsWith("exists")));
+    assert.ok(!queries.some((query) => query.startsWith("exists")));
   });
 
-  it("blocks an extension that the factory has not for a hop's version", async () => {
-    const { sim, ask } = place();
+  it("blocks an extension that the factory lacks for a hop's version", async () => {
+    const { sim, check } = createFixture();
     const { id } = createSchematic(
       sim,
       "customization: {systemExtensions: {officialExtensions: [siderolabs/xdma-driver]}}",
     );
-    const findings = await ask({
+    const findings = await check({
       talos: [
         { to: "1.12.11", image: builtImage(id, "1.12.11") },
         { to: "1.13.14", image: builtImage(id, "1.13.14") },
@@ -152,12 +156,17 @@ describe("askReleases", () => {
     });
     assert.deepEqual(
       findings.map(({ code, message }) => [code, message.split(",")[0]]),
-      [["extension-missing", "The factory has no siderolabs/xdma-driver for Talos 1.13.14"]],
+      [
+        [
+          "extension-missing",
+          "Image Factory does not have siderolabs/xdma-driver for Talos 1.13.14",
+        ],
+      ],
     );
   });
 
-  it("blocks the loss of an extension behind an id, unless it is given up, with both lists", async () => {
-    const { sim, ask } = place();
+  it("blocks a schematic ID that drops an extension, unless generic-image is allowed", async () => {
+    const { sim, check } = createFixture();
     const { id } = createSchematic(
       sim,
       "customization: {systemExtensions: {officialExtensions: [siderolabs/zfs]}}",
@@ -167,13 +176,16 @@ describe("askReleases", () => {
       request: { schematicId: id },
       eachNode: { extensions: [{ name: "gvisor", version: "1" }] },
     };
-    const [lost] = await ask(shape);
+    const [lost] = await check(shape);
     assert.equal(lost?.severity, "blocker");
     assert.match(
       lost.message,
       /would lose gvisor. Running: gvisor. Schematic .* has siderolabs\/zfs\.$/,
     );
-    const allowed = await ask({ ...shape, request: { schematicId: id, allow: ["generic-image"] } });
+    const allowed = await check({
+      ...shape,
+      request: { schematicId: id, allow: ["generic-image"] },
+    });
     assert.deepEqual(
       allowed.map(({ code }) => code),
       ["schematic-change"],
@@ -181,10 +193,10 @@ describe("askReleases", () => {
     assert.match(allowed[0]?.message ?? "", /with siderolabs\/zfs, without gvisor\.$/);
   });
 
-  it("notes once a host what cannot be asked from here, since the nodes settle it", async () => {
-    const { sim, ask } = place();
+  it("reports one note per unreachable host", async () => {
+    const { sim, check } = createFixture();
     armFault(sim, { kind: "factory-unreachable" });
-    const findings = await ask({
+    const findings = await check({
       talos: [vanilla("1.13.14"), vanilla("1.14.8")],
       kubernetes: ["1.35.1"],
     });
@@ -199,29 +211,29 @@ describe("askReleases", () => {
     assert.match(findings[0]?.remedy ?? "", /the nodes pull it before the first change/);
   });
 
-  it("asks the factory behind a proxy, but the proxy for the image", async () => {
-    const { asked, ask } = place();
+  it("queries the origin factory for an image behind a proxy", async () => {
+    const { queries, check } = createFixture();
     const image = `harbor.local/factory-proxy/metal-installer/${vanillaSchematicId}:v1.13.99`;
-    const findings = await ask({ talos: [{ to: "1.13.99", image }] });
+    const findings = await check({ talos: [{ to: "1.13.99", image }] });
     assert.deepEqual(
       findings.map(({ code }) => code),
       ["talos-version-missing"],
     );
-    assert.ok(asked.includes("versions factory.talos.dev"));
+    assert.ok(queries.includes("versions factory.talos.dev"));
   });
 
-  it("says that a pinned digest does not carry over", async () => {
-    const { ask } = place();
+  it("notes that a pinned digest is dropped", async () => {
+    const { check } = createFixture();
     const image = `${builtImage(vanillaSchematicId, "1.12.0")}@sha256:${"ab".repeat(32)}`;
     const install = { image, extraKernelArgs: [], grubUseUkiCmdline: false };
-    const findings = await ask({ talos: [vanilla("1.13.14")], eachNode: { install } });
+    const findings = await check({ talos: [vanilla("1.13.14")], eachNode: { install } });
     assert.deepEqual(
       findings.map(({ severity, code }) => [severity, code]),
       [["note", "digest-dropped"]],
     );
   });
 
-  it("gives the same over HTTP", () =>
+  it("gives the same results over HTTP", () =>
     serveSimulated(async ({ host, sim }) => {
       const mirrors = Object.fromEntries(
         ["factory.talos.dev", "ghcr.io", "registry.k8s.io"].map((name) => [name, host]),
@@ -240,8 +252,8 @@ describe("askReleases", () => {
       assert.ok(unknown.every(({ severity }) => severity === "note") && unknown.length > 0);
     }));
 
-  it("lets errors that are no answer pass", async () => {
-    const broken = () => Promise.reject(new TypeError("a mistake of ours"));
+  it("rethrows unexpected errors", async () => {
+    const broken = () => Promise.reject(new TypeError("unexpected"));
     const ports: ImagePorts = {
       factory: {
         schematic: broken,
@@ -259,18 +271,18 @@ describe("askReleases", () => {
   });
 });
 
-const question = releaseQuestion({ kubernetes: ["1.35.1", "1.36.0"] });
+const query = releaseQuestion({ kubernetes: ["1.35.1", "1.36.0"] });
 
-function ask(exists: (image: string) => Promise<boolean>, { snapshot } = question) {
+function check(exists: (image: string) => Promise<boolean>, { snapshot } = query) {
   return askKubernetes(
-    { ...question, snapshot },
+    { ...query, snapshot },
     questionsTo({ factory: {} as ImageFactory, registry: { exists } }),
   );
 }
 
-describe("askKubernetes", () => {
-  it("tells the version that is missing by the images that are", async () => {
-    const { findings, unknown } = await ask((image) =>
+describe("checkKubernetesImages", () => {
+  it("reports a missing version with its missing images", async () => {
+    const { findings, unknown } = await check((image) =>
       Promise.resolve(!image.includes("kubelet:v1.36")),
     );
     assert.deepEqual(
@@ -278,24 +290,24 @@ describe("askKubernetes", () => {
       [
         [
           "kubernetes-version-missing",
-          "Kubernetes 1.36.0 does not exist: there is no ghcr.io/siderolabs/kubelet:v1.36.0.",
+          "Kubernetes 1.36.0 does not exist. Images not found: ghcr.io/siderolabs/kubelet:v1.36.0.",
         ],
       ],
     );
     assert.deepEqual(unknown, []);
   });
 
-  it("asks the registry that all machine configurations name", async () => {
+  it("queries the registry set in the machine configurations", async () => {
     const configuration = {
       ...{ documentKinds: [], settings: [], installsExtensions: false, shape: "" },
       images: { kubelet: "harbor.lan/kubernetes/kubelet:v1.34.1" },
     };
-    const nodes = question.snapshot.nodes.map((node) => ({ ...node, configuration }));
-    const snapshot = { ...question.snapshot, nodes };
+    const nodes = query.snapshot.nodes.map((node) => ({ ...node, configuration }));
+    const snapshot = { ...query.snapshot, nodes };
     const isThere = (image: string) => Promise.resolve(!image.startsWith("harbor.lan/"));
-    const { findings } = await ask(isThere, { ...question, snapshot });
+    const { findings } = await check(isThere, { ...query, snapshot });
     assert.deepEqual(
-      findings.map(({ code, message }) => [code, /there is no (.*)\./.exec(message)?.[1]]),
+      findings.map(({ code, message }) => [code, /not found: (.*)\./.exec(message)?.[1]]),
       ["1.35.1", "1.36.0"].map((version) => [
         "kubernetes-image-missing",
         `harbor.lan/kubernetes/kubelet:v${version}`,
@@ -303,12 +315,12 @@ describe("askKubernetes", () => {
     );
   });
 
-  it("leaves open what cannot be asked", async () => {
-    const { findings, unknown } = await ask(() =>
-      Promise.reject(new PortError({ kind: "unreachable", message: "no way." })),
+  it("reports failed queries as unknown", async () => {
+    const { findings, unknown } = await check(() =>
+      Promise.reject(new PortError({ kind: "unreachable", message: "timed out." })),
     );
     assert.deepEqual(findings, []);
     assert.equal(unknown.length, 4);
-    assert.deepEqual(new Set(unknown.map(({ reason }) => reason)), new Set(["no way"]));
+    assert.deepEqual(new Set(unknown.map(({ reason }) => reason)), new Set(["timed out"]));
   });
 });

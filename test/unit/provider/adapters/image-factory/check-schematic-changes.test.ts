@@ -25,18 +25,18 @@ const yaml =
   "customization:\n    systemExtensions:\n        officialExtensions:\n            - siderolabs/gvisor\n";
 
 async function changes(shape: QuestionShape, known: string | undefined = yaml) {
-  const question = releaseQuestion({
+  const query = releaseQuestion({
     talos: [{ to: "1.13.0", image: builtImage(id, "1.13.0") }],
     ...shape,
   });
   const factory = { schematic: () => Promise.resolve(known) } as unknown as ImageFactory;
-  const questions = questionsTo({ factory, registry: {} as ImageRegistry });
-  const images = plannedImages(question);
-  return (await checkSchematicChanges(images, question.request, questions)).findings;
+  const queries = questionsTo({ factory, registry: {} as ImageRegistry });
+  const images = plannedImages(query);
+  return (await checkSchematicChanges(images, query.request, queries)).findings;
 }
 
-describe("askSchematicChanges", () => {
-  it("says when the extensions stay the same", async () => {
+describe("checkSchematicChanges", () => {
+  it("notes that the extensions stay the same", async () => {
     const extensions = [{ name: "gvisor", version: "1" }];
     const [finding] = await changes({ eachNode: { extensions, schematic: undefined } });
     assert.match(
@@ -46,43 +46,39 @@ describe("askSchematicChanges", () => {
     assert.equal(finding?.node, undefined);
   });
 
-  it("says nothing of nodes that keep their schematic, or where the new one is not known", async () => {
+  it("reports nothing if the schematic is unchanged or the new one is unknown", async () => {
     assert.deepEqual(await changes({ eachNode: { schematic: { id, factory: undefined } } }), []);
     const unknown = releaseQuestion({ talos: [{ to: "1.13.0", image: builtImage(id, "1.13.0") }] });
     const factory = { schematic: () => Promise.resolve(undefined) } as unknown as ImageFactory;
-    const questions = questionsTo({ factory, registry: {} as ImageRegistry });
-    const asked = await checkSchematicChanges(plannedImages(unknown), unknown.request, questions);
-    assert.deepEqual(asked.findings, []);
+    const queries = questionsTo({ factory, registry: {} as ImageRegistry });
+    const result = await checkSchematicChanges(plannedImages(unknown), unknown.request, queries);
+    assert.deepEqual(result.findings, []);
   });
 
-  it("takes no web page for a schematic without extensions", async () => {
+  it("does not parse a web page as a schematic without extensions", async () => {
     const page = "<!doctype html>\n<html>\n<head>\n<title>Harbor</title>\n</head>\n</html>\n";
     const extensions = [{ name: "gvisor", version: "1" }];
     assert.deepEqual(await changes({ eachNode: { extensions, schematic: undefined } }, page), []);
   });
 
-  describe("of boards", () => {
+  describe("overlays", () => {
     const running = { id: "cd".repeat(32), factory: "factory.local" };
     const overlay = (name: string) => `overlay: {image: siderolabs/sbc, name: ${name}}\n`;
     const lostBy = async (next: string, before = overlay("rpi_generic")) => {
-      const schematic = (host: string, asked: string) =>
-        Promise.resolve(asked === running.id && host === running.factory ? before : next);
-      const question = releaseQuestion({
+      const schematic = (host: string, requestedId: string) =>
+        Promise.resolve(requestedId === running.id && host === running.factory ? before : next);
+      const query = releaseQuestion({
         talos: [{ to: "1.13.0", image: builtImage(id, "1.13.0") }],
         eachNode: { schematic: running },
         request: { allow: ["generic-image"] },
       });
       const factory = { schematic } as unknown as ImageFactory;
-      const questions = questionsTo({ factory, registry: {} as ImageRegistry });
-      const asked = await checkSchematicChanges(
-        plannedImages(question),
-        question.request,
-        questions,
-      );
-      return asked.findings.filter(({ code }) => code === "overlay-lost");
+      const queries = questionsTo({ factory, registry: {} as ImageRegistry });
+      const result = await checkSchematicChanges(plannedImages(query), query.request, queries);
+      return result.findings.filter(({ code }) => code === "overlay-lost");
     };
 
-    it("refuses a schematic without their overlay or with another one, also with generic-image", async () => {
+    it("blocks a schematic with a missing or different overlay, even with generic-image", async () => {
       const [without] = await lostBy("customization: {}");
       assert.equal(without?.severity, "blocker");
       assert.match(
@@ -96,12 +92,12 @@ describe("askSchematicChanges", () => {
       );
     });
 
-    it("lets pass what keeps it, and machines that have none", async () => {
+    it("accepts an unchanged overlay, and nodes without one", async () => {
       assert.deepEqual(await lostBy(overlay("rpi_generic")), []);
       assert.deepEqual(await lostBy("customization: {}", "customization: {}"), []);
     });
 
-    it("reads a schematic that is given by its content", async () => {
+    it("checks a schematic given by its content", async () => {
       const canonicalYaml = "customization: {}\n";
       const found = await changes(
         {
@@ -114,22 +110,18 @@ describe("askSchematicChanges", () => {
     });
   });
 
-  it("tells nodes apart that run different extensions", async () => {
-    const question = releaseQuestion({
+  it("groups nodes by their running extensions", async () => {
+    const query = releaseQuestion({
       talos: [{ to: "1.13.0", image: builtImage(id, "1.13.0") }],
     });
-    const [image] = plannedImages(question);
+    const [image] = plannedImages(query);
     assert.ok(image !== undefined);
     const nodes = image.nodes.map((node, index) =>
       index === 0 ? { ...node, extensions: [{ name: "zfs", version: "1" }] } : node,
     );
     const factory = { schematic: () => Promise.resolve(yaml) } as unknown as ImageFactory;
-    const questions = questionsTo({ factory, registry: {} as ImageRegistry });
-    const { findings } = await checkSchematicChanges(
-      [{ ...image, nodes }],
-      question.request,
-      questions,
-    );
+    const queries = questionsTo({ factory, registry: {} as ImageRegistry });
+    const { findings } = await checkSchematicChanges([{ ...image, nodes }], query.request, queries);
     const alone = findings.filter(({ node }) => node === nodes[0]?.name);
     assert.deepEqual(alone.map(({ code }) => code).sort(), ["extensions-lost", "schematic-change"]);
     assert.equal(findings.length, 3);
@@ -137,7 +129,7 @@ describe("askSchematicChanges", () => {
 });
 
 describe("schematicOverlay", () => {
-  it("is the board's by name; undefined where there is none", () => {
+  it("returns the overlay name, or undefined", () => {
     const yaml = "overlay: {image: siderolabs/sbc-raspberrypi, name: rpi_generic}";
     assert.equal(schematicOverlay(yaml), "rpi_generic");
     for (const text of ["customization: {}", "", "[", "overlay: 1", 'overlay: {name: ""}'])
@@ -146,7 +138,7 @@ describe("schematicOverlay", () => {
 });
 
 describe("schematicExtensions", () => {
-  it("are the official ones, in order; none where there are none", () => {
+  it("returns the official extensions in order, or an empty list", () => {
     const yaml = "customization: {systemExtensions: {officialExtensions: [b, a]}}";
     assert.deepEqual(schematicExtensions(yaml), ["b", "a"]);
     for (const text of ["customization: {}", "", "[", "customization: {systemExtensions: 1}"])
@@ -158,26 +150,26 @@ const factory = imageFactory({ clock: notingClock() });
 const snapshot = buildSnapshot();
 
 describe("publishSchematic", () => {
-  it("posts the request's own schematic to the factory of the plan's images, and nothing twice", () =>
+  it("uploads the request's schematic once to the factory of the planned images", () =>
     serveSimulated(async ({ host, sim }) => {
       const schematic = parseSchematic(
         "customization: {systemExtensions: {officialExtensions: [siderolabs/iscsi-tools, siderolabs/util-linux-tools, siderolabs/zfs]}}",
       );
       assert.ok(typeof schematic !== "string");
       const request = buildRequest({ schematic, schematicId: schematic.id, factory: host });
-      const question = { plan: makePlan(snapshot, request).plan, request, snapshot };
-      await publishSchematic(question, factory);
-      await publishSchematic(question, factory);
+      const query = { plan: makePlan(snapshot, request).plan, request, snapshot };
+      await publishSchematic(query, factory);
+      await publishSchematic(query, factory);
       assert.equal(await factory.schematic(host, schematic.id), schematic.canonicalYaml);
       const posted = sim.log.filter(({ action }) => action === "schematic-created");
       assert.equal(posted.length, 1);
     }));
 
-  it("asks nothing where the request describes none", () =>
+  it("sends nothing if the request has no schematic", () =>
     serveSimulated(async ({ host, sim }) => {
       const request = buildRequest({ factory: host });
-      const question = { plan: makePlan(snapshot, request).plan, request, snapshot };
-      await publishSchematic(question, factory);
+      const query = { plan: makePlan(snapshot, request).plan, request, snapshot };
+      await publishSchematic(query, factory);
       assert.deepEqual(sim.log, []);
     }));
 });
@@ -189,7 +181,7 @@ assert.ok(typeof parsed !== "string");
 const schematic = parsed;
 
 describe("ensureSchematic", () => {
-  it("posts it where it is not known, once, so that its images can be had", () =>
+  it("uploads an unknown schematic once, which makes its images available", () =>
     serveSimulated(async ({ host, sim }) => {
       await ensureSchematic(factory, host, schematic);
       await ensureSchematic(factory, host, schematic);
@@ -199,7 +191,7 @@ describe("ensureSchematic", () => {
       assert.deepEqual(image.system.extensions, [{ name: "zfs", version: "2.3.3" }]);
     }));
 
-  it("says why it cannot", () =>
+  it("reports an unreachable factory", () =>
     serveSimulated(async ({ host, sim }) => {
       armFault(sim, { kind: "factory-unreachable" });
       await assert.rejects(ensureSchematic(factory, host, schematic), {
@@ -208,7 +200,7 @@ describe("ensureSchematic", () => {
       });
     }));
 
-  it("stops where the factory gives another id", () =>
+  it("fails if the factory returns a different ID", () =>
     withWeb(
       ({ method }) =>
         method === "POST"

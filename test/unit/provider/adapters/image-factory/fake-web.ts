@@ -8,8 +8,8 @@ import { createServer as createSecureServer } from "node:https";
 import type { AddressInfo } from "node:net";
 import { createCertificateAuthority } from "../../../../../simulator/pki/certificate-authority";
 
-/** What a server of a test answers to `METHOD /path?query`. */
-export type Answers = (asked: {
+/** Returns the fake server's response to a request. */
+export type Answers = (request: {
   readonly method: string;
   readonly path: string;
   readonly headers: IncomingMessage["headers"];
@@ -25,14 +25,14 @@ export interface FakeWeb {
   readonly asked: readonly string[];
 }
 
-/** A server that answers as told, for as long as the work goes on. */
-export async function withWeb<T>(answers: Answers, work: (web: FakeWeb) => Promise<T>): Promise<T> {
+/** Runs `work` with a fake HTTP server. */
+export async function withWeb<T>(respond: Answers, work: (web: FakeWeb) => Promise<T>): Promise<T> {
   const asked: string[] = [];
-  const server = createServer(listener(answers, asked));
+  const server = createServer(listener(respond, asked));
   return serve(server, (host) => work({ host, asked }));
 }
 
-/** The same with a certificate that is not trusted. */
+/** Runs `work` with a fake HTTPS server whose certificate is untrusted. */
 export async function withDistrustedWeb<T>(work: (web: FakeWeb) => Promise<T>): Promise<T> {
   const validity = { notBefore: new Date("2026-01-01"), notAfter: new Date("2046-01-01") };
   const authority = await createCertificateAuthority("stranger", validity);
@@ -46,18 +46,18 @@ export async function withDistrustedWeb<T>(work: (web: FakeWeb) => Promise<T>): 
   return serve(server, (host) => work({ host, asked }));
 }
 
-function listener(answers: Answers, asked: string[]): RequestListener {
+function listener(respond: Answers, asked: string[]): RequestListener {
   return (request: IncomingMessage, response: ServerResponse) => {
     const method = request.method ?? "";
     const path = request.url ?? "";
     asked.push(`${method} ${path}`);
-    const answer = answers({ method, path, headers: request.headers });
-    if (answer === "silence") return;
-    if (answer === "break") {
+    const reply = respond({ method, path, headers: request.headers });
+    if (reply === "silence") return;
+    if (reply === "break") {
       request.socket.destroy();
       return;
     }
-    response.writeHead(answer.status, answer.headers).end(answer.body);
+    response.writeHead(reply.status, reply.headers).end(reply.body);
   };
 }
 
@@ -76,7 +76,7 @@ async function serve<T>(
   }
 }
 
-/** A clock that only notes how long it was asked to sleep. */
+/** A clock that records sleeps instead of waiting. */
 export function notingClock(): { readonly slept: number[]; sleep: (ms: number) => Promise<void> } {
   const slept: number[] = [];
   return {

@@ -22,20 +22,20 @@ function get({ host }: FakeWeb, path = "/", options: Partial<WebOptions> = {}): 
   return ask({ method: "GET", url }, { clock: notingClock(), ...options });
 }
 
-describe("ask", () => {
-  it("gives any status as an answer, once", () =>
+describe("sendRequest", () => {
+  it("returns other statuses without retrying", () =>
     withWeb(
       ({ path }) => ({ status: Number(path.slice(1)), body: "words" }),
       async (web) => {
         for (const status of [200, 400, 401, 403, 404]) {
-          const answer = await get(web, `/${status}`);
-          assert.deepEqual([answer.status, answer.text], [status, "words"]);
+          const response = await get(web, `/${status}`);
+          assert.deepEqual([response.status, response.text], [status, "words"]);
         }
         assert.equal(web.asked.length, 5);
       },
     ));
 
-  it("asks again after 429 and 5xx, three times in all, and waits as told up to 5 s", async () => {
+  it("makes three attempts on 429 and 5xx, and honors Retry-After up to 5 s", async () => {
     for (const [statuses, wait, slept] of [
       [[503, 503, 503], "2", [2_000, 2_000]],
       [[429, 200], "Mon, 01 Jan 2029 00:00:00 GMT", [300]],
@@ -53,11 +53,11 @@ describe("ask", () => {
     }
   });
 
-  it("tells a host that cannot be reached at once, with the reason", async () => {
+  it("reports an unreachable host with the reason, without retrying", async () => {
     const clock = notingClock();
-    const asking = (answer: "break" | "silence", deadlineMs?: number) => () =>
+    const requesting = (response: "break" | "silence", deadlineMs?: number) => () =>
       withWeb(
-        () => answer,
+        () => response,
         (web) => get(web, "/", { clock, ...(deadlineMs === undefined ? {} : { deadlineMs }) }),
       );
     const distrusted = () =>
@@ -67,17 +67,17 @@ describe("ask", () => {
     const { port, stop } = await refusingPort();
     const refused = () => get({ host: `127.0.0.1:${port}`, asked: [] }, "/", { clock });
     for (const [message, fail] of [
-      [/it closes the connection$/, asking("break")],
-      [/it does not answer in time$/, asking("silence", 50)],
+      [/connection closed by the server$/, requesting("break")],
+      [/request timed out$/, requesting("silence", 50)],
       [/its certificate is not trusted \(\w+\); .* NODE_EXTRA_CA_CERTS/, distrusted],
-      [/it refuses connections$/, refused],
+      [/connection refused$/, refused],
     ] as const)
       await assert.rejects(fail, { kind: "unreachable", message });
     stop();
     assert.deepEqual(clock.slept, []);
   });
 
-  it("follows redirections, but with no credentials to another host", () =>
+  it("follows redirects without sending credentials to another host", () =>
     withWeb(
       ({ headers }) => ({ status: 200, body: headers.authorization ?? "none" }),
       (other) =>
@@ -97,20 +97,20 @@ describe("ask", () => {
               (await ask({ method: "GET", url: url("/in"), headers }, options)).text,
               "own",
             );
-            const answer = await ask({ method: "GET", url: url("/"), headers }, options);
-            assert.equal(answer.text, "none");
-            assert.equal(answer.url.host, other.host);
+            const response = await ask({ method: "GET", url: url("/"), headers }, options);
+            assert.equal(response.text, "none");
+            assert.equal(response.url.host, other.host);
           },
         ),
     ));
 
   const targets: Readonly<Record<string, readonly [location: string, reason: RegExp]>> = {
-    "/circle": ["/circle", /redirects too often/],
-    // The same server under an address that does not count as loopback.
-    "/plain": ["http://0.0.0.0:PORT/", /0\.0\.0\.0:\d+ would be asked over plain HTTP/],
-    "/nonsense": ["http://[", /invalid address/],
+    "/circle": ["/circle", /redirected too many times/],
+    // The same server, at an address that does not count as loopback.
+    "/plain": ["http://0.0.0.0:PORT/", /0\.0\.0\.0:\d+ cannot be contacted over plain HTTP/],
+    "/nonsense": ["http://[", /invalid URL/],
   };
-  it("accepts no redirection in circles, to plain HTTP elsewhere, to nonsense, or of a post", () =>
+  it("rejects redirect loops, redirects to plain HTTP or invalid URLs, and redirected POSTs", () =>
     withWeb(
       ({ path, headers }) => {
         const [, port = ""] = headers.host?.split(":") ?? [];
@@ -121,15 +121,15 @@ describe("ask", () => {
           await assert.rejects(get(web, path), { kind: "other", message });
         const url = new URL(`http://${web.host}/circle`);
         const post = ask({ method: "POST", url, body: "x" }, { clock: notingClock() });
-        await assert.rejects(post, /redirects what was posted/);
+        await assert.rejects(post, /redirected a POST/);
       },
     ));
 
-  it("reads no endless answer", () =>
+  it("limits the response size", () =>
     withWeb(
       () => ({ status: 200, body: "x".repeat(5 * 1024 * 1024) }),
       async (web) => {
-        await assert.rejects(get(web), { kind: "other", message: /answers more than 4 MiB/ });
+        await assert.rejects(get(web), { kind: "other", message: /returned more than 4 MiB/ });
       },
     ));
 });
@@ -138,24 +138,24 @@ describe("statusError", () => {
   const error = (status: number, text = "") =>
     statusError({ status, text, headers: new Headers(), url: new URL("https://a.local/x") });
 
-  it("tells what a status means", () => {
+  it("maps statuses to error kinds", () => {
     assert.deepEqual(
       [401, 403, 404, 429, 500].map((status) => error(status).kind),
       ["not-permitted", "not-permitted", "not-found", "other", "other"],
     );
     assert.equal(
       error(401).message,
-      "a.local answers 401: it requires credentials, which this package does not have",
+      "a.local returned HTTP 401: authentication is required, and this package has no credentials",
     );
   });
 
-  it("quotes one line, but no page and no list", () => {
+  it("quotes a one-line body, but not HTML or JSON", () => {
     assert.equal(
       error(400, "invalid schematic\n").message,
-      "a.local answers 400 (invalid schematic)",
+      "a.local returned HTTP 400 (invalid schematic)",
     );
     for (const text of ["<html>", '{"errors":[]}', "two\nlines"])
-      assert.equal(error(500, text).message, "a.local answers 500", text);
+      assert.equal(error(500, text).message, "a.local returned HTTP 500", text);
     rememberSecrets("jointoken=quiet-0123456789");
     const long = `${"x".repeat(190)} quiet-0123456789`;
     assert.doesNotMatch(error(400, long).message, /quiet/);
@@ -169,12 +169,12 @@ function failed(code: string): Error {
 
 describe("unreachable", () => {
   for (const [code, message] of [
-    ["ENOTFOUND", /its name does not resolve$/],
-    ["ECONNREFUSED", /it refuses connections$/],
-    ["UND_ERR_CONNECT_TIMEOUT", /it does not answer in time$/],
+    ["ENOTFOUND", /DNS lookup failed$/],
+    ["ECONNREFUSED", /connection refused$/],
+    ["UND_ERR_CONNECT_TIMEOUT", /request timed out$/],
     ["DEPTH_ZERO_SELF_SIGNED_CERT", /is not trusted \(DEPTH_ZERO_SELF_SIGNED_CERT\)/],
     ["ERR_TLS_CERT_ALTNAME_INVALID", /not trusted/],
-    ["ESOMETHING", /the connection fails \(ESOMETHING\)$/],
+    ["ESOMETHING", /connection failed \(ESOMETHING\)$/],
   ] as const) {
     it(`explains ${code}`, () => {
       const error = unreachable("a.local", failed(code));
@@ -183,15 +183,15 @@ describe("unreachable", () => {
     });
   }
 
-  it("looks into the failures of several addresses", () => {
+  it("unwraps an AggregateError", () => {
     const both = new AggregateError([Object.assign(new Error("x"), { code: "ECONNREFUSED" })]);
     const error = unreachable("a", new TypeError("fetch failed", { cause: both }));
-    assert.match(error.message, /refuses/);
-    assert.match(unreachable("a", "what").message, /the connection fails$/);
+    assert.match(error.message, /refused/);
+    assert.match(unreachable("a", "what").message, /connection failed$/);
   });
 });
 
-describe("the address of a host", () => {
+describe("addressOf", () => {
   const options = {
     insecure: ["plain.local:80"],
     mirrors: { "ghcr.io": "mirror.local", "quay.io": "https://127.0.0.1:8443" },
@@ -216,7 +216,7 @@ describe("the address of a host", () => {
 });
 
 describe("isAllowed", () => {
-  it("takes HTTPS, and plain HTTP on loopback and where it was agreed on", () => {
+  it("allows HTTPS, and plain HTTP only for loopback and insecure hosts", () => {
     const options = { insecure: ["plain.local"] };
     for (const url of ["https://a", "http://localhost:1", "http://plain.local"])
       assert.equal(isAllowed(new URL(url), options), true, url);
@@ -226,27 +226,27 @@ describe("isAllowed", () => {
 });
 
 describe("resolveAddress", () => {
-  it("takes relative addresses, and gives nothing for nonsense", () => {
+  it("resolves relative URLs and returns undefined for invalid ones", () => {
     const base = new URL("https://a/b/c");
     assert.equal(resolveAddress("../d", base)?.href, "https://a/d");
     assert.equal(resolveAddress("http://[", base), undefined);
   });
 });
 
-describe("questionsTo", () => {
-  it("asks each question once, also while it is under way", async () => {
-    const asked: string[] = [];
+describe("imageQueries", () => {
+  it("sends each query once, even while it is in flight", async () => {
+    const queried: string[] = [];
     const exists = (image: string): Promise<boolean> => {
-      asked.push(image);
+      queried.push(image);
       return Promise.resolve(true);
     };
-    const questions = questionsTo({ factory: {} as ImageFactory, registry: { exists } });
-    const answers = await Promise.all(["a", "b", "a"].map((image) => questions.exists(image)));
-    assert.deepEqual(answers[0], { kind: "answer", value: true });
-    assert.deepEqual(asked, ["a", "b"]);
+    const queries = questionsTo({ factory: {} as ImageFactory, registry: { exists } });
+    const results = await Promise.all(["a", "b", "a"].map((image) => queries.exists(image)));
+    assert.deepEqual(results[0], { kind: "answer", value: true });
+    assert.deepEqual(queried, ["a", "b"]);
   });
 
-  it("makes a value of a refusal, and of nothing else", async () => {
+  it("returns a PortError as an unknown outcome and rethrows other errors", async () => {
     const failing = (error: Error) =>
       questionsTo({
         factory: {} as ImageFactory,
@@ -261,7 +261,7 @@ describe("questionsTo", () => {
     await assert.rejects(failing(new TypeError("x")), TypeError);
   });
 
-  it("never asks more than eight at once", async () => {
+  it("runs at most eight queries at once", async () => {
     let [now, most] = [0, 0];
     const exists = async (): Promise<boolean> => {
       most = Math.max(most, ++now);
@@ -269,8 +269,8 @@ describe("questionsTo", () => {
       now--;
       return true;
     };
-    const questions = questionsTo({ factory: {} as ImageFactory, registry: { exists } });
-    await Promise.all(Array.from({ length: 50 }, (_, index) => questions.exists(String(index))));
+    const queries = questionsTo({ factory: {} as ImageFactory, registry: { exists } });
+    await Promise.all(Array.from({ length: 50 }, (_, index) => queries.exists(String(index))));
     assert.equal(most, 8);
   });
 });

@@ -16,7 +16,7 @@ import { type Answers, notingClock, withDistrustedWeb, withWeb } from "./fake-we
 const factory = imageFactory({ clock: notingClock() });
 
 describe("imageFactory", () => {
-  it("learns versions, extensions and schematics from the sandbox", () =>
+  it("reads versions, extensions and schematics from the simulator", () =>
     serveSimulated(async ({ host }) => {
       const versions = await factory.versions(host);
       assert.ok(versions.includes("1.13.0") && !versions.includes("1.13.99"));
@@ -26,7 +26,7 @@ describe("imageFactory", () => {
       assert.equal(await factory.schematic(host, "0".repeat(64)), undefined);
     }));
 
-  it("posts a schematic and gets the id that we computed", () =>
+  it("uploads a schematic and receives the locally computed ID", () =>
     serveSimulated(async ({ host }) => {
       const schematic = parseSchematic({
         customization: { extraKernelArgs: ["a: b", "yes", "-x=1"], bootloader: "grub" },
@@ -36,29 +36,29 @@ describe("imageFactory", () => {
       assert.equal(await factory.schematic(host, schematic.id), schematic.canonicalYaml);
     }));
 
-  it("tells what the factory refuses, and a factory that cannot be reached", () =>
+  it("reports rejected requests and an unreachable factory", () =>
     serveSimulated(async ({ host, sim }) => {
       await assert.rejects(factory.createSchematic(host, "customisation: {}"), {
         kind: "other",
-        message: /answers 400 \(invalid schematic: field customisation/,
+        message: /returned HTTP 400 \(invalid schematic: field customisation/,
       });
       await assert.rejects(factory.extensions(host, "1.99.0"), { kind: "not-found" });
       armFault(sim, { kind: "factory-unreachable" });
       await assert.rejects(factory.versions(host), { kind: "unreachable" });
     }));
 
-  it("knows what is no factory", async () => {
-    const questions: ((host: string, port: ImageFactory) => Promise<unknown>)[] = [
+  it("detects a server that is not a factory", async () => {
+    const calls: ((host: string, port: ImageFactory) => Promise<unknown>)[] = [
       (host, port) => port.versions(host),
       (host, port) => port.extensions(host, "1.13.0"),
       (host, port) => port.schematic(host, emptySchematic),
       (host, port) => port.createSchematic(host, ""),
     ];
-    for (const [index, ask] of questions.entries())
+    for (const [index, call] of calls.entries())
       await withWeb(
         () => ({ status: 404, body: "404 page not found\n" }),
         async ({ host }) => {
-          await assert.rejects(ask(host, factory), { kind: "unsupported" }, String(index));
+          await assert.rejects(call(host, factory), { kind: "unsupported" }, String(index));
         },
       );
     for (const body of ["<html>", "{}", '"x"'])
@@ -71,7 +71,7 @@ describe("imageFactory", () => {
       );
   });
 
-  it("passes over entries that it does not understand", () =>
+  it("skips entries that it cannot parse", () =>
     withWeb(
       () => ({ status: 200, body: '["v1.13.0","latest",7,null,{"name":"siderolabs/zfs"}]' }),
       async ({ host }) => {
@@ -80,7 +80,7 @@ describe("imageFactory", () => {
       },
     ));
 
-  it("takes Go's null for an empty list", () =>
+  it("treats Go's null as an empty list", () =>
     withWeb(
       () => ({ status: 200, body: "null\n" }),
       async ({ host }) => {
@@ -92,7 +92,7 @@ describe("imageFactory", () => {
 const clock = notingClock();
 
 describe("imageRegistry", () => {
-  it("finds what the sandbox serves: its factory's images, and with a token those of plain registries", () =>
+  it("finds factory images, and images of plain registries with a token", () =>
     serveSimulated(async ({ host, sim }) => {
       const registry = imageRegistry({
         clock,
@@ -112,15 +112,15 @@ describe("imageRegistry", () => {
       await assert.rejects(registry.exists(image), { kind: "unreachable" });
     }));
 
-  it("tells refusals, failures and distrust apart from a missing image", async () => {
+  it("distinguishes denied access, server errors and untrusted certificates from a missing image", async () => {
     const registry = imageRegistry({ clock });
-    const answers: [number, string][] = [
+    const responses: [number, string][] = [
       [401, "not-permitted"],
       [403, "not-permitted"],
       [500, "other"],
       [400, "other"],
     ];
-    for (const [status, kind] of answers)
+    for (const [status, kind] of responses)
       await withWeb(
         () => ({ status }),
         async ({ host }) => {
@@ -137,7 +137,7 @@ describe("imageRegistry", () => {
     await assert.rejects(registry.exists("https://a/b"), { kind: "other" });
   });
 
-  it("wants a token once, and says when that is refused, too", () =>
+  it("requests one token and reports if it is rejected", () =>
     withWeb(
       ({ path }) =>
         path.startsWith("/token")
@@ -150,7 +150,7 @@ describe("imageRegistry", () => {
       },
     ));
 
-  it("takes the token to where a factory redirects, and asks with GET where HEAD is not known", () =>
+  it("sends the token to the redirect target, and falls back from HEAD to GET", () =>
     withWeb(
       ({ path, method, headers }) => {
         if (path.startsWith("/token")) return { status: 200, body: '{"token":"t"}' };
@@ -169,7 +169,7 @@ describe("imageRegistry", () => {
 
 const digest = `sha256:${"ab".repeat(32)}`;
 
-describe("registryQuestion", () => {
+describe("manifestRequest", () => {
   const cases = rowsOf(`
     ghcr.io/a/b:v1           | https://ghcr.io/v2/a/b/manifests/v1
     ghcr.io/a/b              | https://ghcr.io/v2/a/b/manifests/latest
@@ -181,16 +181,16 @@ describe("registryQuestion", () => {
     quay.io/a:1              | http://127.0.0.1:5000/v2/a/manifests/1?ns=quay.io
   `);
   for (const [reference = "", address = ""] of cases) {
-    it(`asks ${address} for ${reference}`, () => {
+    it(`requests ${address} for ${reference}`, () => {
       const mirrors = { "quay.io": "127.0.0.1:5000" };
-      const question = registryQuestion(reference, { clock: notingClock(), mirrors });
-      assert.equal(question?.url.href, address);
-      assert.equal(question.method, "HEAD");
-      assert.match(question.headers?.accept ?? "", /oci\.image\.index.*docker\.distribution/);
+      const request = registryQuestion(reference, { clock: notingClock(), mirrors });
+      assert.equal(request?.url.href, address);
+      assert.equal(request.method, "HEAD");
+      assert.match(request.headers?.accept ?? "", /oci\.image\.index.*docker\.distribution/);
     });
   }
 
-  it("has no question for what is no reference", () => {
+  it("returns undefined for an invalid reference", () => {
     assert.equal(registryQuestion("https://a/b", { clock: notingClock() }), undefined);
     const strange = "127.0.0.0.0.0.1:5000/installer:v1.13.0";
     assert.equal(registryQuestion(strange, { clock: notingClock() }), undefined);
@@ -201,12 +201,12 @@ const options = { clock: notingClock() };
 
 function tokenFor(
   challenge: string,
-  answers: Answers,
+  responses: Answers,
 ): Promise<[string | undefined, readonly string[]]> {
-  return withWeb(answers, async ({ host, asked }) => {
+  return withWeb(responses, async ({ host, asked }) => {
     const [, port = ""] = host.split(":");
-    const told = challenge.replace("HOST", host).replace("PORT", port);
-    const headers = new Headers({ "www-authenticate": told });
+    const header = challenge.replace("HOST", host).replace("PORT", port);
+    const headers = new Headers({ "www-authenticate": header });
     const url = new URL(`http://${host}/v2/a/manifests/v1`);
     return [await bearerToken({ status: 401, headers, url, text: "" }, options), asked];
   });
@@ -215,7 +215,7 @@ function tokenFor(
 describe("bearerToken", () => {
   const challenge = 'Bearer realm="http://HOST/token",service="s",scope="repository:a/b:pull"';
 
-  it("is fetched from where the challenge says, for what it says", async () => {
+  it("is fetched from the challenge's realm, with its service and scope", async () => {
     const [token, asked] = await tokenFor(challenge, () => ({
       status: 200,
       body: '{"token":"t"}',
@@ -224,37 +224,37 @@ describe("bearerToken", () => {
     assert.deepEqual(asked, ["GET /token?service=s&scope=repository%3Aa%2Fb%3Apull"]);
   });
 
-  it("is also found as an access token, beside another challenge and without quotes", async () => {
+  it("accepts access_token, several challenges and unquoted values", async () => {
     const other = "Basic realm=x, Bearer realm=/token,service=s";
     const [token] = await tokenFor(other, () => ({ status: 200, body: '{"access_token":"t"}' }));
     assert.equal(token, "t");
   });
 
-  it("is none where no challenge asks for one", async () => {
-    const answers: Answers = () => ({ status: 200 });
-    assert.deepEqual(await tokenFor('Basic realm="x"', answers), [undefined, []]);
-    assert.deepEqual(await tokenFor("Bearer service=s", answers), [undefined, []]);
+  it("is undefined without a Bearer realm", async () => {
+    const responses: Answers = () => ({ status: 200 });
+    assert.deepEqual(await tokenFor('Basic realm="x"', responses), [undefined, []]);
+    assert.deepEqual(await tokenFor("Bearer service=s", responses), [undefined, []]);
   });
 
-  it("is refused to strangers, or is none", async () => {
-    for (const answer of [
+  it("fails if anonymous access is denied or no token is returned", async () => {
+    for (const response of [
       { status: 403 },
       { status: 200, body: "{}" },
       { status: 200, body: "no" },
     ])
       await assert.rejects(
-        tokenFor(challenge, () => answer),
+        tokenFor(challenge, () => response),
         { kind: "not-permitted" },
       );
   });
 
-  it("is none for a long challenge without a value, which is not searched from each of its places", async () => {
+  it("parses a long challenge without a value in linear time", async () => {
     const [token] = await tokenFor(`Bearer ${"a".repeat(300_000)}`, () => ({ status: 404 }));
     assert.equal(token, undefined);
   });
 
-  it("is not fetched over plain HTTP from elsewhere", async () => {
-    // The same server under an address that does not count as loopback.
+  it("is not fetched over plain HTTP from a non-loopback host", async () => {
+    // The same server, at an address that does not count as loopback.
     const elsewhere = 'Bearer realm="http://0.0.0.0:PORT/token"';
     await assert.rejects(
       tokenFor(elsewhere, () => ({ status: 200 })),

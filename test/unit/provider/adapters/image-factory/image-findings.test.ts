@@ -25,7 +25,7 @@ const image = {
   built: { schematic: id, factory: "f.local" },
 };
 
-describe("findings about images", () => {
+describe("image findings", () => {
   const findings = [
     imageMissing(image),
     versionMissing("f.local", "1.13.7", ["1.12.9", "1.13.1", "1.13.0"]),
@@ -38,7 +38,7 @@ describe("findings about images", () => {
     imagesUnknown("f.local cannot be reached", ["a", "b"]),
   ];
 
-  it("say in one sentence what was seen, and in one what to do", () => {
+  it("have a kebab-case code, and a message and remedy that end with a period", () => {
     for (const { code, message, remedy } of findings) {
       assert.match(code, /^[a-z]+(?:-[a-z]+)*$/);
       assert.match(message, /[^.]\.$/, code);
@@ -46,14 +46,14 @@ describe("findings about images", () => {
     }
   });
 
-  it("name the node where it is one", () => {
+  it("name the node if exactly one is affected", () => {
     assert.deepEqual(
       findings.filter(({ node }) => node === "demo-worker-1").map(({ code }) => code),
       ["image-missing", "extension-missing"],
     );
   });
 
-  it("offer the newest patch of the same minor", () => {
+  it("suggest the latest patch release of the same minor", () => {
     assert.match(findings[1]?.remedy ?? "", /talosVersion: "1\.13\.1"/);
     assert.match(findings[2]?.remedy ?? "", /https:\/\/f\.local\/versions/);
     assert.equal(shortId(id), "abababab…");
@@ -69,7 +69,7 @@ function findings(written: string | undefined, image: string) {
 }
 
 describe("droppedDigests", () => {
-  it("names the nodes whose pin is not carried over, in one note", () => {
+  it("lists the nodes that lose their pinned digest in one note", () => {
     const [finding, ...more] = findings(`a.local/i:v1.12.0@${digest}`, "a.local/i:v1.13.0");
     assert.deepEqual(more, []);
     assert.match(
@@ -78,7 +78,7 @@ describe("droppedDigests", () => {
     );
   });
 
-  it("is silent where nothing was pinned or the new image is pinned, too", () => {
+  it("reports nothing if no image was pinned or the new image is pinned too", () => {
     assert.deepEqual(findings("a.local/i:v1.12.0", "a.local/i:v1.13.0"), []);
     assert.deepEqual(findings(undefined, "a.local/i:v1.13.0"), []);
     assert.deepEqual(findings(`a.local/i@${digest}`, `a.local/i:v1.13.0@${digest}`), []);
@@ -86,7 +86,7 @@ describe("droppedDigests", () => {
 });
 
 describe("listed", () => {
-  it("names a few, and counts the rest of many", () => {
+  it("truncates long lists", () => {
     assert.equal(listed(["a", "b", "a"]), "a, b");
     assert.equal(listed(["1", "2", "3", "4", "5"]), "1, 2, 3, 4, 5");
     assert.equal(listed(["1", "2", "3", "4", "5", "6"]), "1, 2, 3, 4 and 2 more");
@@ -94,7 +94,7 @@ describe("listed", () => {
 });
 
 describe("onlyName", () => {
-  it("is the name of one", () => {
+  it("returns the name only if there is exactly one", () => {
     assert.equal(onlyName(["a"]), "a");
     assert.equal(onlyName(["a", "b"]), undefined);
     assert.equal(onlyName([]), undefined);

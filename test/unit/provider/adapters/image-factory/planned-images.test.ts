@@ -8,16 +8,16 @@ import { builtImage, releaseQuestion } from "./release-question";
 const id = "ab".repeat(32);
 
 describe("plannedImages", () => {
-  it("are each image once, with its version and nodes", () => {
+  it("lists each image once, with its version and nodes", () => {
     const image = builtImage(id, "1.13.0");
-    const question = releaseQuestion({
+    const query = releaseQuestion({
       talos: [
         { to: "1.13.0", image },
         { to: "1.14.0", image: builtImage(id, "1.14.0") },
       ],
       kubernetes: ["1.35.1"],
     });
-    const [first, second, ...more] = plannedImages(question);
+    const [first, second, ...more] = plannedImages(query);
     assert.deepEqual(more, []);
     assert.equal(first?.image, image);
     assert.equal(first.nodes.length, 5);
@@ -39,7 +39,7 @@ describe("plannedImages", () => {
     ],
   ];
   for (const [what, image, factory] of cases) {
-    it(`are built by ${what}`, () => {
+    it(`uses as the factory ${what}`, () => {
       const eachNode = { schematic: { id, factory: "origin.local" } };
       const [planned] = plannedImages(
         releaseQuestion({ talos: [{ to: "1.13.0", image }], eachNode }),
@@ -48,20 +48,20 @@ describe("plannedImages", () => {
     });
   }
 
-  it("of a plain registry are built by none", () => {
+  it("has no factory for a plain registry", () => {
     const talos = [{ to: "1.13.0", image: "ghcr.io/siderolabs/installer:v1.13.0" }];
     assert.equal(plannedImages(releaseQuestion({ talos }))[0]?.built, undefined);
   });
 });
 
 describe("schematicFactories", () => {
-  it("are those that must know the requested customization", () => {
+  it("lists the factories that need the requested schematic", () => {
     const talos = [{ to: "1.13.0", image: builtImage(id, "1.13.0") }];
     const schematic = { id, canonicalYaml: "", extensions: [] };
-    const question = (request: object) => releaseQuestion({ talos, request });
-    assert.deepEqual(schematicFactories(question({ schematic })), ["factory.talos.dev"]);
-    assert.deepEqual(schematicFactories(question({ schematicId: id })), []);
+    const query = (request: object) => releaseQuestion({ talos, request });
+    assert.deepEqual(schematicFactories(query({ schematic })), ["factory.talos.dev"]);
+    assert.deepEqual(schematicFactories(query({ schematicId: id })), []);
     const other = { ...schematic, id: "cd".repeat(32) };
-    assert.deepEqual(schematicFactories(question({ schematic: other })), []);
+    assert.deepEqual(schematicFactories(query({ schematic: other })), []);
   });
 });

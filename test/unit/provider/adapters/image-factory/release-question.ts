@@ -6,7 +6,7 @@ import { buildRequest } from "../../../../support/request-builder";
 import { buildSnapshot } from "../../../../support/snapshot-builder";
 
 export interface QuestionShape {
-  /** Image of each hop of Talos, for every node. */
+  /** The version and image of each Talos hop, used for every node. */
   readonly talos?: readonly { readonly to: string; readonly image: string }[];
   readonly kubernetes?: readonly string[];
   readonly request?: Partial<Request>;

@@ -9,7 +9,7 @@ import {
 import { PortError } from "../../../../../provider/ports";
 
 /** As @kubernetes/client-node throws it (dist/gen/apis/exception.js). */
-const answered = (code: number, body: unknown, headers: Record<string, string> = {}) =>
+const httpError = (code: number, body: unknown, headers: Record<string, string> = {}) =>
   Object.assign(new Error(`HTTP-Code: ${String(code)} Headers: secret`), { code, body, headers });
 
 describe("readFailure", () => {
@@ -25,40 +25,40 @@ describe("readFailure", () => {
       retryAfterSeconds: 7,
     };
     const headers = { "retry-after": "7" };
-    assert.deepEqual(readFailure(answered(429, JSON.stringify(status), headers)), expected);
-    assert.deepEqual(readFailure(answered(429, status, headers)), expected);
+    assert.deepEqual(readFailure(httpError(429, JSON.stringify(status), headers)), expected);
+    assert.deepEqual(readFailure(httpError(429, status, headers)), expected);
   });
 
-  it("reads what is no Status, without headers", () => {
+  it("handles a body that is not a Status", () => {
     assert.equal(
-      readFailure(answered(502, "<html>bad gateway</html>")).message,
+      readFailure(httpError(502, "<html>bad gateway</html>")).message,
       "<html>bad gateway</html>",
     );
-    assert.equal(readFailure(answered(401, undefined)).message, "HTTP status 401");
+    assert.equal(readFailure(httpError(401, undefined)).message, "HTTP status 401");
   });
 
-  it("tells a time-out in words", () => {
+  it("reports a timeout", () => {
     const timeouts = [
       Object.assign(new Error("The operation was aborted"), { name: "AbortError" }),
       new DOMException("The operation was aborted due to timeout", "TimeoutError"),
     ];
     for (const timeout of timeouts) {
       const { code, message } = readFailure(timeout);
-      assert.deepEqual([code, message], [undefined, "no answer in time"]);
+      assert.deepEqual([code, message], [undefined, "request timed out"]);
     }
   });
 });
 
 describe("toPortError", () => {
   const table: readonly (readonly [unknown, PortError["kind"]])[] = [
-    [answered(401, undefined), "not-permitted"],
-    [answered(403, undefined), "not-permitted"],
-    [answered(404, undefined), "not-found"],
-    [answered(409, undefined), "conflict"],
-    [answered(429, undefined), "unreachable"],
-    [answered(503, undefined), "unreachable"],
-    [answered(500, undefined), "other"],
-    [answered(422, undefined), "other"],
+    [httpError(401, undefined), "not-permitted"],
+    [httpError(403, undefined), "not-permitted"],
+    [httpError(404, undefined), "not-found"],
+    [httpError(409, undefined), "conflict"],
+    [httpError(429, undefined), "unreachable"],
+    [httpError(503, undefined), "unreachable"],
+    [httpError(500, undefined), "other"],
+    [httpError(422, undefined), "other"],
     [new Error("connect ECONNREFUSED 127.0.0.1:1"), "unreachable"],
     [new Error("self-signed certificate in certificate chain"), "not-permitted"],
   ];
@@ -70,18 +70,18 @@ describe("toPortError", () => {
       assert.ok(!mapped.message.includes("secret"));
     });
   }
-  it("cuts no secret in two, of which the rest would not be known for one", () => {
+  it("redacts secrets before truncating", () => {
     rememberSecrets("token: quiet-0123456789");
     for (const [length, wrap] of [
       [290, (text: string) => text],
       [1_990, (message: string) => ({ message })],
     ] as const) {
       const body = wrap(`${"x".repeat(length)} quiet-0123456789`);
-      assert.doesNotMatch(toPortError(answered(401, body), "list nodes").message, /quiet/);
+      assert.doesNotMatch(toPortError(httpError(401, body), "list nodes").message, /quiet/);
     }
   });
 
-  it("passes a PortError on", () => {
+  it("returns a PortError unchanged", () => {
     const own = new PortError({ kind: "conflict", message: "m" });
     assert.equal(toPortError(own, "call"), own);
   });
@@ -90,9 +90,9 @@ describe("toPortError", () => {
 describe("isTransient", () => {
   it("is true for busy and restarting servers and broken connections only", () => {
     for (const code of [429, 500, 502, 503, 504])
-      assert.ok(isTransient(answered(code, "")), String(code));
+      assert.ok(isTransient(httpError(code, "")), String(code));
     for (const code of [400, 401, 403, 404, 409])
-      assert.ok(!isTransient(answered(code, "")), String(code));
+      assert.ok(!isTransient(httpError(code, "")), String(code));
     assert.ok(isTransient(new Error("read ECONNRESET")));
     assert.ok(isTransient(new Error("request failed, reason: socket hang up")));
     assert.ok(!isTransient(new Error("connect ECONNREFUSED")));
@@ -101,13 +101,13 @@ describe("isTransient", () => {
 });
 
 describe("unlessAbsent", () => {
-  it("gives what is there, and undefined for what is not", async () => {
+  it("returns the value, or undefined for not-found", async () => {
     assert.equal(await unlessAbsent(Promise.resolve(1)), 1);
     const absent = new PortError({ kind: "not-found", message: "gone" });
     assert.equal(await unlessAbsent(Promise.reject<number>(absent)), undefined);
   });
 
-  it("passes other failures on", async () => {
+  it("rethrows other errors", async () => {
     const failure = new PortError({ kind: "not-permitted", message: "no" });
     await assert.rejects(unlessAbsent(Promise.reject(failure)), failure);
     await assert.rejects(unlessAbsent(Promise.reject(new TypeError("bug"))), TypeError);

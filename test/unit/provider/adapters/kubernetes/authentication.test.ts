@@ -14,13 +14,13 @@ interface Kubeconfig {
 }
 
 describe("authentication", () => {
-  it("carries a token of the kubeconfig", async () => {
+  it("sends the kubeconfig's token", async () => {
     const plain = { tls: {}, token: "t-1" };
     const authenticate = authentication("", { server: "https://c", plain });
     assert.deepEqual((await authenticate("kept")).headers, { authorization: "Bearer t-1" });
   });
 
-  it("keeps one connection for reads, and has another for each change", async () => {
+  it("uses a keep-alive agent for reads and a separate agent for writes", async () => {
     const plain = { tls: {}, token: undefined };
     const authenticate = authentication("", { server: "https://c", plain });
     const [kept, single] = [await authenticate("kept"), await authenticate("single")];
@@ -29,17 +29,17 @@ describe("authentication", () => {
     assert.deepEqual(kept.headers, {});
   });
 
-  it("rejects, and quotes nothing, where a key cannot be read", async () => {
+  it("rejects an invalid key without quoting it", async () => {
     const plain = { tls: { key: "no key" }, token: undefined };
     const authenticate = authentication("", { server: "https://c", plain });
     await assert.rejects(authenticate("kept"), (error) => !String(error).includes("no key"));
   });
 
-  it("leaves credentials that must be fetched to the full client", async () => {
+  it("delegates other mechanisms to @kubernetes/client-node", async () => {
     const server = await startApiServer(() => ({ status: 200, body: {} }));
     try {
       const config = parse(server.kubeconfig) as Kubeconfig;
-      // Impersonation is a way that few use; the certificates are still those of the server.
+      // Impersonation is not handled inline. The certificates still match the server.
       for (const { user } of config.users) user["as"] = "somebody";
       const text = stringify(config);
       const authenticate = authentication(text, parseKubeconfig(text));
@@ -59,15 +59,15 @@ describe("authentication", () => {
     }
   });
 
-  it("carries the token of a file that the kubeconfig names", async () => {
-    const folder = await mkdtemp(join(tmpdir(), "token-file-"));
+  it("sends the token from tokenFile", async () => {
+    const directory = await mkdtemp(join(tmpdir(), "token-file-"));
     try {
-      const tokenFile = join(folder, "token");
+      const tokenFile = join(directory, "token");
       await writeFile(tokenFile, "t-1\n");
       const authenticate = authenticationOf({ tokenFile });
       assert.deepEqual(Object.values((await authenticate("kept")).headers), ["Bearer t-1"]);
     } finally {
-      await rm(folder, { recursive: true });
+      await rm(directory, { recursive: true });
     }
   });
 
@@ -77,10 +77,10 @@ describe("authentication", () => {
     });
   }
 
-  it("runs a credential plugin once for as long as its credential holds", async () => {
-    const folder = await mkdtemp(join(tmpdir(), "credential-plugin-"));
+  it("runs a credential plugin once while its credential is valid", async () => {
+    const directory = await mkdtemp(join(tmpdir(), "credential-plugin-"));
     try {
-      const log = join(folder, "log");
+      const log = join(directory, "log");
       const authenticate = authenticationByPlugin(`
         require("node:fs").appendFileSync(${JSON.stringify(log)}, "run\\n");
         const status = { token: "t-1", expirationTimestamp: "2999-01-01T00:00:00Z" };
@@ -92,36 +92,36 @@ describe("authentication", () => {
       }
       assert.equal(await readFile(log, "utf8"), "run\n");
     } finally {
-      await rm(folder, { recursive: true });
+      await rm(directory, { recursive: true });
     }
   });
 
   it("runs a credential plugin again after it has failed", async () => {
-    const folder = await mkdtemp(join(tmpdir(), "credential-plugin-"));
+    const directory = await mkdtemp(join(tmpdir(), "credential-plugin-"));
     try {
       const authenticate = authenticationByPlugin(`
-        require("node:fs").mkdirSync(${JSON.stringify(join(folder, "asked"))});
+        require("node:fs").mkdirSync(${JSON.stringify(join(directory, "asked"))});
         process.exit(1);
       `);
       await assert.rejects(authenticate("kept"), /./);
       await assert.rejects(authenticate("kept"), /EEXIST/);
     } finally {
-      await rm(folder, { recursive: true });
+      await rm(directory, { recursive: true });
     }
   });
 
   for (const [what, user] of [
     ["a plugin that prints a bare token", pluginOf('console.log("quiet-token")')],
     [
-      "a plugin that complains at length",
+      "a plugin with long error output",
       pluginOf(`console.error("token: 0123456789-quiet" + "x".repeat(490)); process.exit(1)`),
     ],
-    ["a shell line in place of a program", { exec: { command: "login -u ann:quiet-pw" } }],
-    ["a line too long for a program", { exec: { command: `login ${"quiet ".repeat(1_000)}` } }],
-    ["a token in place of its file", { tokenFile: "/eyJhbGciOiJSUzI1NiJ9.quiet.quiet" }],
-    ["what only the client cannot read", { as: "ann", "<<": 3, token: "quiet-token" }],
+    ["a shell command line as the plugin command", { exec: { command: "login -u ann:quiet-pw" } }],
+    ["a plugin command that is too long", { exec: { command: `login ${"quiet ".repeat(1_000)}` } }],
+    ["a token given as tokenFile", { tokenFile: "/eyJhbGciOiJSUzI1NiJ9.quiet.quiet" }],
+    ["YAML that only the client cannot parse", { as: "ann", "<<": 3, token: "quiet-token" }],
   ] as const)
-    it(`quotes nothing secret of ${what}`, async () => {
+    it(`leaks no secret from ${what}`, async () => {
       await assert.rejects(authenticationOf(user)("kept"), (error: Error) => {
         assert.equal(error.name, "PortError");
         assert.doesNotMatch(redact(error.message), /quiet/);
@@ -129,7 +129,7 @@ describe("authentication", () => {
       });
     });
 
-  it("has what it sends taken out wherever a server repeats it", async () => {
+  it("registers the credentials that it sends for redaction", async () => {
     const plain = { tls: {}, token: "quiet-plain" };
     await authentication("", { server: "https://c", plain })("kept");
     const status = { token: "quiet-fetched" };
@@ -139,7 +139,7 @@ describe("authentication", () => {
     assert.equal(redact("no quiet-plain, no quiet-fetched"), "no [redacted], no [redacted]");
   });
 
-  it("tells how to renew a token of OpenID", async () => {
+  it("explains how to refresh an OIDC token", async () => {
     const ended = { exp: 1 };
     const token = [{}, ended, {}].map((part) =>
       Buffer.from(JSON.stringify(part)).toString("base64url"),
@@ -150,23 +150,20 @@ describe("authentication", () => {
       ...{ "client-id": "talos", "idp-issuer-url": "nowhere" },
     };
     const authenticate = authenticationOf({ "auth-provider": { name: "oidc", config } });
-    await assert.rejects(authenticate("kept"), /its OpenID token .*: type kubectl get nodes/);
+    await assert.rejects(authenticate("kept"), /its OIDC token .*: run kubectl get nodes/);
   });
 
-  it("waits for no credential plugin without end", async () => {
+  it("times out a hanging credential plugin", async () => {
     const authenticate = authenticationByPlugin("setTimeout(() => undefined, 20_000)", 100);
-    await assert.rejects(
-      authenticate("kept"),
-      /credential plugin .* failed: no answer after 0\.1 s/,
-    );
+    await assert.rejects(authenticate("kept"), /credential plugin .* failed: .*0\.1 s/);
   });
 });
 
 function authenticationByPlugin(
   program: string,
-  hangingAfterMs?: number,
+  timeoutMs?: number,
 ): ReturnType<typeof authentication> {
-  return authenticationOf(pluginOf(program), hangingAfterMs);
+  return authenticationOf(pluginOf(program), timeoutMs);
 }
 
 function pluginOf(program: string): object {
@@ -174,15 +171,12 @@ function pluginOf(program: string): object {
   return { exec: { apiVersion, command: process.execPath, args: ["-e", program] } };
 }
 
-function authenticationOf(
-  user: object,
-  hangingAfterMs?: number,
-): ReturnType<typeof authentication> {
+function authenticationOf(user: object, timeoutMs?: number): ReturnType<typeof authentication> {
   const text = stringify({
     clusters: [{ name: "c", cluster: { server: "https://c" } }],
     users: [{ name: "u", user }],
     contexts: [{ name: "x", context: { cluster: "c", user: "u" } }],
     "current-context": "x",
   });
-  return authentication(text, parseKubeconfig(text), hangingAfterMs);
+  return authentication(text, parseKubeconfig(text), timeoutMs);
 }

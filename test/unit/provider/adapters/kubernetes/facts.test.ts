@@ -54,14 +54,14 @@ describe("nodeFacts", () => {
   const factsOf = (status: string) =>
     nodeFacts(read(`{ metadata: { name: w }, status: ${status} }`));
 
-  it("takes absent facts as not ready, schedulable, worker", () => {
+  it("defaults to a schedulable worker that is not ready", () => {
     const { role, ready, unschedulable } = factsOf("{ nodeInfo: { kubeletVersion: v1.35.0 } }");
     assert.deepEqual([role, ready, unschedulable], ["worker", false, false]);
     const unknown = factsOf("{ conditions: [{ type: Ready, status: Unknown }] }");
     assert.equal(unknown.ready, false);
   });
 
-  // What the kubelet tells, its version, and the system. KWOK makes Nodes without a version.
+  // Columns: nodeInfo, kubelet version, OS image. KWOK creates Nodes without a version.
   const versions = rowsOf(`
     kubeletVersion: v1.31.2+k3s1         | 1.31.2     |
     kubeletVersion: v1.30.4-gke.1348000  | 1.30.4     |
@@ -69,17 +69,17 @@ describe("nodeFacts", () => {
     kubeletVersion: fake, osImage: ""    | 0.0.0      | the kubelet "fake"
                                          | 0.0.0      | no kubelet
   `);
-  for (const [told = "", version, system] of versions) {
-    it(`reads { ${told} }`, () => {
-      const { kubeletVersion, osImage } = factsOf(`{ nodeInfo: { ${told} } }`);
+  for (const [nodeInfo = "", version, system] of versions) {
+    it(`reads { ${nodeInfo} }`, () => {
+      const { kubeletVersion, osImage } = factsOf(`{ nodeInfo: { ${nodeInfo} } }`);
       assert.deepEqual([kubeletVersion, osImage], [version, system]);
     });
   }
 
-  it("refuses a machine of Talos whose kubelet tells no version", () => {
+  it("rejects a Talos node without a kubelet version", () => {
     assert.throws(
       () => factsOf('{ nodeInfo: { kubeletVersion: "", osImage: Talos (v1.13.0) } }'),
-      /node w: "" is no kubelet version/,
+      /node w: "" is not a valid kubelet version/,
     );
   });
 });
@@ -116,7 +116,7 @@ describe("podFacts", () => {
       assert.equal(podFacts(read(`status: { ${status} }`)).stalled, expected);
     });
 
-  it("reads a pod of a ReplicaSet with local data on its way out", () => {
+  it("reads a terminating ReplicaSet pod with local data", () => {
     const pod = read(`
       metadata:
         namespace: default
@@ -160,13 +160,13 @@ describe("podFacts", () => {
     operator: Exists, key: node-role.kubernetes.io/control-plane     | false
   `);
   for (const [toleration = "", expected] of tolerations) {
-    it(`{ ${toleration} } ${expected === "true" ? "lets" : "does not let"} a pod on a cordoned node`, () => {
+    it(`{ ${toleration} } ${expected === "true" ? "tolerates" : "does not tolerate"} a cordon`, () => {
       const pod = read(`{ spec: { containers: [], tolerations: [{ ${toleration} }] } }`);
       assert.equal(String(podFacts(pod).toleratesCordon), expected);
     });
   }
 
-  it("knows a mirror pod by its annotation, and a bare pod", () => {
+  it("recognizes a mirror pod by its annotation, and a bare pod", () => {
     const facts = podFacts(
       read("metadata: { annotations: { kubernetes.io/config.mirror: hash } }"),
     );
@@ -187,7 +187,7 @@ describe("budgetFacts", () => {
     ...change,
   });
 
-  it("does not expect finished pods, which the controller counts for a whole-number minAvailable", () => {
+  it("does not expect finished pods, which the controller counts for an integer minAvailable", () => {
     const pods = [pod("web-1"), pod("failed", { phase: "Failed" })];
     const expected = (minAvailable: string) =>
       budgetFacts(
@@ -199,12 +199,12 @@ describe("budgetFacts", () => {
     assert.deepEqual([expected("1"), expected("50%")], [1, 2]);
   });
 
-  it("names the pods of its namespace that it guards", () => {
+  it("lists the covered pods in its namespace", () => {
     const pods = [
       pod("web-1"),
       pod("web-2", { namespace: "other" }),
       pod("api", { labels: { app: "api" } }),
-      // A budget does not keep these (Kubernetes pkg/registry/core/pod/storage/eviction.go).
+      // Eviction ignores the PDB for these (Kubernetes pkg/registry/core/pod/storage/eviction.go).
       pod("pending", { phase: "Pending" }),
       pod("done", { phase: "Succeeded" }),
       pod("failed", { phase: "Failed" }),
@@ -225,7 +225,7 @@ describe("budgetFacts", () => {
     });
   });
 
-  // The policy, the healthy and the wanted pods (Kubernetes pkg/registry/core/pod/storage/eviction.go).
+  // Columns: policy, healthy pods, desired pods, result (Kubernetes pkg/registry/core/pod/storage/eviction.go).
   const policies = rowsOf(`
                     | 2 | 2 | true
     IfHealthyBudget | 1 | 2 | false
@@ -233,7 +233,7 @@ describe("budgetFacts", () => {
                     | 0 | 0 | false
   `);
   for (const [policy = "", healthy = "", desired = "", expected] of policies) {
-    it(`lets a pod that is not ready go with ${policy || "no policy"}, ${healthy} of ${desired}: ${expected}`, () => {
+    it(`allows evicting an unready pod with ${policy || "no policy"}, ${healthy} of ${desired}: ${expected}`, () => {
       const spec = policy === "" ? "{}" : `{ unhealthyPodEvictionPolicy: ${policy} }`;
       const status = `{ currentHealthy: ${healthy}, desiredHealthy: ${desired} }`;
       const { letsUnreadyGo } = budgetFacts(read(`{ spec: ${spec}, status: ${status} }`), []);
@@ -241,20 +241,20 @@ describe("budgetFacts", () => {
     });
   }
 
-  it("names the operator that made it", () => {
+  it("reports its controller", () => {
     const owner = "{ kind: CephCluster, name: rook, controller: true }";
     const { controller } = budgetFacts(read(`metadata: { ownerReferences: [${owner}] }`), []);
     assert.deepEqual(controller, { kind: "CephCluster", name: "rook" });
   });
 
-  it("allows nothing until its status is known", () => {
+  it("allows no disruptions without a status", () => {
     const facts = budgetFacts(read(`{ ${metadata}, spec: { selector: {} } }`), [pod("any")]);
     assert.deepEqual([facts.disruptionsAllowed, facts.pods], [0, ["any"]]);
   });
 });
 
 describe("placedPodFacts", () => {
-  it("tells what decides where a pod can run", () => {
+  it("reads the scheduling constraints", () => {
     const facts = placedPodFacts(
       read(`
         metadata: { name: db-0, namespace: data }
@@ -273,14 +273,14 @@ describe("placedPodFacts", () => {
     assert.equal(facts.node, "w-1");
     assert.deepEqual(facts.requests, { cpuMillis: 1000, memoryBytes: 0 });
     assert.equal(facts.gracePeriodSeconds, 120);
-    // Kubernetes' page "Ephemeral Volumes": the claim is named for pod and volume.
+    // Kubernetes documentation, "Ephemeral Volumes": the claim is named after the pod and the volume.
     assert.deepEqual(facts.claims, ["data-db-0", "db-0-scratch"]);
     assert.deepEqual(facts.nodeSelector, { disk: "ssd" });
     assert.deepEqual(facts.tolerations, ["dedicated", "*"]);
     assert.equal(facts.hasLocalData, true);
   });
 
-  it("knows the default grace", () => {
+  it("defaults the grace period to 30 s", () => {
     const facts = placedPodFacts(read("spec: { containers: [] }"));
     assert.equal(facts.gracePeriodSeconds, 30);
     assert.deepEqual([facts.claims, facts.nodeSelector, facts.tolerations], [[], {}, []]);
@@ -288,7 +288,7 @@ describe("placedPodFacts", () => {
 });
 
 describe("nodeCapacityFacts", () => {
-  it("tells what a node gives and which pods it keeps away", () => {
+  it("reads allocatable resources and blocking taints", () => {
     const node = read(`
       metadata: { name: w-1, labels: { zone: a }, annotations: { a/b: c } }
       spec:
@@ -308,7 +308,7 @@ describe("nodeCapacityFacts", () => {
 });
 
 describe("persistentVolumeFacts", () => {
-  // Its terms, each a key, an operator and its values, and the nodes that they name.
+  // Columns: title, node selector terms (key, operator, values), matching nodes.
   const rows = rowsOf(`
     the nodes of a local volume       | kubernetes.io/hostname In w-2,w-1     | w-1 w-2
     the nodes of TopoLVM              | topology.topolvm.io/node In w-1       | w-1
@@ -356,7 +356,7 @@ describe("capacityOf", () => {
 });
 
 describe("sumOf and largestOf", () => {
-  it("join each part for itself", () => {
+  it("combine CPU and memory separately", () => {
     const left = { cpuMillis: 100, memoryBytes: 5 };
     const right = { cpuMillis: 20, memoryBytes: 7 };
     assert.deepEqual(sumOf([left, right]), { cpuMillis: 120, memoryBytes: 12 });
@@ -374,13 +374,13 @@ describe("podRequests", () => {
       const restartPolicy = sidecar === undefined ? "Never" : "Always";
       return cpu === "none" ? { name: "c" } : { name: "c", resources, restartPolicy };
     });
-  // CPU and memory of containers and init containers, those of the whole pod, and the sum.
+  // Columns: title, containers, init containers, pod-level CPU, expected CPU and memory.
   const rows = rowsOf(`
     adds the containers                        | 100m/1Ki 50m/1Ki none | none                | | 150 2048
-    takes the greediest init container if more | 100m                  | 300m 400m           | | 400 0
-    takes the containers if more               | 900m                  | 300m 400m           | | 900 0
-    keeps a sidecar beside an init container   | 100m                  | sidecar:200m 400m   | | 600 0
-    keeps a sidecar beside the containers      | 500m                  | sidecar:200m 400m   | | 700 0
+    takes the largest init container if higher | 100m                  | 300m 400m           | | 400 0
+    takes the containers if higher              | 900m                  | 300m 400m           | | 900 0
+    adds a sidecar to a later init container   | 100m                  | sidecar:200m 400m   | | 600 0
+    adds a sidecar to the main containers      | 500m                  | sidecar:200m 400m   | | 700 0
     lets the pod's own request replace the sum | 100m/1Ki              | none                | 2 | 2000 1024
   `);
   for (const [title = "", containers, initContainers, cpu = "", expected] of rows) {
@@ -397,7 +397,7 @@ describe("podRequests", () => {
     });
   }
 
-  it("finds nothing in nothing", () => {
+  it("returns zero without a spec", () => {
     assert.deepEqual(podRequests(undefined), nothing);
   });
 });

@@ -24,7 +24,7 @@ export interface ApiRequest {
   readonly user: string;
 }
 
-/** Status and JSON body; `hangUp` breaks the connection, `silence` never answers. */
+/** A status and JSON body. `hangUp` closes the connection; `silence` never responds. */
 export type ApiAnswer =
   | { readonly status: number; readonly body: unknown; readonly headers?: Record<string, string> }
   | "hangUp"
@@ -39,9 +39,9 @@ export interface FakeApiServer {
   stop(): void;
 }
 
-/** A Kubernetes API server of this test's own on loopback, with client certificates. */
+/** A fake Kubernetes API server on loopback that requires client certificates. */
 export async function startApiServer(
-  answer: (request: ApiRequest) => ApiAnswer,
+  respond: (request: ApiRequest) => ApiAnswer,
 ): Promise<FakeApiServer> {
   const authority = await createCertificateAuthority("kubernetes", validity);
   const names = { dnsNames: ["localhost", "api.localhost"], addresses: ["127.0.0.1"] };
@@ -62,14 +62,14 @@ export async function startApiServer(
       void read(message).then((request) => {
         requests.push(request);
         accepted.push(message.headers.accept ?? "");
-        const given = answer(request);
-        if (given === "silence") return;
-        if (given === "hangUp") {
+        const reply = respond(request);
+        if (reply === "silence") return;
+        if (reply === "hangUp") {
           message.socket.destroy();
           return;
         }
-        response.writeHead(given.status, { "Content-Type": "application/json", ...given.headers });
-        response.end(typeof given.body === "string" ? given.body : JSON.stringify(given.body));
+        response.writeHead(reply.status, { "Content-Type": "application/json", ...reply.headers });
+        response.end(typeof reply.body === "string" ? reply.body : JSON.stringify(reply.body));
       });
     },
   );
@@ -129,7 +129,7 @@ function kubeconfigFor(server: string, authority: CertificateAuthority, client: 
   });
 }
 
-/** A failure as Kubernetes tells it. */
+/** A Kubernetes Status object for a failure. */
 export function statusBody(code: number, message: string, causes: readonly object[] = []): object {
   const details = causes.length === 0 ? {} : { details: { causes } };
   return { kind: "Status", apiVersion: "v1", status: "Failure", code, message, ...details };

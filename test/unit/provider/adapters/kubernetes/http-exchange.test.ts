@@ -29,20 +29,20 @@ async function exchangeWith(
 }
 
 describe("exchange", () => {
-  it("sends headers and body, and gives the answer's body", async () => {
-    const echo: RequestListener = (asked, response) => {
-      const { method, url, headers } = asked;
-      const told = { method, url, by: headers.authorization, type: headers["content-type"] };
-      asked.on("data", (chunk: Buffer) => {
-        response.end(JSON.stringify({ ...told, body: chunk.toString() }));
+  it("sends headers and body, and returns the response body", async () => {
+    const echo: RequestListener = (incoming, response) => {
+      const { method, url, headers } = incoming;
+      const echoed = { method, url, by: headers.authorization, type: headers["content-type"] };
+      incoming.on("data", (chunk: Buffer) => {
+        response.end(JSON.stringify({ ...echoed, body: chunk.toString() }));
       });
     };
-    const answer = await exchangeWith(echo, {
+    const body = await exchangeWith(echo, {
       method: "POST",
       headers: { "content-type": "application/json" },
       body: "{}",
     });
-    assert.deepEqual(JSON.parse(answer), {
+    assert.deepEqual(JSON.parse(body), {
       method: "POST",
       url: "/path",
       by: "Bearer hunter2",
@@ -51,17 +51,17 @@ describe("exchange", () => {
     });
   });
 
-  it("unpacks what comes packed", async () => {
+  it("decompresses a gzip response", async () => {
     const text = "ü".repeat(100_000);
-    const packed: RequestListener = (_asked, response) => {
+    const packed: RequestListener = (_incoming, response) => {
       response.setHeader("content-encoding", "gzip");
       response.end(gzipSync(text));
     };
     assert.equal(await exchangeWith(packed), text);
   });
 
-  it("rejects with a refusal that tells nothing of the request", async () => {
-    const refuse: RequestListener = (_asked, response) => {
+  it("rejects an error status without leaking request data", async () => {
+    const refuse: RequestListener = (_incoming, response) => {
       response.writeHead(503, { "retry-after": "1" });
       response.end("busy");
     };
@@ -73,8 +73,8 @@ describe("exchange", () => {
     });
   });
 
-  it("rejects at the deadline, also in the middle of an answer", async () => {
-    const begin: RequestListener = (_asked, response) => {
+  it("times out before or during the response", async () => {
+    const begin: RequestListener = (_incoming, response) => {
       response.write("half");
     };
     for (const listener of [begin, () => undefined]) {
@@ -82,13 +82,13 @@ describe("exchange", () => {
     }
   });
 
-  it("rejects with the reason of a connection that breaks", async () => {
-    const breakOff: RequestListener = (asked) => asked.socket.destroy();
+  it("reports why a connection failed", async () => {
+    const breakOff: RequestListener = (incoming) => incoming.socket.destroy();
     await assert.rejects(exchangeWith(breakOff), /socket hang up|ECONNRESET/);
-    const half: RequestListener = (asked, response) => {
+    const half: RequestListener = (incoming, response) => {
       response.writeHead(200, { "content-length": "10" });
       response.write("half");
-      setImmediate(() => asked.socket.destroy());
+      setImmediate(() => incoming.socket.destroy());
     };
     await assert.rejects(exchangeWith(half), /ECONNRESET/);
     const { port, stop } = await refusingPort();

@@ -27,8 +27,8 @@ function kubeconfig(parts: { cluster?: object; user?: object; current?: unknown 
   });
 }
 
-describe("readKubeconfig", () => {
-  it("reads certificates of the current context, as Talos hands them out", () => {
+describe("parseKubeconfig", () => {
+  it("reads the certificates of the current context, as Talos issues them", () => {
     const text = kubeconfig({
       cluster: { "certificate-authority-data": base64("CA") },
       user: { "client-certificate-data": base64("CRT"), "client-key-data": base64("KEY") },
@@ -39,7 +39,7 @@ describe("readKubeconfig", () => {
     });
   });
 
-  it("reads a token and what to check of the server", () => {
+  it("reads a token and TLS verification options", () => {
     const text = kubeconfig({
       cluster: { "insecure-skip-tls-verify": true, "tls-server-name": "api.local" },
       user: { token: "t" },
@@ -62,12 +62,12 @@ describe("readKubeconfig", () => {
     { cluster: { server: "http://localhost:8001" } },
   ];
   for (const other of others) {
-    it(`leaves ${JSON.stringify(other)} to the full client`, () => {
+    it(`does not treat ${JSON.stringify(other)} as inline credentials`, () => {
       assert.equal(parseKubeconfig(kubeconfig(other)).plain, undefined);
     });
   }
 
-  it("says what is wrong with a kubeconfig and quotes none of it", () => {
+  it("reports an invalid kubeconfig without quoting it", () => {
     const table: readonly (readonly [string, RegExp])[] = [
       [
         "secret: [unclosed",
@@ -85,10 +85,10 @@ describe("readKubeconfig", () => {
   });
 });
 
-const folder = resolve("/clusters/demo");
+const directory = resolve("/clusters/demo");
 
-describe("withFilesBeside", () => {
-  it("names the files beside a kubeconfig from the root", () => {
+describe("resolveRelativePaths", () => {
+  it("resolves relative paths against the kubeconfig's directory", () => {
     const absolute = resolve("/etc/client.key");
     const text = `clusters:
   - name: c
@@ -100,34 +100,37 @@ users:
     user: { exec: { command: ./bin/login, args: [ca.crt] } }
 current-context: x
 `;
-    assert.deepEqual(parse(withFilesBeside(text, folder)), {
+    assert.deepEqual(parse(withFilesBeside(text, directory)), {
       clusters: [
         {
           name: "c",
-          cluster: { server: "https://c:6443", "certificate-authority": resolve(folder, "ca.crt") },
+          cluster: {
+            server: "https://c:6443",
+            "certificate-authority": resolve(directory, "ca.crt"),
+          },
         },
       ],
       users: [
         {
           name: "u",
           user: {
-            "client-certificate": resolve(folder, "../pki/client.crt"),
+            "client-certificate": resolve(directory, "../pki/client.crt"),
             "client-key": absolute,
           },
         },
         {
           name: "plugin",
-          user: { exec: { command: resolve(folder, "bin/login"), args: ["ca.crt"] } },
+          user: { exec: { command: resolve(directory, "bin/login"), args: ["ca.crt"] } },
         },
       ],
       "current-context": "x",
     });
   });
 
-  it("leaves a text alone that names no such file", () => {
+  it("returns input without relative paths unchanged", () => {
     const plugin = "users: [{ name: u, user: { exec: { command: kubelogin } } }] # in PATH\n";
     for (const text of ["", "a: [", "[]", "clusters: 1\nusers: [1, { user: 2 }]\n", plugin]) {
-      assert.equal(withFilesBeside(text, folder), text);
+      assert.equal(withFilesBeside(text, directory), text);
     }
   });
 });
@@ -135,7 +138,7 @@ current-context: x
 const pod = { host: "10.96.0.1", port: "443", token: "a.b.c", certificateAuthority: "PEM\n" };
 
 describe("inClusterKubeconfig", () => {
-  it("leads to the API server of the pod, whatever stands in token and certificate", () => {
+  it("round-trips any token and CA certificate", () => {
     fc.assert(
       fc.property(fc.string({ minLength: 1 }), fc.string({ minLength: 1 }), (token, ca) => {
         const text = inClusterKubeconfig({ ...pod, token, certificateAuthority: ca });
@@ -148,7 +151,7 @@ describe("inClusterKubeconfig", () => {
     );
   });
 
-  it("writes an address of version 6 in brackets", () => {
+  it("puts an IPv6 address in brackets", () => {
     const text = inClusterKubeconfig({ ...pod, host: "fd00::1", port: "6443" });
     assert.equal(parseKubeconfig(text).server, "https://[fd00::1]:6443");
   });

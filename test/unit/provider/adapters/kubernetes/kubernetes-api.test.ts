@@ -32,9 +32,9 @@ const node = (name: string) => ({
 describe("kubernetesApi", () => {
   let server: FakeApiServer;
   let api: ReturnType<typeof kubernetesApi>;
-  let answers: (request: ApiRequest) => ApiAnswer;
+  let respond: (request: ApiRequest) => ApiAnswer;
   before(async () => {
-    server = await startApiServer((request) => answers(request));
+    server = await startApiServer((request) => respond(request));
     api = kubernetesApi(server.kubeconfig, { clock: systemClock });
   });
   after(() => {
@@ -42,27 +42,27 @@ describe("kubernetesApi", () => {
   });
 
   it("reads the cluster's identity", async () => {
-    answers = () => ok({ metadata: { uid: "uid-1" } });
+    respond = () => ok({ metadata: { uid: "uid-1" } });
     assert.equal(await api.clusterUid(), "uid-1");
-    answers = () => ok({ metadata: {} });
+    respond = () => ok({ metadata: {} });
     await assert.rejects(api.clusterUid(), { kind: "other" });
   });
 
-  it("says of an answer of another shape that it is none, and quotes nothing of it", async () => {
+  it("rejects a malformed response without quoting it", async () => {
     for (const body of ["hunter2", { items: [null] }, { items: [{ status: 1, metadata: 7 }, 4] }]) {
-      answers = () => ok(body);
+      respond = () => ok(body);
       await assert.rejects(api.nodes(), (error: Error) => {
         assert.match(JSON.stringify(error), /"kind":"other"/);
         assert.doesNotMatch(error.message, /hunter2|undefined|null/);
         return true;
       });
     }
-    answers = () => list({ metadata: { namespace: {} } });
+    respond = () => list({ metadata: { namespace: {} } });
     await assert.rejects(api.budgets(), { kind: "other" });
   });
 
   it("reads all pages of the nodes", async () => {
-    answers = ({ path }) =>
+    respond = ({ path }) =>
       path.includes("continue=more")
         ? list(node("w-1"))
         : ok({ items: [node("cp-1")], metadata: { continue: "more" } });
@@ -73,7 +73,7 @@ describe("kubernetesApi", () => {
   });
 
   it("reads pods of kube-system and of one node", async () => {
-    answers = ({ path }) => {
+    respond = ({ path }) => {
       const url = new URL(path, "https://x");
       if (url.pathname === "/api/v1/namespaces/kube-system/pods")
         return list(pod("kube-system", "a"));
@@ -90,7 +90,7 @@ describe("kubernetesApi", () => {
     );
   });
 
-  it("reads budgets with the pods they guard", async () => {
+  it("reads PodDisruptionBudgets with the pods they cover", async () => {
     const healthy = { currentHealthy: 3, desiredHealthy: 1, expectedPods: 3 };
     const status = { disruptionsAllowed: 2, ...healthy };
     const budget = (namespace: string) => ({
@@ -98,7 +98,7 @@ describe("kubernetesApi", () => {
       spec: { selector: { matchLabels: { app: "web" } } },
       status,
     });
-    answers = ({ path }) => {
+    respond = ({ path }) => {
       if (path.startsWith("/apis/policy/v1/poddisruptionbudgets"))
         return list(budget("a"), budget("b"));
       if (path.startsWith("/api/v1/namespaces/a/pods")) return list(pod("a", "a-1"));
@@ -114,8 +114,8 @@ describe("kubernetesApi", () => {
     ]);
   });
 
-  it("cordons with its mark in one strategic merge patch, and does not repeat it", async () => {
-    answers = () => ok(node("w-1"));
+  it("cordons and annotates in one strategic merge patch, without retrying", async () => {
+    respond = () => ok(node("w-1"));
     const annotations = { "pulumi-talos-upgrade/cordon": "run-1", "talos.dev/cordoned": null };
     await api.patchNode("w-1", { unschedulable: true, annotations });
     const request = server.requests.at(-1);
@@ -123,7 +123,7 @@ describe("kubernetesApi", () => {
     assert.equal(request.path, "/api/v1/nodes/w-1");
     assert.equal(request.contentType, "application/strategic-merge-patch+json");
     assert.deepEqual(request.body, { metadata: { annotations }, spec: { unschedulable: true } });
-    answers = () => failed(503, "busy");
+    respond = () => failed(503, "busy");
     const before = server.requests.length;
     await assert.rejects(api.patchNode("w-1", { unschedulable: true, annotations: {} }), {
       kind: "unreachable",
@@ -132,17 +132,17 @@ describe("kubernetesApi", () => {
     assert.equal(server.requests.length, before + 1);
   });
 
-  it("annotates a node and leaves everything else as it is", async () => {
-    answers = () => ok(node("w-1"));
+  it("annotates a node without changing anything else", async () => {
+    respond = () => ok(node("w-1"));
     await api.annotateNode("w-1", { a: "1", b: null });
     const request = server.requests.at(-1);
     assert.equal(request?.method, "PATCH");
     assert.deepEqual(request.body, { metadata: { annotations: { a: "1", b: null } } });
   });
 
-  it("reads again after a broken connection", async () => {
+  it("retries a read after a connection reset", async () => {
     let isFirst = true;
-    answers = () => {
+    respond = () => {
       if (!isFirst) return list(node("cp-1"));
       isFirst = false;
       return "hangUp";
@@ -152,7 +152,7 @@ describe("kubernetesApi", () => {
 
   const apps = "/apis/apps/v1/namespaces/data";
   const spec = { replicas: 3, selector: {}, template: {} };
-  for (const [kind, path, answer, expected] of [
+  for (const [kind, path, response, expected] of [
     ["Deployment", "deployments", ok({ spec, status: { readyReplicas: 1 } }), [3, 1]],
     ["Deployment", "deployments", ok({ spec: { selector: {}, template: {} } }), [1, 0]],
     ["StatefulSet", "statefulsets", ok({ spec, status: { readyReplicas: 2 } }), [3, 2]],
@@ -165,22 +165,23 @@ describe("kubernetesApi", () => {
     ],
     ["DaemonSet", "daemonsets", failed(404, "not found"), undefined],
   ] as const) {
-    it(`counts what a ${kind} wants and has: ${String(expected)}`, async () => {
-      answers = (request) => (request.path === `${apps}/${path}/db` ? answer : failed(400, "path"));
+    it(`reads desired and ready replicas of a ${kind}: ${String(expected)}`, async () => {
+      respond = (request) =>
+        request.path === `${apps}/${path}/db` ? response : failed(400, "path");
       const [desired, ready] = expected ?? [];
       const count = expected && { desired, ready };
       assert.deepEqual(await api.workload(kind, "data", "db"), count);
     });
   }
 
-  it("says that nothing listens", async () => {
+  it("reports a refused connection", async () => {
     const { port, stop } = await refusingPort();
-    const away = kubernetesApi(server.kubeconfig, {
+    const unreachable = kubernetesApi(server.kubeconfig, {
       clock: systemClock,
       server: `https://127.0.0.1:${port}`,
     });
     await assert
-      .rejects(away.nodes(), { kind: "unreachable", message: /^list nodes: .*ECONNREFUSED/ })
+      .rejects(unreachable.nodes(), { kind: "unreachable", message: /^list nodes: .*ECONNREFUSED/ })
       .finally(stop);
   });
 
@@ -205,29 +206,34 @@ describe("kubernetesApi", () => {
   const conflict = failed(409, "the object has been modified");
   const busy = { ...failed(429, "still being processed"), headers: { "retry-after": "10" } };
   const accepted = { status: 201, body: { kind: "Status", status: "Success", code: 201 } };
-  // The answers to the eviction and to a read of the pod, and the result.
+  // Columns: title, response to the eviction, response to reading the pod, result.
   // Texts: Kubernetes pkg/registry/core/pod/storage/eviction.go.
   const evictions: readonly (readonly [string, ApiAnswer, ApiAnswer, EvictionResult])[] = [
     ["is accepted", accepted, "hangUp", { kind: "accepted" }],
     [
-      "tells the budget",
+      "reports the blocking PodDisruptionBudget",
       failed(429, violated, cause(needs)),
       "hangUp",
       refused(`${violated} ${needs}`),
     ],
-    ["tells nothing twice", failed(429, violated, cause(violated)), "hangUp", refused(violated)],
     [
-      "tells when to ask again",
+      "does not repeat a cause",
+      failed(429, violated, cause(violated)),
+      "hangUp",
+      refused(violated),
+    ],
+    [
+      "reports Retry-After",
       busy,
       "hangUp",
       refused("still being processed", { retryAfterMs: 10_000 }),
     ],
-    ["is refused by two budgets", failed(500, several), "hangUp", refused(several)],
+    ["is blocked by two PodDisruptionBudgets", failed(500, several), "hangUp", refused(several)],
     ["finds the pod gone", failed(404, "not found"), "hangUp", { kind: "gone" }],
-    ["finds another pod of this name", conflict, ok({ metadata: { uid: "u2" } }), { kind: "gone" }],
-    ["finds none after a conflict", conflict, failed(404, "not found"), { kind: "gone" }],
+    ["finds the pod replaced", conflict, ok({ metadata: { uid: "u2" } }), { kind: "gone" }],
+    ["finds the pod gone after a conflict", conflict, failed(404, "not found"), { kind: "gone" }],
     [
-      "conflicts for now",
+      "is refused after a temporary conflict",
       conflict,
       ok({ metadata: { uid: "u1" } }),
       refused("the object has been modified"),
@@ -235,7 +241,7 @@ describe("kubernetesApi", () => {
   ];
   for (const [title, eviction, found, expected] of evictions) {
     it(`an eviction ${title}`, async () => {
-      answers = ({ method }) => (method === "POST" ? eviction : found);
+      respond = ({ method }) => (method === "POST" ? eviction : found);
       const before = server.requests.length;
       assert.deepEqual(await api.evict(web), expected);
       const [request, ...others] = server.requests.slice(before);
@@ -248,14 +254,14 @@ describe("kubernetesApi", () => {
       });
       assert.ok(
         others.every(({ method }) => method === "GET"),
-        "it was asked more than once",
+        "the eviction was sent more than once",
       );
     });
   }
 
-  it("deletes exactly this pod, and takes one that is gone or replaced as deleted", async () => {
-    for (const answer of [ok({}), failed(404, "no"), failed(409, "no")]) {
-      answers = () => answer;
+  it("deletes with a UID precondition, and accepts a pod that is gone or replaced", async () => {
+    for (const response of [ok({}), failed(404, "no"), failed(409, "no")]) {
+      respond = () => response;
       await api.deletePod(web);
       const { method, path, body } = server.requests.at(-1) ?? {};
       assert.deepEqual([method, path], ["DELETE", "/api/v1/namespaces/default/pods/web-1"]);
@@ -264,28 +270,28 @@ describe("kubernetesApi", () => {
     }
   });
 
-  it("throws where a pod may not be evicted or deleted, or nothing answers", async () => {
-    answers = () => failed(403, "forbidden");
+  it("throws if eviction or deletion is forbidden, or the server is unreachable", async () => {
+    respond = () => failed(403, "forbidden");
     const rejection = (call: string) => ({
       kind: "not-permitted",
       message: `${call} pod default/web-1: forbidden`,
     });
     await assert.rejects(api.evict(web), rejection("evict"));
     await assert.rejects(api.deletePod(web), rejection("delete"));
-    answers = () => "hangUp";
+    respond = () => "hangUp";
     await assert.rejects(api.evict(web), { kind: "unreachable" });
   });
 
-  it("is led nowhere else by the name of a pod", async () => {
-    answers = () => ok({});
+  it("escapes the pod name in the path", async () => {
+    respond = () => ok({});
     await api.deletePod({ namespace: "a", name: "../c?x", uid: "u1" });
     assert.equal(server.requests.at(-1)?.path, "/api/v1/namespaces/a/pods/..%2Fc%3Fx");
   });
 
   const metadata = { resourceVersion: "900", remainingItemCount: 41 };
 
-  it("counts the objects of each kind by the first of them", async () => {
-    answers = () => ok({ items: [{}], metadata });
+  it("counts the objects of each kind with limit=1", async () => {
+    respond = () => ok({ items: [{}], metadata });
     const before = server.requests.length;
     const counts = countedResources.map((resource) => ({ resource, count: 42, revision: 900 }));
     assert.deepEqual(await api.objectCounts(), counts);
@@ -293,13 +299,13 @@ describe("kubernetesApi", () => {
     assert.ok(paths.includes("/api/v1/pods?limit=1"));
     assert.ok(paths.includes("/apis/apps/v1/deployments?limit=1"));
     // Go may write an empty list as null.
-    answers = () => ok({ items: null, metadata: { resourceVersion: "7" } });
+    respond = () => ok({ items: null, metadata: { resourceVersion: "7" } });
     assert.ok((await api.objectCounts()).every(({ count }) => count === 0));
   });
 
-  it("leaves kinds out that may not be listed, and fails for any other reason", async () => {
-    const withSecrets = (answer: ApiAnswer) => {
-      answers = ({ path }) => (path.includes("secrets") ? answer : ok({ items: [], metadata }));
+  it("omits forbidden kinds and fails on any other error", async () => {
+    const withSecrets = (response: ApiAnswer) => {
+      respond = ({ path }) => (path.includes("secrets") ? response : ok({ items: [], metadata }));
       return api.objectCounts();
     };
     const counts = await withSecrets(failed(403, "no"));
@@ -307,21 +313,21 @@ describe("kubernetesApi", () => {
     await assert.rejects(withSecrets(failed(400, "no")), { kind: "other" });
   });
 
-  it("refuses a count without a revision or of another shape", async () => {
-    answers = () => ok({ items: [] });
+  it("rejects a malformed list or one without a revision", async () => {
+    respond = () => ok({ items: [] });
     await assert.rejects(api.objectCounts(), { message: /count namespaces: .* no revision/ });
-    for (const answer of [
+    for (const response of [
       null,
       { items: [{}], metadata: { resourceVersion: { valueOf: null, toString: null } } },
       { items: [{}], metadata: { resourceVersion: "7", remainingItemCount: "3" } },
       { items: { length: "a" }, metadata: { resourceVersion: "7" } },
     ]) {
-      answers = () => ok(answer);
-      await assert.rejects(api.objectCounts(), { name: "PortError" }, JSON.stringify(answer));
+      respond = () => ok(response);
+      await assert.rejects(api.objectCounts(), { name: "PortError" }, JSON.stringify(response));
     }
   });
 
-  it("loads no full Kubernetes client, nor does a request", () => {
+  it("does not load @kubernetes/client-node", () => {
     const file = join(__dirname, "../../../../../provider/adapters/kubernetes/kubernetes-api.js");
     const client = join(
       __dirname,

@@ -18,9 +18,9 @@ const path = "/api/v1/namespaces/kube-system";
 
 describe("kubernetesClient", () => {
   let server: FakeApiServer;
-  let answer: ApiAnswer;
+  let reply: ApiAnswer;
   before(async () => {
-    server = await startApiServer(() => answer);
+    server = await startApiServer(() => reply);
   });
   after(() => {
     server.stop();
@@ -31,22 +31,22 @@ describe("kubernetesClient", () => {
     limiter: (request) => request(),
   };
 
-  it("comes with the kubeconfig's certificate", async () => {
-    answer = { status: 200, body: { metadata: { uid: "u" } } };
+  it("authenticates with the kubeconfig's certificate", async () => {
+    reply = { status: 200, body: { metadata: { uid: "u" } } };
     const { get } = kubernetesClient(server.kubeconfig, options);
     assert.deepEqual(await get(path), { metadata: { uid: "u" } });
     assert.equal(server.requests.at(-1)?.user, "admin");
   });
 
-  it("goes to the given server in place of the kubeconfig's own", async () => {
-    answer = { status: 200, body: {} };
+  it("lets the server option override the kubeconfig", async () => {
+    reply = { status: 200, body: {} };
     const elsewhere = server.kubeconfig.replaceAll(server.url, "https://10.255.255.1:6443");
     const { get } = kubernetesClient(elsewhere, { ...options, server: `${server.url}/` });
     await get(path);
     assert.equal(server.requests.at(-1)?.path, path);
   });
 
-  it("goes through the proxy of the environment, or that of the kubeconfig before it", async () => {
+  it("uses HTTPS_PROXY, unless the kubeconfig sets proxy-url", async () => {
     const { port } = new URL(server.url);
     const proxies = [
       await startLoopbackProxy(Number(port)),
@@ -54,7 +54,7 @@ describe("kubernetesClient", () => {
     ] as const;
     const [ofEnvironment, own] = proxies;
     try {
-      answer = { status: 200, body: {} };
+      reply = { status: 200, body: {} };
       const behind = "https://api.localhost:6443";
       const named = server.kubeconfig.replaceAll(server.url, behind);
       const variables = { HTTPS_PROXY: ofEnvironment.url };
@@ -98,7 +98,7 @@ describe("kubernetesClient", () => {
       ["brackets an IPv6 address", startLoopbackProxy, "[2001:db8::1]", "[2001:db8::1]", false],
     ] as const)
       it(`${title} with ${source}`, async () => {
-        answer = { status: 200, body: {} };
+        reply = { status: 200, body: {} };
         const proxy = await start(Number(new URL(server.url).port));
         try {
           const response = clientVia(proxy.url, `https://${host}:6443`).get(path);
@@ -121,8 +121,8 @@ describe("kubernetesClient", () => {
       });
   }
 
-  it("writes once, with the type of the body", async () => {
-    answer = { status: 201, body: {} };
+  it("sends a write once, with its content type", async () => {
+    reply = { status: 201, body: {} };
     const { write } = kubernetesClient(server.kubeconfig, options);
     const body = { spec: { unschedulable: true } };
     const contentType = "application/strategic-merge-patch+json";
@@ -130,13 +130,13 @@ describe("kubernetesClient", () => {
     const { user: _user, ...sent } = server.requests.at(-1) ?? {};
     assert.deepEqual(sent, { method: "PATCH", path: "/api/v1/nodes/w-1", contentType, body });
     const before = server.requests.length;
-    answer = "hangUp";
+    reply = "hangUp";
     await assert.rejects(write({ method: "POST", path, contentType: "application/json", body }));
     assert.equal(server.requests.length, before + 1);
   });
 
-  it("rejects with what a refusal tells", async () => {
-    answer = { status: 429, body: { message: "busy" }, headers: { "Retry-After": "3" } };
+  it("rejects with the status, headers and body of an error response", async () => {
+    reply = { status: 429, body: { message: "busy" }, headers: { "Retry-After": "3" } };
     const { get } = kubernetesClient(server.kubeconfig, options);
     await assert.rejects(get(path), (error) => {
       assert.ok(error instanceof HttpFailure);
@@ -146,14 +146,14 @@ describe("kubernetesClient", () => {
     });
   });
 
-  it("gives up a request at its deadline", async () => {
-    answer = "silence";
+  it("times out a request", async () => {
+    reply = "silence";
     const { get } = kubernetesClient(server.kubeconfig, { ...options, callTimeoutMs: 100 });
     await assert.rejects(get(path), { name: "TimeoutError" });
   });
 
-  it("lets a request's time begin when it is its turn", async () => {
-    answer = { status: 200, body: {} };
+  it("sends no request before the limiter allows it", async () => {
+    reply = { status: 200, body: {} };
     const turns: (() => void)[] = [];
     const { get } = kubernetesClient(server.kubeconfig, {
       ...options,
@@ -173,16 +173,16 @@ describe("kubernetesClient", () => {
 });
 
 describe("listAll", () => {
-  it("joins any pages in order and asks with each one's token", async () => {
+  it("follows continue tokens and concatenates the pages", async () => {
     await fc.assert(
       fc.asyncProperty(fc.array(fc.array(fc.nat()), { minLength: 1 }), async (pages) => {
-        const asked: (string | null)[] = [];
+        const requested: (string | null)[] = [];
         const get = (path: string): Promise<unknown> => {
           const { pathname, searchParams } = new URL(path, "https://kubernetes");
           assert.equal(pathname, "/api/v1/nodes");
           assert.equal(searchParams.get("limit"), "500");
           const token = searchParams.get("continue");
-          asked.push(token);
+          requested.push(token);
           const index = Number(token ?? 0);
           const isLast = index === pages.length - 1;
           // Kubernetes ends with an absent or an empty token.
@@ -191,28 +191,28 @@ describe("listAll", () => {
         };
         assert.deepEqual(await listAll({ get }, "/api/v1/nodes"), pages.flat());
         assert.deepEqual(
-          asked,
+          requested,
           pages.map((_, index) => (index === 0 ? null : String(index))),
         );
       }),
     );
   });
 
-  it("asks for what is requested, and takes no items for none", async () => {
-    const asked: (string | undefined)[] = [];
+  it("passes the selector and Accept header, and treats null items as empty", async () => {
+    const requested: (string | undefined)[] = [];
     const get = (path: string, accept?: string): Promise<unknown> => {
-      asked.push(path, accept);
+      requested.push(path, accept);
       return Promise.resolve({ items: null });
     };
     const options = { fieldSelector: "spec.nodeName=w&1", accept: "application/json;as=Table" };
     assert.deepEqual(await listAll({ get }, "/api/v1/pods", options), []);
-    assert.deepEqual(asked, [
+    assert.deepEqual(requested, [
       "/api/v1/pods?limit=500&fieldSelector=spec.nodeName%3Dw%261",
       "application/json;as=Table",
     ]);
   });
 
-  it("takes more at once than fit into one call of a function", async () => {
+  it("handles a page with more items than a call accepts as arguments", async () => {
     const get = () => Promise.resolve({ items: Array.from({ length: 200_000 }, () => 1) });
     assert.equal((await listAll({ get }, "/api/v1/pods")).length, 200_000);
   });

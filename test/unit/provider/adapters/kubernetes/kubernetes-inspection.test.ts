@@ -33,9 +33,9 @@ const paged =
 describe("kubernetesInspection", () => {
   let server: FakeApiServer;
   let inspection: KubernetesInspection;
-  let answers: (request: ApiRequest) => ApiAnswer;
+  let respond: (request: ApiRequest) => ApiAnswer;
   before(async () => {
-    server = await startApiServer((request) => answers(request));
+    server = await startApiServer((request) => respond(request));
     inspection = kubernetesInspection(server.kubeconfig, { clock: systemClock });
   });
   after(() => {
@@ -43,7 +43,7 @@ describe("kubernetesInspection", () => {
   });
 
   it("reads all pages of pods, nodes and volumes", async () => {
-    answers = paged(named("a"), named("b"));
+    respond = paged(named("a"), named("b"));
     assert.deepEqual(
       (await inspection.pods()).map(({ name }) => name),
       ["a", "b"],
@@ -59,16 +59,16 @@ describe("kubernetesInspection", () => {
     assert.ok(server.requests.every(({ path }) => path.includes("limit=500")));
   });
 
-  it("reads what a Node carries beside what it has room for", async () => {
+  it("reads a Node's labels and annotations", async () => {
     const metadata = { name: "w-1", labels: { zone: "a" }, annotations: { owner: "demo" } };
-    answers = paged({ metadata }, named("w-2"));
-    const [marked, bare] = await inspection.capacities();
-    assert.deepEqual([marked?.labels, marked?.annotations], [{ zone: "a" }, { owner: "demo" }]);
+    respond = paged({ metadata }, named("w-2"));
+    const [labeled, bare] = await inspection.capacities();
+    assert.deepEqual([labeled?.labels, labeled?.annotations], [{ zone: "a" }, { owner: "demo" }]);
     assert.deepEqual(bare?.annotations, {});
   });
 
-  it("reads when kubelets renewed their leases, to the microsecond's millisecond", async () => {
-    answers = paged(
+  it("reads node lease renewal times, truncated to milliseconds", async () => {
+    respond = paged(
       named("w-1", { spec: { renewTime: "2026-03-01T10:00:00.123456Z" } }),
       named("w-2", { spec: {} }),
     );
@@ -79,13 +79,13 @@ describe("kubernetesInspection", () => {
     assert.ok(server.requests.at(-1)?.path.startsWith(`${path}?`));
   });
 
-  it("reads the names of all definitions", async () => {
-    answers = paged(named("a.example.org"), named("b.example.org"));
+  it("reads the names of all CustomResourceDefinitions", async () => {
+    respond = paged(named("a.example.org"), named("b.example.org"));
     assert.deepEqual(await inspection.customResources(), ["a.example.org", "b.example.org"]);
   });
 
   it("reads deprecated calls from the metrics", async () => {
-    answers = ({ path }) =>
+    respond = ({ path }) =>
       path === "/metrics"
         ? ok(
             'apiserver_requested_deprecated_apis{group="a",removed_release="1.40",resource="r",subresource="",version="v1"} 1\n',
@@ -96,15 +96,15 @@ describe("kubernetesInspection", () => {
     ]);
   });
 
-  it("repeats a read that fails for a moment, and tells one that is refused", async () => {
+  it("retries a transient failure and reports a forbidden read", async () => {
     let isFirst = true;
-    answers = () => {
+    respond = () => {
       if (!isFirst) return ok({ items: [], metadata: {} });
       isFirst = false;
       return { status: 503, body: statusBody(503, "starting") };
     };
     assert.deepEqual(await inspection.customResources(), []);
-    answers = () => ({ status: 403, body: statusBody(403, "forbidden") });
+    respond = () => ({ status: 403, body: statusBody(403, "forbidden") });
     await assert.rejects(inspection.deprecatedCalls(), {
       kind: "not-permitted",
       message: "read metrics: forbidden",
@@ -112,25 +112,25 @@ describe("kubernetesInspection", () => {
     await assert.rejects(inspection.nodeLeases(), { kind: "not-permitted" });
   });
 
-  it("asks by a dry run whether an object would be taken, and tells only what is wrong with it", async () => {
+  it("validates an object with a dry run and returns only validation errors", async () => {
     const kind = { name: "services", kind: "Service", namespaced: true };
     const refused = { status: 422, body: statusBody(422, "spec.clusterIPs[0]: may not change") };
     const service = { apiVersion: "v1", kind: "Service", namespace: "kube-system", name: "dns" };
     const manifest = { ...service, object: { apiVersion: "v1", kind: "Service" } };
-    const askedBy = (answer: ApiAnswer) => {
-      answers = ({ method }) => (method === "GET" ? ok({ resources: [kind] }) : answer);
+    const dryRunWith = (response: ApiAnswer) => {
+      respond = ({ method }) => (method === "GET" ? ok({ resources: [kind] }) : response);
       return inspection.refusal(manifest);
     };
-    assert.equal(await askedBy(refused), "spec.clusterIPs[0]: may not change");
+    assert.equal(await dryRunWith(refused), "spec.clusterIPs[0]: may not change");
     const { method, path } = server.requests.at(-1) ?? {};
     assert.equal(method, "PATCH");
     assert.match(path ?? "", /\/namespaces\/kube-system\/services\/dns\?dryRun=All&/);
-    assert.equal(await askedBy(ok({})), undefined);
-    const forbidden = askedBy({ status: 403, body: statusBody(403, "forbidden") });
+    assert.equal(await dryRunWith(ok({})), undefined);
+    const forbidden = dryRunWith({ status: 403, body: statusBody(403, "forbidden") });
     await assert.rejects(forbidden, { kind: "not-permitted" });
   });
 
-  it("does not load its client before it is asked", () => {
+  it("does not load @kubernetes/client-node on import", () => {
     const module = join(
       __dirname,
       "../../../../../provider/adapters/kubernetes/kubernetes-inspection.js",
@@ -184,7 +184,7 @@ describe("objectFinder", () => {
 
   const finder = () => objectFinder(lazyClient(server.kubeconfig, { clock: systemClock }).read);
 
-  it("finds objects of any kind and leaves them as they are", async () => {
+  it("returns objects of any kind unchanged", async () => {
     const find = finder();
     const reference = { ...deployment, namespace: "kube-system", name: "coredns" };
     assert.deepEqual(await find(reference), live);
@@ -198,18 +198,18 @@ describe("objectFinder", () => {
     assert.deepEqual(await find(map), { kind: "ConfigMap" });
   });
 
-  it("asks for the kinds of an API version once", async () => {
+  it("runs discovery once per API version", async () => {
     const find = finder();
     const before = paths().length;
     const reference = { ...deployment, namespace: "kube-system", name: "coredns" };
     await find(reference);
     await find(reference);
-    const asked = paths().slice(before);
-    assert.equal(asked.filter((path) => path === "/apis/apps/v1").length, 1);
-    assert.equal(asked.length, 3);
+    const requests = paths().slice(before);
+    assert.equal(requests.filter((path) => path === "/apis/apps/v1").length, 1);
+    assert.equal(requests.length, 3);
   });
 
-  it("finds nothing where object, kind or API version does not exist", async () => {
+  it("returns undefined if the object, kind or API version does not exist", async () => {
     const find = finder();
     const reference = { ...deployment, namespace: "kube-system", name: "absent" };
     assert.equal(await find(reference), undefined);
@@ -217,7 +217,7 @@ describe("objectFinder", () => {
     assert.equal(await find({ ...reference, apiVersion: "none.example.org/v1" }), undefined);
   });
 
-  it("asks again for a kind that was not there before", async () => {
+  it("repeats discovery for an unknown kind", async () => {
     const find = finder();
     const reference = { apiVersion: "x.org/v1", kind: "Thing", namespace: "", name: "a" };
     assert.equal(await find(reference), undefined);
@@ -228,7 +228,7 @@ describe("objectFinder", () => {
     assert.deepEqual(await find(reference), { kind: "Thing" });
   });
 
-  it("tells a refusal, and asks again after it", async () => {
+  it("does not cache a failed discovery", async () => {
     const find = finder();
     const kinds = served["/apis/apps/v1"];
     served["/apis/apps/v1"] = 403;
@@ -249,23 +249,23 @@ const call = {
   namespace: "kube-system",
 };
 
-/** A server with one answer, and what it was asked. */
-function server(answer: string) {
-  const asked: object[] = [];
+/** A client with a fixed response that records its requests. */
+function server(response: string) {
+  const requests: object[] = [];
   const client: Pick<KubernetesClient, "ask"> = {
     ask: ({ path, body }) => {
-      asked.push({ path, ...body });
-      return Promise.resolve(JSON.parse(answer));
+      requests.push({ path, ...body });
+      return Promise.resolve(JSON.parse(response));
     },
   };
-  return { asked, client };
+  return { requests, client };
 }
 
-describe("askPermission", () => {
-  it("asks for our own user", async () => {
-    const { asked, client } = server('{"status":{"allowed":true}}');
+describe("checkPermission", () => {
+  it("sends a SelfSubjectAccessReview", async () => {
+    const { requests, client } = server('{"status":{"allowed":true}}');
     assert.equal(await askPermission(client, call), true);
-    assert.deepEqual(asked, [
+    assert.deepEqual(requests, [
       {
         path: "/apis/authorization.k8s.io/v1/selfsubjectaccessreviews",
         apiVersion: "authorization.k8s.io/v1",
@@ -276,22 +276,22 @@ describe("askPermission", () => {
   });
 
   it("names the object, which a rule with resourceNames requires", async () => {
-    const { asked, client } = server('{"status":{"allowed":true}}');
+    const { requests, client } = server('{"status":{"allowed":true}}');
     await askPermission(client, { ...call, name: "upgrade" });
     const resourceAttributes = { ...call, name: "upgrade" };
-    assert.deepEqual((asked[0] as { spec: unknown }).spec, { resourceAttributes });
+    assert.deepEqual((requests[0] as { spec: unknown }).spec, { resourceAttributes });
   });
 
-  it("asks for subresources, and for all namespaces", async () => {
-    const { asked, client } = server('{"status":{"allowed":true}}');
+  it("supports subresources and all namespaces", async () => {
+    const { requests, client } = server('{"status":{"allowed":true}}');
     await askPermission(client, { ...call, group: "", resource: "pods/eviction", namespace: "" });
     const attributes = { verb: "create", group: "", resource: "pods", subresource: "eviction" };
-    assert.deepEqual((asked[0] as { spec: unknown }).spec, { resourceAttributes: attributes });
+    assert.deepEqual((requests[0] as { spec: unknown }).spec, { resourceAttributes: attributes });
   });
 
-  it("takes nothing but a yes for a yes", async () => {
-    for (const answer of ['{"status":{"allowed":false}}', '{"status":{"allowed":"true"}}', "{}"])
-      assert.equal(await askPermission(server(answer).client, call), false);
+  it("requires allowed to be true", async () => {
+    for (const response of ['{"status":{"allowed":false}}', '{"status":{"allowed":"true"}}', "{}"])
+      assert.equal(await askPermission(server(response).client, call), false);
   });
 });
 
@@ -306,7 +306,7 @@ apiserver_request_total{group="batch",resource="jobs",version="v1"} 7
 `;
 
 describe("deprecatedCalls", () => {
-  it("finds what was called, once for a resource", () => {
+  it("lists each deprecated resource once", () => {
     assert.deepEqual(deprecatedCalls(metrics), [
       {
         apiVersion: "flowcontrol.apiserver.k8s.io/v1beta3",
@@ -317,12 +317,12 @@ describe("deprecatedCalls", () => {
     ]);
   });
 
-  it("reads a long line without a label once", () => {
+  it("parses a long line without labels in linear time", () => {
     const line = `apiserver_requested_deprecated_apis{${"a".repeat(500_000)}} 1`;
     assert.deepEqual(deprecatedCalls(line), [{ apiVersion: "", resource: "", removedIn: "" }]);
   });
 
-  it("finds nothing where the gauge is not told", () => {
+  it("returns nothing if the gauge has no samples", () => {
     assert.deepEqual(deprecatedCalls(""), []);
     assert.deepEqual(deprecatedCalls("# TYPE apiserver_requested_deprecated_apis gauge\n"), []);
   });

@@ -23,17 +23,17 @@ const notFound: ApiAnswer = { status: 404, body: statusBody(404, "not found") };
 describe("kubernetesJournals", () => {
   let server: FakeApiServer;
   let journals: Journals;
-  let answers: (request: ApiRequest) => ApiAnswer;
-  let asked: string[];
+  let respond: (request: ApiRequest) => ApiAnswer;
+  let requests: string[];
   before(async () => {
     server = await startApiServer((request) => {
-      asked.push(`${request.method} ${request.path}`);
-      return answers(request);
+      requests.push(`${request.method} ${request.path}`);
+      return respond(request);
     });
     journals = kubernetesJournals(server.kubeconfig, { clock: systemClock });
   });
   beforeEach(() => {
-    asked = [];
+    requests = [];
   });
   after(() => {
     server.stop();
@@ -43,32 +43,32 @@ describe("kubernetesJournals", () => {
     body: { kind: "ConfigMap", metadata: { ...key, uid: "u" }, data },
   });
 
-  it("removes exactly the ConfigMap that it has looked at", async () => {
-    answers = () => mapWith({ "journal.json": "text" });
+  it("deletes the ConfigMap with a UID precondition", async () => {
+    respond = () => mapWith({ "journal.json": "text" });
     await journals.remove(key);
-    assert.deepEqual(asked, [`GET ${path}`, `DELETE ${path}`]);
+    assert.deepEqual(requests, [`GET ${path}`, `DELETE ${path}`]);
     const { preconditions } = server.requests.at(-1)?.body as { preconditions: unknown };
     assert.deepEqual(preconditions, { uid: "u" });
   });
 
-  it("takes only our part out of a ConfigMap that holds more", async () => {
-    answers = () => mapWith({ "journal.json": "text", theirs: "kept" });
+  it("removes only the journal key if the ConfigMap has other keys", async () => {
+    respond = () => mapWith({ "journal.json": "text", theirs: "kept" });
     await journals.remove(key);
-    assert.deepEqual(asked, [`GET ${path}`, `PATCH ${path}`]);
+    assert.deepEqual(requests, [`GET ${path}`, `PATCH ${path}`]);
     const { data } = server.requests.at(-1)?.body as { data: unknown };
     assert.deepEqual(data, { "journal.json": null });
   });
 
-  it("removes nothing that is none of ours, and nothing that is gone", async () => {
-    answers = () => mapWith({ theirs: "kept" });
+  it("does nothing if the ConfigMap has no journal or does not exist", async () => {
+    respond = () => mapWith({ theirs: "kept" });
     await journals.remove(key);
-    answers = () => notFound;
+    respond = () => notFound;
     await journals.remove(key);
-    assert.deepEqual(asked, [`GET ${path}`, `GET ${path}`]);
+    assert.deepEqual(requests, [`GET ${path}`, `GET ${path}`]);
   });
 
-  it("tells who may not", async () => {
-    answers = ({ method }) =>
+  it("reports a forbidden delete", async () => {
+    respond = ({ method }) =>
       method === "GET"
         ? mapWith({ "journal.json": "text" })
         : { status: 403, body: statusBody(403, "configmaps is forbidden") };
@@ -79,8 +79,8 @@ describe("kubernetesJournals", () => {
   });
 });
 
-describe("the ConfigMap of a journal", () => {
-  it("is read whatever a server answers", () => {
+describe("journal ConfigMap parsing", () => {
+  it("accepts any response", () => {
     fc.assert(
       fc.property(
         fc.record({ metadata: fc.anything(), data: fc.anything(), binaryData: fc.anything() }),

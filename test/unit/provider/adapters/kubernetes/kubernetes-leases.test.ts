@@ -21,39 +21,39 @@ const lease: LeaseFacts = { ...leaseFacts({}), ...key, uid: "u", resourceVersion
 describe("kubernetesLeases", () => {
   let server: FakeApiServer;
   let leases: Leases;
-  let answers: (request: ApiRequest) => ApiAnswer;
+  let respond: (request: ApiRequest) => ApiAnswer;
   before(async () => {
-    server = await startApiServer((request) => answers(request));
+    server = await startApiServer((request) => respond(request));
     leases = kubernetesLeases(server.kubeconfig, { clock: systemClock });
   });
   after(() => {
     server.stop();
   });
 
-  it("asks for the lease by its place and reads again after a transient failure", async () => {
-    const asked: string[] = [];
-    answers = ({ method, path }) => {
-      asked.push(`${method} ${path}`);
-      if (asked.length === 1) return { status: 503, body: statusBody(503, "starting") };
+  it("reads the Lease by namespace and name, and retries a transient failure", async () => {
+    const requests: string[] = [];
+    respond = ({ method, path }) => {
+      requests.push(`${method} ${path}`);
+      if (requests.length === 1) return { status: 503, body: statusBody(503, "starting") };
       return { status: 200, body: { metadata: lease, spec: { holderIdentity: "bob" } } };
     };
     assert.equal((await leases.read(key))?.holder, "bob");
     const path = "GET /apis/coordination.k8s.io/v1/namespaces/kube-system/leases/upgrade";
-    assert.deepEqual(asked, [path, path]);
+    assert.deepEqual(requests, [path, path]);
   });
 
-  it("sends a write once, also when it fails", async () => {
-    let asked = 0;
-    answers = () => {
-      asked += 1;
+  it("does not retry a failed write", async () => {
+    let requests = 0;
+    respond = () => {
+      requests += 1;
       return "hangUp";
     };
     await assert.rejects(leases.replace(lease), { kind: "unreachable" });
-    assert.equal(asked, 1);
+    assert.equal(requests, 1);
   });
 
-  it("binds a write to the version that it means", async () => {
-    answers = ({ body }) => ({ status: 200, body });
+  it("sends the UID and resource version with an update", async () => {
+    respond = ({ body }) => ({ status: 200, body });
     await leases.replace(lease);
     const { method, body } = server.requests.at(-1) ?? {};
     assert.equal(method, "PUT");
@@ -68,15 +68,15 @@ describe("kubernetesLeases", () => {
       finalizers: ["example.org/keep"],
       ownerReferences: [{ kind: "ConfigMap", name: "owner" }],
     };
-    answers = ({ body = { metadata } }) => ({ status: 200, body });
+    respond = ({ body = { metadata } }) => ({ status: 200, body });
     const found = await leases.read(key);
     assert.ok(found !== undefined);
     await leases.replace(await leases.replace({ ...found, holder: "ann" }));
     assert.deepEqual((server.requests.at(-1)?.body as { metadata: object }).metadata, metadata);
   });
 
-  it("tells who may not", async () => {
-    answers = () => ({ status: 403, body: statusBody(403, "leases is forbidden") });
+  it("reports a forbidden read", async () => {
+    respond = () => ({ status: 403, body: statusBody(403, "leases is forbidden") });
     await assert.rejects(leases.read(key), { kind: "not-permitted", message: /forbidden/ });
   });
 });
@@ -102,7 +102,7 @@ const facts: fc.Arbitrary<LeaseFacts> = fc.record(
 );
 
 describe("lease objects", () => {
-  it("give back what was put in", () => {
+  it("survive a round trip", () => {
     fc.assert(
       fc.property(facts, (given) => {
         const object: unknown = JSON.parse(JSON.stringify(leaseObject(given)));
@@ -111,7 +111,7 @@ describe("lease objects", () => {
     );
   });
 
-  it("are read whatever they hold", () => {
+  it("are parsed whatever they contain", () => {
     const record = fc.option(fc.dictionary(fc.string(), fc.jsonValue()), { nil: undefined });
     const known = fc.record(
       {
@@ -134,7 +134,7 @@ describe("lease objects", () => {
     );
   });
 
-  it("carry times with six digits, as MicroTime wants them", () => {
+  it("have times with six fractional digits, as MicroTime requires", () => {
     const at = Date.parse("2026-01-01T00:00:00.123Z");
     const object = JSON.stringify(
       leaseObject({ ...leaseFacts({}), acquiredAt: at, renewedAt: at }),

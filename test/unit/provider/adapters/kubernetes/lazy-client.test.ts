@@ -8,12 +8,12 @@ import { systemClock } from "../../../../../provider/adapters/system/clock";
 import { type ApiAnswer, startApiServer, statusBody } from "./fake-api-server";
 
 describe("lazyClient", () => {
-  it("opens one client and repeats reads that fail for a moment", async () => {
-    const answers: ApiAnswer[] = [
+  it("opens one client and retries transient failures", async () => {
+    const responses: ApiAnswer[] = [
       { status: 503, body: statusBody(503, "starting") },
       { status: 200, body: { items: [], metadata: {} } },
     ];
-    const server = await startApiServer(() => answers.shift() ?? "hangUp");
+    const server = await startApiServer(() => responses.shift() ?? "hangUp");
     try {
       const { client, read } = lazyClient(server.kubeconfig, { clock: systemClock });
       assert.equal(await client(), await client());
@@ -25,7 +25,7 @@ describe("lazyClient", () => {
     }
   });
 
-  it("says what was asked when it fails", async () => {
+  it("names the call in its error", async () => {
     const server = await startApiServer(() => ({ status: 403, body: statusBody(403, "no") }));
     try {
       const { read } = lazyClient(server.kubeconfig, { clock: systemClock });
@@ -38,13 +38,13 @@ describe("lazyClient", () => {
     }
   });
 
-  it("gives up the turn between the attempts of a read", async () => {
+  it("releases the limiter between attempts", async () => {
     const order: string[] = [];
-    const answers: ApiAnswer[] = [
+    const responses: ApiAnswer[] = [
       { status: 503, body: statusBody(503, "starting") },
       { status: 200, body: {} },
     ];
-    const server = await startApiServer(() => answers.shift() ?? "hangUp");
+    const server = await startApiServer(() => responses.shift() ?? "hangUp");
     try {
       const { read } = lazyClient(server.kubeconfig, {
         clock: {
@@ -66,16 +66,16 @@ describe("lazyClient", () => {
     }
   });
 
-  it("cannot open what is no kubeconfig, and does not quote it", async () => {
+  it("rejects an invalid kubeconfig without quoting it", async () => {
     const { client } = lazyClient("secret: [", { clock: systemClock });
     await assert.rejects(client(), (error: Error) => !error.message.includes("secret"));
   });
 });
 
-const answered = (code: number, headers: Record<string, string> = {}) =>
+const httpError = (code: number, headers: Record<string, string> = {}) =>
   Object.assign(new Error("x"), { code, body: `code ${String(code)}`, headers });
 
-function clockThatNotes(): Clock & { readonly slept: number[] } {
+function recordingClock(): Clock & { readonly slept: number[] } {
   const slept: number[] = [];
   return {
     slept,
@@ -96,29 +96,29 @@ function failing(errors: readonly Error[]): () => Promise<string> {
 }
 
 describe("readWithRetries", () => {
-  it("reads again after transient failures, waiting longer each time", async () => {
-    const clock = clockThatNotes();
-    const read = failing([answered(503), new Error("read ECONNRESET")]);
+  it("retries transient failures with increasing delays", async () => {
+    const clock = recordingClock();
+    const read = failing([httpError(503), new Error("read ECONNRESET")]);
     assert.equal(await readWithRetries(clock, "read", read), "value");
     assert.deepEqual(clock.slept, [250, 1_000]);
   });
 
-  it("waits as long as the server asks, within reason", async () => {
-    const clock = clockThatNotes();
+  it("honors Retry-After up to 5 s", async () => {
+    const clock = recordingClock();
     const read = failing([
-      answered(429, { "retry-after": "3" }),
-      answered(429, { "retry-after": "900" }),
+      httpError(429, { "retry-after": "3" }),
+      httpError(429, { "retry-after": "900" }),
     ]);
     await readWithRetries(clock, "read", read);
     assert.deepEqual(clock.slept, [3_000, 5_000]);
   });
 
-  it("gives up after three more attempts", async () => {
-    const clock = clockThatNotes();
+  it("gives up after three retries", async () => {
+    const clock = recordingClock();
     let reads = 0;
     const read = () => {
       reads += 1;
-      return Promise.reject(answered(503));
+      return Promise.reject(httpError(503));
     };
     await assert.rejects(readWithRetries(clock, "list nodes", read), {
       kind: "unreachable",
@@ -127,9 +127,9 @@ describe("readWithRetries", () => {
     assert.equal(reads, 4);
   });
 
-  it("does not repeat what will fail again", async () => {
-    const clock = clockThatNotes();
-    await assert.rejects(readWithRetries(clock, "read", failing([answered(403)])), {
+  it("does not retry permanent failures", async () => {
+    const clock = recordingClock();
+    await assert.rejects(readWithRetries(clock, "read", failing([httpError(403)])), {
       kind: "not-permitted",
     });
     assert.deepEqual(clock.slept, []);

@@ -10,13 +10,13 @@ const Corefile = ".:53 {\n    kubernetes home.lan in-addr.arpa ip6.arpa {\n    }
 describe("serviceProxy", () => {
   let server: FakeApiServer;
   let api: ServiceProxy;
-  let answer: ApiAnswer;
+  let reply: ApiAnswer;
   let coredns: ApiAnswer;
   before(async () => {
-    server = await startApiServer(({ path }) => (path.endsWith("/coredns") ? coredns : answer));
+    server = await startApiServer(({ path }) => (path.endsWith("/coredns") ? coredns : reply));
   });
   beforeEach(() => {
-    answer = { status: 200, body: {} };
+    reply = { status: 200, body: {} };
     coredns = { status: 200, body: { data: { Corefile } } };
     const clock = { now: () => 0, sleep: () => Promise.resolve() };
     api = kubernetesApi(server.kubeconfig, { clock });
@@ -39,7 +39,7 @@ describe("serviceProxy", () => {
       assert.equal(response && server.requests.at(-1)?.path, path && services + path);
     });
 
-  it("knows only cluster.local if it may not read the Corefile", async () => {
+  it("recognizes only cluster.local if it may not read the Corefile", async () => {
     coredns = { status: 403, body: statusBody(403, "forbidden") };
     const call = (domain: string) =>
       api.callService({ method: "GET", url: `http://prom.monitoring.svc.${domain}/` });
@@ -53,7 +53,7 @@ describe("serviceProxy", () => {
   });
 
   it("sends the method and body", async () => {
-    answer = { status: 200, body: { silenceID: "7" } };
+    reply = { status: 200, body: { silenceID: "7" } };
     const response = await api.callService({ method: "POST", url, body: { comment: "c" } });
     assert.deepEqual(response, { status: 200, text: '{"silenceID":"7"}' });
     const { method, body } = server.requests.at(-1) ?? {};
@@ -62,16 +62,16 @@ describe("serviceProxy", () => {
 
   it("returns the errors of the Service, and throws those of the API server", async () => {
     const call = () => api.callService({ method: "GET", url });
-    answer = { status: 400, body: { error: "parse error" } };
+    reply = { status: 400, body: { error: "parse error" } };
     assert.deepEqual(await call(), { status: 400, text: '{"error":"parse error"}' });
-    answer = { status: 200, body: "<html>" };
+    reply = { status: 200, body: "<html>" };
     assert.deepEqual(await call(), { status: 200, text: "" });
     for (const [status, kind] of [
       [403, "not-permitted"],
       [404, "not-found"],
       [503, "unreachable"],
     ] as const) {
-      answer = { status, body: statusBody(status, "the reason") };
+      reply = { status, body: statusBody(status, "the reason") };
       await assert.rejects(call(), { kind, message: /monitoring\/prom: the reason$/ });
     }
   });

@@ -8,8 +8,8 @@ import {
 import { readPace } from "../../../../../provider/adapters/system/environment";
 
 describe("systemClock", () => {
-  it("tells the time of this machine and sleeps at least as long as asked", async () => {
-    // Only this follows a machine's clock that is set, or a machine that was suspended, after this process began.
+  it("returns the system time and sleeps for at least the requested duration", async () => {
+    // Only timeOfDay follows clock changes and suspension after the process has started.
     assert.ok(Math.abs(timeOfDay(systemClock) - Date.now()) < 60_000);
     const started = systemClock.now();
     await systemClock.sleep(20);
@@ -19,13 +19,13 @@ describe("systemClock", () => {
 });
 
 describe("countingSuspension", () => {
-  it("tells the time of this machine", () => {
+  it("returns the system time", () => {
     const clock = countingSuspension(systemClock);
-    // Some systems tell whole seconds only.
+    // Some systems report uptime in seconds only.
     assert.ok(Math.abs(clock.now() - systemClock.now()) <= 1_500);
   });
 
-  it("goes on while the machine is suspended", () => {
+  it("advances while the machine is suspended", () => {
     let uptimeSeconds = 500;
     const standing = { now: () => 1_000_000, sleep: () => Promise.resolve() };
     const clock = countingSuspension(standing, () => uptimeSeconds);
@@ -36,7 +36,7 @@ describe("countingSuspension", () => {
 });
 
 describe("pacedClock", () => {
-  it("shortens sleeps and leaves the time alone", async () => {
+  it("shortens sleeps without changing the time", async () => {
     const slept: number[] = [];
     const sleep = (ms: number) => Promise.resolve(void slept.push(ms));
     const clock = pacedClock({ now: () => 42, sleep }, 0.5);
@@ -47,7 +47,7 @@ describe("pacedClock", () => {
 });
 
 describe("readPace", () => {
-  it("reads a share from 0.05 to 1, and takes everything else for 1", () => {
+  it("accepts 0.05 to 1 and defaults to 1", () => {
     assert.equal(readPace("0.2"), 0.2);
     for (const text of [undefined, "", "0", "0.01", "-1", "2", "fast", "NaN"]) {
       assert.equal(readPace(text), 1);

@@ -22,18 +22,18 @@ describe("engineLog", () => {
     engine.stop();
   });
 
-  it("shows status lines while they last in the stack's row, and keeps the others in the resource's", async () => {
+  it("sends transient status lines to the stack's row and other lines to the resource", async () => {
     log.status("draining cp-1");
     log.info("backup taken");
     log.warn("cluster unreachable");
     await log.flush();
-    const told = engine.received.map(({ message, severity, ephemeral, urn: row }) => ({
+    const entries = engine.received.map(({ message, severity, ephemeral, urn: row }) => ({
       message,
       severity,
       ephemeral,
       row,
     }));
-    assert.deepEqual(told, [
+    assert.deepEqual(entries, [
       { message: "draining cp-1", severity: LogSeverity.INFO, ephemeral: true, row: "" },
       { message: "backup taken", severity: LogSeverity.INFO, ephemeral: false, row: urn },
       { message: "cluster unreachable", severity: LogSeverity.WARNING, ephemeral: false, row: urn },
@@ -41,12 +41,12 @@ describe("engineLog", () => {
     assert.deepEqual(printed, []);
   });
 
-  it("gives what has no resource a row of its own", async () => {
+  it("creates an extra row without a resource", async () => {
     log.row({ label: "cp-1", target: "→1.13.0" }, "reboots, 40 s");
     await log.flush();
-    const [told] = engine.received;
-    assert.equal(told?.urn, "urn:pulumi:dev::p::cp-1::→1.13.0");
-    assert.deepEqual([told.message, told.ephemeral], ["reboots, 40 s", true]);
+    const [entry] = engine.received;
+    assert.equal(entry?.urn, "urn:pulumi:dev::p::cp-1::→1.13.0");
+    assert.deepEqual([entry.message, entry.ephemeral], ["reboots, 40 s", true]);
   });
 
   it("sends neither control characters nor Pulumi's color directives", async () => {
@@ -70,7 +70,7 @@ describe("engineLog", () => {
     );
   });
 
-  it("prints what a dead engine does not take, and says that it is dead", async () => {
+  it("falls back to printing and reports the engine as unreachable once it has stopped", async () => {
     log.info("first");
     await log.flush();
     assert.equal(await log.answers(), true);
@@ -116,7 +116,7 @@ describe("printLine", () => {
     assert.deepEqual([stdout, stderr], ["", "one\ntwo\n"]);
   });
 
-  it("goes on without a reader", async () => {
+  it("does not throw if the pipe is closed", async () => {
     const code = `${print}
       process.on("uncaughtException", () => process.exit(7));
       process.stdin.once("close", () => {

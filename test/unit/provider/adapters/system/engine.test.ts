@@ -21,11 +21,11 @@ describe("onEngineCancel", () => {
     server = undefined;
   });
 
-  it("sees the Cancel of the installed SDK each time, and no other call; the engine is answered", async () => {
+  it("sees every Cancel of the installed SDK and no other call", async () => {
     await assertSeesCancel(script);
   });
 
-  it("answers the engine also where the listener throws", async () => {
+  it("responds to the engine even if the listener throws", async () => {
     server = await startProviderServer(
       script,
       "onEngineCancel(() => { throw new Error('broken'); })",
@@ -34,7 +34,7 @@ describe("onEngineCancel", () => {
     await server.ask("getPluginInfo");
   });
 
-  it("leaves a server alone that is made in another way", async () => {
+  it("does not patch a server that is implemented differently", async () => {
     server = await startProviderServer(
       script,
       `
@@ -48,7 +48,7 @@ describe("onEngineCancel", () => {
     await server.ask("cancel");
   });
 
-  it("does nothing in a process that is no provider of Pulumi", () => {
+  it("does nothing outside a Pulumi provider process", () => {
     assert.equal(
       onEngineCancel(() => undefined),
       false,
@@ -56,50 +56,50 @@ describe("onEngineCancel", () => {
   });
 });
 
-/** Gives the watch one answer after the other. Tells how many it asked for, and whether it called. */
-function watched(answers: readonly boolean[]): Promise<{ asked: number; isGone: boolean }> {
+/** Feeds probe results to watchEngine. Returns the number of probes and whether onGone was called. */
+function watched(results: readonly boolean[]): Promise<{ probes: number; isGone: boolean }> {
   return new Promise((resolve) => {
-    let asked = 0;
+    let probes = 0;
     const stop = watchEngine({
       everyMs: 1,
       answers: () => {
-        const answer = answers[asked];
-        asked += 1;
-        if (answer !== undefined) return Promise.resolve(answer);
+        const result = results[probes];
+        probes += 1;
+        if (result !== undefined) return Promise.resolve(result);
         stop();
-        resolve({ asked: asked - 1, isGone: false });
+        resolve({ probes: probes - 1, isGone: false });
         return Promise.resolve(true);
       },
       onGone: () => {
-        resolve({ asked, isGone: true });
+        resolve({ probes, isGone: true });
       },
     });
     keepAlive(200);
   });
 }
 
-/** The watch itself keeps no process alive. */
+/** watchEngine does not keep the process alive. */
 function keepAlive(ms: number): void {
   setTimeout(() => undefined, ms);
 }
 
 describe("watchEngine", () => {
-  it("calls when the engine has not answered twice in a row", async () => {
-    assert.deepEqual(await watched([true, false, false, true]), { asked: 3, isGone: true });
+  it("calls onGone after two consecutive failed probes", async () => {
+    assert.deepEqual(await watched([true, false, false, true]), { probes: 3, isGone: true });
   });
 
-  it("knows an engine that was gone from the beginning", async () => {
-    assert.deepEqual(await watched([false, false]), { asked: 2, isGone: true });
+  it("detects an engine that was never reachable", async () => {
+    assert.deepEqual(await watched([false, false]), { probes: 2, isGone: true });
   });
 
-  it("forgives a single question without answer", async () => {
-    const answers = [true, false, true, false, true];
-    assert.deepEqual(await watched(answers), { asked: 5, isGone: false });
+  it("tolerates isolated failed probes", async () => {
+    const results = [true, false, true, false, true];
+    assert.deepEqual(await watched(results), { probes: 5, isGone: false });
   });
 });
 
 describe("providerScript", () => {
-  it("knows Pulumi's server of dynamic providers, and no other program", () => {
+  it("recognizes only Pulumi's dynamic provider server", () => {
     const server = require.resolve("@pulumi/pulumi/cmd/dynamic-provider");
     assert.equal(providerScript(["node", server, "127.0.0.1:1"]), realpathSync(server));
     assert.equal(providerScript(["node", __filename]), undefined);

@@ -23,31 +23,31 @@ describe("readEnvironment", () => {
     );
   });
 
-  it("finds the cache folder by each system's rules", () => {
-    const folder = (source: NodeJS.ProcessEnv, platform: NodeJS.Platform) =>
+  it("follows each platform's convention for the cache directory", () => {
+    const directory = (source: NodeJS.ProcessEnv, platform: NodeJS.Platform) =>
       readEnvironment(source, platform).cacheFolder;
-    assert.equal(folder({ HOME: "/h" }, "linux"), "/h/.cache/pulumi-talos-upgrade");
-    assert.equal(folder({ HOME: "/h" }, "darwin"), "/h/Library/Caches/pulumi-talos-upgrade");
+    assert.equal(directory({ HOME: "/h" }, "linux"), "/h/.cache/pulumi-talos-upgrade");
+    assert.equal(directory({ HOME: "/h" }, "darwin"), "/h/Library/Caches/pulumi-talos-upgrade");
     const own = { HOME: "/h", XDG_CACHE_HOME: "/x" };
-    assert.equal(folder(own, "darwin"), "/x/pulumi-talos-upgrade");
+    assert.equal(directory(own, "darwin"), "/x/pulumi-talos-upgrade");
     assert.equal(
-      folder({ HOME: "/h", XDG_CACHE_HOME: "" }, "linux"),
+      directory({ HOME: "/h", XDG_CACHE_HOME: "" }, "linux"),
       "/h/.cache/pulumi-talos-upgrade",
     );
   });
 
-  it("splits PATH and leaves empty folders out", () => {
+  it("splits PATH and omits empty entries", () => {
     assert.deepEqual(readEnvironment({ PATH: "/a::/b:" }, "linux").searchPath, ["/a", "/b"]);
     assert.deepEqual(readEnvironment({}, "linux").searchPath, []);
   });
 
-  it("has its secrets taken out of what git, hooks and users' stores say", () => {
+  it("registers secrets in the environment for redaction", () => {
     const HTTPS_PROXY = "http://ann:quiet-two@proxy";
     readEnvironment({ CI_TOKEN: "quiet-one", HTTPS_PROXY, HOME: "/quiet" });
     assert.equal(redact("quiet-one, quiet-two, /quiet"), "[redacted], [redacted], /quiet");
   });
 
-  it("takes an empty variable as unset", () => {
+  it("treats an empty variable as unset", () => {
     const read = (source: NodeJS.ProcessEnv) => readEnvironment(source, "linux");
     assert.equal(read({ PULUMI_TALOS_UPGRADE_TALOSCTL: "" }).talosctl, undefined);
     assert.equal(read({ PULUMI_TALOS_UPGRADE_TALOSCTL: "/t" }).talosctl, "/t");
@@ -59,32 +59,32 @@ describe("readEnvironment", () => {
 });
 
 describe("ownVersion", () => {
-  const folder = mkdtempSync(join(tmpdir(), "own-version-"));
-  const below = join(folder, "dist", "cli");
+  const directory = mkdtempSync(join(tmpdir(), "own-version-"));
+  const below = join(directory, "dist", "cli");
 
   before(() => mkdirSync(below, { recursive: true }));
   after(() => {
-    rmSync(folder, { recursive: true });
+    rmSync(directory, { recursive: true });
   });
 
-  it("is that of the nearest package.json above", () => {
-    writeFileSync(join(folder, "package.json"), '{ "version": "3.2.1" }');
+  it("reads the nearest package.json", () => {
+    writeFileSync(join(directory, "package.json"), '{ "version": "3.2.1" }');
     assert.equal(ownVersion(below), "3.2.1");
     assert.match(ownVersion(), /^\d+\.\d+\.\d+/);
   });
 
-  it("is unknown where the package does not tell", () => {
-    writeFileSync(join(folder, "package.json"), '{ "version": 3 }');
+  it("is unknown if the version is not a string", () => {
+    writeFileSync(join(directory, "package.json"), '{ "version": 3 }');
     assert.equal(ownVersion(below), "unknown");
   });
 
-  it("is unknown where there is no package", () => {
+  it("is unknown without a package.json", () => {
     assert.equal(ownVersion("/"), "unknown");
   });
 });
 
 describe("newHolder", () => {
-  it("tells this process, and two runs apart", () => {
+  it("identifies this process, with a new run ID each time", () => {
     const [first, second] = [newHolder(), newHolder()];
     assert.equal(first.processId, process.pid);
     assert.deepEqual({ ...first, runId: "" }, { ...second, runId: "" });
@@ -96,13 +96,13 @@ describe("newHolder", () => {
 const variable = "AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED";
 
 describe("quietSdkWarnings", () => {
-  it("leaves a choice of the user's as it is", () => {
+  it("keeps the user's setting", () => {
     const variables = { [variable]: "false" };
     quietSdkWarnings(variables);
     assert.equal(variables[variable], "false");
   });
 
-  it("has the real SDK say nothing", () => {
+  it("silences the real SDK", () => {
     const compiled = join(__dirname, "../../../../../provider/adapters/system/environment.js");
     const program = `
       require(${JSON.stringify(compiled)}).quietSdkWarnings();
@@ -111,8 +111,8 @@ describe("quietSdkWarnings", () => {
       process.on("warning", ({ message }) => console.log(message));
       setTimeout(() => console.log("done"), 50);
     `;
-    const said = execFileSync(process.execPath, ["-e", program], { encoding: "utf8" });
-    assert.equal(said, "done\n");
+    const output = execFileSync(process.execPath, ["-e", program], { encoding: "utf8" });
+    assert.equal(output, "done\n");
   });
 });
 

@@ -12,8 +12,8 @@ import { commitFile, outside } from "../../../../../provider/adapters/system/ext
 const variables = { HOME: "/home/demo", AWS_SECRET_ACCESS_KEY: "hidden" };
 const real = outside({ clock: systemClock, variables, searchPath: ["/no/such", "/bin"] });
 
-describe("outside", () => {
-  it("sends JSON, with a user and a password as a header and not in the address", async () => {
+describe("systemExternal", () => {
+  it("sends JSON and moves URL credentials to the Authorization header", async () => {
     const seen: { request?: IncomingMessage; body: string } = { body: "" };
     const server = createServer((request, response) => {
       seen.request = request;
@@ -23,7 +23,7 @@ describe("outside", () => {
     await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
     const { port } = server.address() as AddressInfo;
     const url = `http://bot:p%40ssword@127.0.0.1:${port}/hook?to=ops`;
-    const answer = await real.send({
+    const response = await real.send({
       method: "POST",
       url,
       body: { text: "cp-1 is back" },
@@ -31,13 +31,13 @@ describe("outside", () => {
     });
     server.closeAllConnections();
     server.close();
-    assert.deepEqual(answer, { status: 202, text: "taken" });
+    assert.deepEqual(response, { status: 202, text: "taken" });
     assert.equal(seen.request?.url, "/hook?to=ops");
     assert.equal(seen.request.headers["content-type"], "application/json");
     const basic = Buffer.from("bot:p@ssword").toString("base64");
     assert.equal(seen.request.headers.authorization, `Basic ${basic}`);
     assert.deepEqual(JSON.parse(seen.body), { text: "cp-1 is back" });
-    // A server may repeat either.
+    // A server may echo either value.
     assert.equal(redact(`no ${basic}, no p@ssword`), "no [redacted], no [redacted]");
   });
 
@@ -48,7 +48,7 @@ describe("outside", () => {
     assert.equal((await home.run({ command, environment: {}, deadlineMs: 60_000 })).exitCode, 3);
   });
 
-  it("runs a program without a shell and without the secrets of our own environment", async () => {
+  it("runs a command without a shell and without inheriting secrets", async () => {
     const code =
       "console.error([process.env.HOME, process.env.TALOS_NODE, process.env.AWS_SECRET_ACCESS_KEY, process.argv[1]].join()); process.exitCode = 3";
     const end = await real.run({
@@ -65,24 +65,21 @@ describe("outside", () => {
     [["bin/sh"], undefined],
     [["kubctl"], "kubctl in PATH (/no/such:/bin)"],
     [["./etc/passwd"], "/etc/passwd"],
-    [
-      ["bin/curl -H 'X-Key: hunter2'"],
-      "/bin/curl: write each of its arguments as a text of its own",
-    ],
+    [["bin/curl -H 'X-Key: hunter2'"], "/bin/curl: pass each argument as a separate string"],
   ] as const)
-    it(`looks for ${command[0]} as the system does`, async () => {
+    it(`resolves ${command[0]} as execvp does`, async () => {
       const found = await real.problemWithProgram(command, "/");
-      assert.equal(found, problem && `there is no executable file ${problem}`);
+      assert.equal(found, problem && `executable not found: ${problem}`);
     });
 
-  it("takes a program for done when it has ended, and ends what that left running", async () => {
+  it("returns when the command exits and terminates its leftover processes", async () => {
     const command = ["/bin/sh", "-c", "sleep 95 & echo $!; exit 4"];
     const { outcome } = await real.run({ command, environment: {}, deadlineMs: 60_000 });
     const [, left = ""] = /^\/bin\/sh exited with code 4: (\d+)$/.exec(outcome) ?? [outcome];
     while (isAlive(Number(left))) await systemClock.sleep(20);
   });
 
-  it("tells of a program that is not there, and ends one that takes too long", async () => {
+  it("reports a missing executable and terminates a command that times out", async () => {
     const absent = { command: ["/no/such/program"], environment: {}, deadlineMs: 60_000 };
     assert.deepEqual(await real.run(absent), {
       exitCode: undefined,
@@ -91,12 +88,12 @@ describe("outside", () => {
     const line = { ...absent, command: ["/no/such/curl -H 'X-Key: hunter2' https://a.invalid"] };
     assert.equal(
       (await real.run(line)).outcome,
-      "/no/such/curl cannot be started (ENOENT): write each of its arguments as a text of its own",
+      "/no/such/curl cannot be started (ENOENT): pass each argument as a separate string",
     );
     const command = [process.execPath, "-e", "setInterval(() => undefined, 1000)"];
     const endless = await real.run({ command, environment: {}, deadlineMs: 300 });
     assert.equal(endless.exitCode, undefined);
-    assert.match(endless.outcome, /was ended after 0\.3 s$/);
+    assert.match(endless.outcome, /timed out after 0\.3 s$/);
     const signal = AbortSignal.timeout(300);
     const stopped = await real.run({ command, environment: {}, deadlineMs: 60_000, signal });
     assert.equal(stopped.exitCode, undefined);
@@ -112,7 +109,7 @@ function isAlive(pid: number): boolean {
 }
 
 describe("commitFile", () => {
-  let folder: string;
+  let directory: string;
   const variables = {
     PATH: process.env["PATH"] ?? "",
     GIT_CONFIG_NOSYSTEM: "1",
@@ -122,22 +119,22 @@ describe("commitFile", () => {
     GIT_COMMITTER_EMAIL: "ann@example.org",
   };
   const git = (...argv: readonly string[]): string =>
-    execFileSync("git", ["-C", folder, ...argv], { env: variables, encoding: "utf8" });
+    execFileSync("git", ["-C", directory, ...argv], { env: variables, encoding: "utf8" });
   const write = (name: string, text: string): string => {
-    writeFileSync(join(folder, name), text);
-    return join(folder, name);
+    writeFileSync(join(directory, name), text);
+    return join(directory, name);
   };
 
   beforeEach(() => {
-    folder = mkdtempSync(join(tmpdir(), "commit-file-test-"));
+    directory = mkdtempSync(join(tmpdir(), "commit-file-test-"));
     git("init", "--quiet");
   });
 
   afterEach(() => {
-    rmSync(folder, { recursive: true });
+    rmSync(directory, { recursive: true });
   });
 
-  it("commits the file alone, and leaves what else is staged", async () => {
+  it("commits only the given file and leaves other changes staged", async () => {
     const profile = write("cluster [lab].yaml", "one");
     write("other", "one");
     git("add", ".");
@@ -153,17 +150,17 @@ describe("commitFile", () => {
     assert.equal(git("status", "--porcelain"), "M  other\n");
   });
 
-  it("says why it cannot", async () => {
+  it("returns the reason for a failure", async () => {
     assert.match(
       (await commitFile(write("new", ""), "x", variables)) ?? "",
       /did not match any file/,
     );
     const key = "MC4CAQAwBQYDK2VwBCIEIF".padEnd(64, "a");
     const hook = `#!/bin/sh\necho '-----BEGIN PRIVATE KEY-----'\necho ${key}\nexit 1\n`;
-    writeFileSync(join(folder, ".git", "hooks", "pre-commit"), hook, { mode: 0o755 });
+    writeFileSync(join(directory, ".git", "hooks", "pre-commit"), hook, { mode: 0o755 });
     git("add", "new");
-    assert.equal(await commitFile(join(folder, "new"), "x", variables), "[redacted]");
-    const nowhere = { ...variables, PATH: folder };
+    assert.equal(await commitFile(join(directory, "new"), "x", variables), "[redacted]");
+    const nowhere = { ...variables, PATH: directory };
     assert.equal(await commitFile(write("new", ""), "x", nowhere), "git cannot be started");
   });
 });

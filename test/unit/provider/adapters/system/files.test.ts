@@ -29,14 +29,14 @@ import { skipBecause } from "../../../../support/skip-because";
 const modeOf = (path: string): number => statSync(path).mode & 0o777;
 
 describe("systemFiles", () => {
-  let folder: string;
-  const at = (name: string): string => join(folder, name);
+  let directory: string;
+  const at = (name: string): string => join(directory, name);
 
   beforeEach(() => {
-    folder = mkdtempSync(join(tmpdir(), "files-test-"));
+    directory = mkdtempSync(join(tmpdir(), "files-test-"));
   });
   afterEach(() => {
-    rmSync(folder, { recursive: true, force: true });
+    rmSync(directory, { recursive: true, force: true });
   });
 
   it("reads a file up to the limit and refuses one byte more", async () => {
@@ -65,23 +65,23 @@ describe("systemFiles", () => {
     await assert.rejects(systemFiles.readText("/dev/zero"), { code: "EFBIG" });
   });
 
-  it("replaces a text with its mode and leaves nothing beside it", async () => {
+  it("replaces a file, sets its mode and leaves no temporary file", async () => {
     writeFileSync(at("profile"), "old", { mode: 0o644 });
     await systemFiles.writeText(at("profile"), "new", 0o600);
     assert.equal(readFileSync(at("profile"), "utf8"), "new");
     assert.equal(modeOf(at("profile")), 0o600);
-    assert.deepEqual(readdirSync(folder), ["profile"]);
+    assert.deepEqual(readdirSync(directory), ["profile"]);
   });
 
-  it("removes what a killed writer of the same text left", async () => {
-    const half = at(".profile.0123456789ab.part");
-    writeFileSync(half, "half");
-    utimesSync(half, new Date(0), new Date(0));
+  it("removes partial files left by a killed writer", async () => {
+    const partial = at(".profile.0123456789ab.part");
+    writeFileSync(partial, "half");
+    utimesSync(partial, new Date(0), new Date(0));
     await systemFiles.writeText(at("profile"), "new", 0o600);
-    assert.deepEqual(readdirSync(folder), ["profile"]);
+    assert.deepEqual(readdirSync(directory), ["profile"]);
   });
 
-  it("gives the mode asked for, under any umask", async () => {
+  it("applies the requested mode under any umask", async () => {
     const umask = process.umask(0o077);
     try {
       await systemFiles.writeText(at("shared"), "text", 0o644);
@@ -93,29 +93,29 @@ describe("systemFiles", () => {
     assert.equal(modeOf(at("open")), 0o755);
   });
 
-  it("leaves the old text and no rest when the new one cannot take its place", async () => {
+  it("keeps the old content and leaves no temporary file if the rename fails", async () => {
     mkdirSync(at("profile"));
     writeFileSync(at("profile/inner"), "old");
     await assert.rejects(systemFiles.writeText(at("profile"), "new", 0o600), {
       message: new RegExp(`cannot write ${at("profile")}: `),
     });
-    assert.deepEqual(readdirSync(folder), ["profile"]);
+    assert.deepEqual(readdirSync(directory), ["profile"]);
     assert.equal(readFileSync(at("profile/inner"), "utf8"), "old");
   });
 
-  it("tells an absent file from an unreadable one", async () => {
+  it("distinguishes a missing file from an unreadable one", async () => {
     assert.equal(await systemFiles.readText(at("absent")), undefined);
     assert.equal(await systemFiles.size(at("absent")), undefined);
-    await assert.rejects(systemFiles.readText(folder), /cannot read .*: it is a folder/);
+    await assert.rejects(systemFiles.readText(directory), { code: "EISDIR" });
   });
 
-  it("says that permission is denied", async function () {
+  it("reports denied permission", async function () {
     if (process.getuid?.() === 0) skipBecause(this, "root may write everywhere");
-    chmodSync(folder, 0o500);
+    chmodSync(directory, 0o500);
     await assert.rejects(systemFiles.writeText(at("x"), "", 0o600), /permission denied/);
   });
 
-  it("makes a folder with those above it and keeps one that is there", async () => {
+  it("creates directories recursively and keeps the mode of an existing one", async () => {
     await systemFiles.makeDirectory(at("a/b"), 0o700);
     assert.equal(modeOf(at("a/b")), 0o700);
     mkdirSync(at("mine"), { mode: 0o755 });
@@ -124,7 +124,7 @@ describe("systemFiles", () => {
     assert.equal(modeOf(at("mine")), 0o755);
   });
 
-  it("reads ranges and hashes beginnings of any bytes", async () => {
+  it("reads byte ranges and hashes prefixes", async () => {
     await fc.assert(
       fc.asyncProperty(
         fc.uint8Array({ maxLength: 300 }),
@@ -143,55 +143,55 @@ describe("systemFiles", () => {
     );
   });
 
-  it("refuses to hash more than there is", async () => {
+  it("refuses to hash past the end of the file", async () => {
     writeFileSync(at("short"), "abc");
     await assert.rejects(systemFiles.sha256(at("short"), 4), /shorter than expected/);
   });
 
-  it("renames and removes, also what is not there", async () => {
+  it("renames files and removes them idempotently", async () => {
     writeFileSync(at("part"), "x");
     await systemFiles.rename(at("part"), at("whole"));
-    assert.deepEqual(readdirSync(folder), ["whole"]);
+    assert.deepEqual(readdirSync(directory), ["whole"]);
     await systemFiles.remove(at("whole"));
     await systemFiles.remove(at("whole"));
-    assert.deepEqual(readdirSync(folder), []);
+    assert.deepEqual(readdirSync(directory), []);
     await assert.rejects(systemFiles.rename(at("absent"), at("b")), /cannot rename .*absent/);
   });
 
-  it("writes what comes in pieces, whole or not at all, and streams it back", async () => {
+  it("writes a stream atomically and streams it back", async () => {
     const path = at("backup");
-    const pieces = [Buffer.alloc(1_500_000, 1), Buffer.alloc(0), Buffer.from("end")];
-    await systemFiles.writeStream(path, iterate(pieces), 0o600);
+    const chunks = [Buffer.alloc(1_500_000, 1), Buffer.alloc(0), Buffer.from("end")];
+    await systemFiles.writeStream(path, iterate(chunks), 0o600);
     assert.equal(modeOf(path), 0o600);
     const read: Uint8Array[] = [];
-    for await (const piece of systemFiles.stream(path)) read.push(piece);
+    for await (const chunk of systemFiles.stream(path)) read.push(chunk);
     assert.ok(read.every(({ length }) => length <= 1_048_576));
-    assert.deepEqual(Buffer.concat(read), Buffer.concat(pieces));
+    assert.deepEqual(Buffer.concat(read), Buffer.concat(chunks));
 
-    const broken = systemFiles.writeStream(at("broken"), failAfter(pieces), 0o600);
+    const broken = systemFiles.writeStream(at("broken"), failAfter(chunks), 0o600);
     await assert.rejects(broken, { message: "the source broke" });
-    assert.deepEqual(readdirSync(folder), ["backup"]);
+    assert.deepEqual(readdirSync(directory), ["backup"]);
     await assert.rejects(systemFiles.stream(at("absent"))[Symbol.asyncIterator]().next(), {
-      message: `cannot read ${at("absent")}: there is no such file or folder`,
+      code: "ENOENT",
     });
   });
 
-  it("streams to a reader that stops early, and tells a failure of what is read ahead", async () => {
+  it("lets a reader stop early, and reports read errors", async () => {
     writeFileSync(at("large"), Buffer.alloc(3_000_000, 7));
-    for await (const piece of systemFiles.stream(at("large"))) {
-      assert.ok(piece.length < 3_000_000);
+    for await (const chunk of systemFiles.stream(at("large"))) {
+      assert.ok(chunk.length < 3_000_000);
       break;
     }
-    await assert.rejects(systemFiles.stream(folder)[Symbol.asyncIterator]().next(), {
-      message: `cannot read ${folder}: it is a folder`,
+    await assert.rejects(systemFiles.stream(directory)[Symbol.asyncIterator]().next(), {
+      code: "EISDIR",
     });
   });
 
-  it("lists the files of a folder by name, and nothing of one that is not there", async () => {
+  it("lists files sorted by name, and nothing for a missing directory", async () => {
     writeFileSync(at("b"), "12");
     writeFileSync(at("a"), "1");
     mkdirSync(at("inner"));
-    const facts = await systemFiles.list(folder);
+    const facts = await systemFiles.list(directory);
     assert.deepEqual(
       facts.map(({ name, size }) => [name, size]),
       [
@@ -204,66 +204,66 @@ describe("systemFiles", () => {
   });
 });
 
-async function* iterate(pieces: readonly Uint8Array[]): AsyncGenerator<Uint8Array> {
-  for (const piece of pieces) yield await Promise.resolve(piece);
+async function* iterate(chunks: readonly Uint8Array[]): AsyncGenerator<Uint8Array> {
+  for (const chunk of chunks) yield await Promise.resolve(chunk);
 }
 
-async function* failAfter(pieces: readonly Uint8Array[]): AsyncGenerator<Uint8Array> {
-  yield* iterate(pieces);
+async function* failAfter(chunks: readonly Uint8Array[]): AsyncGenerator<Uint8Array> {
+  yield* iterate(chunks);
   throw new Error("the source broke");
 }
 
 const hourMs = 3_600_000;
 
-describe("half-written files", () => {
-  let folder: string;
+describe("partial files", () => {
+  let directory: string;
   let path: string;
   beforeEach(() => {
-    folder = mkdtempSync(join(tmpdir(), "half-written-test-"));
-    path = join(folder, "profile");
+    directory = mkdtempSync(join(tmpdir(), "half-written-test-"));
+    path = join(directory, "profile");
     writeFileSync(path, "whole");
   });
   afterEach(() => {
-    rmSync(folder, { recursive: true, force: true });
+    rmSync(directory, { recursive: true, force: true });
   });
 
-  function leaveHalf(half: string, ageMs: number): string {
-    writeFileSync(half, "half");
+  function leavePartial(partial: string, ageMs: number): string {
+    writeFileSync(partial, "half");
     const written = new Date(Date.now() - ageMs);
-    utimesSync(half, written, written);
-    return half;
+    utimesSync(partial, written, written);
+    return partial;
   }
 
-  it("lie beside the file, each under another name", () => {
+  it("have unique names next to the destination", () => {
     const [one, other] = [halfWrittenPath(path), halfWrittenPath(path)];
-    assert.equal(dirname(one), folder);
+    assert.equal(dirname(one), directory);
     assert.notEqual(one, other);
   });
 
-  it("are removed where their writer was killed, and no others", async () => {
-    leaveHalf(halfWrittenPath(path), hourMs);
+  it("are removed only if abandoned", async () => {
+    leavePartial(halfWrittenPath(path), hourMs);
     const kept = [
-      leaveHalf(halfWrittenPath(path), 60_000),
-      leaveHalf(halfWrittenPath(`${path}.yaml`), hourMs),
-      leaveHalf(join(folder, ".profile.mine.part"), hourMs),
-      leaveHalf(join(folder, ".profile.part"), hourMs),
-      leaveHalf(join(folder, "profile.0123456789ab.part"), hourMs),
+      leavePartial(halfWrittenPath(path), 60_000),
+      leavePartial(halfWrittenPath(`${path}.yaml`), hourMs),
+      leavePartial(join(directory, ".profile.mine.part"), hourMs),
+      leavePartial(join(directory, ".profile.part"), hourMs),
+      leavePartial(join(directory, "profile.0123456789ab.part"), hourMs),
       path,
     ];
     await removeAbandonedHalves(path);
     assert.deepEqual(
-      readdirSync(folder).map((name) => join(folder, name)),
+      readdirSync(directory).map((name) => join(directory, name)),
       kept.toSorted(),
     );
   });
 
-  it("that cannot be removed do no harm", async () => {
-    const half = halfWrittenPath(path);
-    mkdirSync(half);
-    utimesSync(half, new Date(0), new Date(0));
+  it("are ignored if they cannot be removed", async () => {
+    const partial = halfWrittenPath(path);
+    mkdirSync(partial);
+    utimesSync(partial, new Date(0), new Date(0));
     await removeAbandonedHalves(path);
-    await removeAbandonedHalves(join(folder, "absent", "profile"));
-    assert.equal(readdirSync(folder).length, 2);
+    await removeAbandonedHalves(join(directory, "absent", "profile"));
+    assert.equal(readdirSync(directory).length, 2);
   });
 });
 
@@ -271,28 +271,28 @@ const text = "# Köln, 東京\ntalosVersion: 1.13.0\n";
 const wide = (content: string) => Buffer.from(content, "utf16le");
 const stored = {
   "UTF-8": Buffer.from(text),
-  "UTF-8 with a mark": Buffer.from(`\ufeff${text}`),
+  "UTF-8 with a BOM": Buffer.from(`\ufeff${text}`),
   "UTF-16 LE": wide(text),
   "UTF-16 BE": wide(text).swap16(),
-  "UTF-16 LE with a mark": wide(`\ufeff${text}`),
-  "UTF-16 BE with a mark": wide(`\ufeff${text}`).swap16(),
+  "UTF-16 LE with a BOM": wide(`\ufeff${text}`),
+  "UTF-16 BE with a BOM": wide(`\ufeff${text}`).swap16(),
 };
 
-describe("the encoding of a text", () => {
+describe("text encoding", () => {
   for (const [name, bytes] of Object.entries(stored)) {
-    it(`is known and kept: ${name}`, () => {
+    it(`is detected and preserved: ${name}`, () => {
       assert.equal(decodeText(bytes), text);
       assert.deepEqual(Buffer.from(encodeText(text, bytes.subarray(0, 3))), bytes);
     });
   }
 
-  it("is UTF-8 where nothing tells", () => {
+  it("defaults to UTF-8", () => {
     assert.equal(decodeText(Buffer.alloc(0)), "");
     assert.equal(decodeText(Buffer.from("a")), "a");
     assert.equal(encodeText("ab", new Uint8Array()), "ab");
   });
 
-  it("must be one of these", () => {
+  it("must be UTF-8 or UTF-16", () => {
     const others = {
       "Latin-1": Buffer.from(text, "latin1"),
       "UTF-32": Buffer.from("fffe00006100000062000000", "hex"),

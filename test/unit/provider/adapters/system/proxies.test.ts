@@ -23,17 +23,20 @@ import { refusingPort } from "../../../../support/refusing-port";
 describe("connectThrough", () => {
   const server = { host: "api.localhost", port: 443 };
 
-  it("says what is wrong with a proxy, and never its password", async () => {
+  it("reports proxy errors without the password", async () => {
     const { port, stop } = await refusingPort();
     const wrong = [
-      ["ftp://me:secret@proxy:7", /^the proxy ftp:\/\/proxy:7 cannot be used: write http:/],
+      [
+        "ftp://me:secret@proxy:7",
+        /^the proxy ftp:\/\/proxy:7 has an unsupported scheme: use http:/,
+      ],
       [
         `http://me:secret@127.0.0.1:${port}`,
-        /^the proxy http:\/\/127\.0\.0\.1:\d+ refuses connections$/,
+        /^the proxy http:\/\/127\.0\.0\.1:\d+ refused the connection$/,
       ],
       [
         `socks5://127.0.0.1:${port}`,
-        /^the proxy socks5:\/\/127\.0\.0\.1:\d+ does not help: connect ECONNREFUSED/,
+        /^the proxy socks5:\/\/127\.0\.0\.1:\d+ failed: connect ECONNREFUSED/,
       ],
     ] as const;
     for (const [proxy, words] of wrong) {
@@ -58,22 +61,22 @@ async function startWeb(respond: RequestListener) {
 }
 
 describe("proxyAgent", () => {
-  it("takes HTTPS requests through either kind of proxy, and past it where NO_PROXY says so", async () => {
-    const { web, ca, port } = await startWeb((_request, answer) => {
-      answer.end("here");
+  it("sends HTTPS requests through HTTP and SOCKS proxies, except to localhost", async () => {
+    const { web, ca, port } = await startWeb((_request, response) => {
+      response.end("here");
     });
-    const ask = async (host: string, variables: Record<string, string>) => {
+    const getVia = async (host: string, variables: Record<string, string>) => {
       const agent = proxyAgent(variables);
       const request = get({ host, port, agent, ca });
-      const [answer] = (await once(request, "response")) as [IncomingMessage];
-      const text = (await answer.toArray()).join("");
+      const [response] = (await once(request, "response")) as [IncomingMessage];
+      const text = (await response.toArray()).join("");
       agent.destroy();
       return text;
     };
     for (const start of [startLoopbackProxy, startLoopbackSocks]) {
       const proxy = await start(port);
-      assert.equal(await ask("web.localhost", { HTTPS_PROXY: proxy.url }), "here");
-      assert.equal(await ask("localhost", { HTTPS_PROXY: proxy.url }), "here");
+      assert.equal(await getVia("web.localhost", { HTTPS_PROXY: proxy.url }), "here");
+      assert.equal(await getVia("localhost", { HTTPS_PROXY: proxy.url }), "here");
       assert.deepEqual(proxy.asked, [`web.localhost:${String(port)}`]);
       proxy.stop();
     }
@@ -84,8 +87,8 @@ describe("proxyAgent", () => {
 describe("fetchThrough", () => {
   it("keeps its deadline while the proxy hangs", async () => {
     const proxy = await startHangingProxy("http");
-    const asked = { headers: {}, signal: AbortSignal.timeout(50) };
-    const response = fetchThrough(new URL("https://web.localhost"), asked, {
+    const init = { headers: {}, signal: AbortSignal.timeout(50) };
+    const response = fetchThrough(new URL("https://web.localhost"), init, {
       HTTPS_PROXY: proxy.url,
     });
     await assert.rejects(answerWithin(5_000, response), { name: "TimeoutError" }).finally(() => {
@@ -93,10 +96,10 @@ describe("fetchThrough", () => {
     });
   });
 
-  it("goes through the proxy, with body and redirection, as fetch does without one", async () => {
-    const { web, port } = await startWeb((request, answer) => {
-      if (request.url === "/moved") answer.writeHead(302, { location: "/here" }).end();
-      else request.pipe(answer);
+  it("sends bodies and follows redirects through the proxy", async () => {
+    const { web, port } = await startWeb((request, response) => {
+      if (request.url === "/moved") response.writeHead(302, { location: "/here" }).end();
+      else request.pipe(response);
     });
     const proxy = await startLoopbackProxy(port);
     const variables = { HTTPS_PROXY: proxy.url };
@@ -107,8 +110,8 @@ describe("fetchThrough", () => {
     });
     process.env["NODE_TLS_REJECT_UNAUTHORIZED"] = "0";
     try {
-      const posted = { method: "POST", headers, body: "told" };
-      assert.equal(await (await fetchThrough(at("/"), posted, variables)).text(), "told");
+      const posted = { method: "POST", headers, body: "body" };
+      assert.equal(await (await fetchThrough(at("/"), posted, variables)).text(), "body");
       assert.equal((await fetchThrough(at("/moved"), { headers }, variables)).status, 200);
       const asIs = await fetchThrough(at("/moved"), { headers, redirect: "manual" }, variables);
       assert.deepEqual([asIs.status, asIs.headers.get("location")], [302, "/here"]);
@@ -146,23 +149,26 @@ describe("proxyFor", () => {
     assert.equal(hostFor("10.5.0.2", { HTTPS_PROXY: "http://" }), undefined);
   });
 
-  it("says why a proxy that is set is of no use", () => {
+  it("explains why a configured proxy is ignored", () => {
     assert.match(
       unusedProxy({ ALL_PROXY: "socks5://a:1" }) ?? "",
       /^ALL_PROXY is set, but talosctl/,
     );
-    assert.match(unusedProxy({ https_proxy: "socks5:a:1" }) ?? "", /^HTTPS_PROXY is no address/);
+    assert.match(
+      unusedProxy({ https_proxy: "socks5:a:1" }) ?? "",
+      /^HTTPS_PROXY is not a valid proxy URL/,
+    );
     assert.equal(unusedProxy({ HTTPS_PROXY: proxy, all_proxy: proxy }), undefined);
     assert.equal(unusedProxy({}), undefined);
   });
 
-  it("has its password taken out of what talosctl says of it, also without a scheme", () => {
+  it("registers the proxy password for redaction, even without a scheme", () => {
     hostFor("10.5.0.2", { HTTPS_PROXY: "ann:quiet-%w@proxy.example.org" });
-    const said = 'invalid proxy address "ann:quiet-%w@proxy.example.org"';
-    assert.equal(redact(said), 'invalid proxy address "ann:[redacted]@proxy.example.org"');
+    const output = 'invalid proxy address "ann:quiet-%w@proxy.example.org"';
+    assert.equal(redact(output), 'invalid proxy address "ann:[redacted]@proxy.example.org"');
   });
 
-  it("never takes one to this machine itself", () => {
+  it("never proxies loopback", () => {
     for (const host of ["localhost", "127.0.0.1", "127.8.0.1", "::1"]) {
       assert.equal(hostFor(host, { HTTPS_PROXY: proxy }), undefined);
     }
@@ -188,7 +194,7 @@ describe("proxyFor", () => {
     ["10.5.0.2/99, ,", "10.5.0.2", false],
   ];
   for (const [exceptions, host, isExcepted] of table) {
-    it(`goes ${isExcepted ? "straight" : "by the proxy"} to ${host} where NO_PROXY is ${exceptions}`, () => {
+    it(`${isExcepted ? "bypasses" : "uses"} the proxy for ${host} if NO_PROXY is ${exceptions}`, () => {
       const found = hostFor(host, { HTTPS_PROXY: proxy, no_proxy: exceptions });
       assert.equal(found === undefined, isExcepted);
     });

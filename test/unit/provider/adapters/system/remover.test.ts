@@ -16,18 +16,20 @@ describe("remover", () => {
     rmSync(parent, { recursive: true, force: true });
   });
 
-  it("removes the folder with all that is in it when its standard input closes, and ends", async () => {
-    const folder = join(parent, "secrets");
-    mkdirSync(join(folder, "deeper"), { recursive: true });
-    writeFileSync(join(folder, "deeper", "talosconfig"), "secret");
-    const remover = spawn(process.execPath, [script, folder], { stdio: ["pipe", "pipe", "pipe"] });
+  it("removes the directory recursively and exits when stdin closes", async () => {
+    const directory = join(parent, "secrets");
+    mkdirSync(join(directory, "deeper"), { recursive: true });
+    writeFileSync(join(directory, "deeper", "talosconfig"), "secret");
+    const remover = spawn(process.execPath, [script, directory], {
+      stdio: ["pipe", "pipe", "pipe"],
+    });
     remover.stdin.end();
     assert.deepEqual(await once(remover, "exit"), [0, null]);
-    assert.equal(existsSync(folder), false);
+    assert.equal(existsSync(directory), false);
     assert.equal(existsSync(parent), true);
   });
 
-  it("ends well where the folder is gone already", async () => {
+  it("exits with 0 if the directory no longer exists", async () => {
     const remover = spawn(process.execPath, [script, join(parent, "absent")], { stdio: "ignore" });
     assert.deepEqual(await once(remover, "exit"), [0, null]);
   });

@@ -17,21 +17,21 @@ function run(
 }
 
 describe("runChild", () => {
-  it("waits until both streams are read to their ends", async () => {
-    // What the shell leaves behind goes on printing when the shell has ended.
+  it("reads both streams to the end", async () => {
+    // The background process prints after the shell has exited.
     const script = "(sleep 0.3; echo late >&2) & echo early; exit 4";
     const { exitCode, stdout, stderr } = await run(["/bin/sh", "-c", script]);
     assert.deepEqual([exitCode, stdout, stderr], [4, "early\n", "late\n"]);
   });
 
-  it("does not wait for what has left the program, though that holds its streams", async () => {
+  it("does not wait for a detached process that holds the streams open", async () => {
     const script = "setsid sleep 60 & echo $!";
     const { exitCode, stdout } = await run(["/bin/sh", "-c", script]);
     process.kill(Number(stdout));
     assert.equal(exitCode, 0);
   });
 
-  it("hands out lines without empty ones, the last also without its end", async () => {
+  it("emits non-empty lines, including an unterminated last one", async () => {
     const lines: string[] = [];
     const { stdout } = await run(["printf", "one\\r\\n\\n \\ntwo"], {
       onLine: (line) => lines.push(line),
@@ -40,7 +40,7 @@ describe("runChild", () => {
     assert.equal(stdout, "one\r\n\n \ntwo");
   });
 
-  it("gives stdout whole and as it is, where its secrets are wanted", async () => {
+  it("returns complete, unredacted stdout with hasSecretOutput", async () => {
     rememberSecrets("token: wanted-0123456789");
     const script = `printf 'wanted-0123456789%300000s'; echo wanted-0123456789 >&2`;
     const { stdout, stderr } = await run(["/bin/sh", "-c", script], { hasSecretOutput: true });
@@ -48,11 +48,11 @@ describe("runChild", () => {
     assert.deepEqual([stdout.length, stderr], [300_017, "[redacted]\n"]);
   });
 
-  it("lets no secret through, also where it keeps the end of the output alone", async () => {
+  it("redacts secrets before truncating the output", async () => {
     rememberSecrets("token: quiet-0123456789");
     const lines: string[] = [];
     const onLine = (line: string): void => void lines.push(line);
-    // The limit lies within the secret.
+    // The truncation point falls inside the secret.
     const script = `printf 'quiet-0123456789%${String(64 * 1024 - 5)}s'; echo quiet-0123456789 >&2`;
     const { stdout, stderr } = await run(["/bin/sh", "-c", script], { onLine });
     assert.doesNotMatch(stdout, /56789/);
@@ -60,15 +60,15 @@ describe("runChild", () => {
     assert.doesNotMatch(lines.join(), /quiet/);
   });
 
-  it("interrupts at once where the caller's signal is aborted already", async () => {
+  it("interrupts immediately if the signal is already aborted", async () => {
     const { exitCode, signal, timedOut } = await run(["sleep", "60"], {
       signal: AbortSignal.abort(),
     });
     assert.deepEqual([exitCode, signal, timedOut], [undefined, "SIGINT", false]);
   });
 
-  it("gives up what goes on after its deadline though it was killed", async () => {
-    // As with a program that the system cannot kill, the streams stay open.
+  it("stops waiting for a process that survives SIGKILL", async () => {
+    // The streams stay open, as they would for an unkillable process.
     const script = "setsid sleep 5 & echo up; wait";
     const options = { deadlineMs: 1_000, graceMs: 0, patienceMs: 500 };
     const { exitCode, timedOut, stdout, durationMs } = await run(["sh", "-c", script], options);
@@ -76,7 +76,7 @@ describe("runChild", () => {
     assert.ok(durationMs < 4_000, String(durationMs));
   });
 
-  it("leaves no listener behind, neither at the signal nor at this process", async () => {
+  it("leaves no process listeners behind", async () => {
     const counts = () => [process.listenerCount("exit"), process.listenerCount("SIGINT")];
     const before = counts();
     const ending = new AbortController();
@@ -85,20 +85,20 @@ describe("runChild", () => {
     assert.deepEqual(counts(), before);
   });
 
-  it("tells the system's reason where there is no such program", async () => {
+  it("returns the error code for a missing executable", async () => {
     assert.equal((await run(["/absent/program"])).notStarted, "ENOENT");
   });
 
-  it("loads execa with the first program, not before", () => {
+  it("loads execa only when the first command runs", () => {
     const moduleFile = join(__dirname, "../../../../../provider/adapters/talosctl/talosctl.js");
-    // What execa loads by require.
+    // execa loads cross-spawn with require.
     const program = `
       const isLoaded = () => Object.keys(require.cache).some((file) => file.includes("cross-spawn"));
       const { readVersion } = require(${JSON.stringify(moduleFile)});
       const before = isLoaded();
       readVersion("/absent", {}).catch(({ code }) => console.log(code, before, isLoaded()));
     `;
-    const said = execFileSync(process.execPath, ["-e", program], { encoding: "utf8" });
-    assert.equal(said, "TALOSCTL_NOT_STARTED false true\n");
+    const output = execFileSync(process.execPath, ["-e", program], { encoding: "utf8" });
+    assert.equal(output, "TALOSCTL_NOT_STARTED false true\n");
   });
 });

@@ -14,14 +14,14 @@ import { join } from "node:path";
 import { openRunLog } from "../../../../../provider/adapters/system/run-log";
 
 describe("openRunLog", () => {
-  let folder: string;
+  let directory: string;
 
   beforeEach(() => {
-    folder = mkdtempSync(join(tmpdir(), "run-log-test-"));
+    directory = mkdtempSync(join(tmpdir(), "run-log-test-"));
   });
 
   afterEach(() => {
-    rmSync(folder, { recursive: true });
+    rmSync(directory, { recursive: true });
   });
 
   const runLog = async (path: string, ...lines: readonly string[]): Promise<void> => {
@@ -30,8 +30,8 @@ describe("openRunLog", () => {
     await log.end();
   };
 
-  it("keeps the lines of a run for their owner alone, and those of the runs before", async () => {
-    const path = join(folder, "talosctl.log");
+  it("writes with mode 0600 and keeps the logs of nine earlier runs", async () => {
+    const path = join(directory, "talosctl.log");
     await runLog(path);
     assert.equal(existsSync(path), false);
     for (let run = 0; run < 12; run += 1) {
@@ -44,18 +44,18 @@ describe("openRunLog", () => {
     assert.match(lines[0] ?? "", /^\d{4}-\d\d-\d\dT[\d:.]+Z 11: begins$/);
     assert.equal(lines.length, 3);
     assert.equal(statSync(path).mode & 0o777, 0o600);
-    const names = readdirSync(folder).sort();
+    const names = readdirSync(directory).sort();
     assert.equal(names.length, 10);
     assert.equal(names[0], "talosctl-20260103T000000Z.log");
-    assert.match(readFileSync(join(folder, names[0]), "utf8"), / 2: ends\n$/);
+    assert.match(readFileSync(join(directory, names[0]), "utf8"), / 2: ends\n$/);
   });
 
-  it("waits for its folder, and keeps nothing where none comes", async () => {
-    const path = join(folder, "backups", "talosctl.log");
+  it("buffers lines until the directory exists, and does not fail if it never does", async () => {
+    const path = join(directory, "backups", "talosctl.log");
     await runLog(path, "nobody notices");
     const log = openRunLog(path);
     log.write("one");
-    mkdirSync(join(folder, "backups"));
+    mkdirSync(join(directory, "backups"));
     log.write("two");
     await log.end();
     assert.match(readFileSync(path, "utf8"), /^\S+ one\n\S+ two\n$/);

@@ -8,13 +8,13 @@ import {
 
 const moduleFile = join(__dirname, "../../../../../provider/adapters/system/shutdown-handler.js");
 
-/** How a process ends, and what it prints, that is sent this signal by its own code. */
+/** Runs the code in a child process and returns its exit status and output. */
 function run(code: string): {
   readonly status: number | null;
   signal: string | null;
   text: string;
 } {
-  const full = `const { beforeSignalEnd } = require(${JSON.stringify(moduleFile)});
+  const full = `const { ${beforeSignalEnd.name}: onShutdownSignal } = require(${JSON.stringify(moduleFile)});
     const { writeSync } = require("node:fs");
     setInterval(() => {}, 1000);
     ${code}`;
@@ -22,20 +22,20 @@ function run(code: string): {
   return { status: result.status, signal: result.signal, text: result.stdout };
 }
 
-describe("beforeSignalEnd", () => {
+describe("onShutdownSignal", () => {
   for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) {
-    it(`does every action once and lets ${signal} end the process`, () => {
+    it(`runs every action once and lets ${signal} terminate the process`, () => {
       const ended = run(`
-        beforeSignalEnd((signal) => writeSync(1, "one " + signal + "\\n"));
-        beforeSignalEnd((signal) => writeSync(1, "two " + signal + "\\n"));
+        onShutdownSignal((signal) => writeSync(1, "one " + signal + "\\n"));
+        onShutdownSignal((signal) => writeSync(1, "two " + signal + "\\n"));
         process.kill(process.pid, "${signal}");`);
       assert.deepEqual(ended, { status: null, signal, text: `one ${signal}\ntwo ${signal}\n` });
     });
   }
 
-  it("waits for what an action promises, and lets the signal end the process then", () => {
+  it("awaits an asynchronous action before the signal terminates the process", () => {
     const ended = run(`
-      beforeSignalEnd(async () => {
+      onShutdownSignal(async () => {
         await new Promise((resolve) => setTimeout(resolve, 20));
         writeSync(1, "waited\\n");
         await Promise.reject(new Error("unheard"));
@@ -44,15 +44,15 @@ describe("beforeSignalEnd", () => {
     assert.deepEqual(ended, { status: null, signal: "SIGTERM", text: "waited\n" });
   });
 
-  it("waits no longer than a few seconds, and not where another signal comes", () => {
+  it("stops waiting after the timeout or on a second signal", () => {
     const begun = performance.now();
     const late = run(`
-      beforeSignalEnd(() => new Promise(() => {}));
+      onShutdownSignal(() => new Promise(() => {}));
       process.kill(process.pid, "SIGINT");`);
     assert.equal(late.signal, "SIGINT");
     assert.ok(performance.now() - begun >= lastWordsMs);
     const twice = run(`
-      beforeSignalEnd(() => {
+      onShutdownSignal(() => {
         setTimeout(() => process.kill(process.pid, "SIGTERM"), 20);
         return new Promise(() => setTimeout(() => writeSync(1, "too late"), 30_000));
       });
@@ -60,28 +60,28 @@ describe("beforeSignalEnd", () => {
     assert.deepEqual(twice, { status: null, signal: "SIGTERM", text: "" });
   });
 
-  it("ends the first process of a container, which no signal of its own ends", () => {
+  it("exits explicitly as PID 1, which ignores unhandled signals", () => {
     for (const action of ["() => undefined", "async () => undefined"]) {
       const ended = run(`
         Object.defineProperty(process, "pid", { value: 1 });
         process.kill = () => true;
         setTimeout(() => process.exit(1), 30_000);
-        beforeSignalEnd(${action});
+        onShutdownSignal(${action});
         process.emit("SIGTERM", "SIGTERM");`);
       assert.deepEqual(ended, { status: 128 + 15, signal: null, text: "" });
     }
   });
 
-  it("leaves the end to another listener, and does not what was taken back", () => {
+  it("defers to another listener and skips unregistered actions", () => {
     const ended = run(`
       process.on("SIGTERM", () => process.exit(7));
-      beforeSignalEnd(() => writeSync(1, "kept\\n"));
-      beforeSignalEnd(() => writeSync(1, "taken back\\n"))();
+      onShutdownSignal(() => writeSync(1, "kept\\n"));
+      onShutdownSignal(() => writeSync(1, "taken back\\n"))();
       process.kill(process.pid, "SIGTERM");`);
     assert.deepEqual(ended, { status: 7, signal: null, text: "kept\n" });
   });
 
-  it("listens only as long as there is something to do", () => {
+  it("listens only while actions are registered", () => {
     const before = process.listenerCount("SIGTERM");
     const [one, two] = [beforeSignalEnd(() => undefined), beforeSignalEnd(() => undefined)];
     assert.equal(process.listenerCount("SIGTERM"), before + 1);

@@ -15,7 +15,7 @@ import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
 import {
   makeScratchFolder,
-  markAsOurs,
+  writeOwnerFile,
   removeAbandoned,
   withScratchFolder,
 } from "../../../../../provider/adapters/system/temporary-directory";
@@ -26,38 +26,38 @@ const moduleFile = join(
   "../../../../../provider/adapters/system/temporary-directory.js",
 );
 
-describe("makeScratchFolder", () => {
-  it("is for its owner alone, and so are its files", () => {
+describe("makeTemporaryDirectory", () => {
+  it("restricts the directory and its files to the owner", () => {
     const umask = process.umask(0);
-    const folder = makeScratchFolder();
+    const directory = makeScratchFolder();
     try {
-      const file = folder.write("talosconfig", "secret");
-      assert.equal(modeOf(folder.path), 0o700);
+      const file = directory.write("talosconfig", "secret");
+      assert.equal(modeOf(directory.path), 0o700);
       assert.equal(modeOf(file), 0o600);
       assert.equal(basename(file), "talosconfig");
     } finally {
       process.umask(umask);
-      folder.remove();
+      directory.remove();
     }
-    assert.equal(existsSync(folder.path), false);
-    folder.remove();
+    assert.equal(existsSync(directory.path), false);
+    directory.remove();
   });
 
-  it("never writes over a file", () => {
-    const folder = makeScratchFolder();
+  it("never overwrites a file", () => {
+    const directory = makeScratchFolder();
     try {
-      folder.write("a", "1");
-      assert.throws(() => folder.write("a", "2"), /cannot write .*: it already exists/);
+      directory.write("a", "1");
+      assert.throws(() => directory.write("a", "2"), /cannot write .*: it already exists/);
     } finally {
-      folder.remove();
+      directory.remove();
     }
   });
 
-  it("keeps a lent file while it is in use, also where a use fails", async () => {
-    const folder = makeScratchFolder();
+  it("keeps a transient file while it is in use, even if another use fails", async () => {
+    const directory = makeScratchFolder();
     try {
-      const file = folder.lend("talosconfig", "secret");
-      const lies = (): boolean => existsSync(file.path);
+      const file = directory.lend("talosconfig", "secret");
+      const exists = (): boolean => existsSync(file.path);
       let endFirst = (): void => undefined;
       const first = file.use(() => new Promise<void>((resolve) => (endFirst = resolve)));
       assert.equal(modeOf(file.path), 0o600);
@@ -65,29 +65,29 @@ describe("makeScratchFolder", () => {
         file.use(() => Promise.reject(new Error("the use failed"))),
         /the use failed/,
       );
-      assert.ok(lies());
+      assert.ok(exists());
       endFirst();
       await first;
-      assert.ok(!lies());
-      assert.equal(await file.use(() => Promise.resolve(lies())), true);
-      assert.ok(!lies());
+      assert.ok(!exists());
+      assert.equal(await file.use(() => Promise.resolve(exists())), true);
+      assert.ok(!exists());
     } finally {
-      folder.remove();
+      directory.remove();
     }
   });
 
-  it("says where it could not be made", () => {
-    assert.throws(() => makeScratchFolder("/does/not/exist"), /\/does\/not\/exist: there is no/);
+  it("names the parent directory if creation fails", () => {
+    assert.throws(() => makeScratchFolder("/does/not/exist"), /\/does\/not\/exist: /);
   });
 
-  it("leaves no folder behind where the disk takes no mark in it", () => {
+  it("leaves no directory behind if the owner file cannot be written", () => {
     const parent = mkdtempSync(join(tmpdir(), "scratch-parent-"));
     const { writeFileSync } = fs;
     fs.writeFileSync = () => {
       throw Object.assign(new Error("ENOSPC: no space left on device"), { code: "ENOSPC" });
     };
     try {
-      assert.throws(() => makeScratchFolder(parent), /cannot make a folder in/);
+      assert.throws(() => makeScratchFolder(parent), /cannot create a directory in/);
       assert.deepEqual(readdirSync(parent), []);
     } finally {
       fs.writeFileSync = writeFileSync;
@@ -105,18 +105,18 @@ describe("makeScratchFolder", () => {
   });
 });
 
-describe("withScratchFolder", () => {
-  it("removes the folder after the work, also after a failure", async () => {
+describe("withTemporaryDirectory", () => {
+  it("removes the directory after the work, even if it fails", async () => {
     let path = "";
-    await withScratchFolder((folder) => {
-      path = folder.path;
+    await withScratchFolder((directory) => {
+      path = directory.path;
       assert.ok(existsSync(path));
       return Promise.resolve();
     });
     assert.equal(existsSync(path), false);
     await assert.rejects(
-      withScratchFolder((folder) => {
-        path = folder.path;
+      withScratchFolder((directory) => {
+        path = directory.path;
         return Promise.reject(new Error("broken"));
       }),
       /broken/,
@@ -125,7 +125,7 @@ describe("withScratchFolder", () => {
   });
 });
 
-describe("the end of a process with a scratch folder", () => {
+describe("a temporary directory at process exit", () => {
   let parent: string;
   beforeEach(() => {
     parent = mkdtempSync(join(tmpdir(), "scratch-test-"));
@@ -135,8 +135,8 @@ describe("the end of a process with a scratch folder", () => {
   });
 
   const program = (ending: string) => `
-    const { makeScratchFolder } = require(${JSON.stringify(moduleFile)});
-    makeScratchFolder(${JSON.stringify(parent)}).write("key", "secret");
+    const { ${makeScratchFolder.name}: make } = require(${JSON.stringify(moduleFile)});
+    make(${JSON.stringify(parent)}).write("key", "secret");
     ${ending}`;
   const start = (ending: string): ChildProcess =>
     spawn(process.execPath, ["-e", program(ending)], { stdio: ["ignore", "pipe", "ignore"] });
@@ -153,14 +153,14 @@ describe("the end of a process with a scratch folder", () => {
     ["an uncaught error", "throw new Error('x')"],
     ["an unhandled rejection", "Promise.reject(new Error('x'))"],
   ] as const) {
-    it(`removes it: ${name}`, async () => {
+    it(`is removed: ${name}`, async () => {
       await endOf(start(ending));
       assert.deepEqual(readdirSync(parent), []);
     });
   }
 
   for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) {
-    it(`removes it and dies of ${signal}, as it would have without`, async () => {
+    it(`is removed, and ${signal} still terminates the process`, async () => {
       const child = start("setInterval(() => {}, 1000); console.log('ready')");
       child.stdout?.once("data", () => child.kill(signal));
       assert.deepEqual(await endOf(child), { code: null, signal });
@@ -168,7 +168,7 @@ describe("the end of a process with a scratch folder", () => {
     });
   }
 
-  it("removes it and dies of the signal also while execa runs a child", async () => {
+  it("is removed, and the signal terminates the process, while execa runs a child", async () => {
     const child = start(`import("execa").then(({ execa }) => {
       execa("sleep", ["60"], { reject: false, killSignal: "SIGINT" });
       console.log("ready");
@@ -178,26 +178,26 @@ describe("the end of a process with a scratch folder", () => {
     assert.deepEqual(readdirSync(parent), []);
   });
 
-  it("has it removed after SIGKILL", async () => {
+  it("is removed after SIGKILL", async () => {
     const child = start("setInterval(() => {}, 1000); console.log('ready')");
     child.stdout?.once("data", () => child.kill("SIGKILL"));
     assert.deepEqual(await endOf(child), { code: null, signal: "SIGKILL" });
     await waitUntil(() => readdirSync(parent).length === 0);
   });
 
-  it("removes at the next start what an earlier process left", async () => {
+  it("is removed by the next process if it was left behind", async () => {
     const left = join(parent, "pulumi-talos-upgrade-left");
-    const mark = `const { markAsOurs } = require(${JSON.stringify(moduleFile)});
+    const script = `const { writeOwnerFile } = require(${JSON.stringify(moduleFile)});
       require("node:fs").mkdirSync(${JSON.stringify(left)});
-      markAsOurs(${JSON.stringify(left)});`;
-    await endOf(spawn(process.execPath, ["-e", mark], { stdio: "ignore" }));
+      writeOwnerFile(${JSON.stringify(left)});`;
+    await endOf(spawn(process.execPath, ["-e", script], { stdio: "ignore" }));
     assert.ok(existsSync(join(left, "owner")));
-    const folder = makeScratchFolder(parent);
-    assert.deepEqual(readdirSync(parent), [basename(folder.path)]);
-    folder.remove();
+    const directory = makeScratchFolder(parent);
+    assert.deepEqual(readdirSync(parent), [basename(directory.path)]);
+    directory.remove();
   });
 
-  it("leaves the end to another listener", async () => {
+  it("is removed before another listener handles the signal", async () => {
     const child = start(`
       process.on("SIGINT", () => process.exit(7));
       setInterval(() => {}, 1000); console.log('ready')`);
@@ -216,27 +216,27 @@ describe("removeAbandoned", () => {
     rmSync(parent, { recursive: true, force: true });
   });
 
-  /** A folder whose mark is changed as given. */
-  function folder(name: string, change: Readonly<Record<string, unknown>> | string = {}): void {
+  /** Creates a directory and modifies its owner file. */
+  function directory(name: string, change: Readonly<Record<string, unknown>> | string = {}): void {
     const path = join(parent, name);
     mkdirSync(path);
-    markAsOurs(path);
+    writeOwnerFile(path);
     const file = join(path, "owner");
-    const mark = JSON.parse(readFileSync(file, "utf8")) as object;
-    const text = typeof change === "string" ? change : JSON.stringify({ ...mark, ...change });
+    const owner = JSON.parse(readFileSync(file, "utf8")) as object;
+    const text = typeof change === "string" ? change : JSON.stringify({ ...owner, ...change });
     writeFileSync(file, text);
   }
   const gone = spawnSync(process.execPath, ["-e", ""]).pid;
 
-  it("removes what a process of this machine left behind, and nothing else", () => {
-    folder("ours-of-a-gone-process", { pid: gone });
-    folder("ours-of-a-living-process");
-    folder("ours-of-another-user's-process", { pid: 1 });
-    folder("ours-elsewhere", { pid: gone, place: "another machine" });
-    folder("other-prefix", { pid: gone });
+  it("removes only directories of dead processes on this host", () => {
+    directory("ours-of-a-gone-process", { pid: gone });
+    directory("ours-of-a-living-process");
+    directory("ours-of-another-user's-process", { pid: 1 });
+    directory("ours-elsewhere", { pid: gone, place: "another machine" });
+    directory("other-prefix", { pid: gone });
     mkdirSync(join(parent, "ours-without-mark"));
     for (const [index, text] of ["", "{", "null", "[]", '{"pid":"1"}'].entries()) {
-      folder(`ours-unreadable-${String(index)}`, text);
+      directory(`ours-unreadable-${String(index)}`, text);
     }
     const before = readdirSync(parent);
     removeAbandoned(parent, "ours-");
@@ -244,19 +244,19 @@ describe("removeAbandoned", () => {
     assert.deepEqual(readdirSync(parent), expected);
   });
 
-  it("does nothing where there is no folder", () => {
+  it("does nothing if the parent directory does not exist", () => {
     removeAbandoned(join(parent, "absent"), "ours-");
   });
 });
 
 describe("removeAfterDeath", () => {
   let parent: string;
-  let folder: string;
+  let directory: string;
   beforeEach(() => {
     parent = mkdtempSync(join(tmpdir(), "remove-after-death-test-"));
-    folder = join(parent, "secrets");
-    mkdirSync(folder);
-    writeFileSync(join(folder, "talosconfig"), "secret");
+    directory = join(parent, "secrets");
+    mkdirSync(directory);
+    writeFileSync(join(directory, "talosconfig"), "secret");
   });
   afterEach(() => {
     rmSync(parent, { recursive: true, force: true });
@@ -267,39 +267,39 @@ describe("removeAfterDeath", () => {
       process.execPath,
       [
         "-e",
-        `const takeBack = require(${JSON.stringify(moduleFile)}).removeAfterDeath(${JSON.stringify(folder)});
+        `const takeBack = require(${JSON.stringify(moduleFile)}).removeAfterDeath(${JSON.stringify(directory)});
         ${script}`,
       ],
       { stdio: ["ignore", "pipe", "inherit"], detached: true },
     );
 
-  it("removes it when we are killed, while it stays as long as we live", async () => {
-    const us = elsewhere(
+  it("removes the directory only after the parent is killed", async () => {
+    const owner = elsewhere(
       `setTimeout(() => console.log("still here"), 300); setTimeout(() => {}, 60_000);`,
     );
-    await once(us.stdout, "data");
-    assert.equal(existsSync(join(folder, "talosconfig")), true);
-    us.kill("SIGKILL");
-    await waitUntil(() => !existsSync(folder));
+    await once(owner.stdout, "data");
+    assert.equal(existsSync(join(directory, "talosconfig")), true);
+    owner.kill("SIGKILL");
+    await waitUntil(() => !existsSync(directory));
   });
 
-  it("removes it when our whole group is killed right after we began", async () => {
-    const us = elsewhere(`console.log("begun"); setTimeout(() => {}, 60_000);`);
-    await once(us.stdout, "data");
-    process.kill(-(us.pid ?? Number.NaN), "SIGKILL");
-    await waitUntil(() => !existsSync(folder));
+  it("removes it if the parent's process group is killed immediately", async () => {
+    const owner = elsewhere(`console.log("begun"); setTimeout(() => {}, 60_000);`);
+    await once(owner.stdout, "data");
+    process.kill(-(owner.pid ?? Number.NaN), "SIGKILL");
+    await waitUntil(() => !existsSync(directory));
   });
 
-  it("leaves it where that was taken back", async () => {
-    const us = elsewhere("takeBack();");
-    assert.deepEqual(await once(us, "close"), [0, null]);
-    assert.equal(existsSync(join(folder, "talosconfig")), true);
+  it("keeps it if the removal was cancelled", async () => {
+    const owner = elsewhere("takeBack();");
+    assert.deepEqual(await once(owner, "close"), [0, null]);
+    assert.equal(existsSync(join(directory, "talosconfig")), true);
   });
 
-  it("does not keep us alive", async () => {
-    const us = elsewhere("");
-    assert.deepEqual(await once(us, "exit"), [0, null]);
-    await waitUntil(() => !existsSync(folder));
+  it("does not keep the parent alive", async () => {
+    const owner = elsewhere("");
+    assert.deepEqual(await once(owner, "exit"), [0, null]);
+    await waitUntil(() => !existsSync(directory));
   });
 });
 

@@ -3,7 +3,7 @@ import fc from "fast-check";
 import { toWire } from "../../../../../provider/adapters/system/to-wire";
 
 describe("toWire", () => {
-  it("gives what JSON gives, for every JSON value", () => {
+  it("preserves every JSON value", () => {
     fc.assert(
       fc.property(fc.jsonValue({ noUnicodeString: false }), (value) => {
         assert.deepEqual(JSON.stringify(toWire(value)), JSON.stringify(value));
@@ -19,7 +19,7 @@ describe("toWire", () => {
     assert.deepEqual(copy, { b: [{ c: 1 }], e: null });
   });
 
-  it("takes objects without a prototype and repeated ones", () => {
+  it("accepts null-prototype objects and shared references", () => {
     const shared = Object.assign(Object.create(null) as object, { x: 1 });
     assert.deepEqual(toWire({ a: shared, b: shared }), { a: { x: 1 }, b: { x: 1 } });
   });
@@ -38,10 +38,10 @@ describe("toWire", () => {
     ["undefined in a list", { a: [undefined] }, /^a\[0\] is a undefined/],
     ["a hole in a list", { a: Array(1) }, /^a\[0\] is a undefined/],
     ["a promise", Promise.resolve(), /^the value is a Promise/],
-    ["a circle", circle, /^self is a circle/],
+    ["a circular reference", circle, /^self is a circular reference/],
   ];
   for (const [name, value, message] of refused) {
-    it(`refuses ${name} and tells where`, () => {
+    it(`rejects ${name} and reports its path`, () => {
       assert.throws(() => toWire(value), { name: "TypeError", message });
     });
   }

@@ -41,7 +41,7 @@ import {
   talosAuthority,
 } from "./fake-apid";
 
-/** Longer than a busy machine needs for an answer. */
+/** Long enough for a busy machine. */
 const options: ConnectionOptions = {
   clock: systemClock,
   connectTimeoutMs: 20_000,
@@ -52,21 +52,21 @@ type Done = (error: grpc.ServiceError | null, reply?: VersionResponse) => void;
 
 type Machine = NonNullable<Parameters<typeof startApid>[0]["machine"]>;
 
-/** Tells the name of its endpoint as version. */
-const progress = (tag: string): Machine => ({
+/** Returns the endpoint's name as the version tag. */
+const named = (tag: string): Machine => ({
   version: (_call: ServerUnaryCall<unknown, VersionResponse>, done: Done) => {
     done(null, create(VersionResponseSchema, { messages: [{ version: { tag } }] }));
   },
 });
 
-/** Answers that the node cannot be reached. */
+/** Reports that the node is unreachable. */
 const unavailable = (details: string): Machine => ({
   version: (_call, done) => {
     done(failure(grpc.status.UNAVAILABLE, details));
   },
 });
 
-async function askName({ client }: Connection): Promise<string> {
+async function getName({ client }: Connection): Promise<string> {
   const deadline = { deadline: timeOfDay(systemClock) + 10_000 };
   const reply = await callsOf(client, MachineService).version({}, new grpc.Metadata(), deadline);
   return reply.messages[0]?.version?.tag ?? "";
@@ -79,7 +79,7 @@ interface Wire {
   readonly stop: () => void;
 }
 
-/** A listener that takes connections and says nothing, until told to pass everything on to a port. */
+/** A listener that accepts connections and stays silent, until `passTo` makes it forward them to a port. */
 function wire(): Promise<Wire> {
   const sockets = new Set<Socket>();
   let target: number | undefined;
@@ -124,7 +124,7 @@ describe("openConnections", () => {
     for (const stop of stops.splice(0)) stop();
   });
 
-  /** It is stopped after the test. */
+  /** Stops the server after the test. */
   const stopping = <T extends { stop(): void }>(started: T): T => {
     stops.push(() => {
       started.stop();
@@ -135,7 +135,7 @@ describe("openConnections", () => {
     stopping(
       await startApid({
         authority,
-        machine: typeof machine === "string" ? progress(machine) : machine,
+        machine: typeof machine === "string" ? named(machine) : machine,
       }),
     );
   const open = async (
@@ -159,132 +159,132 @@ describe("openConnections", () => {
   };
   const openProxy = async (apid: FakeApid) =>
     stopping(await startLoopbackProxy(apid.endpoint.port));
-  /** Only a proxy finds it. */
+  /** Reachable only through a proxy. */
   const hidden = { text: "api.localhost", host: "api.localhost", port: 50_000 };
 
-  it("stays with the endpoint that answered, and goes on with another when it is gone", async () => {
+  it("keeps using the endpoint that responded, and fails over when it goes down", async () => {
     const [first, second] = [await start("first"), await start("second")];
     const connections = await open([first.endpoint, second.endpoint]);
-    const name = await connections.onAny(askName);
-    assert.equal(await connections.onAny(askName), name);
+    const name = await connections.onAny(getName);
+    assert.equal(await connections.onAny(getName), name);
     (name === "first" ? first : second).stop();
     const other = name === "first" ? "second" : "first";
-    assert.equal(await connections.onAny(askName), other);
-    assert.equal(await connections.onAny(askName), other);
+    assert.equal(await connections.onAny(getName), other);
+    assert.equal(await connections.onAny(getName), other);
   });
 
-  it("finds its endpoint also after this machine was suspended, which its own clock does not count", async () => {
+  it("connects after a suspension that the monotonic clock did not count", async () => {
     const first = await start("first");
     const clock = { ...systemClock, now: () => systemClock.now() - 3_600_000 };
     const connections = await open([first.endpoint], { clock });
-    assert.equal(await connections.onAny(askName), "first");
+    assert.equal(await connections.onAny(getName), "first");
   });
 
-  it("asks the next endpoint while a call is answered Unavailable", async () => {
+  it("tries the next endpoint after Unavailable", async () => {
     const second = await start("second");
     const first = await start(unavailable("node is down"));
     const connections = await open([first.endpoint, second.endpoint]);
-    assert.equal(await connections.on(second.endpoint, askName), "second");
+    assert.equal(await connections.on(second.endpoint, getName), "second");
     for (let round = 0; round < 3; round++) {
-      assert.equal(await connections.onAny(askName), "second");
+      assert.equal(await connections.onAny(getName), "second");
     }
   });
 
-  it("says that the node is away, and not the endpoint, where the endpoint says so", async () => {
+  it("distinguishes an unreachable node from an unreachable endpoint", async () => {
     const gone = await refusing();
     const details =
       'connection error: desc = "transport: Error while dialing: dial tcp 10.5.0.3:50000: connect: no route to host"';
     const apid = await start(unavailable(details));
     const connections = await open([gone, apid.endpoint]);
-    await assert.rejects(connections.onAny(askName), {
+    await assert.rejects(connections.onAny(getName), {
       kind: "unreachable",
       message:
-        "the Talos endpoint answers, the node does not: dial tcp 10.5.0.3:50000: connect: no route to host",
+        "the Talos endpoint is reachable, but the node is not: dial tcp 10.5.0.3:50000: connect: no route to host",
     });
   });
 
-  it("goes through the proxy of the environment, as talosctl does", async () => {
+  it("uses HTTPS_PROXY, as talosctl does", async () => {
     const proxy = await openProxy(await start("behind"));
     const HTTPS_PROXY = proxy.url.replace("://", "://me:a%20secret@");
     const connections = await open([hidden], { variables: { HTTPS_PROXY } });
-    assert.equal(await connections.onAny(askName), "behind");
+    assert.equal(await connections.onAny(getName), "behind");
     assert.deepEqual(proxy.asked, ["api.localhost:50000 me:a secret"]);
   });
 
-  it("prefers the proxy that the talosconfig names, also where that is none", async () => {
+  it("prefers the talosconfig's proxy setting, including direct", async () => {
     const apid = await start("behind");
     const [proxy, other] = [await openProxy(apid), await openProxy(apid)];
     const variables = { HTTPS_PROXY: other.url };
     const through = await open([hidden], { variables, proxy: proxy.url });
-    assert.equal(await through.onAny(askName), "behind");
+    assert.equal(await through.onAny(getName), "behind");
     const direct = await open([apid.endpoint], { variables, proxy: "direct" });
-    assert.equal(await direct.onAny(askName), "behind");
+    assert.equal(await direct.onAny(getName), "behind");
     assert.deepEqual([proxy.asked.length, other.asked.length], [1, 0]);
   });
 
-  it("goes through a SOCKS proxy, which looks names up itself", async () => {
+  it("uses a SOCKS proxy and lets it resolve names", async () => {
     const proxy = stopping(await startLoopbackSocks((await start("behind")).endpoint.port));
     for (const change of [{ variables: { https_proxy: proxy.url } }, { proxy: proxy.url }]) {
       const connections = await open([hidden], change);
-      assert.equal(await connections.onAny(askName), "behind");
+      assert.equal(await connections.onAny(getName), "behind");
     }
     assert.deepEqual(proxy.asked, ["api.localhost:50000", "api.localhost:50000"]);
   });
 
-  it("tells of a proxy that does not help, without its password", async () => {
+  it("reports a failing proxy without its password", async () => {
     const socks = stopping(await startLoopbackSocks(1));
     const { host } = new URL(socks.url);
     const connections = await open([hidden], { proxy: `http://me:secret@${host}` });
-    await assert.rejects(connections.onAny(askName), ({ message }: Error) => {
-      assert.match(message, /api\.localhost: the proxy http:\/\/127\.0\.0\.1:\d+ closes the/);
+    await assert.rejects(connections.onAny(getName), ({ message }: Error) => {
+      assert.match(message, /api\.localhost: the proxy http:\/\/127\.0\.0\.1:\d+ closed the/);
       return !message.includes("secret");
     });
   });
 
-  it("does not ask elsewhere after any other answer", async () => {
+  it("does not fail over after other errors", async () => {
     const second = await start("second");
     const first = await start({});
     const connections = await open([first.endpoint]);
-    await assert.rejects(connections.onAny(askName), { code: grpc.status.UNIMPLEMENTED });
+    await assert.rejects(connections.onAny(getName), { code: grpc.status.UNIMPLEMENTED });
     assert.deepEqual(second.calls, []);
   });
 
-  it("does not wait for an endpoint that says nothing while another answers", async () => {
+  it("does not wait for a silent endpoint if another responds", async () => {
     const silent = stopping(await wire());
     const second = await start("second");
-    // With a budget of ten minutes the test would time out if the silent endpoint was waited for.
+    // With a ten-minute timeout, the test would time out if the silent endpoint were awaited.
     const connections = await open([silent.endpoint, second.endpoint], {
       connectTimeoutMs: 600_000,
     });
-    assert.equal(await connections.onAny(askName), "second");
+    assert.equal(await connections.onAny(getName), "second");
   });
 
-  it("tells of each endpoint why it was not reached", async () => {
+  it("reports why each endpoint is unreachable", async () => {
     const gone = await refusing();
     const silent = stopping(await wire());
-    // Long enough for the one that refuses to do so also on a busy machine.
+    // Long enough for the refusal to arrive on a busy machine.
     const connections = await open([gone, silent.endpoint], { connectTimeoutMs: 5_000 });
-    await assert.rejects(connections.onAny(askName), (error) => {
+    await assert.rejects(connections.onAny(getName), (error) => {
       assert.ok(error instanceof PortError);
       assert.equal(error.kind, "unreachable");
       assert.match(error.message, new RegExp(`${gone.text}: .*ECONNREFUSED`));
-      assert.match(error.message, new RegExp(`${silent.endpoint.text}: nothing answers`));
+      assert.match(error.message, new RegExp(`${silent.endpoint.text}: connection timed out`));
       return true;
     });
   });
 
-  it("says that certificates do not fit, which no waiting heals", async () => {
+  it("reports a certificate mismatch as not-permitted", async () => {
     const apid = await start("first");
-    const stranger = await accessTo(await talosAuthority(), [apid.endpoint]);
-    const connections = openConnections(stranger, options);
+    const untrusted = await accessTo(await talosAuthority(), [apid.endpoint]);
+    const connections = openConnections(untrusted, options);
     stops.push(() => {
       connections.close();
     });
-    await assert.rejects(connections.onAny(askName), { kind: "not-permitted" });
+    await assert.rejects(connections.onAny(getName), { kind: "not-permitted" });
     assert.deepEqual(apid.calls, []);
   });
 
-  it("says so too where the connection breaks before the refusal is read", async () => {
+  it("detects a rejected certificate even if the connection is reset first", async () => {
     const apid = await start("first");
     let isFirst = true;
     const server = createServer((socket) => {
@@ -296,12 +296,12 @@ describe("openConnections", () => {
     await once(server, "listening");
     stops.push(() => server.close());
     const endpoint = { ...apid.endpoint, port: (server.address() as AddressInfo).port };
-    const stranger = await accessTo(await talosAuthority(), [endpoint]);
-    const connections = openConnections({ ...stranger, ca: authority.certificate }, options);
+    const untrusted = await accessTo(await talosAuthority(), [endpoint]);
+    const connections = openConnections({ ...untrusted, ca: authority.certificate }, options);
     stops.push(() => {
       connections.close();
     });
-    await assert.rejects(connections.onAny(askName), {
+    await assert.rejects(connections.onAny(getName), {
       kind: "not-permitted",
       message: /rejects the client certificate/,
     });
@@ -311,13 +311,13 @@ describe("openConnections", () => {
     const serverNames = { dnsNames: ["talos"], addresses: ["10.5.0.2"] };
     const apid = stopping(await startApid({ authority, serverNames }));
     const connections = await open([apid.endpoint]);
-    await assert.rejects(connections.onAny(askName), {
+    await assert.rejects(connections.onAny(getName), {
       kind: "not-permitted",
       message: /127\.0\.0\.1 is not in the cert's list/,
     });
   });
 
-  it("lets many answers come at once, each stream and all of them together", async () => {
+  it("enlarges the stream and connection flow control windows", async () => {
     const names = { dnsNames: ["localhost"], addresses: ["127.0.0.1"] };
     const { certificate, privateKey } = await authority.issueServer(names, currentValidity);
     const server = createSecureServer({ cert: certificate, key: privateKey });
@@ -328,7 +328,7 @@ describe("openConnections", () => {
     const endpoint = parseEndpoint(`127.0.0.1:${String(address.port)}`);
     assert.ok(endpoint);
     const connections = await open([endpoint]);
-    const asked = connections.onAny(askName).catch(() => undefined);
+    const pending = connections.onAny(getName).catch(() => undefined);
     const [session] = (await once(server, "session")) as [ServerHttp2Session];
     stops.push(() => {
       session.destroy();
@@ -336,15 +336,15 @@ describe("openConnections", () => {
     });
     const [settings] = (await once(session, "remoteSettings")) as [Settings];
     assert.ok((settings.initialWindowSize ?? 0) >= 1_000_000);
-    // The first call comes behind what the client told of its window.
+    // The first call arrives after the client's window update.
     await once(session, "stream");
     assert.ok((session.state.remoteWindowSize ?? 0) >= 1_000_000);
     session.destroy();
-    await asked;
+    await pending;
   });
 
-  it("notices a connection that went dead under a waiting call", async function () {
-    // The client must be impatient, which a busy machine may take for a dead connection.
+  it("detects a dead connection during a pending call", async function () {
+    // With these short timeouts, a busy machine can look like a dead connection.
     this.retries(5);
     const apid = await start("first");
     const relay = stopping(await wire());
@@ -353,9 +353,9 @@ describe("openConnections", () => {
       connectTimeoutMs: 2_000,
       keepAliveMs: 1_000,
     });
-    assert.equal(await connections.onAny(askName), "first");
+    assert.equal(await connections.onAny(getName), "first");
     relay.mute();
-    // The call's own deadline is ten seconds; only an unanswered ping tells Unavailable.
-    await assert.rejects(connections.onAny(askName), { kind: "unreachable" });
+    // The call's own deadline is ten seconds, so Unavailable can only come from a missed ping.
+    await assert.rejects(connections.onAny(getName), { kind: "unreachable" });
   });
 });

@@ -32,7 +32,7 @@ describe("decodeCredentials", () => {
       at,
     );
 
-  it("gives PEM texts, with the key under a label that TLS reads", () => {
+  it("returns PEM, with a key label that TLS accepts", () => {
     const decoded = decode({});
     assert.equal(decoded.kind, "credentials");
     const { ca, certificate, key } = decoded.credentials;
@@ -44,7 +44,7 @@ describe("decodeCredentials", () => {
     );
   });
 
-  it("tells the day on which a certificate expired", () => {
+  it("reports the expiry date", () => {
     const end = currentValidity.notAfter.toISOString().slice(0, 10);
     const decoded = decode({}, now + 2 * day);
     assert.deepEqual(decoded, {
@@ -56,34 +56,34 @@ describe("decodeCredentials", () => {
     });
   });
 
-  it("asks for the clock when a certificate is of the future", () => {
+  it("suggests checking the clock for a certificate that is not yet valid", () => {
     const decoded = decode({}, now - 2 * day);
     assert.equal(decoded.kind, "problems");
-    assert.match(decoded.problems.join(), /crt is not valid before .* clock of this machine right/);
+    assert.match(decoded.problems.join(), /crt is not valid before .* check the clock/);
   });
 
-  it("notices a key of another pair", async () => {
+  it("detects a key that does not match the certificate", async () => {
     const other = await authority.issueClient(subject, currentValidity);
     const decoded = decode({ key: base64(other.talosPrivateKey) });
     assert.equal(decoded.kind, "problems");
-    assert.match(decoded.problems.join(), /key does not belong/);
+    assert.match(decoded.problems.join(), /key does not match/);
   });
 
-  it("tells all that is unreadable and quotes none of it", () => {
+  it("reports all invalid fields without quoting them", () => {
     const decoded = decode({ ca: "!", crt: base64("secret text"), key: base64("secret text") });
     assert.deepEqual(decoded, {
       kind: "problems",
       problems: [
-        "ca is not the base64 of a PEM certificate",
-        "crt is not the base64 of a PEM certificate",
-        "key is not the base64 of a PEM private key",
+        "ca is not a base64-encoded PEM certificate",
+        "crt is not a base64-encoded PEM certificate",
+        "key is not a base64-encoded PEM private key",
       ],
     });
   });
 });
 
 describe("authorityOf", () => {
-  it("tells authorities apart that are called alike", async () => {
+  it("distinguishes CAs with the same name", async () => {
     const one = { ca: (await talosAuthority()).certificate };
     const other = { ca: (await talosAuthority()).certificate };
     assert.match(authorityOf(one), /^[0-9a-f]{64}$/);

@@ -70,7 +70,7 @@ const cases: readonly (readonly [title: string, facts: unknown, expected: unknow
     { talosVersion: "1.14.0-rc.1", platform: "metal", mode: "cloud" },
   ],
   [
-    "a sick service",
+    "an unhealthy service",
     health("Running", false),
     { id: "etcd", state: "Running", running: true, healthy: false, ...noEvent },
   ],
@@ -85,9 +85,9 @@ const cases: readonly (readonly [title: string, facts: unknown, expected: unknow
     { talosVersion: "1.13.0", buildSuffix: "-1-gabc-dirty", platform: "", mode: "" },
   ],
   // Talos v1.13 controllers/runtime/machine_status.go.
-  ["health that is not checked as good", health("Running", false, true).healthy, true],
+  ["a service without a health check as healthy", health("Running", false, true).healthy, true],
   [
-    "no health as bad, and the last event",
+    "missing health as unhealthy, and the last event",
     serviceFacts({
       id: "x",
       state: "",
@@ -102,7 +102,7 @@ const cases: readonly (readonly [title: string, facts: unknown, expected: unknow
     { id: "x", state: "", running: false, healthy: false, lastEvent: "last", lastEventAt: 2_000 },
   ],
   [
-    "etcd's status with exact ids, and errors that no other field tells",
+    "etcd status with exact IDs, without errors that other fields report",
     etcdStatusFacts(etcdStatus),
     {
       memberId: "8e9e05c52164694d",
@@ -144,7 +144,7 @@ const cases: readonly (readonly [title: string, facts: unknown, expected: unknow
     status("{ stage: running, status: { ready: true, unmetConditions: [] } }"),
     { stage: "running", ready: true, unmetConditions: [] },
   ],
-  ["a stage of the future as unknown", status("stage: dreaming").stage, "unknown"],
+  ["an unrecognized stage as unknown", status("stage: dreaming").stage, "unknown"],
   [
     "an extension whose version looks like a number",
     extensionFacts(parseSpec(iscsi)),
@@ -168,23 +168,23 @@ const cases: readonly (readonly [title: string, facts: unknown, expected: unknow
   ],
 ];
 
-describe("the facts of Talos", () => {
+describe("Talos facts", () => {
   for (const [title, facts, expected] of cases) {
-    it(`tell ${title}`, () => {
+    it(`report ${title}`, () => {
       assert.deepEqual(facts, expected);
     });
   }
 
-  it("are none of a node without a full version", () => {
+  it("reject a node without a full version", () => {
     assert.throws(
       () => versionFacts({ version: undefined, platform: undefined }),
-      /"" is no Talos version/,
+      /"" is not a valid Talos version/,
     );
   });
 });
 
 describe("memberIdText", () => {
-  it("is 16 hexadecimal digits that mean the same number", () => {
+  it("round-trips through 16 hexadecimal digits", () => {
     fc.assert(
       fc.property(fc.bigInt({ min: 0n, max: 2n ** 64n - 1n }), (id) => {
         const text = memberIdText(id);
@@ -202,10 +202,10 @@ describe("accessFacts", () => {
     return (await authority.issueClient(subject, currentValidity)).certificate;
   };
 
-  it("takes the organizations as roles, and the end of the certificate", async () => {
+  it("reads the organizations as roles, and the expiry", async () => {
     for (const roles of [["os:admin"], ["os:reader", "os:etcd:backup"], []]) {
       const facts = accessFacts(await certificateOf(...roles));
-      // Certificates know whole seconds only.
+      // Certificates have a resolution of one second.
       const end = currentValidity.notAfter.getTime();
       assert.deepEqual(facts, { roles, expiresAt: end - (end % 1000) });
     }
@@ -245,7 +245,7 @@ const yaml = `- apiVersion: apps/v1
 `;
 
 describe("manifestFacts", () => {
-  it("gives every object with what identifies it, its values typed", () => {
+  it("returns every object with its identity and typed values", () => {
     const [deployment, role] = manifestFacts(yaml);
     assert.deepEqual(deployment?.object["spec"], { replicas: 2 });
     const { object: _object, ...reference } = role ?? {};
@@ -257,13 +257,13 @@ describe("manifestFacts", () => {
     });
   });
 
-  it("leaves out what a Secret holds", () => {
+  it("removes Secret data", () => {
     const secret = manifestFacts(yaml)[2];
     assert.equal(secret?.object["type"], "bootstrap.kubernetes.io/token");
     assert.deepEqual(Object.keys(secret.object), ["apiVersion", "kind", "metadata", "type"]);
   });
 
-  it("finds nothing in what is no list, and throws on what is no YAML", () => {
+  it("returns nothing for a non-list and throws on invalid YAML", () => {
     assert.deepEqual(manifestFacts(""), []);
     assert.deepEqual(manifestFacts("kind: Pod\n"), []);
     assert.throws(() => manifestFacts("- {"));
@@ -277,7 +277,7 @@ describe("parseSpec", () => {
     assert.deepEqual({ ...(spec as object) }, texts);
   });
 
-  it("reads nothing as the empty text and throws on what is no YAML", () => {
+  it("parses empty input as an empty string and throws on invalid YAML", () => {
     assert.equal(parseSpec(""), "");
     assert.throws(() => parseSpec("a: [1"));
   });
@@ -285,12 +285,12 @@ describe("parseSpec", () => {
 
 describe("textAt, listAt and flagAt", () => {
   const spec = parseSpec("status:\n  ready: true\n  names: [a, b]\n  none: []\n");
-  it("find what is there", () => {
+  it("return existing values", () => {
     assert.equal(textAt(spec, "status", "ready"), "true");
     assert.equal(flagAt(spec, "status", "ready"), true);
     assert.deepEqual(listAt(spec, "status", "names"), ["a", "b"]);
   });
-  it("give the empty value for what is not", () => {
+  it("return an empty value for missing paths", () => {
     assert.equal(textAt(spec, "status", "names"), "");
     assert.equal(textAt(spec, "status", "ready", "deeper"), "");
     assert.equal(flagAt(spec, "nothing"), false);
@@ -316,12 +316,12 @@ describe("unwrapMachineConfiguration", () => {
     assert.equal(unwrapMachineConfiguration("|\n  version: v1alpha1\n"), "version: v1alpha1\n");
   });
 
-  it("leaves a long line of mistakes, without quoting all of it for each of them", () => {
+  it("handles a long line of syntax errors without quoting it for each error", () => {
     const line = "&a ".repeat(100_000);
     assert.equal(unwrapMachineConfiguration(line), line);
   });
 
-  it("gives back any text that was wrapped", () => {
+  it("unwraps any wrapped string", () => {
     fc.assert(
       fc.property(fc.string({ minLength: 1 }), (text) => {
         assert.equal(unwrapMachineConfiguration(JSON.stringify(text)), text);
@@ -337,7 +337,7 @@ describe("unwrapMachineConfiguration of a block scalar", () => {
   );
   const indent = fc.constantFrom(1, 2, 4);
 
-  it("is what a YAML parser reads", () => {
+  it("matches the YAML parser", () => {
     fc.assert(
       fc.property(
         fc.array(line, { minLength: 1, maxLength: 6 }),
@@ -358,14 +358,14 @@ describe("unwrapMachineConfiguration of a block scalar", () => {
     );
   });
 
-  it("is found in a text of a great many empty lines", () => {
+  it("handles many empty lines", () => {
     const gap = "\n".repeat(300_000);
     assert.equal(unwrapMachineConfiguration(`|\n  a: 1${gap}  b: 2\n`), `a: 1${gap}b: 2\n`);
   });
 });
 
 describe("specParser", () => {
-  it("reads every text as parseSpec does, also the second time", () => {
+  it("matches parseSpec and caches the result", () => {
     const parse = specParser();
     fc.assert(
       fc.property(fc.dictionary(fc.stringMatching(/^[a-z]{1,5}$/), fc.string()), (spec) => {
@@ -376,7 +376,7 @@ describe("specParser", () => {
     );
   });
 
-  it("knows a great many texts", () => {
+  it("works beyond the cache limit", () => {
     const parse = specParser();
     for (let number = 0; number < 2_500; number += 1) {
       assert.deepEqual(parse(`n: ${String(number)}`), { n: String(number) });

@@ -28,7 +28,7 @@ import {
 } from "../../../../../provider/adapters/talos/talosconfig";
 
 const hour = 3_600_000;
-/** A validity around now. */
+/** A validity period that includes the current time. */
 export const currentValidity = {
   notBefore: new Date(Date.now() - hour),
   notAfter: new Date(Date.now() + 24 * hour),
@@ -55,7 +55,7 @@ export interface FakeApid {
   stop(): void;
 }
 
-/** What answers the calls of a service. */
+/** The method handlers of a service. */
 export type Handlers<Service extends DescService> = {
   readonly [Name in keyof Service["method"]]: Handler<Service["method"][Name]>;
 };
@@ -76,7 +76,7 @@ export interface FakeApidOptions {
   readonly resources?: Readonly<Record<string, string>>;
 }
 
-/** A Talos API server of this test's own on loopback, with mTLS as apid has it. */
+/** A fake Talos API server on loopback, with mTLS like apid. */
 export async function startApid(options: FakeApidOptions): Promise<FakeApid> {
   const calls: string[] = [];
   const server = new grpc.Server();

@@ -4,7 +4,7 @@ import { lazyTalosClient } from "../../../../../provider/adapters/talos/lazy-cli
 import { accessTo, startApid, talosAuthority } from "./fake-apid";
 
 describe("lazyTalosClient", () => {
-  it("opens one client for all who ask", async () => {
+  it("shares one client among all callers", async () => {
     const authority = await talosAuthority();
     const apid = await startApid({ authority });
     try {
@@ -21,7 +21,7 @@ describe("lazyTalosClient", () => {
     }
   });
 
-  it("lets every call wait for its turn where turns are given", async () => {
+  it("passes every call through the limiter", async () => {
     const authority = await talosAuthority();
     const apid = await startApid({ authority });
     try {
@@ -44,7 +44,7 @@ describe("lazyTalosClient", () => {
     }
   });
 
-  it("has nothing to close before anybody asked", async () => {
+  it("can be closed before first use", async () => {
     const access = await accessTo(await talosAuthority(), []);
     assert.doesNotThrow(() => {
       lazyTalosClient(access, { clock: systemClock }).close();

@@ -176,14 +176,14 @@ const cases: readonly { name: string; fields: Fields; bytes: Buffer; expected: o
   },
 ];
 
-describe("messages of Talos", () => {
+describe("Talos messages", () => {
   for (const { name, fields, bytes, expected } of cases) {
-    it(`hold ${name}`, () => {
+    it(`decode ${name}`, () => {
       assert.deepEqual(decode(fields, bytes), expected);
     });
   }
 
-  it("are refused where they end too early", () => {
+  it("are rejected if truncated", () => {
     const { fields, bytes } = cases[0] ?? assert.fail();
     assert.throws(() => decode(fields, bytes.subarray(0, -1)), RangeError);
   });

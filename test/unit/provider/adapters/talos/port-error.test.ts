@@ -41,22 +41,22 @@ describe("toPortError", () => {
     [status.FAILED_PRECONDITION, "other"],
   ];
   for (const [code, kind] of table) {
-    it(`maps ${status[code]} to ${kind} and keeps what was said`, () => {
+    it(`maps ${status[code]} to ${kind} and keeps the details`, () => {
       const error = toPortError(failure(code, "because"), "Version of node 10.0.0.2");
       assert.equal(error.kind, kind);
-      const said = code === status.DEADLINE_EXCEEDED ? "no answer in time" : "because";
-      assert.equal(error.message, `Version of node 10.0.0.2: ${said}`);
+      const details = code === status.DEADLINE_EXCEEDED ? "request timed out" : "because";
+      assert.equal(error.message, `Version of node 10.0.0.2: ${details}`);
     });
   }
 
-  it("cuts no secret in two, of which the rest would not be known for one", () => {
+  it("redacts secrets before truncating", () => {
     rememberSecrets("token: quiet-0123456789");
     const details = `${"x".repeat(1_990)} quiet-0123456789`;
     const { message } = toPortError(failure(status.INTERNAL, details), "Version");
     assert.doesNotMatch(message, /quiet/);
   });
 
-  it("passes a PortError on and calls other errors other", () => {
+  it("returns a PortError unchanged and maps unknown errors to other", () => {
     const own = new PortError({ kind: "conflict", message: "m" });
     assert.equal(toPortError(own, "call"), own);
     assert.equal(toPortError(new Error("broken"), "call").kind, "other");
@@ -71,7 +71,7 @@ describe("codeOf, detailsOf and isCertificateFailure", () => {
     assert.equal(detailsOf(failure(status.INTERNAL, "x")), "x");
   });
 
-  it("leave out what gRPC adds, which is another text each time", () => {
+  it("strip gRPC's wrapper and timestamp", () => {
     const wrapped =
       "No connection established. Last error: connect ECONNREFUSED 127.0.0.1:1 (2026-11-23T02:10:14.955Z). Resolution note: ";
     assert.equal(
@@ -80,12 +80,12 @@ describe("codeOf, detailsOf and isCertificateFailure", () => {
     );
   });
 
-  it("search a long text once", () => {
+  it("search a long message in linear time", () => {
     const details = `No connection established. Last error: ${" (2026-".repeat(200_000)}`;
     assert.equal(detailsOf(Object.assign(new Error(""), { details })), details);
   });
 
-  it("tell a certificate's fault from a dead endpoint", () => {
+  it("distinguish a certificate failure from a dead endpoint", () => {
     assert.ok(isCertificateFailure("unable to verify the first certificate"));
     assert.ok(isCertificateFailure("SSL alert number 42"));
     assert.ok(!isCertificateFailure("connect ECONNREFUSED 127.0.0.1:1"));

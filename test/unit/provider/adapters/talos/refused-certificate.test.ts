@@ -15,24 +15,24 @@ describe("refusedCertificate", () => {
   after(() => {
     apid.stop();
   });
-  const stranger = async () => ({
+  const untrustedAccess = async () => ({
     ...(await accessTo(await talosAuthority(), [apid.endpoint])),
     ca: authority.certificate,
   });
 
-  it("tells that the endpoint does not know who signed our certificate", async () => {
-    const reason = await refusedCertificate(await stranger(), apid.endpoint, 60_000);
+  it("detects a client certificate from an unknown CA", async () => {
+    const reason = await refusedCertificate(await untrustedAccess(), apid.endpoint, 60_000);
     assert.match(reason ?? "", /^it rejects the client certificate/);
   });
 
-  it("tells the alert of a server that sends one", async () => {
-    // OpenSSL asks for a certificate by an alert after the handshake of TLS 1.3.
+  it("includes the server's TLS alert", async () => {
+    // In TLS 1.3, OpenSSL sends the alert for a missing certificate after the handshake.
     const without = { ...(await accessTo(authority, [apid.endpoint])), certificate: "", key: "" };
     const reason = await refusedCertificate(without, apid.endpoint, 60_000);
     assert.equal(reason, "it rejects the client certificate (alert certificate required)");
   });
 
-  it("has nothing to tell of an endpoint that takes us, is silent or away, or is a stranger itself", async () => {
+  it("returns undefined if the endpoint accepts the client, is silent or down, or is itself untrusted", async () => {
     const access = await accessTo(authority, [apid.endpoint]);
     assert.equal(await refusedCertificate(access, apid.endpoint, 60_000), undefined);
     const silent = createServer();

@@ -50,7 +50,7 @@ describe("talos api", () => {
       "message: overlap\ndetails: [10.0.0.0/8]\n",
     "runtime/SecurityStates.talos.dev/securitystate":
       "secureBoot: true\npcrSigningKeyFingerprint: 0C:1E\n",
-    // Not that of the firmware: Talos may be told another one (v1.13.0 pkg/machinery/meta/constants.go, UUIDOverride).
+    // Differs from the firmware's UUID, which Talos can override (v1.13.0 pkg/machinery/meta/constants.go, UUIDOverride).
     "hardware/SystemInformations.hardware.talos.dev/systeminformation":
       "manufacturer: QEMU\nuuid: 7a4a8b0e-0000-4000-8000-000000000001\n",
     "10.5.0.9 config/MachineConfigs.config.talos.dev/v1alpha1": configuration,
@@ -205,19 +205,19 @@ describe("talos api", () => {
       assert.equal(await api.kubeconfig(), "apiVersion: v1\nkind: Config\n");
     });
 
-    it("finds the endpoints beside a node", async () => {
+    it("finds the endpoints of other nodes", async () => {
       assert.deepEqual(await api.endpointsBeside("10.5.0.2"), [second.endpoint.text]);
       assert.deepEqual(await api.endpointsBeside("10.5.0.3"), [first.endpoint.text]);
     });
 
-    it("asks endpoints and nodes for their names once", async () => {
+    it("caches endpoint and node names", async () => {
       const before = first.calls.length + second.calls.length;
       await api.endpointsBeside("10.5.0.2");
       assert.equal(first.calls.length + second.calls.length, before);
     });
   });
 
-  describe("talosApi of an older or a broken node", () => {
+  describe("talosApi with an older or broken node", () => {
     async function withApi(
       options: Omit<FakeApidOptions, "authority">,
       work: (api: TalosApi, apid: FakeApid) => Promise<void>,
@@ -231,7 +231,7 @@ describe("talos api", () => {
       });
     }
 
-    it("takes absent facts as not there, and says what cannot be read", () => {
+    it("defaults missing facts and reports unreadable ones", () => {
       const resources = { "runtime/MachineStatuses.runtime.talos.dev/machine": "stage: [broken" };
       return withApi({ machine: { read: readFrom({}) }, resources }, async (api, apid) => {
         assert.equal(await api.systemUuid("n"), "");
@@ -239,12 +239,12 @@ describe("talos api", () => {
         assert.deepEqual(await api.securityState("n"), state);
         assert.deepEqual(await api.extensions("n"), []);
         await assert.rejects(api.nodename("n"), { kind: "not-found" });
-        await assert.rejects(api.machineStatus("n"), { kind: "other", message: /no YAML/ });
+        await assert.rejects(api.machineStatus("n"), { kind: "other", message: /not valid YAML/ });
         assert.deepEqual(await api.endpointsBeside("n"), [apid.endpoint.text]);
       });
     });
 
-    it("tells the machine id where the firmware tells no UUID, as kubelet does", () => {
+    it("falls back to the machine ID without a firmware UUID, as the kubelet does", () => {
       const read = readFrom({ "/etc/machine-id": `${machineId}\n` });
       return withApi({ machine: { read } }, async (api) => {
         assert.equal(await api.systemUuid("n"), machineId);
@@ -296,7 +296,7 @@ describe("talosInspection", () => {
     broken.stop();
   });
 
-  it("reads the partitions of a node by their labels, without whole disks", async () => {
+  it("reads partitions by label and skips disks", async () => {
     assert.deepEqual(await inspection.volumes("10.5.0.9"), [
       { label: "EFI", sizeBytes: 2_203_058_176 },
       { label: "STATE", sizeBytes: 104_857_600 },
@@ -304,7 +304,7 @@ describe("talosInspection", () => {
     assert.equal(apid.calls.at(-1), "list 10.5.0.9");
   });
 
-  it("tells of a machine configuration that is staged, where there is any", async () => {
+  it("detects a staged machine configuration", async () => {
     const type = "config/MachineConfigs.config.talos.dev";
     for (const [id, text, expected] of [
       ["v1alpha1", "a: 1", false],
@@ -325,21 +325,21 @@ describe("talosInspection", () => {
     assert.equal(apid.calls.at(-1), "list");
   });
 
-  it("tells what its certificate permits without a call", () => {
+  it("reads the certificate's roles without a call", () => {
     const before = apid.calls.length;
     assert.deepEqual(inspection.access().roles, ["os:admin"]);
     assert.equal(apid.calls.length, before);
   });
 
-  it("says what cannot be read", async () => {
-    const message = /the spec of \w+\.\w+\.talos\.dev is no YAML/;
+  it("reports unreadable specs", async () => {
+    const message = /the spec of \w+\.\w+\.talos\.dev is not valid YAML/;
     await assert.rejects(ofBroken.volumes("n"), { kind: "other", message });
     await assert.rejects(ofBroken.manifests(), { kind: "other", message });
   });
 });
 
 describe("loading the Talos API", () => {
-  it("loads no gRPC before it is asked", () => {
+  it("does not load gRPC on import", () => {
     const module = join(__dirname, "../../../../../provider/adapters/talos/talos-api.js");
     const script = `require(${JSON.stringify(module)}); console.log(Object.keys(require.cache).some((path) => path.includes("@grpc")))`;
     assert.equal(execFileSync(process.execPath, ["-e", script]).toString().trim(), "false");

@@ -65,7 +65,7 @@ describe("talosClient", () => {
     return { apid, client };
   };
 
-  it("begins no deadline before it is a call's turn", async () => {
+  it("starts the deadline only after the limiter admits the call", async () => {
     const order: string[] = [];
     const { client } = await start(
       {
@@ -108,7 +108,7 @@ describe("talosClient", () => {
     assert.deepEqual(apid.calls, ["version 10.5.0.3", "version", "version"]);
   });
 
-  it("asks for the member list as the node's own member sees it", async () => {
+  it("requests the local member's view of the member list", async () => {
     const { client } = await start({
       etcdMemberList: (call, done) => {
         const hostname = call.request.queryLocal ? "local" : "leader's";
@@ -122,7 +122,7 @@ describe("talosClient", () => {
     assert.equal(members[0]?.hostname, "local");
   });
 
-  it("joins the frames of a file, also within a character", async () => {
+  it("joins file chunks that split a character", async () => {
     const bytes = Buffer.from("größe");
     const { client } = await start({
       read: (call) => {
@@ -135,7 +135,7 @@ describe("talosClient", () => {
     assert.equal(await client.readFile({ node: "n" }, "/etc/os-release"), "größe");
   });
 
-  it("tells which call of which node failed", async () => {
+  it("names the call and node in errors", async () => {
     const { client } = await start({
       etcdStatus: (_call, done) => {
         done(failure(grpc.status.PERMISSION_DENIED, "not authorized"));
@@ -148,12 +148,12 @@ describe("talosClient", () => {
     await assert.rejects(client.etcdAlarms({ node: "10.5.0.2" }), { kind: "unsupported" });
   });
 
-  it("gives up a call at its deadline", async () => {
+  it("times out a call", async () => {
     const { client } = await start({ serviceList: () => undefined }, { callTimeoutMs: 100 });
     await assert.rejects(client.services({ node: "10.5.0.2" }), { kind: "unreachable" });
   });
 
-  it("refuses an answer without content", async () => {
+  it("rejects an empty response", async () => {
     const { client } = await start({
       version: (_call, done) => {
         done(null, create(VersionResponseSchema, {}));
@@ -202,8 +202,8 @@ describe("readKubeconfigArchive", () => {
     assert.equal(await readKubeconfigArchive([gzipSync(cut)]), text);
   });
 
-  it("refuses an archive without a file, and what is none", async () => {
-    await assert.rejects(readKubeconfigArchive([gzipSync(Buffer.alloc(1024))]), /holds no file/);
+  it("rejects an empty or invalid archive", async () => {
+    await assert.rejects(readKubeconfigArchive([gzipSync(Buffer.alloc(1024))]), /contains no file/);
     await assert.rejects(readKubeconfigArchive([Buffer.from("text")]));
   });
 });

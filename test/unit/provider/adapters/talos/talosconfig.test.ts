@@ -62,7 +62,7 @@ describe("parseTalosconfig", () => {
     assert.deepEqual(named.access.endpoints, [{ text: "lab", host: "lab", port: 50000 }]);
   });
 
-  it("reads the proxy that Talos 1.14 knows", () => {
+  it("reads proxy-url, added in Talos 1.14", () => {
     const parsed = parseTalosconfig(withContext({ "proxy-url": "direct" }), { now });
     assert.equal(parsed.kind, "access");
     assert.equal(parsed.access.proxy, "direct");
@@ -74,13 +74,13 @@ describe("parseTalosconfig", () => {
     assert.equal(parsed.access.endpoints[0]?.host, "old");
   });
 
-  it("tells the contexts that there are", () => {
+  it("lists the available contexts", () => {
     const text = stringify({ context: "", contexts: { prod: context(), lab: context() } });
     assert.deepEqual(problems(text), ["it has no current context; choose one of lab, prod"]);
     assert.deepEqual(problems(text, "prd"), ['it has no context "prd", only lab, prod']);
   });
 
-  it("tells every mistake of a context at once", () => {
+  it("reports all problems of a context at once", () => {
     const text = withContext({ endpoints: ["a b"], ca: undefined, key: undefined });
     assert.deepEqual(problems(text), [
       'in context "prod": endpoint "a b" is not a host, host:port or https address',
@@ -95,7 +95,7 @@ describe("parseTalosconfig", () => {
     ]);
   });
 
-  it("says that Omni's sign-in is not enough", () => {
+  it("rejects Omni authentication", () => {
     const text = withContext({
       crt: undefined,
       auth: { siderov1: { identity: "me@example.org" } },
@@ -103,7 +103,7 @@ describe("parseTalosconfig", () => {
     assert.match(problems(text).join(), /a client certificate \(crt and key\) is needed/);
   });
 
-  it("refuses what is no talosconfig without quoting it", () => {
+  it("rejects other files without quoting them", () => {
     assert.deepEqual(problems("secret: [unclosed"), [
       "it is not readable YAML: line 1, column 18 (bad indent)",
     ]);
@@ -143,7 +143,7 @@ describe("parseEndpoint", () => {
     });
   }
 
-  it("reads what it wrote, for every address and port", () => {
+  it("round-trips every address and port", () => {
     const hosts = fc.oneof(fc.ipV4(), fc.ipV6(), fc.domain());
     fc.assert(
       fc.property(hosts, fc.integer({ min: 1, max: 65535 }), (host, port) => {
@@ -155,7 +155,7 @@ describe("parseEndpoint", () => {
 });
 
 describe("isAddress", () => {
-  it("tells names from addresses", () => {
+  it("distinguishes IP addresses from host names", () => {
     const check = (text: string) => {
       const endpoint = parseEndpoint(text);
       return endpoint && isAddress(endpoint);
@@ -171,7 +171,7 @@ const endpoints = ["10.5.0.2", "10.5.0.3", "lb.example.org:443"].map((text) => {
 });
 const all = endpoints.map(({ text }) => text);
 
-function beside(
+function othersOf(
   node: string,
   nodeName: string | undefined,
   names: readonly (string | undefined)[],
@@ -183,25 +183,25 @@ function beside(
   });
 }
 
-describe("endpointsBeside", () => {
+describe("otherEndpoints", () => {
   it("leaves out the node's own endpoint", async () => {
-    assert.deepEqual(await beside("10.5.0.3", "cp-2", ["cp-1", "cp-2", "cp-3"]), [
+    assert.deepEqual(await othersOf("10.5.0.3", "cp-2", ["cp-1", "cp-2", "cp-3"]), [
       "10.5.0.2",
       "lb.example.org:443",
     ]);
   });
   it("knows the node by its address where an endpoint has taken another name", async () => {
-    assert.deepEqual(await beside("10.5.0.2", "cp-1", ["renamed", "cp-2", "cp-3"]), [
+    assert.deepEqual(await othersOf("10.5.0.2", "cp-1", ["renamed", "cp-2", "cp-3"]), [
       "10.5.0.3",
       "lb.example.org:443",
     ]);
   });
-  it("leaves out endpoints that do not tell, while another is left", async () => {
-    assert.deepEqual(await beside("10.5.0.3", "cp-2", ["cp-1", "cp-2", undefined]), ["10.5.0.2"]);
+  it("omits unresponsive endpoints if another remains", async () => {
+    assert.deepEqual(await othersOf("10.5.0.3", "cp-2", ["cp-1", "cp-2", undefined]), ["10.5.0.2"]);
   });
-  it("gives all where it cannot be told", async () => {
-    assert.deepEqual(await beside("10.5.0.3", undefined, ["cp-1", "cp-2", "cp-3"]), all);
-    assert.deepEqual(await beside("10.5.0.3", "cp-2", [undefined, "cp-2", undefined]), all);
+  it("returns all endpoints if none is known to belong to another node", async () => {
+    assert.deepEqual(await othersOf("10.5.0.3", undefined, ["cp-1", "cp-2", "cp-3"]), all);
+    assert.deepEqual(await othersOf("10.5.0.3", "cp-2", [undefined, "cp-2", undefined]), all);
   });
 });
 

@@ -26,7 +26,7 @@ const upgradeKubernetes = (clientVersion: string, more: Partial<KubernetesTask> 
   });
 const toKubernetes = ["upgrade-k8s", ...connection, "--to", "1.35.1"];
 const withoutTexts = ["--with-docs=false", "--with-examples=false"];
-const otherWay = {
+const customOptions = {
   from: "1.34.1",
   endpoint: "10.5.0.2:6443",
   images: { kubelet: "harbor.lan/k8s/kubelet", "kube-proxy": "harbor.lan/k8s/proxy" },
@@ -69,8 +69,8 @@ const cases: readonly (readonly [name: string, given: string[], expected: string
     [...toKubernetes, ...withoutTexts, "--manifests-no-prune"],
   ],
   [
-    "Kubernetes, from a version, by another way and with other images",
-    upgradeKubernetes("1.12.0", otherWay),
+    "Kubernetes, with --from, an endpoint and custom images",
+    upgradeKubernetes("1.12.0", customOptions),
     [
       ...["upgrade-k8s", ...connection, "--from", "1.34.1", "--to", "1.35.1"],
       ...["--endpoint", "10.5.0.2:6443", "--kubelet-image", "harbor.lan/k8s/kubelet"],
@@ -78,7 +78,7 @@ const cases: readonly (readonly [name: string, given: string[], expected: string
     ],
   ],
   [
-    "an image into the namespace of the system",
+    "an image pull into the system namespace",
     talosctl.imagePullArguments(target, "a/b:v1"),
     ["image", "pull", ...connection, "--namespace", "system", "a/b:v1"],
   ],
@@ -104,7 +104,7 @@ const cases: readonly (readonly [name: string, given: string[], expected: string
     ["validate", "--config", "/s/c", "--mode", "cloud"],
   ],
   [
-    "a connection through given endpoints, by the talosconfig's own context",
+    "explicit endpoints with the talosconfig's current context",
     talosctl.forfeitLeadershipArguments({
       ...target,
       context: undefined,
@@ -117,14 +117,14 @@ const cases: readonly (readonly [name: string, given: string[], expected: string
   ],
 ];
 
-describe("arguments of talosctl", () => {
+describe("talosctl arguments", () => {
   for (const [name, given, expected] of cases) {
     it(`for ${name}`, () => {
       assert.deepEqual(given, expected);
     });
   }
 
-  it("have it end before we would end it, after a second at least", () => {
+  it("set a timeout of at least one second that expires before our deadline", () => {
     const secondsOf = (deadlineMs: number): number => {
       const duration = talosctl.healthArguments(target, { deadlineMs }).at(-1) ?? "";
       return Number(/^(\d+)s$/.exec(duration)?.[1]);
@@ -146,13 +146,13 @@ const allImages = Object.fromEntries(
   ),
 );
 
-/** With every flag that we ever give, by the words of the command. */
+/** Each subcommand with every flag that this package can pass. */
 const commands: Readonly<Record<string, (version: string) => readonly string[]>> = {
   upgrade: (version) => [
     ...upgrade(version, { rebootMode: "powercycle" }),
     ...upgrade(version, { legacy: true }),
   ],
-  "upgrade-k8s": (version) => upgradeKubernetes(version, { ...otherWay, images: allImages }),
+  "upgrade-k8s": (version) => upgradeKubernetes(version, { ...customOptions, images: allImages }),
   "image pull": () => talosctl.imagePullArguments(target, "a/b:v1"),
   "etcd snapshot": () => talosctl.etcdSnapshotArguments(target, "/x"),
   "etcd forfeit-leadership": () => talosctl.forfeitLeadershipArguments(target),
@@ -160,10 +160,10 @@ const commands: Readonly<Record<string, (version: string) => readonly string[]>>
   validate: () => talosctl.validateArguments("/s/c", "metal"),
 };
 
-describe("flags of talosctl", () => {
+describe("talosctl flags", () => {
   for (const version of testedVersions) {
     for (const [command, argumentsOf] of Object.entries(commands)) {
-      it(`are known to the ${command} of ${version}`, async function () {
+      it(`are supported by ${command} in ${version}`, async function () {
         const path = await realTalosctl(this, version);
         const help = { path, arguments: [...command.split(" "), "--help"] };
         const { stdout } = await exec(

@@ -27,14 +27,14 @@ interface Options extends Partial<Parameters<typeof exec>[1]> {
   readonly more?: readonly string[];
 }
 
-/** Node.js runs the code. No deadline comes in the way on a busy machine. */
+/** Runs the code with Node.js, with a deadline long enough for a busy machine. */
 function run(code: string, { environment = {}, more = [], ...options }: Options = {}) {
   const program = { path: process.execPath, arguments: ["-e", code, ...more], environment };
   return exec(program, { deadlineMs: 120_000, ...options });
 }
 
 describe("exec", () => {
-  it("gives both streams and the exit code as values", async () => {
+  it("returns both streams and the exit code", async () => {
     const result = await run("console.log('out'); console.error('err'); process.exitCode = 3");
     assert.deepEqual(
       [result.stdout, result.stderr, result.exitCode, result.signal, result.timedOut],
@@ -43,7 +43,7 @@ describe("exec", () => {
     assert.ok(result.durationMs > 0);
   });
 
-  it("hands out lines as they come, of both streams", async () => {
+  it("emits lines from both streams as they arrive", async () => {
     const lines: string[] = [];
     await run(
       "process.stdout.write('one\\ntw'); process.stdout.write('o'); console.error('three')",
@@ -59,7 +59,7 @@ describe("exec", () => {
     assert.deepEqual(JSON.parse(result.stdout), odd);
   });
 
-  it("gives the child only what it needs, and no other cluster's access", async () => {
+  it("passes a minimal environment, without other clusters' credentials", async () => {
     const environment = {
       HOME: "/home-of-test",
       PATH: "/bin",
@@ -81,14 +81,14 @@ describe("exec", () => {
     });
   });
 
-  // A shell starts long before its deadline, also on a busy machine.
+  // A shell starts well before the deadline, even on a busy machine.
   const shell = (script: string, options: { deadlineMs: number; graceMs?: number }) =>
     exec(
       { path: "/bin/sh", arguments: ["-c", script], environment: { PATH: "/bin:/usr/bin" } },
       options,
     );
 
-  it("interrupts at the deadline, and takes no exit code from then on", async () => {
+  it("interrupts at the deadline and ignores the exit code", async () => {
     const script = "trap 'echo interrupted; exit 0' INT; echo up; while :; do sleep 0.05; done";
     const result = await shell(script, { deadlineMs: 10_000 });
     assert.equal(result.timedOut, true);
@@ -96,13 +96,13 @@ describe("exec", () => {
     assert.equal(result.stdout, "up\ninterrupted\n");
   });
 
-  it("kills what does not end after the interrupt", async () => {
+  it("kills a command that ignores SIGINT", async () => {
     const script = "trap 'echo no' INT; while :; do sleep 0.05; done";
     const result = await shell(script, { deadlineMs: 10_000, graceMs: 5_000 });
     assert.deepEqual([result.timedOut, result.signal, result.stdout], [true, "SIGKILL", "no\n"]);
   });
 
-  it("ends the program when its signal is aborted, and calls that a signal's work", async () => {
+  it("interrupts the command when the signal is aborted, and reports SIGINT", async () => {
     const ending = new AbortController();
     const result = await run("console.log('up'); setInterval(() => {}, 1000)", {
       signal: ending.signal,
@@ -116,7 +116,7 @@ describe("exec", () => {
     );
   });
 
-  it("tells the signal that ended it", async () => {
+  it("reports the signal that terminated the command", async () => {
     const result = await run("process.kill(process.pid, 'SIGTERM'); setInterval(() => {}, 1000)");
     assert.deepEqual(
       [result.exitCode, result.signal, result.timedOut],
@@ -130,7 +130,7 @@ describe("exec", () => {
     assert.ok(result.stdout.endsWith("words\nthe end"));
   });
 
-  it("lets no key through, neither in the result nor in lines", async () => {
+  it("redacts keys in the result and in emitted lines", async () => {
     const lines: string[] = [];
     const pem =
       "-----BEGIN ED25519 PRIVATE KEY-----\\nMC4CAQAwBQYDK2VwBCIEIAAAAAAAAAAAAAAA\\n-----END ED25519 PRIVATE KEY-----";
@@ -138,32 +138,32 @@ describe("exec", () => {
     const result = await run(code, { onLine: (line) => lines.push(line) });
     assert.equal(result.stdout, "[redacted]\n");
     assert.equal(result.stderr, "token: [redacted]\n");
-    assert.ok(!lines.join().includes("abcdef.0123"), "a token stands in a line");
+    assert.ok(!lines.join().includes("abcdef.0123"), "a line contains a token");
   });
 
-  it("says why a program cannot be started", async () => {
-    const folder = mkdtempSync(join(tmpdir(), "exec-test-"));
+  it("reports why a command cannot be started", async () => {
+    const directory = mkdtempSync(join(tmpdir(), "exec-test-"));
     try {
-      const notExecutable = join(folder, "talosctl");
+      const notExecutable = join(directory, "talosctl");
       writeFileSync(notExecutable, "text", { mode: 0o600 });
       const start = (path: string) =>
         exec({ path, arguments: [], environment: {} }, { deadlineMs: 1000 });
       await assert.rejects(
-        start(join(folder, "absent")),
+        start(join(directory, "absent")),
         /there is no such file[\s\S]*TALOSCTL_NOT_STARTED/,
       );
       await assert.rejects(start(notExecutable), /is not executable[\s\S]*TALOSCTL_NOT_STARTED/);
     } finally {
-      rmSync(folder, { recursive: true, force: true });
+      rmSync(directory, { recursive: true, force: true });
     }
   });
 
-  it("takes the child along when we end by a signal", async () => {
-    const folder = mkdtempSync(join(tmpdir(), "exec-test-"));
-    const pidFile = join(folder, "pid");
+  it("terminates the child when the parent is terminated by a signal", async () => {
+    const directory = mkdtempSync(join(tmpdir(), "exec-test-"));
+    const pidFile = join(directory, "pid");
     const moduleFile = join(__dirname, "../../../../../provider/adapters/talosctl/exec.js");
     const child = `require("node:fs").writeFileSync(${JSON.stringify(pidFile)}, String(process.pid)); setInterval(() => {}, 1000); console.log("up")`;
-    const us = spawn(
+    const parent = spawn(
       process.execPath,
       [
         "-e",
@@ -173,16 +173,16 @@ describe("exec", () => {
       ],
       { stdio: ["ignore", "pipe", "inherit"] },
     );
-    us.stdout.once("data", () => us.kill("SIGTERM"));
+    parent.stdout.once("data", () => parent.kill("SIGTERM"));
     const signal = await new Promise((resolve) =>
-      us.on("exit", (_code, by) => {
+      parent.on("exit", (_code, by) => {
         resolve(by);
       }),
     );
     assert.equal(signal, "SIGTERM");
     const pid = Number(readFileSync(pidFile, "utf8"));
     await waitUntilGone(pid);
-    rmSync(folder, { recursive: true, force: true });
+    rmSync(directory, { recursive: true, force: true });
   });
 });
 
@@ -201,37 +201,37 @@ async function waitUntilGone(pid: number): Promise<void> {
 describe("explainFailure", () => {
   const rows = rowsOf(`
     upgrade-mutex-held | another node of the cluster holds the etcd upgrade mutex | rpc error: code = Unknown desc = failed to acquire upgrade mutex: mutex: Locked by another session
-    etcd-not-healthy | Talos says that etcd is not ready for an upgrade: etcd member "cp-2" is not healthy | rpc error: code = Unknown desc = error validating etcd for upgrade: etcd member "cp-2" is not healthy
+    etcd-not-healthy | Talos reports that etcd is not ready for an upgrade: etcd member "cp-2" is not healthy | rpc error: code = Unknown desc = error validating etcd for upgrade: etcd member "cp-2" is not healthy
     image-not-found | the registry has no image ghcr.io/siderolabs/installer:v9.9.9 | error pulling upgrade image: error from node 10.5.0.2: rpc error: code = NotFound desc = failed to pull image "ghcr.io/siderolabs/installer:v9.9.9": not found
     image-not-found | the registry has no image registry.local:5000/installer:v9.9.9 | rpc error: code = NotFound desc = failed to resolve image "registry.local:5000/installer:v9.9.9": failed to resolve reference "registry.local:5000/installer:v9.9.9": registry.local:5000/installer:v9.9.9: not found
     image-invalid | busybox:latest is not an installer image that runs on this node | error validating installer image "busybox:latest": exit code 1
     host-version-not-supported | Talos 1.9.0 is too old to upgrade to 1.13.0 | pre-flight checks failed: host version 1.9.0 is too old to upgrade to Talos 1.13.0
-    installer-failed | the installer ended with exit code 4 | 10.5.0.2: upgrade failed with exit code 4
-    path-not-supported | this talosctl does not know the Kubernetes step 1.33->1.35 | unsupported upgrade path 1.33->1.35 (from "1.33.0" to "1.35.0")
-    path-not-supported | this talosctl does not know Talos 1.15.0 | compatibility with version 1.15.0 is not supported
-    snapshot-incomplete | the etcd snapshot broke off at 4096 bytes | sha256 checksum not found (size 4096)
-    deadline-exceeded | it did not finish in time | context deadline exceeded
+    installer-failed | the installer exited with code 4 | 10.5.0.2: upgrade failed with exit code 4
+    path-not-supported | this talosctl does not support the Kubernetes upgrade path 1.33->1.35 | unsupported upgrade path 1.33->1.35 (from "1.33.0" to "1.35.0")
+    path-not-supported | this talosctl does not support Talos 1.15.0 | compatibility with version 1.15.0 is not supported
+    snapshot-incomplete | the etcd snapshot was truncated at 4096 bytes | sha256 checksum not found (size 4096)
+    deadline-exceeded | the operation timed out | context deadline exceeded
   `);
   for (const [kind = "", message = "", stderr = ""] of rows) {
-    it(`knows ${kind}: ${message}`, () => {
+    it(`recognizes ${kind}: ${message}`, () => {
       assert.deepEqual(explainFailure({ stdout: "", stderr }), { kind, message });
     });
   }
 
-  it("reads stdout too, where upgrade-k8s writes, and leaves what it does not know", () => {
+  it("also searches stdout, where upgrade-k8s writes, and ignores unknown output", () => {
     const stdout = 'unsupported upgrade path 1.1->1.3 (from "1.1.0" to "1.3.0")';
     assert.equal(explainFailure({ stdout, stderr: "" })?.kind, "path-not-supported");
     assert.equal(explainFailure({ stdout: "done", stderr: "all is well" }), undefined);
   });
 });
 
-describe("explainFailure of what the real talosctl prints", () => {
-  let folder: string;
+describe("explainFailure with real talosctl output", () => {
+  let directory: string;
   let apid: FakeApid;
   let refusing: Awaited<ReturnType<typeof refusingPort>>;
 
   before(async () => {
-    folder = mkdtempSync(join(tmpdir(), "failures-test-"));
+    directory = mkdtempSync(join(tmpdir(), "failures-test-"));
     const authority = await talosAuthority();
     const refuse =
       (code: status, details: string) => (_call: unknown, done: (error: Error) => void) => {
@@ -258,7 +258,7 @@ describe("explainFailure of what the real talosctl prints", () => {
         authority: by.certificate,
         client,
       });
-      writeFileSync(join(folder, name), text, { mode: 0o600 });
+      writeFileSync(join(directory, name), text, { mode: 0o600 });
     };
     await write("good", authority, apid.endpoint.text);
     await write("stranger", stranger, apid.endpoint.text);
@@ -268,7 +268,7 @@ describe("explainFailure of what the real talosctl prints", () => {
   after(() => {
     apid.stop();
     refusing.stop();
-    rmSync(folder, { recursive: true, force: true });
+    rmSync(directory, { recursive: true, force: true });
   });
 
   const cases: readonly (readonly [string, readonly string[], CommandFailure["kind"]])[] = [
@@ -283,7 +283,7 @@ describe("explainFailure of what the real talosctl prints", () => {
     it(`talosctl ${version}`, async function () {
       const path = await realTalosctl(this, version);
       for (const [config, command, kind] of cases) {
-        const connection = ["--talosconfig", join(folder, config), "--nodes", "10.5.0.2"];
+        const connection = ["--talosconfig", join(directory, config), "--nodes", "10.5.0.2"];
         const result = await exec(
           { path, arguments: [...command, ...connection], environment: testEnvironment },
           { deadlineMs: 60_000 },
@@ -293,8 +293,8 @@ describe("explainFailure of what the real talosctl prints", () => {
     }).timeout(120_000);
   }
 
-  // Patterns that go back over a long line took minutes.
-  it("looks at the end of an output of any length", () => {
+  // Backtracking over a long line can take minutes.
+  it("searches only the end of a long output", () => {
     const long = "a:".repeat(1_000_000);
     const stderr = `${long}\nerror validating etcd for upgrade: no leader\n`;
     assert.equal(explainFailure({ stdout: long, stderr })?.kind, "etcd-not-healthy");

@@ -11,12 +11,12 @@ import {
 import { rowsOf } from "../../../../support/rows-of";
 
 describe("findTalosctl", () => {
-  let folder: string;
+  let directory: string;
   beforeEach(() => {
-    folder = mkdtempSync(join(tmpdir(), "find-test-"));
+    directory = mkdtempSync(join(tmpdir(), "find-test-"));
   });
   afterEach(() => {
-    rmSync(folder, { recursive: true, force: true });
+    rmSync(directory, { recursive: true, force: true });
   });
 
   const program = (path: string, version: string): string => {
@@ -27,15 +27,15 @@ describe("findTalosctl", () => {
     return path;
   };
   const cachedAt = (version: string): string =>
-    join(folder, "cache", "talosctl", version, "linux-x64", "talosctl");
+    join(directory, "cache", "talosctl", version, "linux-x64", "talosctl");
   const cached = (version: string): string => program(cachedAt(version), version);
   const onPath = (name: string, version: string): string =>
-    program(join(folder, name, "talosctl"), version);
+    program(join(directory, name, "talosctl"), version);
   const isStarted = (path: string): boolean => existsSync(`${path}.started`);
-  const places = (): TalosctlPlaces => ({
+  const locations = (): TalosctlPlaces => ({
     explicit: undefined,
-    searchPath: [join(folder, "bin"), join(folder, "bin2")],
-    cacheFolder: join(folder, "cache"),
+    searchPath: [join(directory, "bin"), join(directory, "bin2")],
+    cacheFolder: join(directory, "cache"),
     releases: undefined,
     platform: "linux",
     arch: "x64",
@@ -44,9 +44,9 @@ describe("findTalosctl", () => {
   const find = (
     request: Partial<TalosctlRequest> & Pick<TalosctlRequest, "running">,
     change: Partial<TalosctlPlaces> = {},
-  ) => findTalosctl({ target: undefined, ...request }, { ...places(), ...change });
+  ) => findTalosctl({ target: undefined, ...request }, { ...locations(), ...change });
 
-  // Programs, the version that is asked for, those that nodes run, and the program that is taken.
+  // Columns: title, available binaries, target version, running versions, selected binary.
   const choices = rowsOf(`
     the target's own version     | bin:1.13.9 cache:1.13.2 cache:1.13.0  | 1.13.2 | 1.12.0 | cache:1.13.2
     the nearest newer minor      | cache:1.12.0 cache:1.14.0 cache:1.15.0 | 1.13.2 | 1.12.0 | cache:1.14.0
@@ -56,10 +56,13 @@ describe("findTalosctl", () => {
     the newest node's version if Talos stays | cache:1.13.0 cache:1.12.5 |        | 1.12.5 1.12.0 | cache:1.12.5
   `);
   for (const [title = "", programs = "", target = "", running = "", expected] of choices) {
-    it(`takes ${title}`, async () => {
+    it(`selects ${title}`, async () => {
       const paths = programs.split(" ").map((program) => {
-        const [place = "", version = ""] = program.split(":");
-        return [place === "cache" ? cached(version) : onPath(place, version), program] as const;
+        const [location = "", version = ""] = program.split(":");
+        return [
+          location === "cache" ? cached(version) : onPath(location, version),
+          program,
+        ] as const;
       });
       const found = await find({
         target: target === "" ? undefined : target,
@@ -70,7 +73,7 @@ describe("findTalosctl", () => {
     });
   }
 
-  it("starts none of the cache but the one it takes, and trusts no folder's name", async () => {
+  it("runs only the cached binaries it selects, and verifies their versions", async () => {
     cached("1.12.0");
     program(cachedAt("1.13.0"), "1.11.0");
     const good = cached("1.13.1");
@@ -78,11 +81,11 @@ describe("findTalosctl", () => {
     assert.equal(existsSync(`${cachedAt("1.12.0")}.started`), false);
   });
 
-  it("uses the explicit path alone", async () => {
+  it("uses only the explicit path if one is set", async () => {
     cached("1.13.0");
-    const mine = program(join(folder, "mine"), "1.14.0");
+    const mine = program(join(directory, "mine"), "1.14.0");
     assert.equal((await find({ target: "1.13.0", running: [] }, { explicit: mine })).path, mine);
-    const old = program(join(folder, "old"), "1.9.5");
+    const old = program(join(directory, "old"), "1.9.5");
     await assert.rejects(find({ target: "1.13.0", running: [] }, { explicit: old }), (error) => {
       assert.ok(error instanceof Error);
       assert.match(error.message, /TALOSCTL_TOO_OLD/);
@@ -92,18 +95,18 @@ describe("findTalosctl", () => {
       );
       return true;
     });
-    const absent = join(folder, "absent");
+    const absent = join(directory, "absent");
     await assert.rejects(
       find({ target: "1.13.0", running: [] }, { explicit: absent }),
       /absent \(not usable\)[\s\S]*TALOSCTL_MISSING/,
     );
   });
 
-  it("tells all that was looked at, and what to install", async () => {
+  it("reports the searched locations and what to install", async () => {
     await assert.rejects(find({ target: "1.13.2", running: ["1.12.0"] }), (error) => {
       assert.ok(error instanceof Error);
       assert.match(error.message, /TALOSCTL_MISSING/);
-      assert.match(error.message, /talosctl 1\.13 or newer\. Searched: PATH and .*cache/);
+      assert.match(error.message, /1\.13 or newer.*PATH and .*cache/);
       assert.match(error.message, /Install talosctl v1\.13\.2/);
       return true;
     });
@@ -118,20 +121,20 @@ describe("findTalosctl", () => {
     });
   });
 
-  it("passes over folders and files that are no programs", async () => {
-    mkdirSync(join(folder, "bin", "talosctl"), { recursive: true });
-    mkdirSync(join(folder, "bin2"), { recursive: true });
-    writeFileSync(join(folder, "bin2", "talosctl"), "text", { mode: 0o600 });
-    mkdirSync(join(folder, "cache", "talosctl", "not-a-version"), { recursive: true });
+  it("skips directories and non-executable files", async () => {
+    mkdirSync(join(directory, "bin", "talosctl"), { recursive: true });
+    mkdirSync(join(directory, "bin2"), { recursive: true });
+    writeFileSync(join(directory, "bin2", "talosctl"), "text", { mode: 0o600 });
+    mkdirSync(join(directory, "cache", "talosctl", "not-a-version"), { recursive: true });
     const good = cached("1.13.0");
     assert.equal((await find({ target: "1.13.0", running: [] })).path, good);
   });
 
-  it("starts no program again whose version was read ahead, and reads ahead what it is going to need", async () => {
+  it("prefetches the versions it needs and does not run those binaries again", async () => {
     const exact = cached("1.13.2");
     const other = cached("1.13.0");
-    const unusable = program(join(folder, "bin", "talosctl"), "");
-    const ahead = readVersionsAhead("1.13.2", places());
+    const unusable = program(join(directory, "bin", "talosctl"), "");
+    const ahead = readVersionsAhead("1.13.2", locations());
     assert.deepEqual([...(await ahead)], [[exact, "1.13.2"]]);
     assert.deepEqual([exact, other, unusable].map(isStarted), [true, false, true]);
     rmSync(`${exact}.started`);

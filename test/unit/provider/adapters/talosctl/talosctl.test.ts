@@ -20,14 +20,14 @@ import {
 } from "../../../../../provider/adapters/talosctl/talosctl";
 import { realTalosctl, testedVersions, testEnvironment } from "./real-talosctl";
 
-/** A program that tells a version and writes down how else it was called. */
-function recorder(folder: string, version: string): string {
-  const path = join(folder, `talosctl-${version}`);
+/** A fake talosctl that prints a version and records its arguments. */
+function recorder(directory: string, version: string): string {
+  const path = join(directory, `talosctl-${version}`);
   const script = `#!${process.execPath}
 const argv = process.argv.slice(2);
 if (argv[0] === "version") console.log("Client:\\nTalos v${version}");
 if (argv[0] === "validate") console.error("unknown: " + require("node:fs").readFileSync(argv[2]));
-require("node:fs").appendFileSync(${JSON.stringify(join(folder, "calls"))}, JSON.stringify(argv) + "\\n");
+require("node:fs").appendFileSync(${JSON.stringify(join(directory, "calls"))}, JSON.stringify(argv) + "\\n");
 `;
   writeFileSync(path, script);
   chmodSync(path, 0o700);
@@ -35,28 +35,28 @@ require("node:fs").appendFileSync(${JSON.stringify(join(folder, "calls"))}, JSON
 }
 
 describe("talosctl", () => {
-  let folder: string;
+  let directory: string;
   beforeEach(() => {
-    folder = mkdtempSync(join(tmpdir(), "talosctl-test-"));
+    directory = mkdtempSync(join(tmpdir(), "talosctl-test-"));
   });
   afterEach(() => {
-    rmSync(folder, { recursive: true, force: true });
+    rmSync(directory, { recursive: true, force: true });
   });
   const calls = (): string[][] =>
-    readFileSync(join(folder, "calls"), "utf8")
+    readFileSync(join(directory, "calls"), "utf8")
       .trim()
       .split("\n")
       .map((line) => JSON.parse(line) as string[]);
   const open = (version: string): Talosctl =>
     talosctl({
-      path: recorder(folder, version),
-      talosconfigPath: join(folder, "talosconfig"),
+      path: recorder(directory, version),
+      talosconfigPath: join(directory, "talosconfig"),
       context: "prod",
       environment: {},
     });
   const command = { deadlineMs: 20_000 };
 
-  it("asks its version once and shapes the arguments by it", async () => {
+  it("reads its version once and adapts the arguments to it", async () => {
     const client = open("1.13.2");
     const upgrade = {
       node: "10.5.0.2",
@@ -76,7 +76,7 @@ describe("talosctl", () => {
     assert.deepEqual(more, []);
   });
 
-  it("pulls on one node, and validates from a file that is gone afterwards", async () => {
+  it("pulls on one node, and validates from a temporary file", async () => {
     const client = open("1.13.2");
     await client.pullImage("10.5.0.2", "a/b:v1", command);
     const configuration = "machine: { authToken: quiet-one }";
@@ -93,13 +93,13 @@ describe("talosctl", () => {
       ["validate", "--mode", "metal"],
     );
     const path = validate?.[2] ?? "";
-    assert.ok(path.startsWith(folder));
+    assert.ok(path.startsWith(directory));
     assert.equal(existsSync(path), false);
     assert.deepEqual(more, []);
   });
 
-  it("leaves an upgrade that is ended no time to ask for anything more", async () => {
-    const path = join(folder, "talosctl");
+  it("kills an aborted upgrade immediately, before it can request a reboot", async () => {
+    const path = join(directory, "talosctl");
     const script = `#!/bin/sh
 [ "$1" = version ] && { echo "Talos v1.13.0"; exit 0; }
 trap 'echo rebooting; exit 0' INT TERM
@@ -109,7 +109,7 @@ while :; do sleep 0.05; done
     writeFileSync(path, script, { mode: 0o700 });
     const client = talosctl({
       path,
-      talosconfigPath: join(folder, "talosconfig"),
+      talosconfigPath: join(directory, "talosconfig"),
       context: "prod",
       environment: { PATH: "/bin:/usr/bin" },
     });
@@ -128,7 +128,7 @@ while :; do sleep 0.05; done
     assert.deepEqual([signal, stdout], ["SIGKILL", "installing\n"]);
   });
 
-  it("gives older clients nothing that they do not know", async () => {
+  it("passes no unsupported flags to older clients", async () => {
     const client = open("1.12.0");
     const upgrade = {
       node: "10.5.0.2",
@@ -145,18 +145,18 @@ while :; do sleep 0.05; done
   it("runs health and snapshot against one node of the named context", async () => {
     const client = open("1.13.0");
     await client.health("10.5.0.2", command);
-    await client.etcdSnapshot("10.5.0.3", join(folder, "etcd.db"), command);
+    await client.etcdSnapshot("10.5.0.3", join(directory, "etcd.db"), command);
     const [health, snapshot] = calls();
-    const connection = ["--talosconfig", join(folder, "talosconfig"), "--context", "prod"];
+    const connection = ["--talosconfig", join(directory, "talosconfig"), "--context", "prod"];
     assert.deepEqual(health?.slice(0, 7), ["health", ...connection, "--nodes", "10.5.0.2"]);
     assert.deepEqual(snapshot, [
       ...["etcd", "snapshot", ...connection, "--nodes", "10.5.0.3"],
-      join(folder, "etcd.db"),
+      join(directory, "etcd.db"),
     ]);
   });
 
-  it("says what the output of a failure means, and nothing where it did not fail", async () => {
-    const path = join(folder, "talosctl-failing");
+  it("explains a failure, but not a success", async () => {
+    const path = join(directory, "talosctl-failing");
     const text = "rpc error: code = PermissionDenied desc = not authorized";
     writeFileSync(
       path,
@@ -165,14 +165,17 @@ while :; do sleep 0.05; done
     chmodSync(path, 0o700);
     const client = talosctl({ path, talosconfigPath: "", context: undefined, environment: {} });
     const failed = await client.health("10.5.0.2", command);
-    assert.equal(failed.explanation, "the talosconfig may not do this: not authorized");
+    assert.equal(
+      failed.explanation,
+      "the talosconfig lacks the required permission: not authorized",
+    );
     const passed = await client.etcdSnapshot("10.5.0.2", "etcd.db", command);
     assert.deepEqual([passed.exitCode, passed.explanation], [0, undefined]);
   });
 });
 
 describe("readVersion", () => {
-  it("refuses a program that tells no version", async () => {
+  it("rejects a binary that prints no version", async () => {
     await assert.rejects(readVersion(process.execPath, {}), /TALOSCTL_UNREADABLE/);
   });
 });
@@ -184,13 +187,13 @@ describe("parseClientVersion", () => {
     assert.equal(parseClientVersion(long), "1.13.0");
     assert.equal(parseClientVersion("Talos v1.14.0-rc.1"), "1.14.0-rc.1");
   });
-  it("reads nothing from other programs", () => {
+  it("returns undefined for other output", () => {
     assert.equal(parseClientVersion("v1.2.3"), undefined);
     assert.equal(parseClientVersion("Talos none"), undefined);
     assert.equal(parseClientVersion(""), undefined);
   });
 
-  it("comes to its end with a megabyte of nothing", () => {
+  it("handles a megabyte of repetitive input", () => {
     for (const piece of ["\n", " ", "\t", "Tag: ", "Talos v"])
       assert.equal(parseClientVersion(piece.repeat(1_000_000 / piece.length)), undefined);
   });
@@ -203,41 +206,43 @@ describe("parseClientVersion", () => {
 });
 
 describe("withPrivateFile", () => {
-  let folder: string;
+  let directory: string;
   beforeEach(() => {
-    folder = mkdtempSync(join(tmpdir(), "private-file-test-"));
+    directory = mkdtempSync(join(tmpdir(), "private-file-test-"));
   });
   afterEach(() => {
-    rmSync(folder, { recursive: true, force: true });
+    rmSync(directory, { recursive: true, force: true });
   });
 
-  it("is a file that nobody else may read, in a folder of its own, and gone afterwards", async () => {
-    const path = await withPrivateFile(folder, "secret", (file) => {
+  it("creates a private file in its own directory and removes it afterwards", async () => {
+    const path = await withPrivateFile(directory, "secret", (file) => {
       assert.equal(readFileSync(file, "utf8"), "secret");
       assert.equal(statSync(file).mode & 0o777, 0o600);
       assert.equal(statSync(dirname(file)).mode & 0o777, 0o700);
       return Promise.resolve(file);
     });
     assert.equal(existsSync(path), false);
-    assert.deepEqual(readdirSync(folder), []);
+    assert.deepEqual(readdirSync(directory), []);
   });
 
-  it("is gone after a failure, and several do not meet", async () => {
+  it("uses unique paths and cleans up after a failure", async () => {
     const paths = await Promise.all(
-      [1, 2].map(() => withPrivateFile(folder, "x", (file) => Promise.resolve(file))),
+      [1, 2].map(() => withPrivateFile(directory, "x", (file) => Promise.resolve(file))),
     );
     assert.notEqual(paths[0], paths[1]);
-    await assert.rejects(withPrivateFile(folder, "x", () => Promise.reject(new Error("failed"))));
-    assert.deepEqual(readdirSync(folder), []);
+    await assert.rejects(
+      withPrivateFile(directory, "x", () => Promise.reject(new Error("failed"))),
+    );
+    assert.deepEqual(readdirSync(directory), []);
   });
 
-  it("says where it could not be written, and what to do", async () => {
-    const gone = join(folder, "scratch", "gone");
+  it("reports where writing failed and how to investigate", async () => {
+    const gone = join(directory, "scratch", "gone");
     await assert.rejects(
       withPrivateFile(gone, "secret", () => Promise.resolve()),
       ({ message }: Error) =>
-        message.includes(`cannot write a file in ${gone}: there is no such file or folder`) &&
-        message.includes(`ls -la ${join(folder, "scratch")})`),
+        message.includes(`cannot write a file in ${gone}: `) &&
+        message.includes(`ls -la ${join(directory, "scratch")})`),
     );
   });
 });

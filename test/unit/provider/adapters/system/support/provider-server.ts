@@ -10,7 +10,7 @@ import { Empty } from "google-protobuf/google/protobuf/empty_pb";
 
 const moduleFile = join(__dirname, "../../../../../../provider/adapters/system/engine.js");
 
-/** A server of dynamic providers, as Pulumi starts one, and its engine. */
+/** A dynamic provider server, started as Pulumi starts it. */
 export interface ProviderServer {
   /** What the process prints to stderr, line by line. */
   readonly lines: AsyncIterator<string>;
@@ -19,14 +19,14 @@ export interface ProviderServer {
   stop(): void;
 }
 
-/** Starts Pulumi's own server from its script; the code runs in that process first, and knows `onEngineCancel`. */
+/** Starts Pulumi's server script. `code` runs first in that process, with `onEngineCancel` in scope. */
 export async function startProviderServer(script: string, code: string): Promise<ProviderServer> {
-  const folder = mkdtempSync(join(tmpdir(), "cancel-test-"));
-  const before = join(folder, "before.cjs");
-  const door = `const { onEngineCancel } = require(${JSON.stringify(moduleFile)});`;
-  writeFileSync(before, `${door}\n${code}`);
+  const directory = mkdtempSync(join(tmpdir(), "cancel-test-"));
+  const before = join(directory, "before.cjs");
+  const prelude = `const { onEngineCancel } = require(${JSON.stringify(moduleFile)});`;
+  writeFileSync(before, `${prelude}\n${code}`);
   const server = spawn(process.execPath, ["--require", before, script, "no-engine"], {
-    cwd: folder,
+    cwd: directory,
     stdio: ["ignore", "pipe", "pipe"],
   });
   const { stdout, stderr } = server;
@@ -47,12 +47,12 @@ export async function startProviderServer(script: string, code: string): Promise
     stop: () => {
       client.close();
       server.kill("SIGKILL");
-      rmSync(folder, { recursive: true, force: true });
+      rmSync(directory, { recursive: true, force: true });
     },
   };
 }
 
-/** Fails where `onEngineCancel` does not see each Cancel that this server gets, or sees another call. */
+/** Asserts that `onEngineCancel` sees every Cancel and no other call. */
 export async function assertSeesCancel(script: string): Promise<void> {
   const server = await startProviderServer(
     script,
