@@ -50,7 +50,7 @@ describe("getTool", () => {
         assert.ok(isToolMissing(error));
         const lines = error.message.split("\n");
         assert.equal(lines.length, allWays.length + 2);
-        assert.equal(lines[0], "hammer 2.0.0 could not be had. Tried:");
+        assert.equal(lines[0], "hammer 2.0.0 is not available. Tried:");
         allWays.forEach(({ name }, index) => {
           assert.ok(lines[index + 1]?.startsWith(`  ${name} `), lines[index + 1]);
         });
@@ -85,7 +85,7 @@ describe("getTool", () => {
 
     it("fails instead of allowing a skip if a required tool is missing", async () => {
       await assert.rejects(find(scratchFolder(), "1.13.0"), (error: Error) => {
-        assert.match(error.message, /^talosctl 1\.13\.0 could not be had/);
+        assert.match(error.message, /^talosctl 1\.13\.0 is not available/);
         return !isToolMissing(error);
       });
     });
@@ -153,8 +153,8 @@ describe("getNeeds", () => {
     const bare = bareHost(scratchFolder());
     const progress = { ...bare.progress, note: (line: string) => notes.push(line) };
     await getNeeds([welcome], { ...bare, progress });
-    assert.match(notes.join("\n"), /could not be had\. Tried:[^]*The work goes on by hand\./);
-    await assert.rejects(getNeeds([{ tool: fakeTool() }], bare), /could not be had/);
+    assert.match(notes.join("\n"), /is not available\. Tried:[^]*The work goes on by hand\./);
+    await assert.rejects(getNeeds([{ tool: fakeTool() }], bare), /is not available/);
   });
 
   it("does not go on when a variable is wrong", async () => {
