@@ -14,35 +14,42 @@ type ReadConfig =
   | {
       readonly kind: "request";
       readonly request: Request;
-      /** Undefined if the file does not name it. */
+      /** Undefined if the file does not set it. */
       readonly clusterName: string | undefined;
     }
-  /** By property path in the file. */
+  /** Errors are keyed by property path in the file. */
   | { readonly kind: "invalid"; readonly validationErrors: readonly ValidationError[] };
 
 interface ConfigEnvironment {
-  /** Where relative paths start. */
+  /** Base directory of relative paths. */
   readonly directory: string;
   readonly files: Pick<Files, "readText">;
   readonly variables: Readonly<Record<string, string | undefined>>;
 }
 
-/** Settings that only this file has. */
-const own = ["inCluster", "clusterName"];
+/** Settings that exist only in this file. */
+const fileSettings = ["inCluster", "clusterName"];
 
-/** Arguments of the resource that the file may also have. */
-const known = ["talosconfigPath", "context", "kubeconfigPath", "backup", "timeouts", "lease"];
+/** Resource arguments that the file also accepts. */
+const resourceSettings = [
+  "talosconfigPath",
+  "context",
+  "kubeconfigPath",
+  "backup",
+  "timeouts",
+  "lease",
+];
 
 /**
- * Reads the settings of an unattended backup. Relative paths start at the file's folder. Throws KUBECONFIG_UNREADABLE
- * for `inCluster` outside of a cluster.
+ * Reads the settings of a scheduled backup. Relative paths are resolved against the file's directory. Throws
+ * KUBECONFIG_UNREADABLE if `inCluster` is set outside a cluster.
  */
 export async function readBackupConfig(
   path: string,
   { directory, files, variables }: ConfigEnvironment,
 ): Promise<ReadConfig> {
-  const whole = resolvePath(directory, path);
-  const values = await readValues(whole, files);
+  const absolutePath = resolvePath(directory, path);
+  const values = await readValues(absolutePath, files);
   if (typeof values === "string") {
     return {
       kind: "invalid",
@@ -50,50 +57,52 @@ export async function readBackupConfig(
     };
   }
   const unknown = Object.keys(values)
-    .filter((name) => ![...own, ...known].includes(name))
-    .map((property) => ({ property, reason: "is not a setting of this file" }));
+    .filter((name) => ![...fileSettings, ...resourceSettings].includes(name))
+    .map((property) => ({ property, reason: "is not a known setting" }));
   const access = accessErrors(values);
   const clusterName = values["clusterName"];
-  const naming = isName(clusterName) ? [] : [nameError];
+  const nameErrors = isName(clusterName) ? [] : [nameError];
   const isInCluster = values["inCluster"] === true && access.length === 0;
   const kubeconfig = isInCluster ? { kubeconfig: await readInCluster({ files, variables }) } : {};
   const given = Object.fromEntries(
-    known
+    resourceSettings
       .filter((name) => values[name] !== undefined)
-      .map((name) => [name, fromFolder(name, values[name], dirname(whole))]),
+      .map((name) => [name, resolveIfPath(name, values[name], dirname(absolutePath))]),
   );
   const parsed = parseRequest(
     { ...anyVersions, ...given, ...kubeconfig },
-    { environment: {}, programDirectory: dirname(whole), temporaryDirectories: [] },
+    { environment: {}, programDirectory: dirname(absolutePath), temporaryDirectories: [] },
   );
-  const wrong = parsed.kind === "invalid" ? parsed.validationErrors : [];
-  const validationErrors = [...unknown, ...access, ...naming, ...wrong].map(inFile(path));
+  const requestErrors = parsed.kind === "invalid" ? parsed.validationErrors : [];
+  const validationErrors = [...unknown, ...access, ...nameErrors, ...requestErrors].map(
+    inFile(path),
+  );
   if (parsed.kind === "request" && isName(clusterName) && validationErrors.length === 0)
     return { ...parsed, clusterName };
   return { kind: "invalid", validationErrors };
 }
 
-const nameError = { property: "clusterName", reason: "must be text of 1 to 100 characters" };
+const nameError = { property: "clusterName", reason: "must be a string of 1 to 100 characters" };
 
 /** The name is optional. */
 function isName(value: unknown): value is string | undefined {
   return value === undefined || (typeof value === "string" && /^.{1,100}$/s.test(value));
 }
 
-/** Resolves relative paths. Values that are no path are reported by `parseRequest`. */
-function fromFolder(name: string, value: unknown, folder: string): unknown {
+/** Resolves relative paths. `parseRequest` reports values that are not paths. */
+function resolveIfPath(name: string, value: unknown, directory: string): unknown {
   return name.endsWith("Path") && typeof value === "string" && value !== ""
-    ? resolvePath(folder, value)
+    ? resolvePath(directory, value)
     : value;
 }
 
-/** Returns a text if there are none: it says why. */
+/** Returns the settings, or a string that describes why they cannot be read. */
 async function readValues(
   path: string,
   files: Pick<Files, "readText">,
 ): Promise<Readonly<Record<string, unknown>> | string> {
   const text = await files.readText(path).catch((error: unknown) => error as Error);
-  if (text === undefined) return "there is no such file";
+  if (text === undefined) return "the file does not exist";
   if (typeof text !== "string") return text.message;
   rememberSecrets(text);
   const read = fromYaml(text, longestFile, yamlValue);
@@ -103,10 +112,10 @@ async function readValues(
   const { value } = read;
   return typeof value === "object" && value !== null && !Array.isArray(value)
     ? (value as Readonly<Record<string, unknown>>)
-    : "it holds no settings";
+    : "it contains no settings";
 }
 
-/** Talos gives a kubeconfig only to the role os:admin, so the file must name one of two other ways. */
+/** Talos issues a kubeconfig only to the os:admin role, so the file must set `inCluster` or `kubeconfigPath`. */
 function accessErrors({
   inCluster,
   kubeconfigPath,
@@ -115,10 +124,10 @@ function accessErrors({
     return [{ property: "inCluster", reason: "must be true or false" }];
   }
   if (inCluster === true && kubeconfigPath !== undefined) {
-    return [{ property: "kubeconfigPath", reason: "is not needed where inCluster is true" }];
+    return [{ property: "kubeconfigPath", reason: "cannot be set when inCluster is true" }];
   }
   if (inCluster !== true && kubeconfigPath === undefined) {
-    const reason = "must be true, or kubeconfigPath must name a kubeconfig";
+    const reason = "must be true unless kubeconfigPath is set";
     return [{ property: "inCluster", reason }];
   }
   return [];

@@ -7,37 +7,37 @@ import { systemFiles } from "../../provider/adapters/system/files";
 import type { Answer, Command, Failure, Given, Prepared } from "../command-line/command";
 import type { Terminal } from "../command-line/terminal";
 import { leaseFlags, withoutArguments } from "../lease";
-import type { ClusterToBackUp, WayToBackUp } from "./open-cluster";
+import type { ClusterToBackUp, BackupAccess } from "./open-cluster";
 import { backupSubjectOf } from "../../provider/backup/subject";
 import { proofLevels } from "../../provider/backup/settings";
 import type { TakenBackup } from "./take-now";
 import { resolvePath } from "../../provider/model/home-directory";
 
-/** Takes a backup now, without an upgrade. */
+/** Takes an on-demand backup. */
 export const backupCommand: Command = {
   name: "backup",
-  summary: "take a proven etcd backup now, as an upgrade does first, and change nothing",
+  summary: "take and verify an etcd backup without changing the cluster",
   flags: {
     ...leaseFlags,
     config: {
       kind: "text",
       means:
-        "file with all settings, for scheduled backups; needs only the Talos role os:etcd:backup and removes old backups by its retention",
+        "settings file for scheduled backups; needs only the Talos role os:etcd:backup and applies the retention policy",
     },
     directory: {
       kind: "text",
-      means: "folder of the backup; default: backup.directory of the stack, or talos-backups",
+      means: "backup directory; default: the stack's backup.directory, or talos-backups",
     },
     level: {
       kind: "text",
-      means: `how thoroughly to prove it: ${proofLevels.join(", ")}; default: backup.proof of the stack, or read`,
+      means: `verification level: ${proofLevels.join(", ")}; default: the stack's backup.proof, or read`,
       choices: proofLevels,
     },
     json: { kind: "switch", means: "print JSON on one line" },
   },
   examples: [
     ["backup", "with the settings of the selected stack"],
-    ["backup --talosconfig talosconfig --directory talos-backups", "into a folder"],
+    ["backup --talosconfig talosconfig --directory talos-backups", "into a directory"],
     ["backup --stack prod --level restore", "verify it by restoring it"],
     ["backup --config backup.yaml", "in an unattended job"],
   ],
@@ -49,42 +49,47 @@ export const backupCommand: Command = {
 async function prepare(given: Given, terminal: Terminal): Promise<Prepared> {
   const { texts } = given;
   const config = texts.get("config");
-  const written = texts.get("level");
-  const level = proofLevels.find((each) => each === written);
-  const wrongLevel =
-    written === undefined || level !== undefined
+  const levelText = texts.get("level");
+  const level = proofLevels.find((each) => each === levelText);
+  const levelErrors =
+    levelText === undefined || level !== undefined
       ? []
       : [
           {
             property: "--level",
-            reason: `${JSON.stringify(written)} is not a level of proof: write ${proofLevels.join(", ")}`,
+            reason: `${JSON.stringify(levelText)} is not a verification level: use one of ${proofLevels.join(", ")}`,
           },
         ];
   const read =
     config === undefined ? await readFlags(given, terminal) : await readConfig(given, terminal);
-  const folder = texts.get("directory");
-  const wrongFolder = folder === undefined ? [] : await folderErrors(folder, given, terminal);
-  const wrong = [...wrongLevel, ...wrongFolder];
-  if (read.kind === "invalid" || wrong.length > 0) {
+  const backupDirectory = texts.get("directory");
+  const directoryErrors =
+    backupDirectory === undefined
+      ? []
+      : await validateDirectoryFlag(backupDirectory, given, terminal);
+  const flagErrors = [...levelErrors, ...directoryErrors];
+  if (read.kind === "invalid" || flagErrors.length > 0) {
     const validationErrors = read.kind === "invalid" ? read.validationErrors : [];
-    return { kind: "invalid", validationErrors: [...wrong, ...validationErrors] };
+    return { kind: "invalid", validationErrors: [...flagErrors, ...validationErrors] };
   }
   const request: Request = {
     ...read.request,
-    ...(folder === undefined ? {} : { backupDirectory: resolvePath(terminal.directory, folder) }),
+    ...(backupDirectory === undefined
+      ? {}
+      : { backupDirectory: resolvePath(terminal.directory, backupDirectory) }),
     ...(level === undefined ? {} : { backupProof: level }),
   };
   const { clusterName } = read;
-  const taking =
+  const take =
     config === undefined
-      ? () => takeHere(request, terminal)
+      ? () => takeOnDemand(request, terminal)
       : () => takeOnSchedule({ ...request, clusterName }, terminal);
-  return { kind: "ready", answer: () => answer(given, taking) };
+  return { kind: "ready", answer: () => execute(given, take) };
 }
 
-/** This folder has the same rules as `backup.directory`: git ignores its files, too. */
-async function folderErrors(
-  folder: string,
+/** `--directory` is validated like `backup.directory`, because it also gets a `.gitignore`. */
+async function validateDirectoryFlag(
+  path: string,
   { texts }: Given,
   { directory }: Terminal,
 ): Promise<readonly ValidationError[]> {
@@ -96,7 +101,7 @@ async function folderErrors(
       ? { directory }
       : await findProject(resolvePath(directory, stackFile), systemFiles);
   const validationErrors = validateBackup(
-    { directory: resolvePath(directory, folder) },
+    { directory: resolvePath(directory, path) },
     { environment: {}, programDirectory: program.directory, temporaryDirectories: [] },
   );
   return validationErrors.map(({ reason }) => ({ property: "--directory", reason }));
@@ -111,7 +116,7 @@ type Read =
   | { readonly kind: "invalid"; readonly validationErrors: readonly ValidationError[] };
 
 async function readFlags(given: Given, terminal: Terminal): Promise<Read> {
-  // Loaded only here, so that other commands start faster.
+  // Imported lazily to keep startup fast.
   const { readRequest } = await import("../plan/plan-request.js");
   return readRequest(given, {
     ...terminal,
@@ -125,50 +130,50 @@ async function readConfig({ texts }: Given, { directory }: Terminal): Promise<Re
   const { variables } = readEnvironment();
   const host = { directory, files: systemFiles, variables };
   const read = await readBackupConfig(texts.get("config") ?? "", host);
-  const beside = Object.keys(leaseFlags).filter((name) => texts.has(name));
-  if (beside.length === 0) return read;
+  const conflicting = Object.keys(leaseFlags).filter((name) => texts.has(name));
+  if (conflicting.length === 0) return read;
   const validationErrors = read.kind === "invalid" ? read.validationErrors : [];
-  const reason = "cannot be used with --config, whose file has all settings";
+  const reason = "cannot be used with --config; set it in the file instead";
   return {
     kind: "invalid",
     validationErrors: [
-      ...beside.map((name) => ({ property: `--${name}`, reason })),
+      ...conflicting.map((name) => ({ property: `--${name}`, reason })),
       ...validationErrors,
     ],
   };
 }
 
-async function takeHere(request: Request, { progress }: Terminal): Promise<TakenBackup> {
+async function takeOnDemand(request: Request, { progress }: Terminal): Promise<TakenBackup> {
   const { dependencies } = await import("../../provider/lifecycle.js");
   const { takeOne } = await import("./take-now.js");
-  const open = async (asked: Request): Promise<ClusterToBackUp> => {
-    const cluster = await dependencies.openCluster(asked);
+  const open = async (target: Request): Promise<ClusterToBackUp> => {
+    const cluster = await dependencies.openCluster(target);
     return { ...cluster, subject: async () => backupSubjectOf(await cluster.observe()) };
   };
   return takeOne(request, { ...dependencies, open, progress });
 }
 
 async function takeOnSchedule(
-  request: Request & Pick<WayToBackUp, "clusterName">,
+  request: Request & Pick<BackupAccess, "clusterName">,
   { progress }: Terminal,
 ): Promise<TakenBackup> {
   const { dependencies } = await import("../../provider/lifecycle.js");
   const { openForBackup } = await import("./open-cluster.js");
   const { takeAndRetain } = await import("./take-now.js");
   const { clusterName } = request;
-  const open = (asked: Request) => openForBackup({ ...asked, clusterName }, dependencies);
+  const open = (target: Request) => openForBackup({ ...target, clusterName }, dependencies);
   return takeAndRetain(request, { ...dependencies, open, progress });
 }
 
-async function answer({ switches }: Given, taking: () => Promise<TakenBackup>): Promise<Answer> {
-  const { backup, told } = await taking();
+async function execute({ switches }: Given, take: () => Promise<TakenBackup>): Promise<Answer> {
+  const { backup, messages } = await take();
   const stdout = switches.has("json")
     ? `${JSON.stringify(backupAsJson(backup))}\n`
-    : told.map((line) => `${indentContinuation(line)}\n`).join("");
+    : messages.map((line) => `${indentContinuation(line)}\n`).join("");
   return { exitCode: 0, stdout, stderr: "" };
 }
 
-/** Output of `backup --json`; null if not known. */
+/** Output of `backup --json`. Unknown values are null. */
 interface BackupAsJson {
   readonly places: readonly string[];
   readonly size: number | null;

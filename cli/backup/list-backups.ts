@@ -9,10 +9,10 @@ import type { Listing, PlacedBackup } from "../../provider/backup/archive/read-b
 
 export const listBackupsCommand: Command = {
   name: "list-backups",
-  summary: "list the backups in a folder or bucket, or in all stores of a stack",
+  summary: "list the backups in a directory, a bucket, or all stores of a stack",
   positional: {
     name: "store",
-    means: "folder, or s3://bucket/prefix; default: those of the stack",
+    means: "directory or s3://bucket/prefix; default: the stack's stores",
   },
   flags: {
     ...leaseFlags,
@@ -21,10 +21,10 @@ export const listBackupsCommand: Command = {
   },
   examples: [
     ["list-backups", "in the stores of the selected stack"],
-    ["list-backups talos-backups", "in a folder"],
-    ["list-backups s3://backups/prod --json", "in a bucket, for programs"],
+    ["list-backups talos-backups", "in a directory"],
+    ["list-backups s3://backups/prod --json", "in a bucket, as JSON"],
   ],
-  exitCodes: "0 if every store was read, 1 if one was not.",
+  exitCodes: "0 if every store was read, 1 otherwise.",
   prepare,
   failureAsJson: listFailureAsJson,
 };
@@ -35,8 +35,8 @@ async function prepare(given: Given, terminal: Terminal): Promise<Prepared> {
   const { directory } = terminal;
   const store = parseStore(positional, { directory, ...bucketAccess(given) });
   if (store === undefined)
-    return invalid("is not a place for backups: write a folder or s3://bucket/prefix");
-  return { kind: "ready", answer: () => answer(given, [store]) };
+    return invalid("is not a backup location: pass a directory or s3://bucket/prefix");
+  return { kind: "ready", answer: () => execute(given, [store]) };
 }
 
 function invalid(reason: string): Prepared {
@@ -46,12 +46,12 @@ function invalid(reason: string): Prepared {
 async function prepareForStack(given: Given, terminal: Terminal): Promise<Prepared> {
   const read = await readStackStores(given, terminal);
   if (read === undefined)
-    return invalid("is missing: write a folder or s3://bucket/prefix, or pass --stack");
+    return invalid("is missing: pass a directory, s3://bucket/prefix, or --stack");
   if (read.kind === "invalid") return read;
-  return { kind: "ready", answer: () => answer(given, read.stores) };
+  return { kind: "ready", answer: () => execute(given, read.stores) };
 }
 
-async function answer({ switches }: Given, stores: readonly StoreSetting[]): Promise<Answer> {
+async function execute({ switches }: Given, stores: readonly StoreSetting[]): Promise<Answer> {
   const { dependencies } = await import("../../provider/lifecycle.js");
   const { listStored } = await import("../../provider/backup/archive/read-backups.js");
   const listings = await listStored(dependencies.backupStores, stores);
@@ -84,13 +84,13 @@ interface BackupAsJson {
   readonly keys: number | null;
   readonly proof: string;
   readonly encryption: string;
-  /** Bytes of all its files. */
+  /** Total size of its files, in bytes. */
   readonly size: number;
-  /** Whether all of its files are there, each with its size. */
+  /** Whether all of its files exist and have the expected size. */
   readonly whole: boolean;
 }
 
-/** One paragraph for each store. Clusters may share a name: several are told apart by UID. */
+/** One paragraph per store. Cluster names are not unique, so the UID is shown if there are several clusters. */
 export function describeListings(listings: readonly Listing[]): string {
   const uids = new Set(
     listings.flatMap((listing) =>
@@ -117,15 +117,15 @@ function nameWithUid({ name, uid }: Cluster): string {
 }
 
 function describeBackup(
-  { manifest, snapshotPlace, size, isWhole }: PlacedBackup,
+  { manifest, snapshotPlace, size, isComplete }: PlacedBackup,
   nameOf: (cluster: Cluster) => string,
 ): string {
   const { cluster, versions, takenAt, etcd, proof, encryption } = manifest;
   const { highestVersions: highest = versions, upgrade } = manifest;
   const occasion = upgrade === undefined ? "" : `, ${occasions[upgrade]}`;
-  const sealed = encryption === "none" ? "" : ", encrypted";
-  const missing = isWhole ? "" : ", NOT WHOLE: files are missing or cut off";
-  return `${timeText(takenAt)} ${nameOf(cluster)}, Talos ${range(versions.talos, highest.talos)}, Kubernetes ${range(versions.kubernetes, highest.kubernetes)}${occasion}, revision ${String(etcd.revision)}, proven to ${proof}${sealed}, ${String(size)} bytes${missing}: ${snapshotPlace}`;
+  const encrypted = encryption === "none" ? "" : ", encrypted";
+  const missing = isComplete ? "" : ", INCOMPLETE: files are missing or truncated";
+  return `${timeText(takenAt)} ${nameOf(cluster)}, Talos ${range(versions.talos, highest.talos)}, Kubernetes ${range(versions.kubernetes, highest.kubernetes)}${occasion}, revision ${String(etcd.revision)}, verification level ${proof}${encrypted}, ${String(size)} bytes${missing}: ${snapshotPlace}`;
 }
 
 const occasions = {
@@ -148,7 +148,7 @@ export function describeFailures(listings: readonly Listing[]): string {
     .join("");
 }
 
-/** A store's message may repeat its place and end with a full stop. */
+/** Strips the location and the final period, which a store's message may already contain. */
 function bareReason({ place, reason }: { place: string; reason: string }): string {
   return reason.replace(`${place}: `, "").replace(/\.$/, "");
 }
@@ -164,12 +164,12 @@ export function listingsAsJson(listings: readonly Listing[]): ListingAsJson {
   };
 }
 
-/** A failed command has the same shape. */
+/** A failure has the same JSON shape as a result. */
 export function listFailureAsJson({ message }: Failure): ListingAsJson {
   return { backups: [], failures: [{ place: null, reason: message }] };
 }
 
-function backupAsJson({ manifest, snapshotPlace, size, isWhole }: PlacedBackup): BackupAsJson {
+function backupAsJson({ manifest, snapshotPlace, size, isComplete }: PlacedBackup): BackupAsJson {
   const { cluster, versions, takenAt, etcd, proof, encryption } = manifest;
   return {
     place: snapshotPlace,
@@ -184,7 +184,7 @@ function backupAsJson({ manifest, snapshotPlace, size, isWhole }: PlacedBackup):
     proof,
     encryption,
     size,
-    whole: isWhole,
+    whole: isComplete,
   };
 }
 

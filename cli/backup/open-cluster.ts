@@ -13,7 +13,7 @@ import { kubernetesLeases } from "../../provider/adapters/kubernetes/kubernetes-
 import { observeForBackup } from "../../provider/observe/observe-for-backup";
 import type { BackupSubject } from "../../provider/backup/subject";
 
-/** A cluster that is only backed up. */
+/** The clients that a backup needs. */
 export interface ClusterToBackUp extends Pick<
   OpenCluster,
   "name" | "talosAuthority" | "talos" | "kubernetes" | "leases" | "journals" | "close"
@@ -21,9 +21,9 @@ export interface ClusterToBackUp extends Pick<
   readonly subject: () => Promise<BackupSubject>;
 }
 
-export interface WayToBackUp extends Pick<Request, "talosconfig" | "context" | "kubeconfig"> {
+export interface BackupAccess extends Pick<Request, "talosconfig" | "context" | "kubeconfig"> {
   /**
-   * Default: the context of the talosconfig. For service accounts Talos always calls it `default` (v1.13.0
+   * Defaults to the talosconfig context, which Talos always names `default` for service accounts (v1.13.0
    * crd_controller.go).
    */
   readonly clusterName: string | undefined;
@@ -31,33 +31,37 @@ export interface WayToBackUp extends Pick<Request, "talosconfig" | "context" | "
 
 const connectTimeoutMs = 6_000;
 
-const requestsAtOnce = 8;
+const maxConcurrentRequests = 8;
 
 /**
- * Opens a cluster with the role os:etcd:backup. Sends nothing yet. Throws TALOSCONFIG_UNUSABLE and
+ * Creates clients that need only the os:etcd:backup role. Sends no requests. Throws TALOSCONFIG_UNUSABLE and
  * KUBECONFIG_UNREADABLE.
  */
 export async function openForBackup(
-  request: WayToBackUp,
+  request: BackupAccess,
   ports: { readonly files: Files; readonly clock: Clock },
 ): Promise<ClusterToBackUp> {
   const { access } = await readTalosconfig(request, ports);
   const kubeconfig = await readKubeconfig(request, ports.files);
   if (kubeconfig === undefined) {
-    const reason = "you gave none, and Talos provides none to the role os:etcd:backup";
+    const reason = "none was provided, and Talos does not issue one to the os:etcd:backup role";
     throw new UpgradeError("KUBECONFIG_UNREADABLE", { values: { reason, cause: "none" } });
   }
   const { variables } = readEnvironment();
-  const calling = { clock: ports.clock, variables, limiter: requestLimiter(requestsAtOnce) };
-  const talos = talosApi(access, { ...calling, connectTimeoutMs });
-  const kubernetes = kubernetesApi(kubeconfig, calling);
+  const clientOptions = {
+    clock: ports.clock,
+    variables,
+    limiter: requestLimiter(maxConcurrentRequests),
+  };
+  const talos = talosApi(access, { ...clientOptions, connectTimeoutMs });
+  const kubernetes = kubernetesApi(kubeconfig, clientOptions);
   return {
     name: request.clusterName ?? access.context,
     talosAuthority: authorityOf(access),
     talos,
     kubernetes,
-    leases: kubernetesLeases(kubeconfig, calling),
-    journals: kubernetesJournals(kubeconfig, calling),
+    leases: kubernetesLeases(kubeconfig, clientOptions),
+    journals: kubernetesJournals(kubeconfig, clientOptions),
     subject: () => observeForBackup({ talos, kubernetes, clock: ports.clock }),
     close: () => {
       talos.close();
@@ -65,20 +69,20 @@ export async function openForBackup(
   };
 }
 
-/** A cluster's Talos API, which answers even if Kubernetes is lost. */
+/** A client for the Talos API, which works even when Kubernetes is down. */
 export interface OpenTalos {
   /** Context of the talosconfig. */
   readonly name: string;
-  /** SHA-256 of the authority of its Talos API. */
+  /** SHA-256 of the Talos API's CA certificate. */
   readonly talosAuthority: string;
-  /** Names or addresses in the talosconfig. */
+  /** Host names or addresses from the talosconfig. */
   readonly endpoints: readonly string[];
   readonly talos: TalosApi;
-  /** The file of the talosconfig, if talosctl can use it as it is. */
+  /** Path of the talosconfig, if talosctl can use the file unchanged. */
   readonly talosconfigPath: string | undefined;
 }
 
-/** Sends nothing yet. Throws TALOSCONFIG_UNUSABLE. */
+/** Sends no requests. Throws TALOSCONFIG_UNUSABLE. */
 export async function openTalos(
   request: Pick<Request, "talosconfig" | "context">,
   ports: { readonly files: Pick<Files, "readText">; readonly clock: Clock },

@@ -17,11 +17,11 @@ import { expandHome } from "../../provider/model/home-directory";
 
 const { kubeconfig: _kubeconfig, ...accessFlags } = leaseFlags;
 
-/** Prints the script, but runs nothing. */
+/** Prints the recovery script without running it. */
 export const restoreHelpCommand: Command = {
   name: "restore-help",
   printsScript: true,
-  summary: "print the commands that restore a lost etcd from a snapshot",
+  summary: "print the commands that restore etcd from a snapshot",
   positional: snapshotPositional,
   flags: {
     ...accessFlags,
@@ -32,17 +32,14 @@ export const restoreHelpCommand: Command = {
     ...bucketFlags,
     "other-cluster": {
       kind: "switch",
-      means: "print the commands even if the snapshot is of another cluster",
+      means: "print the commands even if the snapshot belongs to another cluster",
     },
   },
   examples: [
-    [
-      "restore-help talos-backups/demo.snapshot --talosconfig talosconfig",
-      "from a snapshot on this machine",
-    ],
+    ["restore-help talos-backups/demo.snapshot --talosconfig talosconfig", "from a local snapshot"],
     [
       "restore-help s3://backups/demo.snapshot.age --stack prod",
-      "from an encrypted one in a bucket",
+      "from an encrypted snapshot in a bucket",
     ],
   ],
   exitCodes: "0 if the script was printed, 1 if not.",
@@ -51,25 +48,25 @@ export const restoreHelpCommand: Command = {
 
 async function prepare(given: Given, terminal: Terminal): Promise<Prepared> {
   const located = readLocation(given.positional, terminal.directory);
-  // Loaded only here, so that other commands start faster.
+  // Imported lazily to keep startup fast.
   const { readRequest } = await import("../plan/plan-request.js");
   const read = await readRequest(given, {
     ...terminal,
     files: systemFiles,
     ...withoutArguments("backup"),
   });
-  const written = await validationErrorsIn(given);
-  if (located.kind === "invalid" || read.kind === "invalid" || written.length > 0) {
+  const flagErrors = await validationErrorsIn(given);
+  if (located.kind === "invalid" || read.kind === "invalid" || flagErrors.length > 0) {
     const validationErrors = [located, read].flatMap((each) =>
       each.kind === "invalid" ? each.validationErrors : [],
     );
-    return { kind: "invalid", validationErrors: [...validationErrors, ...written] };
+    return { kind: "invalid", validationErrors: [...validationErrors, ...flagErrors] };
   }
   const { location } = located;
-  return { kind: "ready", answer: () => answer(given, { location, request: read.request }) };
+  return { kind: "ready", answer: () => execute(given, { location, request: read.request }) };
 }
 
-/** A secret in the wrong place must not get into the script. */
+/** A secret passed to the wrong flag must not end up in the script. */
 async function validationErrorsIn({ texts }: Given): Promise<readonly ValidationError[]> {
   const { path } = await import("../../provider/inputs/fields.js");
   const { endpoint } = await import("../../provider/backup/arguments.js");
@@ -81,7 +78,7 @@ async function validationErrorsIn({ texts }: Given): Promise<readonly Validation
   );
 }
 
-async function answer(
+async function execute(
   given: Given,
   { location, request }: { readonly location: BackupLocation; readonly request: Request },
 ): Promise<Answer> {
@@ -95,13 +92,13 @@ async function answer(
   const { stores } = request.backupKeeping;
   const bucket = bucketOfStack(location, bucketAccess(given), stores);
   const identity = expandHome(given.texts.get("identity") ?? "identity.txt");
-  const seen = await inspectSnapshot(dependencies, { location, bucket, identity });
+  const snapshot = await inspectSnapshot(dependencies, { location, bucket, identity });
   const { talos, talosAuthority, endpoints, name, talosconfigPath } = await openTalos(
     request,
     dependencies,
   );
   try {
-    const { manifest } = seen;
+    const { manifest } = snapshot;
     const nodes = await findRecoveryNodes({ talos, endpoints, manifest });
     const origin = originOf(manifest, { talosAuthority, nodes });
     if (origin.kind === "foreign" && !given.switches.has("other-cluster")) {
@@ -109,7 +106,7 @@ async function answer(
       throw new UpgradeError("BACKUP_FOREIGN", { values });
     }
     const stdout = recoveryScript({
-      ...seen,
+      ...snapshot,
       origin,
       cluster: name,
       location,
@@ -119,7 +116,7 @@ async function answer(
       context: request.context,
       nodes,
     });
-    // Shown also if the script goes into a file.
+    // On stderr, so that it is visible when stdout is redirected to a file.
     const stderr = origin.kind === "same" ? "" : `${describeOrigin(origin)}\n`;
     return { exitCode: 0, stdout, stderr };
   } finally {

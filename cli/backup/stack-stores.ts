@@ -9,24 +9,24 @@ type StackStores =
   | { readonly kind: "stores"; readonly stores: readonly StoreSetting[] }
   | { readonly kind: "invalid"; readonly validationErrors: readonly ValidationError[] };
 
-/** The backup stores of the named or selected stack; undefined without a stack. Throws STACK_FILE_UNUSABLE. */
+/** Returns the backup stores of the given or selected stack, or undefined without one. Throws STACK_FILE_UNUSABLE. */
 export async function readStackStores(
   given: Given,
   terminal: Terminal,
 ): Promise<StackStores | undefined> {
-  // Loaded only here, because they take the schema of all arguments.
+  // Imported lazily, because they load the schema of all arguments.
   const { findStack } = await import("../plan/find-stack.js");
   const { readRequestFrom } = await import("../plan/plan-request.js");
-  const place = {
+  const lookup = {
     ...terminal,
     files: systemFiles,
     settings: ["backup"],
     // No cluster is contacted.
     defaults: { ...anyVersions, ...(!given.texts.has("talosconfig") && { talosconfig: "none" }) },
   };
-  const source = await findStack(given, place);
+  const source = await findStack(given, lookup);
   if (source === undefined) return undefined;
-  const read = await readRequestFrom(source, given, place);
+  const read = await readRequestFrom(source, given, lookup);
   if (read.kind === "invalid") return read;
   const { backupDirectory: directory, backupKeeping: keeping } = read.request;
   return { kind: "stores", stores: storesOf({ directory, keeping }) };

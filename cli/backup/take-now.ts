@@ -5,15 +5,18 @@ import type { CommandProgress } from "../command-line/progress";
 import type { Reporter } from "../../provider/ports";
 import { neededBackups, readEarlierRuns } from "../../provider/lease/earlier-runs";
 import type { BackupSubject } from "../../provider/backup/subject";
-import { clearFailed, clearRemains } from "../../provider/backup/archive/clear-unfinished";
+import {
+  removeFailedSnapshots,
+  removeLeftovers,
+} from "../../provider/backup/archive/clear-unfinished";
 import { takeBackup } from "../../provider/backup/snapshot/take-backup";
 import { retainBackups } from "../../provider/backup/archive/retain-backups";
 import type { ClusterToBackUp } from "./open-cluster";
 
-/** A new backup, and what to tell about it, one sentence each. */
+/** A new backup and the messages to print about it. */
 export interface TakenBackup {
   readonly backup: BackupState;
-  readonly told: readonly string[];
+  readonly messages: readonly string[];
 }
 
 export interface BackupDependencies extends Pick<
@@ -21,19 +24,19 @@ export interface BackupDependencies extends Pick<
   "clock" | "files" | "backupStores" | "restorations" | "toolVersion" | "withTalosctl"
 > {
   readonly open: (request: Request) => Promise<ClusterToBackUp>;
-  /** Gets progress and warnings at once, even if the backup fails. */
+  /** Receives progress and warnings immediately, even if the backup fails. */
   readonly progress: Pick<CommandProgress, "line" | "status">;
 }
 
 /**
- * Takes a backup as a run does before its first change. Older backups stay. Throws what `takeBackup`, opening the
- * cluster and finding a talosctl throw.
+ * Takes the same backup as an upgrade does, and keeps all older backups. Throws the errors of `takeBackup`, of opening
+ * the cluster and of finding talosctl.
  */
 export function takeOne(request: Request, dependencies: BackupDependencies): Promise<TakenBackup> {
   return take(request, dependencies, () => Promise.resolve());
 }
 
-/** Takes a backup, then removes what its retention does not keep. */
+/** Takes a backup, then applies the retention policy. */
 export function takeAndRetain(
   request: Request,
   dependencies: BackupDependencies,
@@ -41,38 +44,38 @@ export function takeAndRetain(
   return take(request, dependencies, retain);
 }
 
-/** What happens after a successful backup. */
-type Afterwards = (
-  taken: Taken & { readonly backup: BackupState },
+/** Runs after a successful backup. */
+type AfterBackup = (
+  context: BackupContext & { readonly backup: BackupState },
   dependencies: BackupDependencies,
 ) => Promise<void>;
 
-interface Taken {
+interface BackupContext {
   readonly request: Request;
   readonly cluster: ClusterToBackUp;
   readonly subject: BackupSubject;
   readonly reporter: Reporter;
-  /** The bases of backups that an unfinished run may need, read from its lease. */
+  /** Base names of the backups that an unfinished run may need, read from its Lease. */
   readonly needed: () => Promise<readonly string[]>;
 }
 
 async function take(
   request: Request,
   dependencies: BackupDependencies,
-  afterwards: Afterwards,
+  afterBackup: AfterBackup,
 ): Promise<TakenBackup> {
-  const told: string[] = [];
+  const messages: string[] = [];
   const reporter = {
     status: dependencies.progress.status,
-    info: (line: string): void => void told.push(line),
+    info: (line: string): void => void messages.push(line),
     warn: dependencies.progress.line,
   };
   const cluster = await dependencies.open(request);
   try {
     const subject = await cluster.subject();
     const needed = neededBy({ request, cluster, subject }, dependencies);
-    const taken = { request, cluster, subject, reporter, needed };
-    await clearFailed(
+    const context = { request, cluster, subject, reporter, needed };
+    await removeFailedSnapshots(
       { files: dependencies.files, clock: dependencies.clock, reporter },
       {
         directory: request.backupDirectory,
@@ -81,22 +84,22 @@ async function take(
         needed,
       },
     );
-    const backup = await backUp(taken, dependencies);
-    await afterwards({ ...taken, backup }, dependencies);
-    return { backup, told };
+    const backup = await backUp(context, dependencies);
+    await afterBackup({ ...context, backup }, dependencies);
+    return { backup, messages };
   } finally {
     cluster.close();
   }
 }
 
 function backUp(
-  { request, cluster, subject, reporter }: Taken,
+  { request, cluster, subject, reporter }: BackupContext,
   dependencies: BackupDependencies,
 ): Promise<BackupState> {
   const { clock, files, backupStores, restorations, toolVersion } = dependencies;
-  // Nothing is upgraded, so the talosctl has to fit only what runs.
-  const loan = { request: { ...request, talosVersion: undefined }, snapshot: subject };
-  return dependencies.withTalosctl(loan, (talosctl) =>
+  // There is no target version, so talosctl only has to match the running one.
+  const talosctlOptions = { request: { ...request, talosVersion: undefined }, snapshot: subject };
+  return dependencies.withTalosctl(talosctlOptions, (talosctl) =>
     takeBackup(
       { talos: cluster.talos, talosctl, files, clock, backupStores, reporter },
       {
@@ -116,13 +119,20 @@ function backUp(
 }
 
 async function retain(
-  { request, cluster, subject, reporter, needed, backup }: Taken & { readonly backup: BackupState },
+  {
+    request,
+    cluster,
+    subject,
+    reporter,
+    needed,
+    backup,
+  }: BackupContext & { readonly backup: BackupState },
   { clock, files, backupStores }: BackupDependencies,
 ): Promise<void> {
   const { clusterUid } = subject;
   const { backupDirectory: directory, backupKeeping: keeping } = request;
   const { name: clusterName, talosAuthority } = cluster;
-  await clearRemains({ files, clock, reporter }, { directory, clusterName, clusterUid, needed });
+  await removeLeftovers({ files, clock, reporter }, { directory, clusterName, clusterUid, needed });
   const options = { directory, keeping, needed, accepted: backup.path };
   await retainBackups(
     { backupStores, clock, reporter },
@@ -131,10 +141,10 @@ async function retain(
 }
 
 function neededBy(
-  { request, cluster, subject }: Pick<Taken, "request" | "cluster" | "subject">,
+  { request, cluster, subject }: Pick<BackupContext, "request" | "cluster" | "subject">,
   { files }: Pick<BackupDependencies, "files">,
 ): () => Promise<readonly string[]> {
   const { leases, journals } = cluster;
-  const places = { leases, journals, files };
-  return async () => neededBackups(await readEarlierRuns(request, subject.clusterUid, places));
+  const sources = { leases, journals, files };
+  return async () => neededBackups(await readEarlierRuns(request, subject.clusterUid, sources));
 }

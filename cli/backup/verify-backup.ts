@@ -19,12 +19,12 @@ import { readStackStores } from "./stack-stores";
 import type { Identities } from "../../provider/backup/ports";
 import { resolvePath } from "../../provider/model/home-directory";
 
-/** Files, because other users of the machine can see the command line. */
+/** Secrets are passed as files, because other users of the machine can see the command line. */
 const identityFlags: Readonly<Record<string, Flag>> = {
   identity: { kind: "text", means: "age identity file, for an encrypted snapshot" },
   "passphrase-file": {
     kind: "text",
-    means: "file with the passphrase in its first line, for a snapshot encrypted with one",
+    means: "file whose first line is the passphrase, for a passphrase-encrypted snapshot",
   },
 };
 
@@ -32,13 +32,13 @@ const defaultLevel: ProofLevel = "read";
 
 export const verifyBackupCommand: Command = {
   name: "verify-backup",
-  summary: "prove that a snapshot is a good backup and matches its manifest",
+  summary: "verify a snapshot and check that it matches its manifest",
   positional: snapshotPositional,
   flags: {
     ...stackFlags,
     level: {
       kind: "text",
-      means: `how thoroughly to prove it: ${proofLevels.join(", ")}; default ${defaultLevel}`,
+      means: `verification level: ${proofLevels.join(", ")}; default ${defaultLevel}`,
       choices: proofLevels,
     },
     ...identityFlags,
@@ -46,25 +46,25 @@ export const verifyBackupCommand: Command = {
     json: { kind: "switch", means: "print JSON on one line" },
   },
   examples: [
-    ["verify-backup talos-backups/demo.snapshot", "every key is read"],
+    ["verify-backup talos-backups/demo.snapshot", "read every key"],
     [
       "verify-backup s3://backups/demo.snapshot.age --identity key.txt --level restore",
-      "a real etcd serves it",
+      "restore it into a temporary etcd",
     ],
   ],
-  exitCodes: "0 if the snapshot is good, 1 if it is bad or could not be verified.",
+  exitCodes: "0 if the snapshot is valid, 1 if it is invalid or could not be verified.",
   prepare,
   failureAsJson: verifyFailureAsJson,
 };
 
 async function prepare(given: Given, terminal: Terminal): Promise<Prepared> {
   const located = readLocation(given.positional, terminal.directory);
-  const written = given.texts.get("level") ?? defaultLevel;
-  const level = proofLevels.find((each) => each === written);
+  const levelText = given.texts.get("level") ?? defaultLevel;
+  const level = proofLevels.find((each) => each === levelText);
   if (located.kind === "invalid" || level === undefined) {
     const validationErrors = [
       ...(located.kind === "invalid" ? located.validationErrors : []),
-      ...(level === undefined ? [levelError(written)] : []),
+      ...(level === undefined ? [levelError(levelText)] : []),
     ];
     return { kind: "invalid", validationErrors };
   }
@@ -73,7 +73,7 @@ async function prepare(given: Given, terminal: Terminal): Promise<Prepared> {
   if (read?.kind === "invalid") return read;
   const { bucketOfStack } = await import("./restore/recovery.js");
   const bucket = bucketOfStack(location, bucketAccess(given), read?.stores ?? []);
-  return { kind: "ready", answer: () => answer(given, terminal, { location, level, bucket }) };
+  return { kind: "ready", answer: () => execute(given, terminal, { location, level, bucket }) };
 }
 
 /** The stack only supplies a bucket's endpoint and region, so a selected stack that cannot be read is skipped. */
@@ -93,12 +93,12 @@ async function storesFor(
   return undefined;
 }
 
-function levelError(written: string): ValidationError {
-  const reason = `${JSON.stringify(written)} is not a level of proof: write ${proofLevels.join(", ")}`;
+function levelError(levelText: string): ValidationError {
+  const reason = `${JSON.stringify(levelText)} is not a verification level: use one of ${proofLevels.join(", ")}`;
   return { property: "--level", reason };
 }
 
-async function answer(
+async function execute(
   given: Given,
   { directory }: Terminal,
   wanted: {
@@ -107,7 +107,7 @@ async function answer(
     readonly bucket: BucketAccess;
   },
 ): Promise<Answer> {
-  // Loaded only here, so that other commands start faster.
+  // Imported lazily to keep startup fast.
   const { dependencies } = await import("../../provider/lifecycle.js");
   const { withScratchFolder } =
     await import("../../provider/adapters/system/temporary-directory.js");
@@ -127,7 +127,7 @@ async function answer(
   return { exitCode: 0, stdout: describeVerification(verification), stderr: "" };
 }
 
-/** Output of `verify-backup --json`; null if not known. */
+/** Output of `verify-backup --json`. Unknown values are null. */
 interface VerificationAsJson {
   readonly verdict: "proven" | "bad" | "failed";
   readonly place: string | null;
@@ -141,7 +141,7 @@ interface VerificationAsJson {
   readonly problems: readonly string[];
 }
 
-/** For a good snapshot. */
+/** Describes a valid snapshot. */
 export function describeVerification({ place, level, manifest, found }: Verification): string {
   if (found === undefined) return "";
   const { size, sha256, revision, keys, restoreMs } = found;
@@ -149,9 +149,9 @@ export function describeVerification({ place, level, manifest, found }: Verifica
   const restored =
     restoreMs === undefined ? "" : `, restored in ${(restoreMs / 1000).toFixed(1)} s`;
   return [
-    `${printable(place)} is good (proof level ${level}): ${String(size)} bytes, revision ${String(revision)}${counted}${restored}.`,
+    `${printable(place)} is valid (verification level ${level}): ${String(size)} bytes, revision ${String(revision)}${counted}${restored}.`,
     `SHA-256 ${sha256}.`,
-    manifest === "same" ? "It matches its manifest." : "There is no readable manifest beside it.",
+    manifest === "same" ? "It matches its manifest." : "It has no readable manifest.",
     "",
   ].join("\n");
 }
@@ -172,7 +172,7 @@ export function verificationAsJson(verification: Verification): VerificationAsJs
   };
 }
 
-/** A failed command has the same shape. */
+/** A failure has the same JSON shape as a result. */
 export function verifyFailureAsJson({ message }: Failure): VerificationAsJson {
   return {
     verdict: "failed",
@@ -188,7 +188,7 @@ export function verifyFailureAsJson({ message }: Failure): VerificationAsJson {
   };
 }
 
-/** Reads the files of the flags. Throws BACKUP_UNREADABLE without the path, which may be the secret itself. */
+/** Reads the identity and passphrase files. BACKUP_UNREADABLE omits the path, which may be the secret itself. */
 export async function readIdentities(
   { texts }: Given,
   { directory, files }: { readonly directory: string; readonly files: Pick<Files, "readText"> },
@@ -201,7 +201,7 @@ export async function readIdentities(
       const reason = error instanceof Error ? error.message : String(error);
       throw unreadableFlag(flag, reason.replaceAll(path, "it"), error);
     });
-    if (text === undefined) throw unreadableFlag(flag, "it is not there");
+    if (text === undefined) throw unreadableFlag(flag, "it does not exist");
     return text;
   };
   const identities = await read("identity");

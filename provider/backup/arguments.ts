@@ -11,22 +11,22 @@ import {
 import type { InputContext } from "./directory/validate-directory";
 import { resolvePath } from "../model/home-directory";
 
-const secondsOfADay = 86_400;
-const mostDays = 36_500;
-const mostBackups = 100_000;
-const mostStores = 16;
-const mostRecipients = 64;
+const secondsPerDay = 86_400;
+const maxDays = 36_500;
+const maxBackups = 100_000;
+const maxStores = 16;
+const maxRecipients = 64;
 
-const yesOrNo = z.boolean({ error: "must be true or false" });
+const flag = z.boolean({ error: "must be true or false" });
 
-const group = { error: "must be a group of settings" };
+const group = { error: "must be an object" };
 
-/** Stack configuration gives numbers as text. */
-function whole(most: number) {
+/** Stack configuration passes numbers as strings. */
+function positiveInteger(max: number) {
   return z.unknown().transform((value, context) => {
-    const number = wholeNumber(value, 1, most);
+    const number = wholeNumber(value, 1, max);
     if (number !== undefined) return number;
-    context.addIssue(`must be a whole number from 1 to ${String(most)}`);
+    context.addIssue(`must be a whole number from 1 to ${String(max)}`);
     return z.NEVER;
   });
 }
@@ -40,31 +40,31 @@ const age = z.unknown().transform((value, context) => {
 });
 
 /** In milliseconds. */
-const days = whole(mostDays).transform((count) => count * secondsOfADay * 1000);
+const days = positiveInteger(maxDays).transform((count) => count * secondsPerDay * 1000);
 
-const folderStore = z.strictObject({ kind: z.literal("folder"), directory: path }, group);
+const directoryStore = z.strictObject({ kind: z.literal("folder"), directory: path }, group);
 
 // Amazon S3 User Guide, "General purpose bucket naming rules"; other servers allow upper case.
 const bucket = z
   .string({ error: "must be text" })
   .regex(
     /^[A-Za-z0-9][A-Za-z0-9.-]{1,61}[A-Za-z0-9]$/,
-    "is not a bucket name: write 3 to 63 letters, digits, - and .",
+    "is not a bucket name: use 3 to 63 letters, digits, - and .",
   );
 
 const prefix = z
   .string({ error: "must be text" })
-  .regex(/^[A-Za-z0-9._/-]{0,512}$/, "may have only letters, digits, and . _ - /")
+  .regex(/^[A-Za-z0-9._/-]{0,512}$/, "may contain only letters, digits, and . _ - /")
   .transform((value) => value.replace(/^\/+|\/+$/g, ""));
 
-/** The URL of a server other than AWS. */
+/** The URL of an S3-compatible server. */
 export const endpoint = z.string({ error: "must be text" }).superRefine((value, context) => {
   const url = URL.canParse(value) ? new URL(value) : undefined;
   if (url?.protocol !== "https:" && url?.protocol !== "http:") {
     context.addIssue("must be a URL, such as https://s3.example.org");
   } else if (url.username !== "" || url.password !== "" || url.search !== "") {
     context.addIssue(
-      "has credentials or a query: remove them, because the AWS SDK finds credentials by itself",
+      "contains credentials or a query string: remove them; the AWS SDK resolves credentials itself",
     );
   }
 });
@@ -77,7 +77,7 @@ const s3Store = z
       prefix: prefix.optional(),
       region: text.optional(),
       endpoint: endpoint.optional(),
-      pathStyle: yesOrNo.optional(),
+      pathStyle: flag.optional(),
       serverSideEncryption: z
         .enum(["none", "s3", "kms"], { error: 'must be "none", "s3" or "kms"' })
         .optional(),
@@ -93,25 +93,25 @@ const moduleStore = z.strictObject(
   {
     kind: z.literal("module"),
     module: path,
-    options: z.record(z.string(), z.unknown(), { error: "must be a group of settings" }).optional(),
+    options: z.record(z.string(), z.unknown(), { error: "must be an object" }).optional(),
   },
   group,
 );
 
-const store = z.discriminatedUnion("kind", [folderStore, s3Store, moduleStore], {
-  error: 'must be a group of settings whose kind is "folder", "s3" or "module"',
+const store = z.discriminatedUnion("kind", [directoryStore, s3Store, moduleStore], {
+  error: 'must be an object whose kind is "folder", "s3" or "module"',
 });
 
 const stores = z
   .array(store, { error: "must be a list of stores" })
-  .min(1, "has no store: leave it out to keep backups in backup.directory")
-  .max(mostStores, `may name ${String(mostStores)} stores at most`);
+  .min(1, "is empty: omit it to store backups in backup.directory")
+  .max(maxStores, `may list at most ${String(maxStores)} stores`);
 
 const recipient = z
   .string({ error: "must be text" })
   .regex(
     /^age1[a-z0-9]{20,4000}$/,
-    "is not an age recipient: write age1… as age-keygen prints it, never the secret key",
+    "is not an age recipient: use the public key (age1…) that age-keygen prints, never the secret key",
   );
 
 const encryption = z
@@ -119,7 +119,7 @@ const encryption = z
     {
       recipients: z
         .array(recipient, { error: "must be a list of age recipients" })
-        .max(mostRecipients, `may name ${String(mostRecipients)} recipients at most`)
+        .max(maxRecipients, `may list at most ${String(maxRecipients)} recipients`)
         .optional(),
       passphrasePath: path.optional(),
     },
@@ -132,18 +132,18 @@ const encryption = z
 const retention = z
   .strictObject(
     {
-      newest: whole(mostBackups).optional(),
+      newest: positiveInteger(maxBackups).optional(),
       days: days.optional(),
-      perVersionPair: yesOrNo.optional(),
+      perVersionPair: flag.optional(),
     },
     group,
   )
   .refine(
     ({ newest, days: kept }) => newest !== undefined || kept !== undefined,
-    "needs newest or days: without them it would keep no older backup",
+    "needs newest or days: without them no older backup would be kept",
   );
 
-/** The group `backup`. */
+/** Schema of the `backup` argument. */
 export const backupArguments = z
   .strictObject(
     {
@@ -154,7 +154,7 @@ export const backupArguments = z
         })
         .optional(),
       stores: stores.optional(),
-      storesRequired: whole(mostStores).optional(),
+      storesRequired: positiveInteger(maxStores).optional(),
       encryption: encryption.optional(),
       maxAgeSeconds: age.optional(),
       retention: retention.optional(),
@@ -162,19 +162,19 @@ export const backupArguments = z
     group,
   )
   .superRefine(({ stores: given, storesRequired = 1 }, context) => {
-    const most = Math.max(1, given?.length ?? 1);
-    if (storesRequired <= most) return;
+    const max = Math.max(1, given?.length ?? 1);
+    if (storesRequired <= max) return;
     context.addIssue({
       code: "custom",
       path: ["storesRequired"],
-      message: `is ${String(storesRequired)}, and there ${most === 1 ? "is 1 store" : `are ${String(most)} stores`}`,
+      message: `is ${String(storesRequired)}, but there ${max === 1 ? "is only 1 store" : `are only ${String(max)} stores`}`,
     });
   });
 
 export type BackupArguments = z.output<typeof backupArguments>;
 export type StoreArguments = z.output<typeof store>;
 
-/** Fills in every default. Relative paths start at the program's folder. */
+/** Applies defaults. Relative paths are resolved against the program's directory. */
 export function backupKeeping(
   given: BackupArguments | undefined,
   { programDirectory }: Pick<InputContext, "programDirectory">,
@@ -198,7 +198,7 @@ function settingOf(store: StoreArguments, programDirectory: string): StoreSettin
     case "module":
       return {
         kind: "module",
-        // The name of a package is no path.
+        // Package names are not resolved as paths.
         module: /^[.~]/.test(store.module)
           ? resolvePath(programDirectory, store.module)
           : store.module,
@@ -214,7 +214,7 @@ function s3Setting(store: Extract<StoreArguments, { kind: "s3" }>): S3Setting {
     prefix: store.prefix ?? "",
     region: store.region,
     endpoint: store.endpoint,
-    // Compatible servers seldom have a host name for each bucket.
+    // S3-compatible servers rarely support virtual-hosted buckets.
     pathStyle: store.pathStyle ?? store.endpoint !== undefined,
     serverSideEncryption: serverSideEncryptionOf(store),
   };

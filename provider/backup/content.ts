@@ -10,57 +10,57 @@ export interface Tally {
   readonly sha256: string;
 }
 
-interface Tallied {
-  /** The same content, to be read once. */
+interface DigestedStream {
+  /** The same content. It can be read only once. */
   readonly content: AsyncIterable<Uint8Array>;
-  /** To be called when all of it has passed. */
-  readonly tally: () => Tally;
+  /** Call it after the content has been consumed. */
+  readonly digest: () => Tally;
 }
 
 /** Counts and hashes content while it is read. */
-export function tallied(content: AsyncIterable<Uint8Array>): Tallied {
-  const { add, tally } = startTally();
-  const passing = async function* () {
-    for await (const piece of content) {
-      add(piece);
-      yield piece;
+export function withDigest(content: AsyncIterable<Uint8Array>): DigestedStream {
+  const { add, digest } = startDigest();
+  const passThrough = async function* () {
+    for await (const chunk of content) {
+      add(chunk);
+      yield chunk;
     }
   };
-  return { content: passing(), tally };
+  return { content: passThrough(), digest };
 }
 
-/** Reads all of the content. */
+/** Consumes the content. */
 export async function tallyOf(content: AsyncIterable<Uint8Array>): Promise<Tally> {
-  const { add, tally } = startTally();
-  for await (const piece of content) add(piece);
-  return tally();
+  const { add, digest } = startDigest();
+  for await (const chunk of content) add(chunk);
+  return digest();
 }
 
-export function tallyOfBytes(bytes: Uint8Array): Tally {
-  const { add, tally } = startTally();
+export function digestOfBytes(bytes: Uint8Array): Tally {
+  const { add, digest } = startDigest();
   add(bytes);
-  return tally();
+  return digest();
 }
 
-function startTally() {
+function startDigest() {
   const hash = createHash("sha256");
   let size = 0;
   let sha256: string | undefined;
   return {
-    add: (piece: Uint8Array): void => {
-      hash.update(piece);
-      size += piece.length;
+    add: (chunk: Uint8Array): void => {
+      hash.update(chunk);
+      size += chunk.length;
     },
-    tally: (): Tally => ({ size, sha256: (sha256 ??= hash.digest("hex")) }),
+    digest: (): Tally => ({ size, sha256: (sha256 ??= hash.digest("hex")) }),
   };
 }
 
-/** Content of one piece. */
+/** Wraps bytes as a single-chunk stream. */
 export async function* once(bytes: Uint8Array): AsyncGenerator<Uint8Array> {
   yield await Promise.resolve(bytes);
 }
 
-/** Reads a written file back. Throws StoreError where it differs from what was written. */
+/** Reads a file back after writing it. Throws StoreError if it differs. */
 export async function readBack(
   ports: Pick<BackupPorts, "clock" | "reporter">,
   store: Pick<BackupStore, "place" | "placeOf" | "read">,
@@ -71,67 +71,70 @@ export async function readBack(
     signal,
   }: Tally & { readonly name: string; readonly signal?: AbortSignal | undefined },
 ): Promise<void> {
-  const told = { what: `reading the backup back from ${store.place}`, total: size };
-  const found = await tallyOf(tellPassing(ports, store.read(name, { signal }), told));
+  const transfer = { what: `reading the backup back from ${store.place}`, total: size };
+  const found = await tallyOf(withProgress(ports, store.read(name, { signal }), transfer));
   if (found.size === size && found.sha256 === sha256) return;
   throw new StoreError(
-    `the file at ${store.placeOf(name)} differs from what was written: ${String(found.size)} bytes of ${String(size)}, SHA-256 ${found.sha256} and not ${sha256}`,
+    `the file at ${store.placeOf(name)} differs from what was written: ${String(found.size)} of ${String(size)} bytes, SHA-256 ${found.sha256} instead of ${sha256}`,
   );
 }
 
 interface Transfer {
   /** Such as `storing the backup in s3://backups`. */
   readonly what: string;
-  /** Bytes; undefined where that is not known. */
+  /** In bytes. Undefined if unknown. */
   readonly total?: number | undefined;
 }
 
-type TellingPorts = { readonly clock: Clock; readonly reporter: Reporter };
+type ProgressPorts = { readonly clock: Clock; readonly reporter: Reporter };
 
-/** Pause between two reports: where output is no terminal, each is a line that stays. */
-const tellingMs = 10_000;
+/** Minimum time between progress reports. Outside a terminal, each one is a log line. */
+const reportIntervalMs = 10_000;
 
-/** Pause between two looks at a file that grows. */
-const lookingMs = 2_000;
+/** How often the size of a growing file is polled. */
+const pollIntervalMs = 2_000;
 
-/** The same content; reports how much of it has passed. */
-export async function* tellPassing(
-  ports: TellingPorts,
+/** Passes the content through and reports progress. */
+export async function* withProgress(
+  ports: ProgressPorts,
   content: AsyncIterable<Uint8Array>,
   transfer: Transfer,
 ): AsyncGenerator<Uint8Array> {
-  const tell = teller(ports, transfer);
+  const report = progressReporter(ports, transfer);
   let passed = 0;
-  for await (const piece of content) {
-    passed += piece.length;
-    tell(passed);
-    yield piece;
+  for await (const chunk of content) {
+    passed += chunk.length;
+    report(passed);
+    yield chunk;
   }
 }
 
-/** The result of `work`; reports meanwhile how large the file is that it writes. */
-export async function tellGrowing<Result>(
-  ports: TellingPorts & { readonly files: Pick<Files, "size"> },
+/** Awaits `work`, and meanwhile reports the size of the file that it writes. */
+export async function withFileProgress<Result>(
+  ports: ProgressPorts & { readonly files: Pick<Files, "size"> },
   { path, ...transfer }: Transfer & { readonly path: string },
   work: Promise<Result>,
 ): Promise<Result> {
-  const tell = teller(ports, transfer);
+  const report = progressReporter(ports, transfer);
   const ended = work.then(
     () => true,
     () => true,
   );
-  const pause = () => ports.clock.sleep(lookingMs).then(() => false);
+  const pause = () => ports.clock.sleep(pollIntervalMs).then(() => false);
   while (!(await Promise.race([ended, pause()]))) {
-    tell((await ports.files.size(path).catch(() => undefined)) ?? 0);
+    report((await ports.files.size(path).catch(() => undefined)) ?? 0);
   }
   return work;
 }
 
-function teller({ clock, reporter }: TellingPorts, transfer: Transfer): (bytes: number) => void {
+function progressReporter(
+  { clock, reporter }: ProgressPorts,
+  transfer: Transfer,
+): (bytes: number) => void {
   let last = { at: clock.now(), bytes: 0 };
   return (bytes) => {
     const at = clock.now();
-    if (at - last.at < tellingMs) return;
+    if (at - last.at < reportIntervalMs) return;
     const perSecond = (bytes - last.bytes) / ((at - last.at) / 1000);
     last = { at, bytes };
     reporter.status(describe(transfer, bytes, perSecond));

@@ -2,7 +2,7 @@ import { reasonOf } from "../errors/upgrade-error";
 import type { BackupState } from "../model/state";
 import { type BackupPorts, timeOfDay } from "../ports";
 import { tallyOf } from "./content";
-import { clearFailed, clearRemains } from "./archive/clear-unfinished";
+import { removeFailedSnapshots, removeLeftovers } from "./archive/clear-unfinished";
 import { readBackups, type StoredBackup, warnOfUnread } from "./archive/read-backups";
 import { retainBackups } from "./archive/retain-backups";
 import type { BackupManifest } from "./manifest";
@@ -19,28 +19,31 @@ import {
 import type { BackupSubject } from "./subject";
 import { type BackupOptions, takeBackup } from "./snapshot/take-backup";
 
-export interface GateOptions extends BackupOptions {
+export interface EnsureBackupOptions extends BackupOptions {
   readonly keeping: BackupKeeping;
-  /** The bases of backups that an unfinished run may need. Where it rejects, all backups stay. */
+  /** Base names of the backups that an unfinished run may need. If it rejects, no backup is removed. */
   readonly needed: () => Promise<readonly string[]>;
 }
 
 /**
- * The gate before the first change of a run: a proven backup in its stores. Reuses a young one if that is wanted, else
- * takes a new one; then removes what retention does not keep. Throws what `takeBackup` throws.
+ * Ensures that a verified backup is stored before a run's first change. Reuses a recent one if configured, otherwise
+ * takes a new one, then applies the retention policy. Throws the errors of `takeBackup`.
  */
-export async function ensureBackup(ports: BackupPorts, options: GateOptions): Promise<BackupState> {
+export async function ensureBackup(
+  ports: BackupPorts,
+  options: EnsureBackupOptions,
+): Promise<BackupState> {
   const { clusterName, talosAuthority, directory, keeping, needed } = options;
   const { clusterUid } = options.subject;
-  await clearFailed(ports, { directory, clusterName, clusterUid, needed });
+  await removeFailedSnapshots(ports, { directory, clusterName, clusterUid, needed });
   const backup = (await reuseBackup(ports, options)) ?? (await takeBackup(ports, options));
-  await clearRemains(ports, { directory, clusterName, clusterUid, needed });
+  await removeLeftovers(ports, { directory, clusterName, clusterUid, needed });
   const cluster = { clusterUid, clusterName, talosAuthority };
   await retainBackups(ports, { ...cluster, directory, keeping, needed, accepted: backup.path });
   return backup;
 }
 
-type ReusingPorts = Pick<BackupPorts, "backupStores" | "clock" | "reporter">;
+type ReusePorts = Pick<BackupPorts, "backupStores" | "clock" | "reporter">;
 
 type ReuseOptions = Pick<
   BackupOptions,
@@ -49,24 +52,24 @@ type ReuseOptions = Pick<
   readonly keeping: BackupOptions["keeping"] & { readonly maxAgeMs: number | undefined };
 };
 
-/** A young backup, read back from its stores; undefined if none is whole in enough of them. */
+/** Reads a recent backup back from its stores. Returns undefined unless enough of them have an intact copy. */
 async function reuseBackup(
-  ports: ReusingPorts,
+  ports: ReusePorts,
   options: ReuseOptions,
 ): Promise<BackupState | undefined> {
-  const young = await findYoung(ports, options);
-  if (young === undefined) return undefined;
-  ports.reporter.status(`reading the backup ${young.base} back`);
+  const recent = await findYoung(ports, options);
+  if (recent === undefined) return undefined;
+  ports.reporter.status(`reading the backup ${recent.base} back`);
   const places: string[] = [];
-  for (const setting of young.stores) {
-    const place = await placeIfIntact(ports, setting, { ...young, signal: options.signal });
+  for (const setting of recent.stores) {
+    const place = await locationIfIntact(ports, setting, { ...recent, signal: options.signal });
     if (place !== undefined) places.push(place);
   }
   const [path] = places;
   if (path === undefined || places.length < options.keeping.required) return undefined;
-  const { snapshot, etcd, proof, takenAt } = young.manifest;
+  const { snapshot, etcd, proof, takenAt } = recent.manifest;
   ports.reporter.info(
-    `The etcd backup at ${places.join(" and ")} of ${new Date(takenAt).toISOString()} is recent enough. This run uses it again: revision ${String(etcd.revision)}.`,
+    `Reusing the recent etcd backup at ${places.join(" and ")}, taken ${new Date(takenAt).toISOString()}: revision ${String(etcd.revision)}.`,
   );
   return {
     path,
@@ -79,27 +82,27 @@ async function reuseBackup(
   };
 }
 
-interface YoungBackup {
-  /** Begins the names of its files. */
+interface RecentBackup {
+  /** Common prefix of its file names. */
   readonly base: string;
   readonly manifest: BackupManifest;
   readonly stores: readonly StoreSetting[];
 }
 
 /**
- * The newest backup that can stand in for a new one: younger than `maxAgeMs`, with all that a new one would have, and
- * in as many stores as are required. Only lists, reads no snapshot. A store that does not answer counts as empty.
+ * Finds the newest reusable backup: younger than `maxAgeMs`, with the same contents as a new one, and present in the
+ * required number of stores. Reads no snapshot. An unreachable store counts as empty.
  */
 export async function findYoung(
-  ports: ReusingPorts,
+  ports: ReusePorts,
   options: ReuseOptions,
-): Promise<YoungBackup | undefined> {
+): Promise<RecentBackup | undefined> {
   const { keeping } = options;
   if (keeping.maxAgeMs === undefined) return undefined;
-  const found = new Map<string, YoungBackup>();
+  const found = new Map<string, RecentBackup>();
   for (const setting of storesOf(options)) {
     for (const { base, manifest } of await completeIn(ports, setting, options)) {
-      if (!standsFor(manifest, options, timeOfDay(ports.clock))) continue;
+      if (!isReusable(manifest, options, timeOfDay(ports.clock))) continue;
       const known = found.get(base)?.stores ?? [];
       found.set(base, { base, manifest, stores: [...known, setting] });
     }
@@ -110,24 +113,24 @@ export async function findYoung(
 }
 
 async function completeIn(
-  { backupStores, reporter }: ReusingPorts,
+  { backupStores, reporter }: ReusePorts,
   setting: StoreSetting,
   { subject, talosAuthority, keeping: { encryption } }: ReuseOptions,
 ): Promise<readonly StoredBackup[]> {
   try {
     return await withStore(backupStores, setting, async (store) => {
-      const wanted = wantedIn(store, { ...subject, encryption });
+      const expected = expectedIn(store, { ...subject, encryption });
       const cluster = { uid: subject.clusterUid, talosAuthority };
       const backups = await readBackups(store, cluster, warnOfUnread(reporter, store));
-      return backups.filter((backup) => isComplete(backup, wanted));
+      return backups.filter((backup) => hasExpectedContent(backup, expected));
     });
   } catch (error) {
-    reporter.warn(`Cannot use an earlier backup again: ${reasonOf(error)}`);
+    reporter.warn(`Cannot reuse an earlier backup: ${reasonOf(error)}`);
     return [];
   }
 }
 
-function standsFor(
+function isReusable(
   manifest: BackupManifest,
   { subject: { versions }, proof, keeping }: ReuseOptions,
   now: number,
@@ -143,42 +146,44 @@ function standsFor(
   );
 }
 
-/** What a backup that is taken now would have in a store. */
-interface WantedContent {
-  /** Nodes whose machine configurations belong to it. */
+/** What a new backup would contain in a store. */
+interface ExpectedContent {
+  /** Nodes whose machine configurations it includes. */
   readonly nodes: readonly string[];
   readonly encryption: BackupEncryption | undefined;
 }
 
-/** Machine configurations never go to another machine in clear text. */
-function wantedIn(
+/** Machine configurations never leave this machine unencrypted. */
+function expectedIn(
   { isRemote }: Pick<BackupStore, "isRemote">,
   {
     nodes,
     unread,
     encryption,
-  }: Pick<BackupSubject, "nodes" | "unread"> & Pick<WantedContent, "encryption">,
-): WantedContent {
+  }: Pick<BackupSubject, "nodes" | "unread"> & Pick<ExpectedContent, "encryption">,
+): ExpectedContent {
   const saved = isRemote && encryption === undefined ? [] : [...nodes, ...unread];
   const configured = saved.filter(({ role }) => role !== "worker");
   return { nodes: configured.map(({ name }) => name), encryption };
 }
 
-function isComplete(
-  { isWhole, manifest }: StoredBackup,
-  { nodes, encryption }: WantedContent,
+function hasExpectedContent(
+  { isComplete, manifest }: StoredBackup,
+  { nodes, encryption }: ExpectedContent,
 ): boolean {
   const saved = new Set(manifest.machineConfigurations.map(({ node }) => node));
   return (
-    isWhole && nodes.every((node) => saved.has(node)) && manifest.sealedTo === sealedTo(encryption)
+    isComplete &&
+    nodes.every((node) => saved.has(node)) &&
+    manifest.sealedTo === sealedTo(encryption)
   );
 }
 
-/** Where the snapshot lies; undefined if it cannot be read or was changed. */
-async function placeIfIntact(
-  { backupStores, reporter }: ReusingPorts,
+/** Returns the snapshot's location, or undefined if it is unreadable or modified. */
+async function locationIfIntact(
+  { backupStores, reporter }: ReusePorts,
   setting: StoreSetting,
-  { manifest: { snapshot }, signal }: YoungBackup & Pick<ReuseOptions, "signal">,
+  { manifest: { snapshot }, signal }: RecentBackup & Pick<ReuseOptions, "signal">,
 ): Promise<string | undefined> {
   try {
     return await withStore(backupStores, setting, async (store) => {

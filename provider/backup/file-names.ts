@@ -1,16 +1,16 @@
 import { StoreError } from "./ports";
 
-// The names of all files of one backup begin with its base, `<cluster>-<etcd revision>-<UTC time>`.
+// All file names of a backup start with its base name, `<cluster>-<etcd revision>-<UTC time>`.
 
 interface BackupName {
   readonly clusterName: string;
-  /** Of etcd, as read from the snapshot. */
+  /** The etcd revision, read from the snapshot. */
   readonly revision: number;
   /** Milliseconds since 1970. */
   readonly takenAt: number;
 }
 
-/** The base of a backup. */
+/** The base name of a backup. */
 export function backupName({ clusterName, revision, takenAt }: BackupName): string {
   return `${safeName(clusterName)}-${String(revision)}-${timeText(takenAt)}`;
 }
@@ -22,8 +22,8 @@ export interface NamedCluster {
 }
 
 /**
- * The base while the revision is not known yet: `<cluster>.<UID>-<UTC time>`. These files have no manifest, so only
- * their name says whose they are.
+ * The base name until the revision is known: `<cluster>.<UID>-<UTC time>`. These files have no manifest, so only the
+ * name identifies their cluster.
  */
 export function workName(cluster: NamedCluster, nowMs: number): string {
   return `${workPrefix(cluster)}${timeText(nowMs)}`;
@@ -33,11 +33,11 @@ function workPrefix({ clusterName, clusterUid }: NamedCluster): string {
   return `${safeName(clusterName)}.${safeName(clusterUid).slice(0, 36)}-`;
 }
 
-/** A text as part of a file name that every store takes. */
+/** Sanitizes a string for use in a file name that every store accepts. */
 export function safeName(name: string): string {
   const safe = name
     .replace(/[^A-Za-z0-9._@-]+/g, "-")
-    // The lookbehind lets a long run of dots be read only once.
+    // The lookbehind keeps matching linear on a long run of dots.
     .replace(/^[^A-Za-z0-9]+|(?<![-.])[-.]+$/g, "");
   return safe === "" ? "cluster" : safe.slice(0, 100);
 }
@@ -46,78 +46,78 @@ function timeText(ms: number): string {
   return new Date(ms).toISOString().replace(/[-:]|\.\d+/g, "");
 }
 
-const snapshotEnding = ".snapshot";
+const snapshotSuffix = ".snapshot";
 export const manifestEnding = ".manifest.json";
-/** Of encrypted files, as the age tool writes them. */
-export const sealedEnding = ".age";
+/** The extension that the age tool uses. */
+export const encryptedSuffix = ".age";
 
-/** A snapshot that is being taken or proven. */
-export function unprovenPath(base: string): string {
+/** A snapshot that is being taken or verified. */
+export function unverifiedPath(base: string): string {
   return `${base}.unproven`;
 }
 
-/** A snapshot that may be good, but could not be proven or stored, or is too old. */
+/** A snapshot that may be valid, but could not be verified or stored, or is stale. */
 export function untriedPath(base: string): string {
   return `${base}.untried`;
 }
 
-/** A snapshot that failed its proof. */
+/** A snapshot that failed verification. */
 export function badPath(base: string): string {
   return `${base}.bad`;
 }
 
-export function isSealed(name: string): boolean {
-  return name.endsWith(sealedEnding);
+export function isEncrypted(name: string): boolean {
+  return name.endsWith(encryptedSuffix);
 }
 
 /** The name of a file once it is decrypted. */
-export function withoutSeal(name: string): string {
-  return isSealed(name) ? name.slice(0, -sealedEnding.length) : name;
+export function withoutEncryptedSuffix(name: string): string {
+  return isEncrypted(name) ? name.slice(0, -encryptedSuffix.length) : name;
 }
 
-/** The base of a proven snapshot's name; undefined for other files. */
+/** The base name of a verified snapshot, or undefined for other files. */
 export function baseOfSnapshot(name: string): string | undefined {
-  const plain = withoutSeal(name);
-  return plain.endsWith(snapshotEnding) ? plain.slice(0, -snapshotEnding.length) : undefined;
+  const plain = withoutEncryptedSuffix(name);
+  return plain.endsWith(snapshotSuffix) ? plain.slice(0, -snapshotSuffix.length) : undefined;
 }
 
-/** The base of the snapshot at a path or URL, proven or not; undefined for other files. */
+/** The base name of the snapshot at a path or URL, verified or not. Undefined for other files. */
 export function baseOfPlace(place: string | undefined): string | undefined {
   const name = place?.split(/[/\\]/).at(-1) ?? "";
   return /^(.+)\.(?:snapshot|bad|untried|unproven)(?:\.age)?$/s.exec(name)?.[1];
 }
 
-/** The name of the manifest that belongs to a proven snapshot. */
-export function manifestBeside(name: string): string | undefined {
+/** The name of a verified snapshot's manifest. */
+export function manifestNameFor(name: string): string | undefined {
   const base = baseOfSnapshot(name);
   return base === undefined ? undefined : `${base}${manifestEnding}`;
 }
 
-/** Whether a store can keep a file of this name. */
+/** Whether stores accept this file name. */
 export function isStoredName(name: string): boolean {
   return /^[A-Za-z0-9][A-Za-z0-9._@-]{0,254}$/.test(name);
 }
 
-/** Throws StoreError for a name that no store keeps, such as one that leads to another folder. */
+/** Throws StoreError for an invalid file name, such as one that would escape the directory. */
 export function assertStoredName(place: string, name: string): void {
   if (isStoredName(name)) return;
   throw new StoreError(
-    `${place}: no file there can be called ${JSON.stringify(name)}: a name holds letters, digits and ._@- only.`,
+    `${place}: invalid file name ${JSON.stringify(name)}: only letters, digits and ._@- are allowed.`,
   );
 }
 
 const backupFile =
   /-\d+-\d{8}T\d{6}Z\.(?:snapshot|manifest\.json|[^/]+\.machine-configuration\.yaml)(?:\.age)?$/;
 
-/** Whether a file is named like one of a backup, of any cluster. */
+/** Whether the name matches a backup file of any cluster. */
 export function isBackupFile(name: string): boolean {
   return backupFile.test(name);
 }
 
-/** The name of the manifest that must lie beside a file of this cluster's backups; undefined for other files. */
-export function manifestDue(name: string, clusterName: string): string | undefined {
+/** The name of the manifest expected for one of this cluster's backup files. Undefined for other files. */
+export function expectedManifestName(name: string, clusterName: string): string | undefined {
   const base = /^(\d+-\d{8}T\d{6}Z)\.(?:snapshot|.+\.machine-configuration\.yaml)(?:\.age)?$/.exec(
-    behindCluster(name, clusterName),
+    afterClusterName(name, clusterName),
   )?.[1];
   return base === undefined ? undefined : `${safeName(clusterName)}-${base}${manifestEnding}`;
 }
@@ -125,39 +125,39 @@ export function manifestDue(name: string, clusterName: string): string | undefin
 export const unfinishedKinds = ["bad", "untried", "unproven"] as const;
 export type UnfinishedKind = (typeof unfinishedKinds)[number];
 
-/** What became of a snapshot of this cluster that is no backup; undefined for other files, half-written ones too. */
+/** The state of one of this cluster's unfinished snapshots. Undefined for other files, including partial ones. */
 export function unfinishedKindOf(name: string, cluster: NamedCluster): UnfinishedKind | undefined {
-  const rest = behind(name, workPrefix(cluster));
-  const ending = /^\d{8}T\d{6}Z\.([a-z]+)(?:\.age)?$/.exec(rest)?.[1];
-  return unfinishedKinds.find((kind) => kind === ending);
+  const rest = afterPrefix(name, workPrefix(cluster));
+  const suffix = /^\d{8}T\d{6}Z\.([a-z]+)(?:\.age)?$/.exec(rest)?.[1];
+  return unfinishedKinds.find((kind) => kind === suffix);
 }
 
-/** Whether a run of this cluster writes or proves a snapshot under this name, or left one there untried. */
+/** Whether this is a working file of this cluster: partially written, being verified, or left unverified. */
 export function isWorkingFile(name: string, cluster: NamedCluster): boolean {
-  const written = halfWrittenName(name);
-  const rest = behind(written ?? name, workPrefix(cluster));
+  const written = finalNameOfPartial(name);
+  const rest = afterPrefix(written ?? name, workPrefix(cluster));
   if (written === undefined)
     return /^\d{8}T\d{6}Z\.(?:unproven|untried)(?:\.part|\.age)?$/.test(rest);
-  // A half-written file of a backup has no UID in its name, but is useless to any cluster.
+  // A partial backup file has no UID in its name, but it is useless to every cluster.
   return (
     /^\d{8}T\d{6}Z\../.test(rest) ||
-    /^\d+-\d{8}T\d{6}Z\../.test(behindCluster(written, cluster.clusterName))
+    /^\d+-\d{8}T\d{6}Z\../.test(afterClusterName(written, cluster.clusterName))
   );
 }
 
-/** The name that a file gets once all of it is written; undefined for files that are whole. */
-export function halfWrittenName(name: string): string | undefined {
+/** The final name of a partially written file. Undefined for complete files. */
+export function finalNameOfPartial(name: string): string | undefined {
   return /^\.(.+)\.[0-9a-f]{12}\.part$/s.exec(name)?.[1];
 }
 
-/** The rest of a name behind that of its cluster, which keeps `demo-2` apart from `demo`; empty for others. */
-function behindCluster(name: string, clusterName: string): string {
-  return behind(name, `${safeName(clusterName)}-`);
+/** The part after the cluster name, which distinguishes `demo-2` from `demo`. Empty for other clusters' files. */
+function afterClusterName(name: string, clusterName: string): string {
+  return afterPrefix(name, `${safeName(clusterName)}-`);
 }
 
-function behind(name: string, prefix: string): string {
+function afterPrefix(name: string, prefix: string): string {
   return name.startsWith(prefix) ? name.slice(prefix.length) : "";
 }
 
-/** Working files that are older were left by a killed process; in milliseconds. */
-export const leftoverMs = 86_400_000;
+/** Working files older than this were left by a killed process. */
+export const leftoverAgeMs = 86_400_000;

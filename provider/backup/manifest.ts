@@ -3,19 +3,19 @@ import { parseVersion, type Version } from "../model/version";
 import { parseJson } from "../model/fields";
 import { type ProofLevel, proofLevels } from "./settings";
 
-/** Describes a backup, and lies beside it in every store. Holds no secret. */
+/** Describes a backup and is stored next to it in every store. Contains no secrets. */
 export interface BackupManifest {
   readonly cluster: {
     readonly name: string;
     /** UID of `kube-system`. */
     readonly uid: string;
-    /** SHA-256 of the authority of its Talos API: still known when etcd is lost. Undefined in old manifests. */
+    /** SHA-256 of the Talos API's CA certificate, which survives the loss of etcd. Undefined in old manifests. */
     readonly talosAuthority?: string | undefined;
   };
   readonly members: readonly { readonly name: string; readonly memberId: string }[];
-  /** The lowest that ran. */
+  /** The lowest running versions. */
   readonly versions: { readonly talos: Version; readonly kubernetes: Version };
-  /** The highest that ran, if not all nodes and components ran the same. Undefined in manifests up to 0.2.0. */
+  /** The highest running versions, if they were mixed. Undefined in manifests up to 0.2.0. */
   readonly highestVersions?: BackupManifest["versions"] | undefined;
   /**
    * Whether an upgrade took it before its first change, or when it was resumed. Undefined for manual and scheduled
@@ -28,18 +28,18 @@ export interface BackupManifest {
   readonly tool: string;
   readonly etcd: {
     readonly revision: number;
-    /** Undefined if the proof did not count them. */
+    /** Undefined if verification did not count them. */
     readonly keys: number | undefined;
   };
   readonly proof: ProofLevel;
   readonly encryption: "none" | "age";
-  /** See `sealedTo`; undefined if not encrypted. */
+  /** See `recipientsFingerprint`. Undefined if not encrypted. */
   readonly sealedTo?: string | undefined;
   readonly snapshot: BackupFile & {
     /** Before it was encrypted. */
     readonly plain: { readonly size: number; readonly sha256: string };
   };
-  /** Of the control-plane nodes; some may be missing. */
+  /** Of the control-plane nodes. Some may be missing. */
   readonly machineConfigurations: readonly (BackupFile & { readonly node: string })[];
 }
 
@@ -64,12 +64,12 @@ export interface BackupFiles {
 }
 
 export function manifestText(manifest: BackupManifest): string {
-  const { takenAt, ...told } = manifest;
-  const written = { kind, version: 1, ...told, takenAt: new Date(takenAt).toISOString() };
+  const { takenAt, ...rest } = manifest;
+  const written = { kind, version: 1, ...rest, takenAt: new Date(takenAt).toISOString() };
   return `${JSON.stringify(written, undefined, 2)}\n`;
 }
 
-/** Undefined for anything but the text of a manifest. Never throws. */
+/** Returns undefined if the text is not a valid manifest. Never throws. */
 export function parseManifest(given: string): BackupManifest | undefined {
   if (given.length > longestManifest) return undefined;
   const parsed = schema.safeParse(parseJson(given));
@@ -93,19 +93,19 @@ export function parseManifest(given: string): BackupManifest | undefined {
   };
 }
 
-/** In characters: enough for some hundred control-plane nodes. */
+/** In characters. Enough for several hundred control-plane nodes. */
 export const longestManifest = 262_144;
 
 const kind = "pulumi-talos-upgrade/backup";
 
 const text = z.string().max(1_024);
-// Without folders, because readers of a manifest open the files that it names.
+// No directories, because readers open the files that a manifest lists.
 const fileName = z.string().regex(/^[A-Za-z0-9_@][A-Za-z0-9._@-]{0,254}$/);
-const whole = z.number().int().nonnegative();
+const count = z.number().int().nonnegative();
 const hash = z.string().regex(/^[0-9a-f]{64}$/);
 const version = text.refine((value) => parseVersion(value) === value);
 const versions = z.object({ talos: version, kubernetes: version });
-const file = z.object({ name: fileName, size: whole, sha256: hash });
+const file = z.object({ name: fileName, size: count, sha256: hash });
 
 const schema = z.object({
   kind: z.literal(kind),
@@ -113,16 +113,16 @@ const schema = z.object({
   cluster: z.object({ name: text, uid: text, talosAuthority: hash.optional() }),
   members: z.array(z.object({ name: text, memberId: text })).max(1_000),
   versions,
-  // Only labels: a value that this release does not know must not make a backup unreadable.
+  // Informational only: a value unknown to this release must not make the backup unreadable.
   highestVersions: versions.optional().catch(undefined),
   upgrade: z.enum(["before", "resumed"]).optional().catch(undefined),
   takenAt: z.iso.datetime().transform(Date.parse),
   tool: text,
-  etcd: z.object({ revision: whole, keys: whole.optional() }),
+  etcd: z.object({ revision: count, keys: count.optional() }),
   proof: z.enum(proofLevels),
   encryption: z.enum(["none", "age"]),
   sealedTo: hash.optional(),
-  snapshot: file.extend({ plain: z.object({ size: whole, sha256: hash }) }),
+  snapshot: file.extend({ plain: z.object({ size: count, sha256: hash }) }),
   machineConfigurations: z.array(file.extend({ node: text })).max(1_000),
 });
 

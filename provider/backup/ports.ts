@@ -10,30 +10,30 @@ export interface StoredFile {
   readonly modified: number;
 }
 
-/** Why a store failed. The message holds no secret. */
+/** A store failure. The message contains no secrets. */
 export class StoreError extends Error {
   override readonly name = "StoreError";
 }
 
 export type Removal =
   | { readonly kind: "removed" }
-  | { readonly kind: "held"; /** Such as a lock until a day. */ readonly reason: string };
+  | { readonly kind: "held"; /** For example an object lock. */ readonly reason: string };
 
 /**
- * A place for backups. Names begin with a letter or digit and have only `A-Za-z0-9._@-`. A write that fails or is
- * aborted leaves no file under its name. Every method rejects with StoreError, an abort with the signal's reason, and
- * content that fails with its own error.
+ * A backup destination. File names start with a letter or digit and contain only `A-Za-z0-9._@-`. A failed or aborted
+ * write leaves no file under its name. Methods reject with StoreError, with the signal's reason when aborted, or with
+ * the content's own error.
  */
 export interface BackupStore {
-  /** A folder or a URL, without credentials. */
+  /** A directory or a URL, without credentials. */
   readonly place: string;
-  /** Whether it lies outside this machine: then machine configurations go there only if encrypted. */
+  /** Whether it is outside this machine. Remote stores receive machine configurations only if they are encrypted. */
   readonly isRemote: boolean;
   /** Path or URL of a file. */
   placeOf(name: string): string;
   /** Writes, reads back and removes a small file. */
   assertWritable(): Promise<void>;
-  /** Refuses a name that exists. Holds only a few parts of the content in memory. */
+  /** Rejects if the name exists. Buffers only a few chunks in memory. */
   write(
     name: string,
     content: AsyncIterable<Uint8Array>,
@@ -43,21 +43,21 @@ export interface BackupStore {
     name: string,
     options?: { readonly signal?: AbortSignal | undefined },
   ): AsyncIterable<Uint8Array>;
-  /** Files with such names, without those in folders below, sorted by name; empty while the place does not exist. */
+  /** Validly named files, sorted by name, without subdirectories. Empty if the location does not exist yet. */
   list(): Promise<readonly StoredFile[]>;
   /** A file that does not exist counts as removed. */
   remove(name: string): Promise<Removal>;
   close(): Promise<void>;
 }
 
-/** Where backups are kept, and how they are encrypted. What either takes is loaded when it is opened. */
+/** Opens stores and the cipher. Their dependencies are loaded on first use. */
 export interface BackupStores {
-  /** Touches nothing yet. Rejects with UpgradeError BACKUP_STORE_UNUSABLE where a setting leads to no store. */
+  /** Does not access the store yet. Rejects with UpgradeError BACKUP_STORE_UNUSABLE for an invalid setting. */
   readonly open: (setting: StoreSetting) => Promise<BackupStore>;
   readonly openSealing: () => Promise<Sealing>;
 }
 
-/** The result of `work` with an open store, which is closed afterwards. */
+/** Opens a store, runs `work`, and closes the store. */
 export async function withStore<Result>(
   { open }: Pick<BackupStores, "open">,
   setting: StoreSetting,
@@ -73,9 +73,9 @@ export async function withStore<Result>(
 
 /** What a restored etcd serves. */
 export interface RestoredContent {
-  /** Keys at the revision asked for. */
+  /** Number of keys at the requested revision. */
   readonly keys: number;
-  /** Those of them that begin with each prefix asked for. */
+  /** Number of keys with each requested prefix. */
   readonly counts: Readonly<Record<string, number>>;
   /** Milliseconds that restoring and counting took. */
   readonly durationMs: number;
@@ -84,23 +84,23 @@ export interface RestoredContent {
 export interface RestoreTask {
   /** Path of the snapshot. */
   readonly path: string;
-  /** Version of the cluster's etcd, if known: the programs must not be of an older minor. */
+  /** The cluster's etcd version, if known. The binaries must be of the same minor version or newer. */
   readonly etcdVersion: Version | undefined;
   /** The revision at which keys are counted. */
   readonly revision: number;
   readonly prefixes: readonly string[];
-  /** Longest time for all of it, in milliseconds. */
+  /** Timeout of the entire restore. */
   readonly deadlineMs: number;
   readonly signal?: AbortSignal | undefined;
 }
 
-/** `untried` says nothing about the snapshot: the disk was full, or the deadline passed. */
+/** `untried` is inconclusive: the disk was full, or the deadline passed. */
 export type RestoreResult =
   | { readonly kind: "restored"; readonly content: RestoredContent }
   | { readonly kind: "failed"; readonly reason: string }
   | { readonly kind: "untried"; readonly reason: string };
 
-/** Restores etcd snapshots on this machine to prove them. */
+/** Verifies etcd snapshots by restoring them locally. */
 export interface Restorations {
   /** Throws UpgradeError ETCD_PROGRAMS_MISSING. */
   assertReady(): Promise<void>;
@@ -108,43 +108,43 @@ export interface Restorations {
   restore(task: RestoreTask): Promise<RestoreResult>;
 }
 
-/** To whom a backup is encrypted: recipients or a passphrase. */
+/** The encryption target: recipients or a passphrase. */
 export interface Recipients {
-  /** age recipients, `age1…`; they are public. */
+  /** age public keys, `age1…`. */
   readonly recipients: readonly string[];
   /** Secret. */
   readonly passphrase: string | undefined;
 }
 
-/** What decrypts a backup. Secret. */
+/** The secrets that decrypt a backup. */
 export interface Identities {
   /** Text of an age identity file: `AGE-SECRET-KEY-1…`, comments and empty lines. */
   readonly identities: string;
   readonly passphrase: string | undefined;
 }
 
-/** Why a file cannot be encrypted or decrypted. The message holds no secret. */
+/** An encryption or decryption failure. The message contains no secrets. */
 export class SealingError extends Error {
-  override readonly name = "SealingError";
+  override readonly name = "EncryptionError";
 }
 
 /** Content whose length is known before it is read. */
 export interface SizedContent {
   /** Bytes. */
   readonly size: number;
-  /** To be read once. */
+  /** Can be read only once. */
   readonly pieces: AsyncIterable<Uint8Array>;
 }
 
-/** Encryption in the format age-encryption.org/v1, as a stream. */
+/** Streaming encryption in the age-encryption.org/v1 format. */
 export interface Sealing {
-  /** Throws SealingError for a recipient that is not valid. */
+  /** Throws EncryptionError for an invalid recipient. */
   assertRecipients(to: Recipients): void;
-  /** Rejects with SealingError before it reads any content. */
-  seal(content: SizedContent, to: Recipients): Promise<SizedContent>;
+  /** Rejects with EncryptionError before reading any content. */
+  encrypt(content: SizedContent, to: Recipients): Promise<SizedContent>;
   /**
-   * Throws SealingError while it is read: wrong identity, altered, cut off. Returns nothing from the first bad chunk
-   * on.
+   * Throws EncryptionError during iteration for a wrong identity or a corrupt or truncated file. Yields nothing from
+   * the first bad chunk on.
    */
   unseal(content: AsyncIterable<Uint8Array>, by: Identities): AsyncIterable<Uint8Array>;
 }

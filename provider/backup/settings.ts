@@ -1,39 +1,37 @@
-/** How thoroughly a backup is proven. Each level includes the one before it. */
+/** How thoroughly a backup is verified. Each level includes the previous one. */
 export const proofLevels = ["checksum", "read", "restore"] as const;
 
 export type ProofLevel = (typeof proofLevels)[number];
 
-/** What users ask of their backups, with every default filled in. */
+/** Backup storage settings, with defaults applied. */
 export interface BackupKeeping {
-  /** Empty if the backup folder itself is the store. */
+  /** Empty if the backup directory itself is the store. */
   readonly stores: readonly StoreSetting[];
   /** How many stores must have a backup before the first change. */
   readonly required: number;
   readonly encryption: BackupEncryption | undefined;
-  /** A younger backup is reused, in milliseconds; undefined takes one for each run. */
+  /** A backup younger than this is reused. Undefined takes a new one for each run. */
   readonly maxAgeMs: number | undefined;
   /** Undefined keeps all backups. */
   readonly retention: Retention | undefined;
 }
 
-export type StoreSetting = FolderSetting | S3Setting | ModuleSetting;
+export type StoreSetting = DirectorySetting | S3Setting | ModuleSetting;
 
-/** A local or mounted folder. */
-export interface FolderSetting {
+/** A local or mounted directory. */
+export interface DirectorySetting {
   readonly kind: "folder";
   /** Absolute path. */
   readonly directory: string;
 }
 
-/**
- * A bucket of S3 or a compatible server. Credentials come from the usual chain of the AWS SDK, never from a setting.
- */
+/** An S3 or S3-compatible bucket. Credentials come from the AWS SDK's default chain, never from a setting. */
 export interface S3Setting {
   readonly kind: "s3";
   readonly bucket: string;
-  /** Begins every key, without slashes at either end; empty for none. */
+  /** Key prefix without leading or trailing slashes. May be empty. */
   readonly prefix: string;
-  /** Undefined: from the AWS settings. */
+  /** Undefined to use the AWS configuration. */
   readonly region: string | undefined;
   /** URL; undefined for AWS itself. */
   readonly endpoint: string | undefined;
@@ -42,13 +40,13 @@ export interface S3Setting {
   readonly serverSideEncryption: ServerSideEncryption;
 }
 
-/** Server-side encryption: the bucket's default, with keys of S3, or with one of the key management service. */
+/** Server-side encryption: the bucket's default, SSE-S3 or SSE-KMS. */
 export type ServerSideEncryption =
   | { readonly kind: "none" }
   | { readonly kind: "s3" }
   | { readonly kind: "kms"; readonly keyId: string | undefined };
 
-/** A user's own store: a module that exports `openStore(options)`, which returns a BackupStore. */
+/** A custom store: a module that exports `openStore(options)`, which returns a BackupStore. */
 export interface ModuleSetting {
   readonly kind: "module";
   /** Absolute path or package name. */
@@ -64,17 +62,17 @@ export interface BackupEncryption {
   readonly passphrasePath: string | undefined;
 }
 
-/** A backup stays if any rule keeps it. Undefined and false keep nothing. */
+/** A backup is kept if any rule keeps it. Undefined and false disable a rule. */
 export interface Retention {
-  /** This many of the newest. */
+  /** Keeps this many of the newest backups. */
   readonly newest: number | undefined;
-  /** Those that are younger, in milliseconds. */
+  /** Keeps backups younger than this. */
   readonly youngerThanMs: number | undefined;
-  /** The newest of each pair of a Talos and a Kubernetes version. */
+  /** Keeps the newest backup of each combination of Talos and Kubernetes versions. */
   readonly perVersionPair: boolean;
 }
 
-/** The stores of backups: the backup folder itself if none is named. */
+/** The configured stores, or the backup directory if there are none. */
 export function storesOf({
   directory,
   keeping,
@@ -85,7 +83,7 @@ export function storesOf({
   return keeping.stores.length === 0 ? [{ kind: "folder", directory }] : keeping.stores;
 }
 
-/** How messages name a store that is not open. */
+/** The display name of a store that is not open. */
 export function nameOf(setting: StoreSetting): string {
   switch (setting.kind) {
     case "folder":

@@ -8,18 +8,18 @@ import {
 import { highestVersion, lowestVersion, type Version } from "../model/version";
 import type { BackupManifest } from "./manifest";
 
-/** What a backup must know of its cluster. */
+/** What a backup needs to know about its cluster. */
 export interface BackupSubject {
   /** UID of the namespace `kube-system`. */
   readonly clusterUid: string;
   readonly nodes: readonly Pick<Node, "name" | "address" | "role" | "talosVersion">[];
-  /** Nodes that could not be read: the backup lacks their machine configurations. */
+  /** Nodes that could not be read. The backup lacks their machine configurations. */
   readonly unread: readonly Pick<UnreadableNode, "name" | "role" | "reason">[];
   /** As each member sees it. */
   readonly etcd: readonly EtcdView[];
-  /** The lowest that run. */
+  /** The lowest running versions. */
   readonly versions: BackupManifest["versions"];
-  /** Undefined if all nodes and components run the same. */
+  /** Undefined if all nodes and components run the same versions. */
   readonly highestVersions?: BackupManifest["highestVersions"];
 }
 
@@ -56,27 +56,27 @@ export function factsOfCluster({
   highestVersions,
   unread,
 }: BackupSubject): Pick<BackupManifest, "members" | "versions" | "highestVersions"> {
-  const answering = etcd.map(({ node, memberId }) => ({ name: node, memberId }));
+  const responding = etcd.map(({ node, memberId }) => ({ name: node, memberId }));
   return {
-    members: [...answering, ...silentMembers(etcd, unread)],
+    members: [...responding, ...unresponsiveMembers(etcd, unread)],
     versions,
     ...(highestVersions && { highestVersions }),
   };
 }
 
-/** Members that others list but that did not answer. One that never started has no name, and nothing to restore. */
-function silentMembers(
+/** Members that are listed but did not respond. A member that never started has no name and nothing to restore. */
+function unresponsiveMembers(
   views: readonly EtcdView[],
   unread: BackupSubject["unread"],
 ): BackupManifest["members"] {
-  const answering = new Set(views.map(({ memberId }) => memberId));
+  const responding = new Set(views.map(({ memberId }) => memberId));
   const listed = new Map(views.flatMap(({ members }) => members.map(({ id, name }) => [id, name])));
   return [...listed]
-    .filter(([id, name]) => name !== "" && !answering.has(id))
+    .filter(([id, name]) => name !== "" && !responding.has(id))
     .map(([memberId, name]) => ({ name: nodeNamed(name, unread) ?? name, memberId }));
 }
 
-/** A member has its machine's host name; a node's may add the domain, in lower case (Talos, `registerWithFQDN`). */
+/** A member has its machine's host name. The node name is lowercased and may add the domain (Talos, `registerWithFQDN`). */
 function nodeNamed(member: string, unread: BackupSubject["unread"]): string | undefined {
   return unread.find(({ name }) => hostIn(name) === hostIn(member))?.name;
 }

@@ -28,7 +28,7 @@ const project = "pulumi-talos-upgrade";
 const clusterType = "pulumi-nodejs:dynamic/talos:Talos";
 
 describe("the Pulumi program", () => {
-  it("makes one upgrade of one cluster, and exports what that tells", async () => {
+  it("registers one cluster upgrade and exports its outputs", async () => {
     const { registered, outputs } = await runProgram({ [`${project}:talosVersion`]: "1.13.0" });
     assert.deepEqual(
       registered.map(({ type, name }) => [type, name]),
@@ -40,7 +40,7 @@ describe("the Pulumi program", () => {
     assert.deepEqual(outputs, live);
   });
 
-  it("keeps what was set as a secret one", async () => {
+  it("keeps secret settings secret", async () => {
     const backup = { stores: [{ kind: "module", module: "./store.js", options: { token: "t" } }] };
     const { registered } = await runProgram(
       { [`${project}:talosVersion`]: "1.13.0", [`${project}:backup`]: JSON.stringify(backup) },
@@ -77,23 +77,23 @@ function settingsOf({ inputs }: Registered): Record<string, unknown> {
   return Object.fromEntries(Object.entries(inputs).filter(([name]) => !own.includes(name)));
 }
 
-/** Runs the compiled program in a process of its own; a rejection that nobody awaits fails it. */
+/** Runs the compiled program in a child process, where an unhandled rejection is fatal. */
 async function runProgram(
   settings: Readonly<Record<string, string>>,
   secretKeys: readonly string[] = [],
 ): Promise<ProgramRun> {
-  const folder = join(__dirname, "../..");
+  const dir = join(__dirname, "../..");
   const { stdout } = await promisify(execFile)(
     process.execPath,
     [
       "--unhandled-rejections=strict",
       "--eval",
       startWithMocks,
-      join(folder, "index.js"),
+      join(dir, "index.js"),
       JSON.stringify(live),
     ],
     {
-      cwd: folder,
+      cwd: dir,
       env: {
         ...process.env,
         PULUMI_CONFIG: JSON.stringify(settings),
@@ -106,7 +106,7 @@ async function runProgram(
   return JSON.parse(report.slice("report ".length)) as ProgramRun;
 }
 
-// The program runs as it is loaded, so the mocks stand before: in the process that loads it.
+// The program runs when it is loaded, so the mocks must be installed first in the same process.
 const startWithMocks = `
   const pulumi = require("@pulumi/pulumi");
   const { isRpcSecret, unwrapRpcSecret } = pulumi.runtime;
@@ -121,7 +121,7 @@ const startWithMocks = `
   const states = {
     "${clusterType}": JSON.parse(live),
     "pulumi:pulumi:StackReference": {
-      outputs: { adminAccess: "of the stack", talosconfig: "not asked for" },
+      outputs: { adminAccess: "of the stack", talosconfig: "unused" },
       secretOutputNames: ["adminAccess"],
     },
   };

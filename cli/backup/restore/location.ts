@@ -4,22 +4,21 @@ import type { ValidationError } from "../../../provider/inputs/validation-error"
 import type { StoreSetting } from "../../../provider/backup/settings";
 import { resolvePath } from "../../../provider/model/home-directory";
 
-/** Where a snapshot lies. */
+/** Where a snapshot is stored. */
 export type BackupLocation =
-  /** By its absolute path. */
+  /** `path` is absolute. */
   | { readonly kind: "file"; readonly path: string }
   | { readonly kind: "s3"; readonly bucket: string; readonly key: string }
-  /** On any web server. */
   | { readonly kind: "web"; readonly url: string };
 
-/** What the AWS settings do not tell about a bucket. */
+/** Bucket options that the AWS configuration does not provide. */
 export interface BucketAccess {
   readonly endpoint: string | undefined;
   readonly region: string | undefined;
   readonly pathStyle: boolean;
 }
 
-/** Undefined for a URL that names no file. */
+/** Returns undefined for a URL without a file name. */
 export function parseLocation(text: string, directory: string): BackupLocation | undefined {
   const scheme = /^([a-z][a-z0-9+.-]*):\/\//i.exec(text)?.[1]?.toLowerCase();
   if (scheme === undefined) return { kind: "file", path: resolvePath(directory, text) };
@@ -29,7 +28,7 @@ export function parseLocation(text: string, directory: string): BackupLocation |
   return { kind: "s3", bucket: object[1] ?? "", key: object[2] ?? "" };
 }
 
-/** Reads a folder or `s3://bucket/prefix`; undefined for other URLs. */
+/** Parses a directory or `s3://bucket/prefix`. Returns undefined for other URLs. */
 export function parseStore(
   text: string,
   { directory, ...access }: BucketAccess & { readonly directory: string },
@@ -44,14 +43,14 @@ export function parseStore(
   return { kind: "s3", bucket: bucket[1] ?? "", prefix, ...access, serverSideEncryption };
 }
 
-/** Undefined for a URL with a password, which would be printed. */
+/** Rejects a URL with credentials, because it would be printed. */
 function parseWeb(text: string): BackupLocation | undefined {
   const url = URL.canParse(text) ? new URL(text) : undefined;
   if (url === undefined || url.username !== "" || url.password !== "") return undefined;
   return basename(url.pathname) === "" ? undefined : { kind: "web", url: text };
 }
 
-/** Without folders. */
+/** The file name, without directories. */
 export function nameAt(location: BackupLocation): string {
   switch (location.kind) {
     case "file":
@@ -63,7 +62,7 @@ export function nameAt(location: BackupLocation): string {
   }
 }
 
-/** For messages: without a URL's query, which may be a signature. */
+/** For messages. Omits a URL's query string, which may contain a signature. */
 export function textOf(location: BackupLocation): string {
   switch (location.kind) {
     case "file":
@@ -75,7 +74,7 @@ export function textOf(location: BackupLocation): string {
   }
 }
 
-/** The store that has the snapshot and its manifest. */
+/** The store that contains the snapshot and its manifest. */
 export function storeAround(
   location: Exclude<BackupLocation, { readonly kind: "web" }>,
   access: BucketAccess,
@@ -84,8 +83,8 @@ export function storeAround(
     case "file":
       return { kind: "folder", directory: dirname(location.path) };
     case "s3": {
-      const folder = dirname(location.key);
-      const prefix = folder === "." ? "" : folder;
+      const parent = dirname(location.key);
+      const prefix = parent === "." ? "" : parent;
       const { bucket } = location;
       return { kind: "s3", bucket, prefix, ...access, serverSideEncryption: { kind: "none" } };
     }
@@ -98,9 +97,9 @@ export const snapshotPositional: Positional = {
 };
 
 export const bucketFlags: Readonly<Record<string, Flag>> = {
-  endpoint: { kind: "text", means: "URL of a server that speaks S3; default: AWS" },
-  region: { kind: "text", means: "region of the bucket; default: from the AWS settings" },
-  "path-style": { kind: "switch", means: "put the bucket in the path, not in the host name" },
+  endpoint: { kind: "text", means: "URL of an S3-compatible server; default: AWS" },
+  region: { kind: "text", means: "region of the bucket; default: from the AWS configuration" },
+  "path-style": { kind: "switch", means: "use path-style URLs for the bucket" },
 };
 
 export function bucketAccess({ texts, switches }: Given): BucketAccess {
@@ -112,15 +111,15 @@ type ReadLocation =
   | { readonly kind: "location"; readonly location: BackupLocation }
   | { readonly kind: "invalid"; readonly validationErrors: readonly ValidationError[] };
 
-/** Reads the argument of a command. */
+/** Parses a command's positional argument. */
 export function readLocation(given: string | undefined, directory: string): ReadLocation {
   if (given === undefined || given === "") {
-    const reason = "is missing: write its path or URL; list-backups shows them";
+    const reason = "is missing: pass its path or URL, as shown by list-backups";
     return { kind: "invalid", validationErrors: [{ property: "the snapshot", reason }] };
   }
   const location = parseLocation(given, directory);
   if (location !== undefined) return { kind: "location", location };
   const reason =
-    "is not a file: write a path, s3://bucket/key, or https://… without a password in it";
+    "is not a file location: pass a path, s3://bucket/key, or https://… without credentials";
   return { kind: "invalid", validationErrors: [{ property: "the snapshot", reason }] };
 }

@@ -12,34 +12,34 @@ import { type BackupStore, type BackupStores, StoreError } from "../../../provid
 import { baseOfSnapshot } from "../../../provider/backup/file-names";
 import { type BackupLocation, type BucketAccess, storeAround } from "./location";
 
-/** A store, as far as it is read. */
-export type BackupFolder = Pick<BackupStore, "read" | "close">;
+/** The read-only part of a store. */
+export type ReadableStore = Pick<BackupStore, "read" | "close">;
 
-/** In bytes: four times the largest database that etcd's documentation advises. */
-const mostBytes = 32 * 1024 ** 3;
-const mostRedirections = 5;
+/** Four times the maximum database size that etcd's documentation recommends. */
+const maxBytes = 32 * 1024 ** 3;
+const maxRedirects = 5;
 
 /**
- * Reads a file on a web server, and those beside it: same URL, another name. The URL's query may be a signature: it
- * goes only to this server, never into a message.
+ * Reads a file on a web server, and its siblings by replacing the file name in the URL. The query string may contain
+ * a signature, so it is sent only to this server and never appears in a message.
  */
-export function webFolder(url: string, most = mostBytes): BackupFolder {
+export function webStore(url: string, limit = maxBytes): ReadableStore {
   return {
-    read: (name) => contentOf(new URL(url), name, most),
+    read: (name) => contentOf(new URL(url), name, limit),
     close: () => Promise.resolve(),
   };
 }
 
-async function* contentOf(url: URL, name: string, most: number): AsyncGenerator<Uint8Array> {
+async function* contentOf(url: URL, name: string, limit: number): AsyncGenerator<Uint8Array> {
   const address = new URL(url);
   address.pathname = url.pathname.replace(/[^/]*$/, () => name);
   let bytes = 0;
   try {
-    for await (const piece of await open(address)) {
-      bytes += piece.length;
-      if (bytes > most)
-        throw new StoreError(`${url.host} returned more than ${String(most)} bytes`);
-      yield piece;
+    for await (const chunk of await open(address)) {
+      bytes += chunk.length;
+      if (bytes > limit)
+        throw new StoreError(`${url.host} returned more than ${String(limit)} bytes`);
+      yield chunk;
     }
   } catch (error) {
     if (error instanceof StoreError) throw error;
@@ -49,42 +49,43 @@ async function* contentOf(url: URL, name: string, most: number): AsyncGenerator<
 
 async function open(first: URL): Promise<AsyncIterable<Uint8Array>> {
   let url = first;
-  for (let redirections = 0; redirections <= mostRedirections; redirections += 1) {
+  for (let redirects = 0; redirects <= maxRedirects; redirects += 1) {
     if (!isAllowed(url, {}))
-      throw new StoreError(`${url.host} would be asked over plain HTTP: only https:// is read`);
-    // The file as it is stored, not compressed on its way.
+      throw new StoreError(`${url.host} would be read over plain HTTP: only https:// is allowed`);
+    // Disable compression, to get the bytes as they are stored.
     const headers = { "user-agent": "pulumi-talos-upgrade", "accept-encoding": "identity" };
-    const asked = { headers, redirect: "manual" as const };
-    const answer = await fetchThrough(url, asked, readEnvironment().variables);
-    if (answer.ok && answer.body !== null) return answer.body as AsyncIterable<Uint8Array>;
-    await answer.body?.cancel();
-    const location = answer.headers.get("location");
+    const init = { headers, redirect: "manual" as const };
+    const response = await fetchThrough(url, init, readEnvironment().variables);
+    if (response.ok && response.body !== null) return response.body as AsyncIterable<Uint8Array>;
+    await response.body?.cancel();
+    const location = response.headers.get("location");
     const next = location === null ? undefined : resolveAddress(location, url);
-    if (answer.status < 300 || answer.status >= 400 || next === undefined)
-      throw new StoreError(`${url.host} answers ${String(answer.status)}${meaningOf(answer)}`);
+    if (response.status < 300 || response.status >= 400 || next === undefined)
+      throw new StoreError(
+        `${url.host} returned HTTP ${String(response.status)}${statusHint(response)}`,
+      );
     url = next;
   }
-  throw new StoreError(`${first.host} redirects too often`);
+  throw new StoreError(`${first.host} returned too many redirects`);
 }
 
-function meaningOf({ status }: Response): string {
-  if (status === 401 || status === 403)
-    return ": it does not permit this; a URL that was signed may have expired";
-  return status === 404 ? ": there is no such file" : "";
+function statusHint({ status }: Response): string {
+  if (status === 401 || status === 403) return ": access denied; a signed URL may have expired";
+  return status === 404 ? ": file not found" : "";
 }
 
-/** Opens the folder, bucket or server of a snapshot. Rejects as `BackupStores.open` does. */
-export async function openFolder(
+/** Opens the directory, bucket or web server that has the snapshot. Rejects like `BackupStores.open`. */
+export async function openSnapshotStore(
   { open }: Pick<BackupStores, "open">,
   location: BackupLocation,
   access: BucketAccess,
-): Promise<BackupFolder> {
-  return location.kind === "web" ? webFolder(location.url) : open(storeAround(location, access));
+): Promise<ReadableStore> {
+  return location.kind === "web" ? webStore(location.url) : open(storeAround(location, access));
 }
 
-const mostNames = 5;
+const maxListedNames = 5;
 
-/** Throws BACKUP_UNREADABLE for the path of a folder, and names the newest snapshots in it. */
+/** Throws BACKUP_UNREADABLE if the path is a directory. The error lists the newest snapshots in it. */
 export async function requireFile(
   files: Pick<Files, "size" | "list">,
   location: BackupLocation,
@@ -97,11 +98,11 @@ export async function requireFile(
     .filter(({ name }) => baseOfSnapshot(name) !== undefined)
     .toSorted((left, right) => right.modified - left.modified)
     .map(({ name }) => name);
-  const reason = `it is a folder; write the path of a snapshot. ${describe(names)}`;
+  const reason = `it is a directory; pass the path of a snapshot. ${describe(names)}`;
   throw new UpgradeError("BACKUP_UNREADABLE", { values: { place: path, reason } });
 }
 
-/** Undefined if it is no folder. */
+/** Returns undefined if the path is not a directory. */
 async function filesIn(files: Pick<Files, "size" | "list">, path: string) {
   try {
     return (await files.size(path)) === undefined ? undefined : await files.list(path);
@@ -112,7 +113,8 @@ async function filesIn(files: Pick<Files, "size" | "list">, path: string) {
 }
 
 function describe(names: readonly string[]): string {
-  if (names.length === 0) return "There is none in it";
-  const more = names.length > mostNames ? ` and ${String(names.length - mostNames)} older` : "";
-  return `It has ${names.slice(0, mostNames).join(", ")}${more}`;
+  if (names.length === 0) return "It contains no snapshots";
+  const more =
+    names.length > maxListedNames ? ` and ${String(names.length - maxListedNames)} older` : "";
+  return `It contains ${names.slice(0, maxListedNames).join(", ")}${more}`;
 }

@@ -1,32 +1,36 @@
 import type { BackupFile, BackupManifest } from "../../../provider/backup/manifest";
-import { baseOfSnapshot, isSealed, withoutSeal } from "../../../provider/backup/file-names";
+import {
+  baseOfSnapshot,
+  isEncrypted,
+  withoutEncryptedSuffix,
+} from "../../../provider/backup/file-names";
 import { type BackupLocation, nameAt, textOf } from "./location";
 import {
   inComment,
   shellFunctions,
   shellLine,
   shellWord,
-  talosctlIn,
-  wipingEphemeral,
-  wipingEtcdToo,
-  wipingWords,
+  talosctlCommand,
+  wipeEphemeralFlag,
+  wipeEphemeralAndEtcdFlag,
+  resetArguments,
 } from "./recovery-shell";
 
-/** What the commands depend on. */
+/** Input of the recovery script. */
 export interface Recovery {
   /** Context of the talosconfig. */
   readonly cluster: string;
   readonly location: BackupLocation;
-  /** URL of a server other than AWS. */
+  /** URL of an S3-compatible server. Undefined for AWS. */
   readonly endpoint: string | undefined;
-  /** Undefined: from the AWS settings. */
+  /** Undefined to use the AWS configuration. */
   readonly region: string | undefined;
   readonly manifest: BackupManifest | undefined;
   readonly origin: Origin;
   readonly encryption: Encryption;
-  /** Whether the snapshot ends with etcd's checksum; undefined if that is not known. */
+  /** Whether the snapshot ends with etcd's checksum. Undefined if unknown. */
   readonly hasChecksum: boolean | undefined;
-  /** Absolute path; undefined if the talosconfig is no file that talosctl can use. */
+  /** Absolute path. Undefined if the talosconfig is not a file that talosctl can use. */
   readonly talosconfigPath: string | undefined;
   readonly context: string | undefined;
   readonly nodes: readonly RecoveryNode[];
@@ -35,46 +39,46 @@ export interface Recovery {
 /** A control-plane node. */
 export interface RecoveryNode {
   readonly name: string;
-  /** Undefined if not known. */
+  /** Undefined if unknown. */
   readonly address: string | undefined;
-  /** Whether its Talos API answers. */
+  /** Whether its Talos API is reachable. */
   readonly answers: boolean;
-  /** Stored with the snapshot. */
+  /** The machine configuration stored with the snapshot. */
   readonly configuration: BackupFile | undefined;
 }
 
 export type Encryption =
   | { readonly kind: "none" }
-  /** age asks for it. */
+  /** age prompts for the passphrase. */
   | { readonly kind: "passphrase" }
   /** Path of an age identity file. */
   | { readonly kind: "identity"; readonly path: string };
 
-/** Whether the snapshot is of the cluster to be recovered. */
+/** Whether the snapshot belongs to the cluster being recovered. */
 export type Origin =
   | { readonly kind: "same" }
-  /** A clause. */
+  /** `reason` is a clause. */
   | { readonly kind: "foreign" | "unknown"; readonly reason: string };
 
 /**
- * A POSIX shell script that recovers a cluster whose etcd is lost. It can be run as a whole or line by line, and
- * repeated (Talos documentation, "Disaster Recovery": docs.siderolabs.com/talos/v1.13).
+ * Generates a POSIX shell script that recovers a cluster that has lost etcd. The script is idempotent, and can also
+ * be run line by line (Talos documentation, "Disaster Recovery": docs.siderolabs.com/talos/v1.13).
  */
 export function recoveryScript(recovery: Recovery): string {
   const { nodes } = recovery;
-  const reachable = nodes.filter(hasAddress);
-  const alive = reachable.filter(({ answers }) => answers);
-  // If no node answers now, some may do so when the script is run.
-  const wiped = alive.length === 0 ? reachable : alive;
+  const addressed = nodes.filter(hasAddress);
+  const alive = addressed.filter(({ answers }) => answers);
+  // If no node is reachable now, some may be by the time the script runs.
+  const wiped = alive.length === 0 ? addressed : alive;
   const absent = nodes.filter((node) => !wiped.some(({ name }) => name === node.name));
   const steps = [
-    fetching(recovery),
-    decrypting(recovery),
-    comparing(recovery),
-    ...absent.map((node) => replacing(recovery, node)),
-    guarding(wiped, absent),
-    wiping(wiped),
-    recovering(recovery, wiped),
+    downloadStep(recovery),
+    decryptStep(recovery),
+    checksumStep(recovery),
+    ...absent.map((node) => replaceNodeStep(recovery, node)),
+    guardStep(wiped, absent),
+    wipeStep(wiped),
+    bootstrapStep(recovery, wiped),
   ].filter((step) => step !== undefined);
   const numbered = steps.flatMap(({ title, lines }, index) => [
     "",
@@ -92,60 +96,59 @@ interface Step {
 function heading({ cluster, location, manifest, origin, talosconfigPath }: Recovery): string[] {
   return [
     "#!/bin/sh",
-    `# Recovers the etcd of the cluster ${inComment(cluster)} from ${inComment(textOf(location))}.`,
+    `# Recovers etcd of the cluster ${inComment(cluster)} from ${inComment(textOf(location))}.`,
     ...(manifest === undefined
-      ? ["# No manifest lies beside it: nothing here tells what it holds."]
+      ? ["# The snapshot has no manifest, so its contents are unknown."]
       : [`# ${describe(manifest)}`]),
     `# ${inComment(describeOrigin(origin))}`,
-    "# For a cluster whose etcd does not come back by itself, not even once all its machines run and reach each other:",
-    "# what was written to it after the snapshot is gone for good. Nothing of this has been run yet.",
-    "# The partition EPHEMERAL of the control-plane nodes is wiped, and ETCD where there is one: save what volumes keep there, below /var, first.",
-    "# Whatever stops it, it can be run again. To run it line by line, start sh first: a line that fails ends the shell.",
+    "# Use this only if etcd does not recover by itself, even with all machines running and able to reach each other.",
+    "# Everything written to etcd after the snapshot is permanently lost. None of these commands has been run yet.",
+    "# This wipes the EPHEMERAL partition of the control-plane nodes, and ETCD if present. Back up volume data under /var first.",
+    "# The script is safe to run again if it is interrupted. To run it line by line, start sh first: a failing line exits the shell.",
     "set -eu",
     "umask 077",
     talosconfigPath === undefined
-      ? "# The talosconfig is no file that talosctl can use: save it as plain YAML with a current context and name it here. export TALOSCONFIG=<file>"
+      ? "# talosctl cannot use this talosconfig as a file. Save it as plain YAML with a current context, then set: export TALOSCONFIG=<file>"
       : `export TALOSCONFIG=${shellWord(talosconfigPath)}`,
   ];
 }
 
-/** In one sentence. */
 export function describeOrigin(origin: Origin): string {
   switch (origin.kind) {
     case "same":
-      return "It is of this cluster: the authority of the Talos API is the same.";
+      return "The snapshot belongs to this cluster: the Talos API certificate authority matches.";
     case "foreign":
-      return `IT IS OF ANOTHER CLUSTER: ${origin.reason}.`;
+      return `THE SNAPSHOT BELONGS TO ANOTHER CLUSTER: ${origin.reason}.`;
     case "unknown":
-      return `NOBODY HAS CHECKED that it is of this cluster: ${origin.reason}.`;
+      return `NOT VERIFIED that the snapshot belongs to this cluster: ${origin.reason}.`;
   }
 }
 
 function describe({ cluster, takenAt, versions, etcd, members }: BackupManifest): string {
   const keys = etcd.keys === undefined ? "" : `, ${String(etcd.keys)} keys`;
   return inComment(
-    `Taken ${new Date(takenAt).toISOString()} of the cluster ${cluster.name} with ${members.map(({ name }) => name).join(", ")}: Talos ${versions.talos}, Kubernetes ${versions.kubernetes}, revision ${String(etcd.revision)}${keys}.`,
+    `Taken ${new Date(takenAt).toISOString()} from the cluster ${cluster.name} with ${members.map(({ name }) => name).join(", ")}: Talos ${versions.talos}, Kubernetes ${versions.kubernetes}, revision ${String(etcd.revision)}${keys}.`,
   );
 }
 
-/** The snapshot after it was fetched, into the current folder. */
-function fetchedPath({ location }: Recovery): string {
+/** Remote snapshots are downloaded into the current directory. */
+function downloadedPath({ location }: Recovery): string {
   return location.kind === "file" ? location.path : `./${nameAt(location)}`;
 }
 
 function snapshotPath(recovery: Recovery): string {
-  const fetched = fetchedPath(recovery);
+  const fetched = downloadedPath(recovery);
   return recovery.encryption.kind === "none" ? fetched : `./${plainName(recovery)}`;
 }
 
 function plainName({ location }: Recovery): string {
   const name = nameAt(location);
-  return isSealed(name) ? withoutSeal(name) : `${name}.decrypted`;
+  return isEncrypted(name) ? withoutEncryptedSuffix(name) : `${name}.decrypted`;
 }
 
-function fetching(recovery: Recovery): Step | undefined {
+function downloadStep(recovery: Recovery): Step | undefined {
   const { location } = recovery;
-  const title = "Fetch the snapshot, with the machine configurations where they lie beside it.";
+  const title = "Download the snapshot and any machine configurations stored with it.";
   switch (location.kind) {
     case "file":
       return undefined;
@@ -155,12 +158,12 @@ function fetching(recovery: Recovery): Step | undefined {
         lines: [curl(recovery, location.url)],
       };
     case "s3":
-      return { title, lines: [copying(recovery, textOf(location))] };
+      return { title, lines: [s3CopyCommand(recovery, textOf(location))] };
   }
 }
 
-/** Only files with a backup's name have others beside them. */
-function copying({ location, endpoint, region }: Recovery, url: string): string {
+/** Only a file that is named like a backup has related files to download. */
+function s3CopyCommand({ location, endpoint, region }: Recovery, url: string): string {
   const name = nameAt(location);
   const base = baseOfSnapshot(name);
   const at = [
@@ -169,24 +172,24 @@ function copying({ location, endpoint, region }: Recovery, url: string): string 
   ];
   if (base === undefined) return shellLine("aws", "s3", "cp", ...at, url, `./${name}`);
   const only = ["--exclude", "*", "--include", `${base}.*`];
-  const folder = url.slice(0, -name.length);
-  return shellLine("aws", "s3", "cp", "--recursive", ...only, ...at, folder, "./");
+  const parentUrl = url.slice(0, -name.length);
+  return shellLine("aws", "s3", "cp", "--recursive", ...only, ...at, parentUrl, "./");
 }
 
-/** A URL's query may be a signature, so it is not printed. */
+/** A URL's query string may contain a signature, so it is not printed. */
 function curl(recovery: Recovery, url: string): string {
-  const line = shellLine("curl", "--fail", "--location", "--output", fetchedPath(recovery));
+  const line = shellLine("curl", "--fail", "--location", "--output", downloadedPath(recovery));
   return /[?#]/.test(url)
-    ? `${line} "\${SNAPSHOT_URL:?set it to the whole URL}"`
+    ? `${line} "\${SNAPSHOT_URL:?set it to the full URL}"`
     : `${line} ${shellWord(url)}`;
 }
 
-function decrypting(recovery: Recovery): Step | undefined {
-  const decrypt = decryption(recovery, fetchedPath(recovery), snapshotPath(recovery));
+function decryptStep(recovery: Recovery): Step | undefined {
+  const decrypt = decryptCommand(recovery, downloadedPath(recovery), snapshotPath(recovery));
   return decrypt === undefined ? undefined : { title: "Decrypt the snapshot.", lines: [decrypt] };
 }
 
-function decryption({ encryption }: Recovery, from: string, to: string): string | undefined {
+function decryptCommand({ encryption }: Recovery, from: string, to: string): string | undefined {
   switch (encryption.kind) {
     case "none":
       return undefined;
@@ -197,127 +200,132 @@ function decryption({ encryption }: Recovery, from: string, to: string): string 
   }
 }
 
-function comparing(recovery: Recovery): Step {
+function checksumStep(recovery: Recovery): Step {
   const { manifest } = recovery;
   const path = snapshotPath(recovery);
-  const isThere = `[ -s ${shellWord(path)} ] || ${shellLine("stop", `There is no snapshot at ${path}. Nothing was wiped.`)}`;
-  if (manifest === undefined) return { title: "See that the snapshot is there.", lines: [isThere] };
+  const existenceCheck = `[ -s ${shellWord(path)} ] || ${shellLine("stop", `There is no snapshot at ${path}. Nothing was wiped.`)}`;
+  if (manifest === undefined)
+    return { title: "Check that the snapshot exists.", lines: [existenceCheck] };
   const sum = `${manifest.snapshot.plain.sha256}  ${path}`;
   return {
-    title: "See that the snapshot is there, and the one of which the manifest tells.",
-    lines: [isThere, `printf '%s\\n' ${shellWord(sum)} | sha256sum -c`],
+    title: "Check that the snapshot exists and matches its manifest.",
+    lines: [existenceCheck, `printf '%s\\n' ${shellWord(sum)} | sha256sum -c`],
   };
 }
 
-/** A node that does not answer is down, or a new machine in maintenance mode: only the reader can tell. */
-function replacing(recovery: Recovery, node: RecoveryNode): Step {
+/** An unreachable node is either down or a new machine in maintenance mode. Only the operator knows which. */
+function replaceNodeStep(recovery: Recovery, node: RecoveryNode): Step {
   const address = node.address === undefined ? "<its address>" : shellWord(node.address);
-  const wipe = [...talosctlIn(recovery.context), "--nodes"];
+  const wipe = [...talosctlCommand(recovery.context), "--nodes"];
   return {
-    title: `${node.name} did not answer when these commands were printed. Nothing of this step runs by itself.`,
+    title: `${node.name} was unreachable when this script was generated. This step is manual.`,
     lines: [
-      ...installing(recovery, node, address),
-      "# If the old machine comes back, its disk still holds the old etcd, which may come up again beside the recovered one.",
-      "# Start such machines one after the other, and wipe each before the next:",
-      asCommand(`${shellLine(...wipe)} ${address} ${shellLine(...wipingWords, wipingEphemeral)}`),
-      `# Where etcd has a volume of its own, end it with ${wipingEtcdToo}`,
+      ...applyConfigLines(recovery, node, address),
+      "# If the old machine comes back, its disk still has the old etcd data, which may start alongside the recovered cluster.",
+      "# Start such machines one at a time, and wipe each before starting the next:",
+      asCommand(
+        `${shellLine(...wipe)} ${address} ${shellLine(...resetArguments, wipeEphemeralFlag)}`,
+      ),
+      `# If etcd has its own volume, end the command with ${wipeEphemeralAndEtcdFlag}`,
     ],
   };
 }
 
-function installing(
+function applyConfigLines(
   recovery: Recovery,
   { configuration }: RecoveryNode,
   address: string,
 ): readonly string[] {
   if (configuration === undefined)
-    return ["# The configuration for a new machine in its place does not lie beside the snapshot."];
-  const stored = besideSnapshot(recovery, configuration.name);
-  const plain = `./${withoutSeal(configuration.name)}`;
-  const decrypt = isSealed(configuration.name) ? decryption(recovery, stored, plain) : undefined;
+    return ["# No machine configuration for a replacement machine is stored with the snapshot."];
+  const stored = siblingPath(recovery, configuration.name);
+  const plain = `./${withoutEncryptedSuffix(configuration.name)}`;
+  const decrypt = isEncrypted(configuration.name)
+    ? decryptCommand(recovery, stored, plain)
+    : undefined;
   const file = decrypt === undefined ? stored : plain;
   const apply = shellLine("talosctl", "apply-config", "--insecure", "--file", file);
   return [
-    "# A new machine in its place, which waits in maintenance mode, gets the configuration that the old one had:",
-    ...(recovery.location.kind === "web" ? [`# Fetch ${inComment(stored)} first.`] : []),
+    "# To replace it, boot a new machine into maintenance mode and apply the old machine's configuration:",
+    ...(recovery.location.kind === "web" ? [`# Download ${inComment(stored)} first.`] : []),
     ...(decrypt === undefined ? [] : [asCommand(decrypt)]),
     asCommand(`${apply} --nodes ${address}`),
   ];
 }
 
-/** A command for the reader, which does not run by itself. */
+/** Comments out a command that the operator runs manually. */
 function asCommand(line: string): string {
   return `#    ${inComment(line)}`;
 }
 
-function besideSnapshot({ location }: Recovery, name: string): string {
+function siblingPath({ location }: Recovery, name: string): string {
   if (location.kind !== "file") return `./${name}`;
   return `${location.path.slice(0, -nameAt(location).length)}${name}`;
 }
 
-/** Protects a cluster that still works: it would lose what was written after the snapshot. */
-function guarding(nodes: readonly Reachable[], absent: readonly RecoveryNode[]): Step {
-  const complaint =
-    "cannot be reached, or its etcd is healthy after all. Nothing was wiped. Run this again once it can be reached.";
+/** Protects a working cluster, which would lose everything written after the snapshot. */
+function guardStep(nodes: readonly AddressedNode[], absent: readonly RecoveryNode[]): Step {
+  const message =
+    "is unreachable, or its etcd is healthy. Nothing was wiped. Run this script again when it is reachable.";
   return {
     title:
-      "See that etcd is lost: unless every node that is to be wiped says so, nothing further is done.",
+      "Check that etcd is lost. The script stops unless every node to be wiped reports its etcd as unhealthy.",
     lines: [
-      ...(absent.length === 0 ? [] : [confirming(absent)]),
+      ...(absent.length === 0 ? [] : [confirmAbsentLine(absent)]),
       ...nodes.map(
         ({ address }) =>
-          `${shellLine("is_lost", address)} || ${shellLine("stop", `${address} ${complaint}`)}`,
+          `${shellLine("is_lost", address)} || ${shellLine("stop", `${address} ${message}`)}`,
       ),
     ],
   };
 }
 
-/** If such a machine is only switched off, etcd may get its quorum back. */
-function confirming(absent: readonly RecoveryNode[]): string {
+/** If an unreachable machine is only powered off, etcd may regain quorum. */
+function confirmAbsentLine(absent: readonly RecoveryNode[]): string {
   const names = absent.map(({ name }) => name).join(", ");
-  const complaint = [
-    `${names} did not answer when these commands were printed. Nothing was wiped.`,
-    "If it can be started, start it and print them again: with it etcd may live on.",
-    "If it is gone for good: ABSENT_ARE_GONE=yes sh <this file>",
+  const message = [
+    `${names} could not be reached when this script was generated. Nothing was wiped.`,
+    "If it can be started, start it and generate the script again: etcd may regain quorum.",
+    "If it is permanently lost: ABSENT_ARE_GONE=yes sh <this file>",
   ];
-  return `[ "\${ABSENT_ARE_GONE:-}" = yes ] || ${shellLine("stop", ...complaint)}`;
+  return `[ "\${ABSENT_ARE_GONE:-}" = yes ] || ${shellLine("stop", ...message)}`;
 }
 
-function wiping(nodes: readonly Reachable[]): Step {
+function wipeStep(nodes: readonly AddressedNode[]): Step {
   return {
     title:
-      "Wipe every control-plane node whose etcd still has data. Each boots, and its etcd waits to be recovered.",
+      "Wipe every control-plane node that still has etcd data. Each node reboots and waits for etcd to be recovered.",
     lines: [
       ...nodes.map(
-        ({ name, address }) => `${shellLine("patiently", "wipe", address)} # ${inComment(name)}`,
+        ({ name, address }) => `${shellLine("retry", "wipe", address)} # ${inComment(name)}`,
       ),
-      ...nodes.map(({ address }) => shellLine("patiently", "waits", address)),
+      ...nodes.map(({ address }) => shellLine("retry", "is_waiting", address)),
     ],
   };
 }
 
-function recovering(recovery: Recovery, [first]: readonly Reachable[]): Step {
+function bootstrapStep(recovery: Recovery, [first]: readonly AddressedNode[]): Step {
   const address = first?.address ?? "<address of one control-plane node>";
   const bootstrap = ["bootstrap", `--recover-from=${snapshotPath(recovery)}`];
-  // Without a checksum it is a copy of the database file.
+  // A file without a checksum is a copy of the database file, not a snapshot.
   if (recovery.hasChecksum === false) bootstrap.push("--recover-skip-hash-check");
   const service = talosctl(recovery, address, "service", "etcd");
   return {
-    title: `Recover on one of them alone; the others join by themselves. Where it does not come up, this tells why: ${service}`,
+    title: `Recover etcd on one node only. The others join automatically. If etcd does not start, check: ${service}`,
     lines: [
       talosctl(recovery, address, ...bootstrap),
-      shellLine("patiently", "answers", address),
+      shellLine("retry", "is_serving", address),
       talosctl(recovery, address, "health", "--wait-timeout=20m"),
     ],
   };
 }
 
 function talosctl({ context }: Recovery, address: string, ...words: readonly string[]): string {
-  return shellLine(...talosctlIn(context), "--nodes", address, ...words);
+  return shellLine(...talosctlCommand(context), "--nodes", address, ...words);
 }
 
-type Reachable = RecoveryNode & { readonly address: string };
+type AddressedNode = RecoveryNode & { readonly address: string };
 
-function hasAddress(node: RecoveryNode): node is Reachable {
+function hasAddress(node: RecoveryNode): node is AddressedNode {
   return node.address !== undefined;
 }

@@ -2,62 +2,64 @@ import type { DiscoveredMember, Files, TalosApi } from "../../../provider/ports"
 import type { BackupManifest } from "../../../provider/backup/manifest";
 import type { OpenTalos } from "../open-cluster";
 import type { BackupStores } from "../../../provider/backup/ports";
-import { isSealed, manifestBeside } from "../../../provider/backup/file-names";
+import { isEncrypted, manifestNameFor } from "../../../provider/backup/file-names";
 import { manifestIfAny } from "../../../provider/backup/archive/read-backups";
 import type { S3Setting, StoreSetting } from "../../../provider/backup/settings";
 import type { Encryption, Origin, Recovery, RecoveryNode } from "./recovery-script";
 import { type BackupLocation, type BucketAccess, nameAt } from "./location";
-import { type BackupFolder, openFolder } from "./open-location";
+import { type ReadableStore, openSnapshotStore } from "./open-location";
 
 /**
- * Whether the snapshot is of the cluster that the talosconfig names. The UID of `kube-system` is lost with etcd, so the
- * authority of the Talos API counts; in old manifests without one, the names of the nodes.
+ * Determines whether the snapshot belongs to the talosconfig's cluster. The UID of `kube-system` is lost with etcd, so
+ * this compares the Talos API's CA, or the node names if an old manifest does not record the CA.
  */
 export function originOf(
   manifest: Pick<BackupManifest, "cluster" | "members"> | undefined,
-  { talosAuthority, nodes }: Pick<OpenTalos, "talosAuthority"> & Pick<Living, "nodes">,
+  { talosAuthority, nodes }: Pick<OpenTalos, "talosAuthority"> & Pick<LiveCluster, "nodes">,
 ): Origin {
-  if (manifest === undefined)
-    return { kind: "unknown", reason: "there is no readable manifest beside it" };
+  if (manifest === undefined) return { kind: "unknown", reason: "it has no readable manifest" };
   const { cluster, members } = manifest;
   if (cluster.talosAuthority === talosAuthority) return { kind: "same" };
   if (cluster.talosAuthority !== undefined) {
-    const reason = `the Talos API of the cluster ${cluster.name} had another certificate authority than the talosconfig names`;
+    const reason = `the Talos API certificate authority of the cluster ${cluster.name} differs from the one in the talosconfig`;
     return { kind: "foreign", reason };
   }
   const known = new Set(members.map(({ name }) => name));
-  const living = nodes.filter(isDiscovered).map(({ name }) => name);
-  if (living.length > 0 && living.every((name) => !known.has(name))) {
-    const reason = `it was taken of ${[...known].join(", ")}, and the cluster has ${living.join(", ")}`;
+  const liveNames = nodes.filter(isDiscovered).map(({ name }) => name);
+  if (liveNames.length > 0 && liveNames.every((name) => !known.has(name))) {
+    const reason = `it was taken from ${[...known].join(", ")}, but the cluster has ${liveNames.join(", ")}`;
     return { kind: "foreign", reason };
   }
-  return { kind: "unknown", reason: "its manifest does not name the authority of the Talos API" };
+  return {
+    kind: "unknown",
+    reason: "its manifest does not record the Talos API certificate authority",
+  };
 }
 
-interface Living {
+interface LiveCluster {
   readonly nodes: readonly { readonly name: string; readonly address: string | undefined }[];
 }
 
-/** Other nodes come from the manifest, or are endpoints without a name. */
-function isDiscovered({ name, address }: Living["nodes"][number]): boolean {
+/** Undiscovered nodes come from the manifest, or are unnamed endpoints. */
+function isDiscovered({ name, address }: LiveCluster["nodes"][number]): boolean {
   return address !== undefined && address !== name;
 }
 
 interface Sources {
   readonly talos: Pick<TalosApi, "members" | "version">;
-  /** Names or addresses of control-plane nodes in the talosconfig. */
+  /** Host names or addresses of control-plane nodes from the talosconfig. */
   readonly endpoints: readonly string[];
   readonly manifest: BackupManifest | undefined;
 }
 
 /**
- * The control-plane nodes, sorted by name: those that any endpoint discovers; if none does, those of the manifest and
- * the endpoints. Never rejects.
+ * Returns the control-plane nodes that any endpoint discovers, sorted by name. Falls back to the manifest and the
+ * endpoints themselves. Never rejects.
  */
 export async function findRecoveryNodes(sources: Sources): Promise<readonly RecoveryNode[]> {
   const discovered = await discoveredNodes(sources);
   const live = discovered.length > 0 ? discovered : sources.endpoints.map(asNode);
-  const seen = await Promise.all(live.map((node) => whereItAnswers(sources.talos, node)));
+  const seen = await Promise.all(live.map((node) => probeAddresses(sources.talos, node)));
   const names = new Set(seen.map(({ name }) => name));
   // Without discovery, endpoints cannot be matched with the names in the manifest.
   const missing =
@@ -72,7 +74,7 @@ export async function findRecoveryNodes(sources: Sources): Promise<readonly Reco
 
 type FoundNode = Pick<DiscoveredMember, "name" | "addresses">;
 
-/** All endpoints are asked, because one may know only itself. */
+/** Queries every endpoint, because one may know only itself. */
 async function discoveredNodes({ talos, endpoints }: Sources): Promise<FoundNode[]> {
   const lists = await Promise.all(
     [undefined, ...endpoints].map((endpoint) => talos.members(endpoint).catch(() => [])),
@@ -85,17 +87,17 @@ function asNode(endpoint: string): FoundNode {
   return { name: endpoint, addresses: [endpoint] };
 }
 
-/** Tries all addresses: a firewall may block some. */
-async function whereItAnswers(
+/** Tries every address, because a firewall may block some. */
+async function probeAddresses(
   talos: Pick<TalosApi, "version">,
   { name, addresses }: FoundNode,
 ): Promise<Pick<RecoveryNode, "name" | "address" | "answers">> {
-  const tried = await Promise.all(addresses.map((address) => answers(talos, address)));
-  const answering = addresses.find((_address, index) => tried[index]);
-  return { name, address: answering ?? addresses[0], answers: answering !== undefined };
+  const tried = await Promise.all(addresses.map((address) => isReachable(talos, address)));
+  const reachable = addresses.find((_address, index) => tried[index]);
+  return { name, address: reachable ?? addresses[0], answers: reachable !== undefined };
 }
 
-async function answers(talos: Pick<TalosApi, "version">, address: string): Promise<boolean> {
+async function isReachable(talos: Pick<TalosApi, "version">, address: string): Promise<boolean> {
   try {
     await talos.version(address);
     return true;
@@ -112,53 +114,53 @@ function configurationOf({ manifest }: Sources, name: string) {
 interface Given {
   readonly location: BackupLocation;
   readonly bucket: BucketAccess;
-  /** Path of an identity file, for the commands. */
+  /** Path of the identity file to use in the script. */
   readonly identity: string;
 }
 
-interface LookingPorts {
+interface InspectPorts {
   readonly files: Pick<Files, "size" | "readBytes">;
   readonly backupStores: Pick<BackupStores, "open">;
 }
 
-/** age-encryption.org/v1: in the header of a file with a passphrase. */
+/** Appears in the header of a passphrase-encrypted file (age-encryption.org/v1). */
 const passphraseStanza = "\n-> scrypt ";
 const headBytes = 64;
 
-/** Reads the manifest, and how the snapshot is encrypted. What cannot be read is left open. */
+/** Reads the manifest and detects the snapshot's encryption. Anything unreadable is returned as undefined. */
 export async function inspectSnapshot(
-  ports: LookingPorts,
+  ports: InspectPorts,
   { location, bucket, identity }: Given,
 ): Promise<Pick<Recovery, "manifest" | "encryption" | "hasChecksum">> {
   const name = nameAt(location);
-  const { manifest, head } = await lookInStore(ports, { location, bucket });
+  const { manifest, head } = await readFromStore(ports, { location, bucket });
   const size = location.kind === "file" ? await ports.files.size(location.path) : undefined;
-  const isEncrypted = isSealed(name) || manifest?.encryption === "age";
+  const usesAge = isEncrypted(name) || manifest?.encryption === "age";
   return {
     manifest,
-    encryption: isEncrypted ? encryptionOf(head, identity) : { kind: "none" },
-    hasChecksum: isEncrypted || size === undefined ? undefined : size % 512 === 32,
+    encryption: usesAge ? encryptionOf(head, identity) : { kind: "none" },
+    hasChecksum: usesAge || size === undefined ? undefined : size % 512 === 32,
   };
 }
 
-interface Seen {
+interface SnapshotHeader {
   readonly manifest: BackupManifest | undefined;
   /** The first bytes of the snapshot; empty if unreadable. */
   readonly head: string;
 }
 
-async function lookInStore(
-  { files, backupStores }: LookingPorts,
+async function readFromStore(
+  { files, backupStores }: InspectPorts,
   { location, bucket }: Pick<Given, "location" | "bucket">,
-): Promise<Seen> {
+): Promise<SnapshotHeader> {
   const name = nameAt(location);
   const local = location.kind === "file" ? location.path : undefined;
-  const store = await orNothing(() => openFolder(backupStores, location, bucket));
+  const store = await orUndefined(() => openSnapshotStore(backupStores, location, bucket));
   if (store === undefined) return { manifest: undefined, head: "" };
   try {
-    const manifest = await orNothing(() => manifestIfAny(store, manifestBeside(name)));
-    const head = await orNothing(() =>
-      local === undefined ? beginning(store, name) : files.readBytes(local, 0, headBytes),
+    const manifest = await orUndefined(() => manifestIfAny(store, manifestNameFor(name)));
+    const head = await orUndefined(() =>
+      local === undefined ? readHead(store, name) : files.readBytes(local, 0, headBytes),
     );
     return { manifest, head: Buffer.from(head ?? []).toString("latin1") };
   } finally {
@@ -166,18 +168,18 @@ async function lookInStore(
   }
 }
 
-async function orNothing<Value>(ask: () => Promise<Value>): Promise<Value | undefined> {
+async function orUndefined<Value>(action: () => Promise<Value>): Promise<Value | undefined> {
   try {
-    return await ask();
+    return await action();
   } catch {
     return undefined;
   }
 }
 
-async function beginning(store: Pick<BackupFolder, "read">, name: string): Promise<Uint8Array> {
+async function readHead(store: Pick<ReadableStore, "read">, name: string): Promise<Uint8Array> {
   const pieces: Uint8Array[] = [];
-  for await (const piece of store.read(name)) {
-    pieces.push(piece);
+  for await (const chunk of store.read(name)) {
+    pieces.push(chunk);
     if (Buffer.concat(pieces).length >= headBytes) break;
   }
   return Buffer.concat(pieces).subarray(0, headBytes);
@@ -189,24 +191,26 @@ function encryptionOf(head: string, identity: string): Encryption {
     : { kind: "identity", path: identity };
 }
 
-/** How to reach the snapshot's bucket: by the flags, and for the rest like the stack's own store. */
+/** Bucket options from the flags, with defaults from the stack's matching store. */
 export function bucketOfStack(
   location: BackupLocation,
-  said: BucketAccess,
+  flags: BucketAccess,
   stores: readonly StoreSetting[],
 ): BucketAccess {
   const store = stores
     .filter((each): each is S3Setting => each.kind === "s3")
-    .find((each) => holds(each, location) && [undefined, each.endpoint].includes(said.endpoint));
-  if (store === undefined) return said;
+    .find(
+      (each) => contains(each, location) && [undefined, each.endpoint].includes(flags.endpoint),
+    );
+  if (store === undefined) return flags;
   return {
     endpoint: store.endpoint,
-    region: said.region ?? store.region,
-    pathStyle: said.pathStyle || store.pathStyle,
+    region: flags.region ?? store.region,
+    pathStyle: flags.pathStyle || store.pathStyle,
   };
 }
 
-function holds({ bucket, prefix }: S3Setting, location: BackupLocation): boolean {
+function contains({ bucket, prefix }: S3Setting, location: BackupLocation): boolean {
   if (location.kind !== "s3" || location.bucket !== bucket) return false;
   return prefix === "" || location.key.startsWith(`${prefix}/`);
 }

@@ -11,40 +11,40 @@ import {
 } from "../../../provider/backup/ports";
 import type { ProofLevel } from "../../../provider/backup/settings";
 import { manifestIfAny } from "../../../provider/backup/archive/read-backups";
-import { isSealed, manifestBeside } from "../../../provider/backup/file-names";
+import { isEncrypted, manifestNameFor } from "../../../provider/backup/file-names";
 import { proveSnapshot } from "../../../provider/backup/verify/verify-snapshot";
-import { tallied, type Tally } from "../../../provider/backup/content";
+import { withDigest, type Tally } from "../../../provider/backup/content";
 import type { BackupManifest } from "../../../provider/backup/manifest";
 import { type BackupLocation, type BucketAccess, nameAt, textOf } from "./location";
-import { type BackupFolder, openFolder, requireFile } from "./open-location";
+import { type ReadableStore, openSnapshotStore, requireFile } from "./open-location";
 
-interface VerifyingPorts {
+interface VerifyPorts {
   readonly files: Files;
   readonly backupStores: BackupStores;
   readonly restorations: Restorations;
 }
 
-interface Question {
+interface VerifyOptions {
   readonly location: BackupLocation;
   readonly bucket: BucketAccess;
   readonly level: ProofLevel;
   readonly identities: Identities | undefined;
-  /** For fetched and decrypted files; mode 0700. */
+  /** Temporary directory for downloaded and decrypted files, mode 0700. */
   readonly scratch: string;
 }
 
 export interface Verification {
   readonly place: string;
   readonly level: ProofLevel;
-  /** `unseen` if the snapshot itself is bad. */
+  /** `unseen` if the snapshot itself is corrupt. */
   readonly manifest: "same" | "absent" | "differs" | "unseen";
-  /** Clauses; empty if it is good. */
+  /** One clause per problem. Empty if the snapshot is valid. */
   readonly problems: readonly string[];
-  /** Undefined if the snapshot itself is bad. */
-  readonly found: Found | undefined;
+  /** Undefined if the snapshot itself is corrupt. */
+  readonly found: SnapshotDetails | undefined;
 }
 
-interface Found {
+interface SnapshotDetails {
   /** Bytes, after decryption. */
   readonly size: number;
   /** Hexadecimal, after decryption. */
@@ -57,43 +57,45 @@ interface Found {
 const restoreDeadlineMs = 600_000;
 
 /**
- * Proves a snapshot without a cluster, and compares it with its manifest. Throws BACKUP_UNREADABLE, BACKUP_UNTRIED,
- * BACKUP_STORE_UNUSABLE, ETCD_PROGRAMS_MISSING.
+ * Verifies a snapshot offline and compares it with its manifest. Throws BACKUP_UNREADABLE, BACKUP_UNTRIED,
+ * BACKUP_STORE_UNUSABLE and ETCD_PROGRAMS_MISSING.
  */
 export async function verifySnapshot(
-  ports: VerifyingPorts,
-  question: Question,
+  ports: VerifyPorts,
+  options: VerifyOptions,
 ): Promise<Verification> {
-  const { location, bucket, level } = question;
+  const { location, bucket, level } = options;
   await requireFile(ports.files, location);
   if (level === "restore") await ports.restorations.assertReady();
-  const store = await readable(location, () => openFolder(ports.backupStores, location, bucket));
+  const store = await wrapReadErrors(location, () =>
+    openSnapshotStore(ports.backupStores, location, bucket),
+  );
   try {
-    return await readable(location, () => verify(ports, store, question));
+    return await wrapReadErrors(location, () => verify(ports, store, options));
   } finally {
     await store.close();
   }
 }
 
 async function verify(
-  ports: VerifyingPorts,
-  store: BackupFolder,
-  question: Question,
+  ports: VerifyPorts,
+  store: ReadableStore,
+  options: VerifyOptions,
 ): Promise<Verification> {
-  const { location, level } = question;
+  const { location, level } = options;
   const name = nameAt(location);
   const place = textOf(location);
-  const manifest = await manifestIfAny(store, manifestBeside(name));
-  const { path, stored } = await snapshotHere(ports, store, question);
-  const proof = await proveSnapshot(ports.files, path, {
+  const manifest = await manifestIfAny(store, manifestNameFor(name));
+  const { path, stored } = await materializeSnapshot(ports, store, options);
+  const result = await proveSnapshot(ports.files, path, {
     level,
     restore: (task) => ports.restorations.restore({ ...task, path, deadlineMs: restoreDeadlineMs }),
   });
-  if (proof.kind === "untried")
-    throw new UpgradeError("BACKUP_UNTRIED", { values: { place, reason: proof.problem } });
-  if (proof.kind !== "proven")
-    return { place, level, manifest: "unseen", problems: [proof.problem], found: undefined };
-  const { size, sha256, etcdRevision: revision, keys, restoreMs } = proof;
+  if (result.kind === "untried")
+    throw new UpgradeError("BACKUP_UNTRIED", { values: { place, reason: result.problem } });
+  if (result.kind !== "proven")
+    return { place, level, manifest: "unseen", problems: [result.problem], found: undefined };
+  const { size, sha256, etcdRevision: revision, keys, restoreMs } = result;
   const found = { stored: stored ?? { size, sha256 }, plain: { size, sha256 }, revision, keys };
   const problems = manifest === undefined ? [] : differencesFrom(manifest, found);
   return {
@@ -112,48 +114,51 @@ interface LocalSnapshot {
   readonly stored: { readonly size: number; readonly sha256: string } | undefined;
 }
 
-/** Fetches and decrypts the snapshot, if needed. */
-async function snapshotHere(
-  ports: VerifyingPorts,
-  store: BackupFolder,
-  { location, identities, scratch }: Question,
+/** Downloads and decrypts the snapshot if necessary. */
+async function materializeSnapshot(
+  ports: VerifyPorts,
+  store: ReadableStore,
+  { location, identities, scratch }: VerifyOptions,
 ): Promise<LocalSnapshot> {
   const name = nameAt(location);
   if (location.kind === "file" && (await ports.files.size(location.path)) === undefined)
-    throw unreadable(location, "it is not there");
-  if (location.kind === "file" && !isSealed(name))
+    throw unreadable(location, "it does not exist");
+  if (location.kind === "file" && !isEncrypted(name))
     return { path: location.path, stored: undefined };
   const content = location.kind === "file" ? ports.files.stream(location.path) : store.read(name);
-  const { content: passing, tally } = tallied(content);
+  const { content: passing, digest } = withDigest(content);
   const path = join(scratch, "snapshot");
   await ports.files.writeStream(
     path,
-    isSealed(name) ? await unsealed(ports, passing, { location, identities }) : passing,
+    isEncrypted(name) ? await decrypted(ports, passing, { location, identities }) : passing,
     0o600,
   );
-  return { path, stored: isSealed(name) ? tally() : undefined };
+  return { path, stored: isEncrypted(name) ? digest() : undefined };
 }
 
-async function unsealed(
-  { backupStores }: VerifyingPorts,
+async function decrypted(
+  { backupStores }: VerifyPorts,
   content: AsyncIterable<Uint8Array>,
-  { location, identities }: Pick<Question, "location" | "identities">,
+  { location, identities }: Pick<VerifyOptions, "location" | "identities">,
 ): Promise<AsyncIterable<Uint8Array>> {
   if (identities === undefined)
-    throw unreadable(location, "it is encrypted, and you gave neither identity nor passphrase");
+    throw unreadable(location, "it is encrypted, and no identity or passphrase was provided");
   return (await backupStores.openSealing()).unseal(content, identities);
 }
 
-async function readable<Told>(location: BackupLocation, work: () => Promise<Told>): Promise<Told> {
+async function wrapReadErrors<Result>(
+  location: BackupLocation,
+  work: () => Promise<Result>,
+): Promise<Result> {
   try {
     return await work();
   } catch (error) {
-    if (!isOfTheirs(error)) throw error;
+    if (!isReadError(error)) throw error;
     throw unreadable(location, error.message, error);
   }
 }
 
-function isOfTheirs(error: unknown): error is Error {
+function isReadError(error: unknown): error is Error {
   return [StoreError, SealingError, FileError].some((kind) => error instanceof kind);
 }
 
@@ -191,9 +196,9 @@ export function differencesFrom(
 
 function difference<Value extends string | number>(
   what: string,
-  told: Value,
+  expected: Value,
   found: Value,
 ): string | undefined {
-  if (told === found) return undefined;
-  return `its ${what} is ${String(found)}, and ${String(told)} in its manifest`;
+  if (expected === found) return undefined;
+  return `its ${what} is ${String(found)}, but its manifest records ${String(expected)}`;
 }

@@ -4,35 +4,35 @@ import { reasonOf } from "../../errors/upgrade-error";
 import {
   baseOfPlace,
   isWorkingFile,
-  leftoverMs,
+  leftoverAgeMs,
   type NamedCluster,
   unfinishedKindOf,
   unfinishedKinds,
 } from "../file-names";
 
-/** The backup folder of a cluster. */
-interface ClearedFolder extends NamedCluster {
+/** A cluster's backup directory. */
+interface CleanupTarget extends NamedCluster {
   /** Absolute path. */
   readonly directory: string;
-  /** The bases of backups that an unfinished run may need. Called only where something is to be removed. */
+  /** Base names of the backups that an unfinished run may need. Called only if there is something to remove. */
   readonly needed: () => Promise<readonly string[]>;
 }
 
-type ClearingPorts = Pick<BackupPorts, "files" | "clock" | "reporter">;
+type CleanupPorts = Pick<BackupPorts, "files" | "clock" | "reporter">;
 
 /**
- * Removes older snapshots that did not become a backup, before another is taken: else runs that fail one after the
- * other fill the disk. The newest of each kind stays. Warns of what cannot be removed.
+ * Removes older failed snapshots before a new one is taken, so that repeated failures do not fill the disk. Keeps the
+ * newest of each kind. Logs a warning if removal fails.
  */
-export function clearFailed(ports: ClearingPorts, folder: ClearedFolder): Promise<void> {
-  return clear(ports, folder, {
+export function removeFailedSnapshots(ports: CleanupPorts, target: CleanupTarget): Promise<void> {
+  return clear(ports, target, {
     what: "unfinished snapshots",
-    why: "it never became a backup, nor did a newer one, which stays",
+    why: "it never became a backup, and a newer failed snapshot is kept",
     choose: (files, now) =>
       unfinishedKinds.flatMap((kind) =>
         files
-          .filter(({ name }) => unfinishedKindOf(name, folder) === kind)
-          .filter(({ modified }) => kind !== "unproven" || now - modified >= leftoverMs)
+          .filter(({ name }) => unfinishedKindOf(name, target) === kind)
+          .filter(({ modified }) => kind !== "unproven" || now - modified >= leftoverAgeMs)
           .toSorted((left, right) => (left.name < right.name ? -1 : 1))
           .slice(0, -1),
       ),
@@ -40,30 +40,30 @@ export function clearFailed(ports: ClearingPorts, folder: ClearedFolder): Promis
 }
 
 /**
- * Removes what killed runs left, and snapshots that could not be tried, a day after they were written. Only for when a
- * newer backup stands: until then even half of one may be all there is. Warns of what cannot be removed.
+ * Removes files left by killed runs, and unverified snapshots, once they are a day old. Call it only when a newer
+ * backup exists: until then even a partial file may be all there is. Logs a warning if removal fails.
  */
-export function clearRemains(ports: ClearingPorts, folder: ClearedFolder): Promise<void> {
-  return clear(ports, folder, {
-    what: "the leftovers of killed runs",
-    why: "it never became a backup, and there is a newer one",
+export function removeLeftovers(ports: CleanupPorts, target: CleanupTarget): Promise<void> {
+  return clear(ports, target, {
+    what: "files left by killed runs",
+    why: "it never became a backup, and a newer backup exists",
     choose: (files, now) =>
       files.filter(
-        ({ name, modified }) => now - modified >= leftoverMs && isWorkingFile(name, folder),
+        ({ name, modified }) => now - modified >= leftoverAgeMs && isWorkingFile(name, target),
       ),
   });
 }
 
-interface Clearing {
+interface CleanupRule {
   readonly what: string;
   readonly why: string;
   readonly choose: (files: readonly FileFacts[], now: number) => readonly FileFacts[];
 }
 
 async function clear(
-  { files, clock, reporter }: ClearingPorts,
-  { directory, needed }: ClearedFolder,
-  { what, why, choose }: Clearing,
+  { files, clock, reporter }: CleanupPorts,
+  { directory, needed }: CleanupTarget,
+  { what, why, choose }: CleanupRule,
 ): Promise<void> {
   try {
     const chosen = choose(await files.list(directory), clock.now());

@@ -33,7 +33,7 @@ export type PlacedBackup = StoredBackup & {
   readonly snapshotPlace: string;
 };
 
-/** The backups in each store, of all clusters, with a failure for each store and manifest that cannot be read. */
+/** Lists the backups of all clusters in each store, with a failure entry for each unreadable store or manifest. */
 export async function listStored(
   stores: Pick<BackupStores, "open">,
   settings: readonly StoreSetting[],
@@ -54,11 +54,11 @@ async function listOne(
         for (const { name, reason } of unread)
           failed.push({ kind: "failed", place: store.placeOf(name), reason });
       });
-      const placed = backups.map((backup) => ({
+      const located = backups.map((backup) => ({
         ...backup,
         snapshotPlace: store.placeOf(backup.manifest.snapshot.name),
       }));
-      return [{ kind: "listed", place: store.place, backups: placed }, ...failed];
+      return [{ kind: "listed", place: store.place, backups: located }, ...failed];
     });
   } catch (error) {
     return [{ kind: "failed", place: nameOf(setting), reason: reasonOf(error) }];
@@ -66,36 +66,36 @@ async function listOne(
 }
 
 export interface StoredBackup {
-  /** Begins the names of its files. */
+  /** Common prefix of its file names. */
   readonly base: string;
   readonly manifest: BackupManifest;
-  /** Bytes of all its files in the store. */
+  /** Total size of its files in the store, in bytes. */
   readonly size: number;
-  /** Whether all of its files are there, each with its size. */
-  readonly isWhole: boolean;
+  /** Whether all of its files exist and have the expected size. */
+  readonly isComplete: boolean;
 }
 
-/** A manifest that the store lists, but does not return. */
+/** A manifest that is listed but cannot be read. */
 interface UnreadManifest {
   readonly name: string;
   readonly reason: string;
 }
 
-/** One after the other, some hundred in a bucket would take a minute of every run. */
-const manifestsAtOnce = 8;
+/** Reading a few hundred manifests from a bucket sequentially would add a minute to every run. */
+const maxConcurrentReads = 8;
 
 /**
- * The backups in a store that have a manifest, newest first: those of one cluster, or of all. Rejects with StoreError
- * if the store cannot be listed. Leaves out manifests that cannot be read, and tells them once.
+ * Returns the backups in a store that have a manifest, newest first, optionally for one cluster only. Rejects with
+ * StoreError if the store cannot be listed. Unreadable manifests are skipped and passed to `onUnread` in one call.
  */
 export async function readBackups(
   store: BackupStore,
   cluster: Cluster | undefined,
-  tellUnread: (unread: readonly UnreadManifest[]) => void = () => undefined,
+  onUnread: (unread: readonly UnreadManifest[]) => void = () => undefined,
 ): Promise<readonly StoredBackup[]> {
   const files = await store.list();
   const sizes = new Map(files.map(({ name, size }) => [name, size]));
-  const inTurn = requestLimiter(manifestsAtOnce);
+  const limit = requestLimiter(maxConcurrentReads);
   const unread: UnreadManifest[] = [];
   const readOne = async (file: StoredFile): Promise<BackupManifest | undefined> => {
     try {
@@ -107,24 +107,24 @@ export async function readBackups(
     }
   };
   const manifests = await Promise.all(
-    files.map(async (file) => ({ file, manifest: await inTurn(() => readOne(file)) })),
+    files.map(async (file) => ({ file, manifest: await limit(() => readOne(file)) })),
   );
-  if (unread.length > 0) tellUnread(unread);
+  if (unread.length > 0) onUnread(unread);
   const backups: StoredBackup[] = [];
   for (const { file, manifest } of manifests) {
     if (manifest === undefined) continue;
     if (cluster !== undefined && !isSameCluster(manifest.cluster, cluster)) continue;
     const names = [file.name, ...filesOf(manifest)];
     const size = names.reduce((sum, name) => sum + (sizes.get(name) ?? 0), 0);
-    const isWhole = contentOf(manifest).every((each) => sizes.get(each.name) === each.size);
-    backups.push({ base: file.name.slice(0, -manifestEnding.length), manifest, size, isWhole });
+    const isComplete = contentOf(manifest).every((each) => sizes.get(each.name) === each.size);
+    backups.push({ base: file.name.slice(0, -manifestEnding.length), manifest, size, isComplete });
   }
   return backups.toSorted((left, right) => right.manifest.takenAt - left.manifest.takenAt);
 }
 
 type Cluster = Pick<BackupManifest["cluster"], "uid" | "talosAuthority">;
 
-/** A cluster restored from another's snapshot has the same `kube-system`, but its own authority. */
+/** A cluster restored from another cluster's snapshot has the same `kube-system` UID but its own CA. */
 function isSameCluster(one: Cluster, other: Cluster): boolean {
   const authorities = [one, other].flatMap(({ talosAuthority }) => talosAuthority ?? []);
   return one.uid === other.uid && new Set(authorities).size <= 1;
@@ -136,29 +136,29 @@ async function manifestIn(
 ): Promise<BackupManifest | undefined> {
   if (!name.endsWith(manifestEnding) || size > longestManifest) return undefined;
   const manifest = await readManifest(store, name);
-  // Retention removes the files that a manifest names: they must not be those of another backup.
+  // Retention deletes the files that a manifest lists, so they must not belong to another backup.
   const base = name.slice(0, -manifestEnding.length);
   return manifest !== undefined && filesOf(manifest).every((file) => file.startsWith(`${base}.`))
     ? manifest
     : undefined;
 }
 
-/** Undefined if the file is no manifest. Rejects with StoreError if it cannot be read. */
+/** Returns undefined if the file is not a manifest. Rejects with StoreError if it cannot be read. */
 export async function readManifest(
   store: Pick<BackupStore, "read">,
   name: string,
 ): Promise<BackupManifest | undefined> {
   const pieces: Uint8Array[] = [];
   let size = 0;
-  for await (const piece of store.read(name)) {
-    size += piece.length;
+  for await (const chunk of store.read(name)) {
+    size += chunk.length;
     if (size > longestManifest) return undefined;
-    pieces.push(piece);
+    pieces.push(chunk);
   }
   return parseManifest(Buffer.concat(pieces).toString("utf8"));
 }
 
-/** Like `readManifest`, but undefined also if the file cannot be read. */
+/** Like `readManifest`, but also returns undefined if the file cannot be read. */
 export async function manifestIfAny(
   store: Pick<BackupStore, "read">,
   name: string | undefined,
@@ -172,7 +172,7 @@ export async function manifestIfAny(
   }
 }
 
-/** Warns of unread manifests in one sentence. */
+/** Logs one warning for all unreadable manifests. */
 export function warnOfUnread(
   reporter: Pick<Reporter, "warn">,
   { placeOf }: Pick<BackupStore, "placeOf">,
@@ -181,7 +181,7 @@ export function warnOfUnread(
     if (first === undefined) return;
     const more = others.length === 0 ? "" : ` and ${String(others.length)} more manifests`;
     reporter.warn(
-      `${placeOf(first.name)}${more} cannot be read, so the backups that it lists stay: ${first.reason}`,
+      `${placeOf(first.name)}${more} cannot be read, so the backups listed there are kept: ${first.reason}`,
     );
   };
 }

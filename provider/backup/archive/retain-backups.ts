@@ -1,6 +1,6 @@
 import { reasonOf } from "../../errors/upgrade-error";
 import { type BackupPorts, type FileFacts, timeOfDay } from "../../ports";
-import { baseOfPlace, leftoverMs, manifestDue, manifestEnding } from "../file-names";
+import { baseOfPlace, leftoverAgeMs, expectedManifestName, manifestEnding } from "../file-names";
 import { filesOf } from "../manifest";
 import { type BackupStore, withStore } from "../ports";
 import {
@@ -12,43 +12,43 @@ import {
 } from "../settings";
 import { readBackups, type StoredBackup, warnOfUnread } from "./read-backups";
 
-type RetainingPorts = Pick<BackupPorts, "backupStores" | "clock" | "reporter">;
+type RetentionPorts = Pick<BackupPorts, "backupStores" | "clock" | "reporter">;
 
 interface RetentionOptions {
   /** UID of `kube-system`. */
   readonly clusterUid: string;
   readonly talosAuthority?: string | undefined;
-  /** Begins the names of its backups. */
+  /** Prefix of the cluster's backup names. */
   readonly clusterName: string;
-  /** Absolute path of the backup folder. */
+  /** Absolute path of the backup directory. */
   readonly directory: string;
   readonly keeping: Pick<BackupKeeping, "stores" | "retention">;
-  /** The bases of backups that an unfinished run may need. Called only where something may be removed. */
+  /** Base names of the backups that an unfinished run may need. Called only if something may be removed. */
   readonly needed: () => Promise<readonly string[]>;
-  /** Path or URL of this run's snapshot: it stays even if clocks make others look newer. */
+  /** Path or URL of this run's snapshot. It is kept even if clock skew makes others look newer. */
   readonly accepted: string;
 }
 
 /**
- * Removes this cluster's backups that no rule keeps, from every store and the backup folder, and tells what stays.
- * Touches only files that a manifest names. Warns of what cannot be listed or removed.
+ * Applies the retention policy to this cluster's backups in every store and the backup directory, and logs what
+ * remains. Deletes only files listed in a manifest. Logs a warning if listing or removal fails.
  */
 export async function retainBackups(
-  ports: RetainingPorts,
+  ports: RetentionPorts,
   options: RetentionOptions,
 ): Promise<void> {
-  for (const setting of placesOf(options)) {
+  for (const setting of storesToPrune(options)) {
     try {
       await withStore(ports.backupStores, setting, (store) => retainIn(ports, store, options));
     } catch (error) {
       const reason = reasonOf(error);
-      ports.reporter.warn(`Older backups stay in ${nameOf(setting)}: ${reason}`);
+      ports.reporter.warn(`Cannot remove older backups from ${nameOf(setting)}: ${reason}`);
     }
   }
 }
 
-/** The backup folder may hold backups that too few stores took. */
-function placesOf(options: RetentionOptions): readonly StoreSetting[] {
+/** Includes the backup directory, which may contain backups that too few stores accepted. */
+function storesToPrune(options: RetentionOptions): readonly StoreSetting[] {
   const { directory } = options;
   const stores = storesOf(options);
   const isStore = stores.some((each) => each.kind === "folder" && each.directory === directory);
@@ -56,7 +56,7 @@ function placesOf(options: RetentionOptions): readonly StoreSetting[] {
 }
 
 async function retainIn(
-  { clock, reporter }: RetainingPorts,
+  { clock, reporter }: RetentionPorts,
   store: BackupStore,
   options: RetentionOptions,
 ): Promise<void> {
@@ -67,7 +67,7 @@ async function retainIn(
   for (const backup of await expiredAmong(backups, options, timeOfDay(clock))) {
     const held = await removeBackup(store, backup);
     if (held === undefined) removed.push(backup);
-    else reporter.info(`${store.place} keeps ${held}`);
+    else reporter.info(`${store.place} did not delete ${held}`);
   }
   const left = backups.filter((backup) => !removed.includes(backup));
   if (removed.length > 0)
@@ -84,20 +84,20 @@ async function expiredAmong(
   now: number,
 ): Promise<readonly StoredBackup[]> {
   if (retention === undefined) return [];
-  const staying = [...(await needed()), baseOfPlace(accepted) ?? []].flat();
-  return chooseExpired(backups, retention, { now, needed: staying });
+  const protectedBases = [...(await needed()), baseOfPlace(accepted) ?? []].flat();
+  return chooseExpired(backups, retention, { now, needed: protectedBases });
 }
 
 interface RetentionContext {
   /** Milliseconds since 1970. */
   readonly now: number;
-  /** The bases of backups that stay whatever the rules say. */
+  /** Base names of the backups to keep regardless of the rules. */
   readonly needed: readonly string[];
 }
 
 /**
- * The backups that no rule keeps. Backups with missing files do not count towards the rules: these keep as many whole
- * ones as if the others did not exist.
+ * Returns the backups that no rule keeps. Incomplete backups do not use up a rule's quota: each rule keeps as many
+ * complete backups as it would without them.
  */
 export function chooseExpired(
   backups: readonly StoredBackup[],
@@ -105,17 +105,15 @@ export function chooseExpired(
   context: RetentionContext,
 ): readonly StoredBackup[] {
   const sorted = backups.toSorted((left, right) => right.manifest.takenAt - left.manifest.takenAt);
-  const whole = sorted.filter(({ isWhole }) => isWhole);
-  const kept = new Set([...keptOf(sorted, rule, context), ...keptOf(whole, rule, context)]);
+  const complete = sorted.filter(({ isComplete }) => isComplete);
+  const kept = new Set([...keptOf(sorted, rule, context), ...keptOf(complete, rule, context)]);
   return sorted.filter((backup) => !kept.has(backup));
 }
 
-/**
- * Another run may count on a backup before its journal names it: with slow stores that takes hours. In milliseconds.
- */
-const unnotedMs = 21_600_000;
+/** Another run may depend on a backup before its journal records it, which can take hours with slow stores. */
+const gracePeriodMs = 21_600_000;
 
-/** `sorted`: newest first. */
+/** `sorted` is newest first. */
 function keptOf(
   sorted: readonly StoredBackup[],
   { newest = 0, youngerThanMs = 0, perVersionPair }: Retention,
@@ -126,7 +124,9 @@ function keptOf(
     ...sorted.slice(0, Math.max(1, newest)),
     // Without the secrets in a machine configuration, new machines cannot use a snapshot.
     ...sorted.filter(({ manifest }) => manifest.machineConfigurations.length > 0).slice(0, 1),
-    ...sorted.filter(({ manifest }) => now - manifest.takenAt < Math.max(unnotedMs, youngerThanMs)),
+    ...sorted.filter(
+      ({ manifest }) => now - manifest.takenAt < Math.max(gracePeriodMs, youngerThanMs),
+    ),
     ...(perVersionPair ? newestOfEachPair(sorted) : []),
     ...sorted.filter(({ base }) => needed.includes(base)),
   ];
@@ -135,7 +135,7 @@ function keptOf(
 function newestOfEachPair(sorted: readonly StoredBackup[]): readonly StoredBackup[] {
   const seen = new Map<string, StoredBackup>();
   for (const backup of sorted) {
-    // One with mixed versions must not displace the backup from before that upgrade.
+    // A backup with mixed versions must not displace the one taken before that upgrade.
     const { versions, highestVersions: highest = versions } = backup.manifest;
     const pair = [versions, highest]
       .map(({ talos, kubernetes }) => `${talos} ${kubernetes}`)
@@ -146,8 +146,8 @@ function newestOfEachPair(sorted: readonly StoredBackup[]): readonly StoredBacku
 }
 
 /**
- * Returns which file has to stay, and why; undefined if all are gone. The manifest goes last, so that the rest stays
- * known.
+ * Returns the file that could not be deleted and why, or undefined on success. The manifest is deleted last, so that
+ * remaining files stay listed.
  */
 async function removeBackup(
   store: BackupStore,
@@ -171,25 +171,26 @@ function sizeText(backups: readonly StoredBackup[]): string {
     : `${(bytes / 1_000_000_000).toFixed(1)} GB`;
 }
 
-/** Files of this cluster's backups that still have no manifest after a day: a killed run left them. */
+/** This cluster's backup files that still have no manifest after a day. A killed run left them. */
 export function orphansAmong<File extends Pick<FileFacts, "name" | "modified">>(
   files: readonly File[],
   { clusterName, now }: { readonly clusterName: string; readonly now: number },
 ): readonly File[] {
   const names = new Set(files.map(({ name }) => name));
   return files.filter(({ name, modified }) => {
-    const due = manifestDue(name, clusterName);
-    return now - modified >= leftoverMs && due !== undefined && !names.has(due);
+    const due = expectedManifestName(name, clusterName);
+    return now - modified >= leftoverAgeMs && due !== undefined && !names.has(due);
   });
 }
 
-const mostNamed = 5;
+const maxListedNames = 5;
 
 function describeOrphans(
   orphans: readonly { readonly name: string }[],
   store: BackupStore,
 ): string {
-  const names = orphans.slice(0, mostNamed).map(({ name }) => name);
-  const more = orphans.length > mostNamed ? ` and ${String(orphans.length - mostNamed)} more` : "";
-  return `${store.place} holds ${names.join(", ")}${more}, which no manifest lists: a killed run left it there. It is not a backup. You may remove it.`;
+  const names = orphans.slice(0, maxListedNames).map(({ name }) => name);
+  const more =
+    orphans.length > maxListedNames ? ` and ${String(orphans.length - maxListedNames)} more` : "";
+  return `${store.place} contains ${names.join(", ")}${more}, which no manifest lists. A killed run left these files. They are not a backup and can be removed.`;
 }

@@ -5,13 +5,13 @@ import { readBack } from "../content";
 import { manifestEnding } from "../file-names";
 import { type BackupFile, type BackupFiles, type BackupManifest, manifestText } from "../manifest";
 import { type BackupStore, SealingError, withStore } from "../ports";
-import { provenContent, type Seal, sealInPlace } from "../encryption/encrypt";
+import { verifiedContent, type Encrypt, encryptInPlace } from "../encryption/encrypt";
 import { type BackupKeeping, nameOf, type StoreSetting, storesOf } from "../settings";
-import { passAsIs, passSealed, storeFiles } from "./store-files";
+import { uploadOfFile, encryptedUploadOf, storeFiles } from "./store-files";
 
 /**
- * Checks before the snapshot that enough stores accept a backup. Each also removes what killed writers left there.
- * Throws BACKUP_STORE_UNUSABLE.
+ * Checks that enough stores are writable before the snapshot is taken. Each store also removes files left by killed
+ * writers. Throws BACKUP_STORE_UNUSABLE.
  */
 export async function requireStores(
   ports: Pick<BackupPorts, "backupStores" | "reporter">,
@@ -19,7 +19,7 @@ export async function requireStores(
 ): Promise<void> {
   const unusable: { readonly store: string; readonly reason: string }[] = [];
   for (const setting of stores) {
-    const reason = await complaintOf(ports, setting);
+    const reason = await probeStore(ports, setting);
     if (reason !== undefined) unusable.push({ store: nameOf(setting), reason });
   }
   const usable = stores.length - unusable.length;
@@ -37,7 +37,7 @@ export async function requireStores(
   });
 }
 
-async function complaintOf(
+async function probeStore(
   { backupStores, reporter }: Pick<BackupPorts, "backupStores" | "reporter">,
   setting: StoreSetting,
 ): Promise<string | undefined> {
@@ -52,16 +52,16 @@ async function complaintOf(
   }
 }
 
-/** A proven backup in the backup folder, before it is stored. */
-export interface UnkeptBackup {
-  /** Absolute path of the backup folder. */
+/** A verified backup in the backup directory that has not been stored yet. */
+export interface PendingBackup {
+  /** Absolute path of the backup directory. */
   readonly directory: string;
-  /** Begins the names of all its files. */
+  /** Common prefix of its file names. */
   readonly base: string;
   readonly files: BackupFiles;
-  /** Encrypts the snapshot; undefined if it is encrypted already, or is to stay in clear text. */
-  readonly seal: Seal | undefined;
-  /** The manifest without what names the files. */
+  /** Undefined if the snapshot is already encrypted, or encryption is off. */
+  readonly encrypt: Encrypt | undefined;
+  /** The manifest without its file entries. */
   readonly facts: Omit<BackupManifest, "snapshot" | "machineConfigurations">;
   /** The snapshot before it was encrypted. */
   readonly plain: BackupManifest["snapshot"]["plain"];
@@ -69,27 +69,27 @@ export interface UnkeptBackup {
   readonly signal?: AbortSignal | undefined;
 }
 
-type KeepingPorts = Pick<BackupPorts, "files" | "backupStores" | "clock" | "reporter">;
+type StorePorts = Pick<BackupPorts, "files" | "backupStores" | "clock" | "reporter">;
 
 /**
- * Writes a backup into all stores and reads it back from each. Returns where its snapshot lies, the backup folder
- * first. It stays in that folder only if that is a store, or if too few stores took it: then throws BACKUP_NOT_KEPT.
- * Throws BACKUP_UNPROVEN if the snapshot changed since its proof, and SealingError if it cannot be encrypted.
+ * Writes a backup to every store and reads it back from each. Returns the snapshot's locations, the backup directory
+ * first. The local copy is kept only if that directory is a store, or if too few stores accepted the backup, which
+ * throws BACKUP_NOT_KEPT. Throws BACKUP_UNPROVEN if the snapshot changed after verification, and EncryptionError.
  */
-export async function keepBackup(
-  ports: KeepingPorts,
-  backup: UnkeptBackup,
+export async function storeBackup(
+  ports: StorePorts,
+  backup: PendingBackup,
 ): Promise<readonly string[]> {
   const { keeping } = backup;
   const stores = storesOf(backup);
-  const here = stores.filter((store) => isHere(backup, store));
-  const elsewhere = stores.filter((store) => !isHere(backup, store));
-  // For a single store the snapshot is encrypted on its way: no second copy is written here.
-  const passes = backup.seal !== undefined && here.length === 0 && elsewhere.length === 1;
-  const ready = passes ? backup : await layDown(ports, backup);
-  const { places, failures } = await keepInAll(ports, ready, [...here, ...elsewhere]);
+  const local = stores.filter((store) => isBackupDirectory(backup, store));
+  const others = stores.filter((store) => !isBackupDirectory(backup, store));
+  // With a single store, the snapshot is encrypted while streaming, which avoids a second local copy.
+  const isStreamed = backup.encrypt !== undefined && local.length === 0 && others.length === 1;
+  const ready = isStreamed ? backup : await finalizeLocally(ports, backup);
+  const { places, failures } = await writeToStores(ports, ready, [...local, ...others]);
   if (places.length < keeping.required) {
-    const { files } = passes ? await layDown(ports, backup) : ready;
+    const { files } = isStreamed ? await finalizeLocally(ports, backup) : ready;
     throw new UpgradeError("BACKUP_NOT_KEPT", {
       values: {
         path: files.snapshot.path,
@@ -99,32 +99,34 @@ export async function keepBackup(
       },
     });
   }
-  if (here.length === 0) await removeHere(ports, ready, { hasManifest: !passes });
+  if (local.length === 0) await removeLocal(ports, ready, { hasManifest: !isStreamed });
   return places;
 }
 
-function isHere({ directory }: UnkeptBackup, store: StoreSetting): boolean {
+function isBackupDirectory({ directory }: PendingBackup, store: StoreSetting): boolean {
   return store.kind === "folder" && store.directory === directory;
 }
 
-/** Completes a backup in the backup folder: encrypted if wanted, with its manifest. */
-async function layDown(
+/** Completes the backup in the backup directory: encrypts it if configured, and writes its manifest. */
+async function finalizeLocally(
   ports: Pick<BackupPorts, "files" | "clock" | "reporter">,
-  backup: UnkeptBackup,
-): Promise<UnkeptBackup> {
-  const { directory, base, files, seal, signal } = backup;
-  const clear = { ...files.snapshot, clear: provenContent(ports, files.snapshot) };
+  backup: PendingBackup,
+): Promise<PendingBackup> {
+  const { directory, base, files, encrypt, signal } = backup;
+  const clear = { ...files.snapshot, clear: verifiedContent(ports, files.snapshot) };
   const snapshot =
-    seal === undefined ? files.snapshot : await sealInPlace(ports, clear, { seal, signal });
-  const laid = { ...backup, files: { ...files, snapshot }, seal: undefined };
-  const text = manifestText(manifestOf(laid, laid.files));
+    encrypt === undefined
+      ? files.snapshot
+      : await encryptInPlace(ports, clear, { encrypt, signal });
+  const finalized = { ...backup, files: { ...files, snapshot }, encrypt: undefined };
+  const text = manifestText(manifestOf(finalized, finalized.files));
   await ports.files.writeText(join(directory, `${base}${manifestEnding}`), text, 0o600);
-  return laid;
+  return finalized;
 }
 
-async function keepInAll(
-  ports: KeepingPorts,
-  backup: UnkeptBackup,
+async function writeToStores(
+  ports: StorePorts,
+  backup: PendingBackup,
   stores: readonly StoreSetting[],
 ): Promise<{ readonly places: readonly string[]; readonly failures: readonly string[] }> {
   const places: string[] = [];
@@ -133,13 +135,13 @@ async function keepInAll(
     if (backup.signal?.aborted === true) break;
     try {
       const place = await withStore(ports.backupStores, setting, (store) =>
-        isHere(backup, setting)
-          ? readBackHere(ports, backup, store)
-          : keepThere(ports, backup, store),
+        isBackupDirectory(backup, setting)
+          ? readBackLocal(ports, backup, store)
+          : writeToStore(ports, backup, store),
       );
       places.push(place);
     } catch (error) {
-      if (isOfSnapshot(error)) throw error;
+      if (isSnapshotError(error)) throw error;
       const reason = reasonOf(error);
       ports.reporter.warn(`Cannot store the backup in ${nameOf(setting)}: ${reason}`);
       failures.push(`${nameOf(setting)}: ${reason}`);
@@ -148,50 +150,50 @@ async function keepInAll(
   return { places, failures };
 }
 
-/** Whether the snapshot failed, not the store. */
-function isOfSnapshot(error: unknown): boolean {
+/** Whether the snapshot caused the error, rather than the store. */
+function isSnapshotError(error: unknown): boolean {
   return (
     error instanceof SealingError ||
     (error instanceof UpgradeError && error.code === "BACKUP_UNPROVEN")
   );
 }
 
-/** The snapshot was read back already, when it was proven or encrypted. */
-async function readBackHere(
-  ports: KeepingPorts,
-  { files: { snapshot, machineConfigurations }, signal }: UnkeptBackup,
+/** The snapshot itself was already read back when it was verified or encrypted. */
+async function readBackLocal(
+  ports: StorePorts,
+  { files: { snapshot, machineConfigurations }, signal }: PendingBackup,
   store: BackupStore,
 ): Promise<string> {
   for (const file of machineConfigurations) await readBack(ports, store, { ...file, signal });
   return snapshot.path;
 }
 
-async function keepThere(
-  ports: KeepingPorts,
-  backup: UnkeptBackup,
+async function writeToStore(
+  ports: StorePorts,
+  backup: PendingBackup,
   store: BackupStore,
 ): Promise<string> {
-  const { base, facts, files, seal, signal } = backup;
+  const { base, facts, files, encrypt, signal } = backup;
   ports.reporter.status(`storing the backup in ${store.place}`);
   const isExposed = store.isRemote && facts.encryption === "none";
   if (isExposed) {
     ports.reporter.warn(
-      `The backup goes to ${store.place} unencrypted, with every Secret of the cluster in it, and without machine configurations: set backup.encryption.`,
+      `The backup is uploaded to ${store.place} unencrypted. It contains every Secret of the cluster, and machine configurations are omitted. Set backup.encryption.`,
     );
   }
-  // Machine configurations never leave this machine in clear text.
+  // Machine configurations never leave this machine unencrypted.
   const machineConfigurations = isExposed ? [] : files.machineConfigurations;
   const snapshot =
-    seal === undefined
-      ? passAsIs(ports, files.snapshot)
-      : await passSealed(ports, files.snapshot, seal);
+    encrypt === undefined
+      ? uploadOfFile(ports, files.snapshot)
+      : await encryptedUploadOf(ports, files.snapshot, encrypt);
   await storeFiles(ports, store, {
-    files: [snapshot, ...machineConfigurations.map((file) => passAsIs(ports, file))],
+    files: [snapshot, ...machineConfigurations.map((file) => uploadOfFile(ports, file))],
     manifest: {
       name: `${base}${manifestEnding}`,
       text: () => {
-        const held = { name: snapshot.name, ...snapshot.tally() };
-        return manifestText(manifestOf(backup, { snapshot: held, machineConfigurations }));
+        const stored = { name: snapshot.name, ...snapshot.digest() };
+        return manifestText(manifestOf(backup, { snapshot: stored, machineConfigurations }));
       },
     },
     signal,
@@ -199,35 +201,35 @@ async function keepThere(
   return store.placeOf(snapshot.name);
 }
 
-/** The files of a backup as one store holds them. */
-interface HeldFiles {
+/** The files of a backup in one store. */
+interface StoredFiles {
   readonly snapshot: BackupFile;
   readonly machineConfigurations: BackupManifest["machineConfigurations"];
 }
 
 function manifestOf(
-  { facts, plain }: Pick<UnkeptBackup, "facts" | "plain">,
-  { snapshot, machineConfigurations }: HeldFiles,
+  { facts, plain }: Pick<PendingBackup, "facts" | "plain">,
+  { snapshot, machineConfigurations }: StoredFiles,
 ): BackupManifest {
-  // Files on this machine also have a path.
-  const held = ({ name, size, sha256 }: BackupFile) => ({ name, size, sha256 });
+  // Drops the `path` of local files.
+  const stored = ({ name, size, sha256 }: BackupFile) => ({ name, size, sha256 });
   return {
     ...facts,
-    snapshot: { ...held(snapshot), plain },
+    snapshot: { ...stored(snapshot), plain },
     machineConfigurations: machineConfigurations.map((file) => ({
-      ...held(file),
+      ...stored(file),
       node: file.node,
     })),
   };
 }
 
-async function removeHere(
+async function removeLocal(
   { files }: Pick<BackupPorts, "files">,
-  { directory, base, files: { snapshot, machineConfigurations } }: UnkeptBackup,
+  { directory, base, files: { snapshot, machineConfigurations } }: PendingBackup,
   { hasManifest }: { readonly hasManifest: boolean },
 ): Promise<void> {
-  // The manifest goes first: files without one count as no backup. If none was written here, one that is there
-  // belongs to a store whose path leads to this folder, too.
+  // Remove the manifest first, because files without one do not count as a backup. If we wrote no local manifest, an
+  // existing one belongs to a store whose path resolves to this directory.
   if (hasManifest) await files.remove(join(directory, `${base}${manifestEnding}`));
   for (const { path } of [snapshot, ...machineConfigurations]) await files.remove(path);
 }

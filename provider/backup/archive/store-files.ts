@@ -1,47 +1,47 @@
 import type { BackupPorts } from "../../ports";
-import { once, readBack, tallied, type Tally, tallyOfBytes, tellPassing } from "../content";
-import { sealedEnding } from "../file-names";
+import { once, readBack, withDigest, type Tally, digestOfBytes, withProgress } from "../content";
+import { encryptedSuffix } from "../file-names";
 import type { LocalFile } from "../manifest";
 import type { BackupStore, SizedContent } from "../ports";
-import { provenContent, type Seal } from "../encryption/encrypt";
+import { verifiedContent, type Encrypt } from "../encryption/encrypt";
 
-/** What one store is to hold. */
-interface Delivery {
-  readonly files: readonly PassingFile[];
-  /** Written last: if it is there, all files are. `text` is called when they have been written. */
+/** The files to write to one store. */
+interface Upload {
+  readonly files: readonly UploadFile[];
+  /** Written last, so its presence implies that all files exist. `text` is called after they are written. */
   readonly manifest: { readonly name: string; readonly text: () => string };
   readonly signal?: AbortSignal | undefined;
 }
 
-/** A file on its way into a store. */
-export interface PassingFile {
+/** A file to stream into a store. */
+export interface UploadFile {
   readonly name: string;
   readonly content: SizedContent;
-  /** Of what the store must hold then. To be called when all of the content has passed. */
-  readonly tally: () => Tally;
+  /** The expected size and checksum in the store. Call it after the content has been consumed. */
+  readonly digest: () => Tally;
 }
 
 /**
- * Writes a backup into a store and reads all of it back. On failure removes what it wrote, as far as the store allows.
- * Rejects with StoreError, or with the error of the content.
+ * Writes a backup to a store and reads all of it back. On failure, removes what it wrote if the store allows it.
+ * Rejects with StoreError, or with the content's own error.
  */
 export async function storeFiles(
   ports: Pick<BackupPorts, "clock" | "reporter">,
   store: BackupStore,
-  { files, manifest, signal }: Delivery,
+  { files, manifest, signal }: Upload,
 ): Promise<void> {
   const written: string[] = [];
-  const write = async ({ name, content: { size, pieces } }: PassingFile) => {
-    const told = { what: `storing the backup in ${store.place}`, total: size };
-    await store.write(name, tellPassing(ports, pieces, told), { size, signal });
+  const write = async ({ name, content: { size, pieces } }: UploadFile) => {
+    const transfer = { what: `storing the backup in ${store.place}`, total: size };
+    await store.write(name, withProgress(ports, pieces, transfer), { size, signal });
     written.push(name);
   };
-  const compare = ({ name, tally }: PassingFile) =>
-    readBack(ports, store, { name, ...tally(), signal });
+  const compare = ({ name, digest }: UploadFile) =>
+    readBack(ports, store, { name, ...digest(), signal });
   try {
     for (const file of files) await write(file);
     for (const file of files) await compare(file);
-    const last = passText(manifest.name, manifest.text());
+    const last = uploadOfText(manifest.name, manifest.text());
     await write(last);
     await compare(last);
   } catch (error) {
@@ -52,29 +52,33 @@ export async function storeFiles(
 
 type FilePorts = Pick<BackupPorts, "files">;
 
-export function passAsIs(
+export function uploadOfFile(
   { files }: FilePorts,
   { path, name, size, sha256 }: LocalFile,
-): PassingFile {
-  return { name, content: { size, pieces: files.stream(path) }, tally: () => ({ size, sha256 }) };
+): UploadFile {
+  return { name, content: { size, pieces: files.stream(path) }, digest: () => ({ size, sha256 }) };
 }
 
-/** Encrypts a proven snapshot on its way, without a copy on this machine. Throws SealingError. */
-export async function passSealed(
+/** Encrypts a verified snapshot while streaming it, without a local copy. Throws EncryptionError. */
+export async function encryptedUploadOf(
   ports: FilePorts,
   file: LocalFile,
-  seal: Seal,
-): Promise<PassingFile> {
-  const sealed = await seal(provenContent(ports, file));
-  const { content: pieces, tally } = tallied(sealed.pieces);
-  return { name: `${file.name}${sealedEnding}`, content: { size: sealed.size, pieces }, tally };
+  encrypt: Encrypt,
+): Promise<UploadFile> {
+  const encrypted = await encrypt(verifiedContent(ports, file));
+  const { content: pieces, digest } = withDigest(encrypted.pieces);
+  return {
+    name: `${file.name}${encryptedSuffix}`,
+    content: { size: encrypted.size, pieces },
+    digest,
+  };
 }
 
-export function passText(name: string, text: string): PassingFile {
+export function uploadOfText(name: string, text: string): UploadFile {
   const bytes = Buffer.from(text, "utf8");
   return {
     name,
     content: { size: bytes.length, pieces: once(bytes) },
-    tally: () => tallyOfBytes(bytes),
+    digest: () => digestOfBytes(bytes),
   };
 }

@@ -6,19 +6,19 @@ import { UpgradeError } from "../../errors/upgrade-error";
 import type { Files } from "../../ports";
 import { codeOf, isDiskFull } from "../../ports/file-error";
 import { SealingError } from "../ports";
-import { notSealed } from "../encryption/encrypt";
+import { encryptionFailed } from "../encryption/encrypt";
 
-/** For previews: whether the folder could be created and written, without doing so. Throws BACKUP_FOLDER_UNWRITABLE. */
+/** For previews: checks without writing that the directory could be created. Throws BACKUP_FOLDER_UNWRITABLE. */
 export async function assertCanHoldBackups(directory: string): Promise<void> {
-  const reason = await answerWithin(lookMs, problemAt(directory)).catch(
+  const reason = await answerWithin(checkTimeoutMs, problemAt(directory)).catch(
     (error: unknown) => `${directory}: ${error instanceof Error ? error.message : String(error)}`,
   );
   if (reason === undefined) return;
   throw new UpgradeError("BACKUP_FOLDER_UNWRITABLE", { values: { directory, reason } });
 }
 
-/** A network folder may hang; in milliseconds. */
-const lookMs = 60_000;
+/** A network file system may hang. */
+const checkTimeoutMs = 60_000;
 
 async function problemAt(directory: string): Promise<string | undefined> {
   const existing = await nearestExisting(directory);
@@ -27,7 +27,7 @@ async function problemAt(directory: string): Promise<string | undefined> {
 }
 
 async function problemOf(path: string): Promise<string | undefined> {
-  if (!(await stat(path)).isDirectory()) return "it is a file, not a folder";
+  if (!(await stat(path)).isDirectory()) return "it is a file, not a directory";
   try {
     await access(path, constants.W_OK | constants.X_OK);
     return undefined;
@@ -36,7 +36,7 @@ async function problemOf(path: string): Promise<string | undefined> {
   }
 }
 
-/** The path itself, or the nearest folder above it that exists. */
+/** The path itself, or its nearest existing ancestor. */
 async function nearestExisting(path: string): Promise<string> {
   try {
     await stat(path);
@@ -47,23 +47,23 @@ async function nearestExisting(path: string): Promise<string> {
   }
 }
 
-/** Creates the backup folder and sees that it can be written. Throws BACKUP_FOLDER_UNWRITABLE and DISK_FULL. */
-export async function prepareFolder(
+/** Creates the backup directory and checks that it is writable. Throws BACKUP_FOLDER_UNWRITABLE and DISK_FULL. */
+export async function prepareDirectory(
   files: Pick<Files, "makeDirectory" | "size" | "writeText" | "remove">,
   directory: string,
 ): Promise<void> {
   try {
     await makeFolder(files, directory);
-    // A folder that exists need not be writable: a mode tells nothing about a read-only file system.
+    // Write a probe file, because the mode does not reveal a read-only file system.
     const probe = join(directory, ".write-probe");
     await files.writeText(probe, "", 0o600);
     await files.remove(probe);
   } catch (error) {
-    throw folderError(directory, error);
+    throw directoryError(directory, error);
   }
 }
 
-/** Creates a folder that only its owner can open and that git ignores. A `.gitignore` that exists stays. */
+/** Creates an owner-only directory that git ignores. An existing `.gitignore` is kept. */
 export async function makeFolder(
   files: Pick<Files, "makeDirectory" | "size" | "writeText">,
   directory: string,
@@ -73,7 +73,7 @@ export async function makeFolder(
   if ((await files.size(ignore)) === undefined) await files.writeText(ignore, "*\n", 0o600);
 }
 
-/** The result of work in the backup folder. Throws its failures as errors of the catalogue. */
+/** Runs `work` in the backup directory and converts its failures to UpgradeError. */
 export async function inFolder<Result>(
   directory: string,
   work: () => Promise<Result>,
@@ -83,13 +83,13 @@ export async function inFolder<Result>(
   } catch (error) {
     if (error instanceof UpgradeError) throw error;
     throw error instanceof SealingError
-      ? notSealed(error.message, error)
-      : folderError(directory, error);
+      ? encryptionFailed(error.message, error)
+      : directoryError(directory, error);
   }
 }
 
-/** DISK_FULL or BACKUP_FOLDER_UNWRITABLE, for a failed file operation in the backup folder. */
-export function folderError(directory: string, cause: unknown): UpgradeError {
+/** Converts a failed file operation in the backup directory to DISK_FULL or BACKUP_FOLDER_UNWRITABLE. */
+export function directoryError(directory: string, cause: unknown): UpgradeError {
   const reason = cause instanceof Error ? cause.message : String(cause);
   if (isDiskFull(cause)) {
     return new UpgradeError("DISK_FULL", { values: { directory, reason }, cause });

@@ -3,124 +3,124 @@ import type { Request } from "../../model/request";
 import type { Dependencies } from "../../lifecycle/dependencies";
 import type { Files, Reporter } from "../../ports";
 import { mistakesError } from "../../inputs/validation-error";
-import { liesInCheckout } from "./validate-directory";
+import { isInCiWorkspace } from "./validate-directory";
 
 type Requested = Pick<Request, "backupDirectory" | "backupKeeping">;
 type Machine = Pick<Dependencies, "missingMount" | "readMounts" | "placeOf" | "inputContext">;
 
 const remedy =
-  "Set backup.directory to a folder on a disk or volume that stays, or add a bucket to backup.stores";
+  "Set backup.directory to a directory on a persistent disk or volume, or add a bucket to backup.stores";
 
-const onRunner: Doubt = {
+const onRunner: LossRisk = {
   isCertain: true,
-  reason: "lies on the same disk as the program, which goes with the runner of Pulumi Deployments",
+  reason: "is on the same disk as the program, which is deleted with the Pulumi Deployments runner",
 };
 
-const inCheckout: Doubt = {
+const inCheckout: LossRisk = {
   isCertain: false,
-  reason: "lies in the folder of a CI job, which the next job may clean",
+  reason: "is in the workspace of a CI job, which the next job may clean",
 };
 
-/** Warns in a preview of backups that would not last. Run elsewhere, the same `pulumi up` may be fine. */
+/** Warns in a preview about ephemeral backup locations. It does not throw, because `pulumi up` may run elsewhere. */
 export async function tellLastingBackup(
   request: Requested,
   machine: Machine,
   reporter: Pick<Reporter, "warn">,
 ): Promise<void> {
-  const { doubts, isLost } = await judgePlaces(request, machine);
-  const outcome = isLost ? " pulumi up from here is refused before it changes anything." : "";
-  for (const { directory, doubt } of doubts) {
-    const what = doubt.isCertain ? "A backup would be lost" : "A backup may be lost";
-    reporter.warn(`${what}: ${directory} ${doubt.reason}.${outcome} ${remedy}.`);
+  const { risks, isLost } = await assessLocations(request, machine);
+  const outcome = isLost ? " On this machine, pulumi up fails before it changes anything." : "";
+  for (const { directory, risk } of risks) {
+    const what = risk.isCertain ? "A backup would be lost" : "A backup may be lost";
+    reporter.warn(`${what}: ${directory} ${risk.reason}.${outcome} ${remedy}.`);
   }
 }
 
-/** Refuses a run whose backups would all be lost afterwards. Throws INPUTS_WRONG. */
+/** Throws INPUTS_WRONG if every backup location is ephemeral. */
 export async function requireLastingBackup(request: Requested, machine: Machine): Promise<void> {
-  const { doubts, isLost } = await judgePlaces(request, machine);
+  const { risks, isLost } = await assessLocations(request, machine);
   if (!isLost) return;
   const property = request.backupKeeping.stores.length === 0 ? "backup.directory" : "backup.stores";
-  const told = doubts.map(({ directory, doubt }) => `${directory} ${doubt.reason}`).join("; ");
-  const reason = `is no place that keeps a backup: ${told}. ${remedy}`;
+  const details = risks.map(({ directory, risk }) => `${directory} ${risk.reason}`).join("; ");
+  const reason = `is not persistent storage: ${details}. ${remedy}`;
   throw mistakesError([{ property, reason }]);
 }
 
-interface Judged {
-  readonly doubts: readonly { readonly directory: string; readonly doubt: Doubt }[];
-  /** Whether every place would certainly lose the backup. */
+interface Assessment {
+  readonly risks: readonly { readonly directory: string; readonly risk: LossRisk }[];
+  /** Whether every location is certain to lose the backup. */
   readonly isLost: boolean;
 }
 
-async function judgePlaces(
+async function assessLocations(
   { backupDirectory, backupKeeping: { stores } }: Requested,
   { missingMount, readMounts, placeOf, inputContext }: Machine,
-): Promise<Judged> {
+): Promise<Assessment> {
   const context = inputContext();
   const isInPod = (context.environment["KUBERNETES_SERVICE_HOST"] ?? "") !== "";
   const machine = { mountinfo: (await readMounts?.()) ?? "", isInPod };
-  // The runner's container has the program on a mount of its disk, which looks permanent.
+  // The runner mounts the program from its own disk, so the mount looks persistent.
   const runnersDisk =
     context.environment["PULUMI_CI_SYSTEM"] === "Pulumi Deployments"
       ? mountOf(context.programDirectory, machine.mountinfo)?.point
       : undefined;
-  const folders = stores.flatMap((store) => (store.kind === "folder" ? [store.directory] : []));
-  const doubts: { directory: string; doubt: Doubt }[] = [];
-  for (const directory of stores.length === 0 ? [backupDirectory] : folders) {
-    const place = (await realPlaceOf(directory, placeOf)).path;
+  const directories = stores.flatMap((store) => (store.kind === "folder" ? [store.directory] : []));
+  const risks: { directory: string; risk: LossRisk }[] = [];
+  for (const directory of stores.length === 0 ? [backupDirectory] : directories) {
+    const path = (await resolveExisting(directory, placeOf)).path;
     const missing = await missingMount(directory);
-    const doubt =
-      (missing === undefined ? undefined : lost(`would lie on the system's disk: ${missing}`)) ??
-      doubtAboutMount(place, machine) ??
-      (runnersDisk !== undefined && mountOf(place, machine.mountinfo)?.point === runnersDisk
+    const risk =
+      (missing === undefined ? undefined : lost(`would be on the system disk: ${missing}`)) ??
+      mountRisk(path, machine) ??
+      (runnersDisk !== undefined && mountOf(path, machine.mountinfo)?.point === runnersDisk
         ? onRunner
         : undefined) ??
-      (liesInCheckout(directory, context) ? inCheckout : undefined);
-    if (doubt !== undefined) doubts.push({ directory, doubt });
+      (isInCiWorkspace(directory, context) ? inCheckout : undefined);
+    if (risk !== undefined) risks.push({ directory, risk });
   }
-  const places = Math.max(1, stores.length);
-  const isLost = doubts.filter(({ doubt }) => doubt.isCertain).length === places;
-  return { doubts, isLost };
+  const locations = Math.max(1, stores.length);
+  const isLost = risks.filter(({ risk }) => risk.isCertain).length === locations;
+  return { risks, isLost };
 }
 
-/** Why files in a folder may not outlive the run. */
-interface Doubt {
-  /** Whether they are lost for certain. */
+/** Why files in a directory may not outlive the run. */
+interface LossRisk {
+  /** Whether the loss is certain. */
   readonly isCertain: boolean;
-  /** Follows the folder's path in a sentence. */
+  /** A predicate that follows the directory's path in a sentence. */
   readonly reason: string;
 }
 
 /**
- * Judges a folder by its mount; undefined if files there last, as on a disk, a persistent volume or a network folder.
- * `path` is absolute, without symbolic links.
+ * Assesses a directory by its mount. Returns undefined for persistent storage, such as a disk, a persistent volume or
+ * a network file system. `path` is absolute, with symbolic links resolved.
  */
-function doubtAboutMount(
+function mountRisk(
   path: string,
   { mountinfo, isInPod }: { readonly mountinfo: string; readonly isInPod: boolean },
-): Doubt | undefined {
+): LossRisk | undefined {
   const mount = mountOf(path, mountinfo);
   if (mount === undefined) return undefined;
   const { root, point, type } = mount;
-  // Some runtimes give a container a file system of its own instead of a layer.
+  // Some runtimes give a container its own file system instead of an overlay.
   if (point === "/" && (isInPod || isLayer(mount))) {
-    return lost("lies in the container's own layer, which goes with the container");
+    return lost("is in the container's writable layer, which is deleted with the container");
   }
   if (type === "tmpfs" || type === "ramfs") {
     return lost(`is in memory only (${type} at ${point})`);
   }
   if (root.includes("/volumes/kubernetes.io~empty-dir/")) {
-    return lost(`lies in an emptyDir volume (${point}), which goes with this pod`);
+    return lost(`is in an emptyDir volume (${point}), which is deleted with this pod`);
   }
   if (/\/volumes\/[0-9a-f]{64}\/_data(?:\/|$)/.test(root)) {
-    return unsure(`lies in a volume without a name (${point}), which docker run --rm removes`);
+    return maybeLost(`is in an anonymous volume (${point}), which docker run --rm removes`);
   }
   if (type === "overlay" || type === "fuse.fuse-overlayfs") {
-    return unsure(`lies on an overlay (${point}), which a restart may clear`);
+    return maybeLost(`is on an overlay file system (${point}), which a restart may clear`);
   }
   return undefined;
 }
 
-/** Whether containerd, docker, podman or CRI-O made the mount, judged by where they keep what a container writes. */
+/** Recognizes the writable layer of containerd, Docker, Podman or CRI-O by the path of its upper directory. */
 function isLayer({ type, options }: Mount): boolean {
   if (type === "fuse.fuse-overlayfs") return true;
   return (
@@ -129,24 +129,24 @@ function isLayer({ type, options }: Mount): boolean {
   );
 }
 
-function lost(reason: string): Doubt {
+function lost(reason: string): LossRisk {
   return { isCertain: true, reason };
 }
 
-function unsure(reason: string): Doubt {
+function maybeLost(reason: string): LossRisk {
   return { isCertain: false, reason };
 }
 
 /** A line of /proc/self/mountinfo (Linux: Documentation/filesystems/proc.rst, 3.5). */
 interface Mount {
-  /** The folder of the file system that is mounted here. */
+  /** The directory of the file system that is mounted here. */
   readonly root: string;
   readonly point: string;
   readonly type: string;
   readonly options: string;
 }
 
-/** The innermost mount above a path. Of several at one point, the last covers the others. */
+/** The innermost mount that contains a path. Of several at one mount point, the last one hides the others. */
 function mountOf(path: string, mountinfo: string): Mount | undefined {
   let found: Mount | undefined;
   for (const line of mountinfo.split("\n")) {
@@ -158,26 +158,26 @@ function mountOf(path: string, mountinfo: string): Mount | undefined {
 }
 
 function parseMount(line: string): Mount | undefined {
-  const [place = "", system = ""] = line.split(" - ");
-  const [, , , root, point] = place.split(" ");
+  const [mountFields = "", system = ""] = line.split(" - ");
+  const [, , , root, point] = mountFields.split(" ");
   const [type, , options = ""] = system.split(" ");
   if (root === undefined || point === undefined || type === undefined) return undefined;
   return { root: unescape(root), point: unescape(point), type, options };
 }
 
-/** Blanks and the like are written as octal numbers. */
+/** Spaces and similar characters are escaped in octal. */
 function unescape(text: string): string {
   return text.replace(/\\([0-7]{3})/g, (_, digits: string) =>
     String.fromCharCode(Number.parseInt(digits, 8)),
   );
 }
 
-function isBelow(path: string, folder: string): boolean {
-  return folder === "/" || path === folder || path.startsWith(`${folder}/`);
+function isBelow(path: string, parent: string): boolean {
+  return parent === "/" || path === parent || path.startsWith(`${parent}/`);
 }
 
-/** Where systems mount disks and network folders, each in a folder of its own (Linux: hier(7)). */
-const mountFolders = ["/mnt", "/media", "/run/media", "/Volumes"];
+/** Conventional parent directories of mount points (Linux: hier(7)). */
+const mountParents = ["/mnt", "/media", "/run/media", "/Volumes"];
 
 interface MountedMachine {
   readonly files: Pick<Files, "readText" | "list">;
@@ -187,25 +187,25 @@ interface MountedMachine {
 }
 
 /**
- * Why a folder would end up on the system's disk because its own disk is not mounted; undefined if all is well. A
- * folder that exists or has files is fine, unless /etc/fstab has a mount for it.
+ * Detects a directory that would end up on the system disk because its own disk is not mounted, and returns the reason.
+ * A directory that exists or has files is accepted, unless /etc/fstab lists a missing mount for it.
  */
 export async function missingMount(
   directory: string,
   { files, readMounts, placeOf }: MountedMachine,
 ): Promise<string | undefined> {
-  const existing = await realPlaceOf(directory, placeOf);
+  const existing = await resolveExisting(directory, placeOf);
   const path = join(existing.path, existing.rest);
-  // Read only now, because looking at a folder may mount it.
+  // Read the mounts only now, because accessing a directory may automount it.
   const point = mountOf(path, (await readMounts()) ?? "")?.point;
-  const isUnmounted = (folder: string): boolean => point !== undefined && !isBelow(point, folder);
+  const isUnmounted = (parent: string): boolean => point !== undefined && !isBelow(point, parent);
   const planned = pointsIn((await files.readText("/etc/fstab").catch(() => undefined)) ?? "");
   const due = planned.find((each) => isBelow(path, each) && isUnmounted(each));
   if (due !== undefined) return `nothing is mounted at ${due}`;
   if (existing.path === "/" && path !== "/") {
-    return `there is no folder ${firstBelow("/", path)}: mount or make it first`;
+    return `the directory ${firstBelow("/", path)} does not exist: mount or create it first`;
   }
-  const above = mountFolders.find((each) => path !== each && isBelow(path, each));
+  const above = mountParents.find((each) => path !== each && isBelow(path, each));
   if (above === undefined) return undefined;
   const own = firstBelow(above, path);
   const isMissing = existing.path === above;
@@ -213,8 +213,8 @@ export async function missingMount(
   return isMissing || (isUnmounted(above) && isEmpty) ? `nothing is mounted at ${own}` : undefined;
 }
 
-/** The real path of the nearest folder that exists, and the rest of the path. */
-async function realPlaceOf(
+/** The real path of the nearest existing ancestor, and the remainder of the path. */
+async function resolveExisting(
   directory: string,
   placeOf: MountedMachine["placeOf"],
 ): Promise<{ readonly path: string; readonly rest: string }> {
@@ -223,7 +223,7 @@ async function realPlaceOf(
   } catch {
     const parent = dirname(directory);
     if (parent === directory) return { path: directory, rest: "" };
-    const { path, rest } = await realPlaceOf(parent, placeOf);
+    const { path, rest } = await resolveExisting(parent, placeOf);
     return { path, rest: join(rest, basename(directory)) };
   }
 }
@@ -237,6 +237,6 @@ function pointsIn(fstab: string): string[] {
     .filter((point) => /^\/./.test(point));
 }
 
-function firstBelow(folder: string, path: string): string {
-  return join(folder, relative(folder, path).split(sep)[0] ?? "");
+function firstBelow(parent: string, path: string): string {
+  return join(parent, relative(parent, path).split(sep)[0] ?? "");
 }

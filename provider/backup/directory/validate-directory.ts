@@ -6,30 +6,28 @@ import { path } from "../../inputs/fields";
 import { isObject } from "../../inputs/unknown-values";
 import { resolvePath } from "../../model/home-directory";
 
-/** What arguments depend on besides their own text. */
+/** The environment in which arguments are validated. */
 export interface InputContext {
   readonly environment: Readonly<Record<string, string | undefined>>;
-  /** Absolute path of the Pulumi program's folder. */
+  /** Absolute path of the Pulumi program's directory. */
   readonly programDirectory: string;
-  /** The folder of Pulumi.yaml; its `main` may name a program below. Default: the program's folder. */
+  /** The directory of Pulumi.yaml, whose `main` may point to a subdirectory. Defaults to the program's directory. */
   readonly projectDirectory?: string | undefined;
-  /** Folders that the system cleans up, without symbolic links; see `temporaryFolders`. */
+  /** Directories that the system cleans up, with symbolic links resolved. See `temporaryDirectoriesOf`. */
   readonly temporaryDirectories: readonly string[];
 }
 
-/** For calls that take no backup: no folder is wrong then. */
+/** A context that accepts any backup directory, for calls that take no backup. */
 export function takingNoBackup({ programDirectory }: InputContext): InputContext {
   return { environment: {}, programDirectory, temporaryDirectories: [] };
 }
 
-/** The absolute path of the backup folder. */
+/** The absolute path of the backup directory. */
 export function backupDirectory(given: string | undefined, context: InputContext): string {
   return resolvePath(context.programDirectory, given ?? defaultBackupFolder);
 }
 
-/**
- * Mistakes in the backup folder, given or default, and in the folders among the stores, judged by their paths alone.
- */
+/** Validates the backup directory, explicit or default, and the directory stores. Checks only their paths. */
 export function validateBackup(
   { directory, stores }: Readonly<Record<string, unknown>>,
   context: InputContext,
@@ -40,20 +38,20 @@ export function validateBackup(
       backupProblem(directory as string | undefined, context, given.length > 0),
     ),
     ...given.flatMap((store, index) => {
-      const folder = folderOf(store);
-      if (folder === undefined) return [];
-      const directory = backupDirectory(folder, context);
+      const storeDirectory = directoryOf(store);
+      if (storeDirectory === undefined) return [];
+      const directory = backupDirectory(storeDirectory, context);
       const property = `backup.stores[${String(index)}].directory`;
       return validationErrorsOf(
         property,
-        folder,
-        () => folderProblem(directory, context, property) ?? buildProblem(directory, context),
+        storeDirectory,
+        () => locationProblem(directory, context, property) ?? buildProblem(directory, context),
       );
     }),
   ];
 }
 
-/** The schema reports values that are no path at all. */
+/** Skips values that are not paths, because the schema reports them. */
 function validationErrorsOf(
   property: string,
   given: unknown,
@@ -64,7 +62,7 @@ function validationErrorsOf(
   return reason === undefined ? [] : [{ property, reason }];
 }
 
-function folderOf(store: unknown): string | undefined {
+function directoryOf(store: unknown): string | undefined {
   if (!isObject(store) || store["kind"] !== "folder") return undefined;
   const { directory } = store;
   return typeof directory === "string" ? directory : undefined;
@@ -73,56 +71,56 @@ function folderOf(store: unknown): string | undefined {
 function backupProblem(
   given: string | undefined,
   context: InputContext,
-  isKeptElsewhere: boolean,
+  hasStores: boolean,
 ): string | undefined {
-  // The folder then only holds a backup on its way into the stores.
-  if (given === undefined && isKeptElsewhere) return undefined;
+  // The directory is then only a staging area for the stores.
+  if (given === undefined && hasStores) return undefined;
   const job = jobVariables.find((name) => isSet(context.environment[name]));
   if (given === undefined && job !== undefined) {
-    return `is required where ${job} is set: the job's folder does not last, and the backup would go with it; write backup: { directory: "…" } with a folder that stays (pulumi config set --path backup.directory <directory>)`;
+    return `is required when ${job} is set, because the backup would be deleted with the job's workspace; set backup: { directory: "…" } to a persistent directory (pulumi config set --path backup.directory <directory>)`;
   }
   const directory = backupDirectory(given, context);
   return (
-    folderProblem(directory, context) ??
-    (isKeptElsewhere ? undefined : buildProblem(directory, context))
+    locationProblem(directory, context) ??
+    (hasStores ? undefined : buildProblem(directory, context))
   );
 }
 
-function folderProblem(
+function locationProblem(
   directory: string,
   context: InputContext,
   property = "backup.directory",
 ): string | undefined {
-  const temporary = context.temporaryDirectories.find((folder) => isWithin(directory, folder));
+  const temporary = context.temporaryDirectories.find((root) => isWithin(directory, root));
   if (temporary !== undefined) {
-    return `${directory} lies in ${temporary}, which the system cleans up; write a folder that stays (for example: ${configSetCommand(property, `~/${defaultBackupFolder}`)})`;
+    return `${directory} is in ${temporary}, which the system cleans up; use a persistent directory (for example: ${configSetCommand(property, `~/${defaultBackupFolder}`)})`;
   }
   if (isWithin(context.programDirectory, directory)) {
-    return `${directory} holds the program itself, and the backup folder hides all of its files from git; write a folder of its own, such as "${defaultBackupFolder}"`;
+    return `${directory} contains the program itself, and git ignores every file in the backup directory; use a dedicated directory, such as "${defaultBackupFolder}"`;
   }
   return undefined;
 }
 
-/** With `main: dist/index.js` relative paths start at dist. */
+/** With `main: dist/index.js`, relative paths are resolved against dist. */
 function buildProblem(
   directory: string,
   { programDirectory, projectDirectory = programDirectory }: InputContext,
 ): string | undefined {
   if (!isWithin(directory, projectDirectory)) return undefined;
   const names = relative(projectDirectory, directory).split(sep);
-  const end = names.findIndex((name) => builtFolders.has(name)) + 1;
+  const end = names.findIndex((name) => buildDirectories.has(name)) + 1;
   const built = join(projectDirectory, ...names.slice(0, end));
   const isBuilt = end > 0 && (built.endsWith("node_modules") || isWithin(programDirectory, built));
   if (!isBuilt) return undefined;
   const better = relative(programDirectory, join(projectDirectory, defaultBackupFolder));
-  return `${directory} lies in ${built}, which the next clean build removes; write backup: { directory: "${better}" }, and move the old backups there`;
+  return `${directory} is in ${built}, which the next clean build removes; set backup: { directory: "${better}" } and move the existing backups there`;
 }
 
-/** Folders that builds write and people delete. */
-const builtFolders = new Set(["dist", "build", "out", "node_modules"]);
+/** Build output, which is routinely deleted. */
+const buildDirectories = new Set(["dist", "build", "out", "node_modules"]);
 
 /**
- * Set by CI systems that start each job in an empty folder: first by most, then by those that do not set CI (pulumi
+ * Set by CI systems that start each job in an empty workspace. Most set CI; the rest are for those that do not (pulumi
  * sdk/go/common/util/ciutil/detect.go; ci-info vendors.json).
  */
 const jobVariables = [
@@ -135,7 +133,7 @@ const jobVariables = [
   "TF_VAR_spacelift_run_id",
 ];
 
-/** Set by CI systems that often reuse a machine, whose folder the next job may clean. */
+/** Set by CI systems that often reuse an agent, whose workspace the next job may clean. */
 const agentVariables = [
   "JENKINS_URL",
   "HUDSON_URL",
@@ -144,8 +142,8 @@ const agentVariables = [
   "GO_PIPELINE_LABEL",
 ];
 
-/** Whether the next job of a CI system may remove the folder. */
-export function liesInCheckout(
+/** Whether the next CI job may remove the directory. */
+export function isInCiWorkspace(
   directory: string,
   { environment, programDirectory, projectDirectory = programDirectory }: InputContext,
 ): boolean {
@@ -153,15 +151,15 @@ export function liesInCheckout(
   return isJob && isWithin(directory, projectDirectory);
 }
 
-/** Folders that Linux and macOS clean up or lose at a reboot. */
+/** Directories that Linux and macOS clean up, or lose on reboot. */
 export function temporaryFolders(
   environment: Readonly<Record<string, string | undefined>>,
-  systemFolder: string,
+  systemDirectory: string,
 ): readonly string[] {
-  const named = [systemFolder, environment["TMPDIR"], environment["XDG_RUNTIME_DIR"]];
+  const named = [systemDirectory, environment["TMPDIR"], environment["XDG_RUNTIME_DIR"]];
   const always = ["/tmp", "/var/tmp", "/dev/shm", "/run", "/var/run"];
   return [
-    ...new Set([...named, ...always].filter((folder) => folder !== undefined && folder !== "")),
+    ...new Set([...named, ...always].filter((root) => root !== undefined && root !== "")),
   ] as string[];
 }
 
@@ -169,7 +167,7 @@ function isSet(value: string | undefined): boolean {
   return !["", "0", "false"].includes((value ?? "").toLowerCase());
 }
 
-function isWithin(path: string, folder: string): boolean {
-  const way = relative(folder, path);
-  return way === "" || (!way.startsWith("..") && !isAbsolute(way));
+function isWithin(path: string, root: string): boolean {
+  const relativePath = relative(root, path);
+  return relativePath === "" || (!relativePath.startsWith("..") && !isAbsolute(relativePath));
 }

@@ -9,12 +9,12 @@ import {
   type SizedContent,
 } from "../ports";
 
-/** Its errors quote keys, so they are never passed on. */
+/** The library's errors quote keys, so they are never propagated. */
 type AgeLibrary = typeof age;
 
 /**
- * Encryption with the age library, and passphrases with Node. A passphrase costs 256 MiB of memory and about a second
- * per file: that makes guessing expensive.
+ * Encrypts with the age library. A passphrase costs 256 MiB of memory and about a second per file, which makes
+ * guessing expensive.
  */
 export async function openSealing(): Promise<Sealing> {
   const library = await import("age-encryption");
@@ -22,12 +22,12 @@ export async function openSealing(): Promise<Sealing> {
     assertRecipients: (to) => {
       assertRecipients(library, to);
     },
-    seal: (content, to) => seal(library, content, to),
+    encrypt: (content, to) => encrypt(library, content, to),
     unseal: (content, by) => unseal(library, content, by),
   };
 }
 
-async function seal(
+async function encrypt(
   library: AgeLibrary,
   { size, pieces }: SizedContent,
   to: Recipients,
@@ -39,8 +39,8 @@ async function seal(
     encrypter.addRecipient(passphraseRecipient(library, to.passphrase));
   }
   try {
-    const sealed = await encrypter.encrypt(ReadableStream.from(pieces));
-    return { size: sealed.size(size), pieces: sealed };
+    const encrypted = await encrypter.encrypt(ReadableStream.from(pieces));
+    return { size: encrypted.size(size), pieces: encrypted };
   } catch (error) {
     if (error instanceof SealingError) throw error;
     // A well-formed recipient can still be an invalid key.
@@ -49,13 +49,13 @@ async function seal(
 }
 
 /**
- * Earlier releases treated a byte-order mark as part of the passphrase, and replaced each non-ASCII character of a
- * Latin-1 file.
+ * Adds the variants that earlier releases encrypted with: they kept a byte-order mark as part of the passphrase, and
+ * replaced each non-ASCII character of a Latin-1 file.
  */
 function passphrasesOf({ passphrase }: Identities): ReadonlySet<string> {
   if (passphrase === undefined) return new Set();
-  const foreign = passphrase.replace(/[^\0-\x7f]/g, "\ufffd");
-  return new Set([passphrase, `\ufeff${passphrase}`, foreign]);
+  const replaced = passphrase.replace(/[^\0-\x7f]/g, "\ufffd");
+  return new Set([passphrase, `\ufeff${passphrase}`, replaced]);
 }
 
 async function* unseal(
@@ -66,36 +66,36 @@ async function* unseal(
   const decrypter = new library.Decrypter();
   for (const identity of identityLines(library, by.identities)) decrypter.addIdentity(identity);
   for (const each of passphrasesOf(by)) decrypter.addIdentity(passphraseIdentity(each));
-  let complaint = "it was not encrypted by age, or its header was altered or cut off";
+  let reason = "it is not an age file, or its header is corrupt or truncated";
   decrypter.addIdentity({
-    // Asked last, when no identity matched.
+    // Called last, if no identity matched.
     unwrapFileKey: (stanzas: readonly age.Stanza[]) => {
-      complaint = describeStranger(stanzas, by);
+      reason = describeMismatch(stanzas, by);
       return null;
     },
   });
   const watched = watchFailure(content);
   try {
     const clear = await decrypter.decrypt(ReadableStream.from(watched.content));
-    complaint = "its content was altered or cut off";
+    reason = "its content is corrupt or truncated";
     yield* clear;
   } catch (error) {
     watched.rethrow();
-    throw error instanceof SealingError ? error : new SealingError(complaint);
+    throw error instanceof SealingError ? error : new SealingError(reason);
   }
 }
 
-function describeStranger(stanzas: readonly age.Stanza[], by: Identities): string {
-  const isOfPassphrase = stanzas.some(({ args }) => args[0] === "scrypt");
-  if (isOfPassphrase && by.passphrase === undefined) {
-    return "it needs a passphrase, and you gave none";
+function describeMismatch(stanzas: readonly age.Stanza[], by: Identities): string {
+  const usesPassphrase = stanzas.some(({ args }) => args[0] === "scrypt");
+  if (usesPassphrase && by.passphrase === undefined) {
+    return "it needs a passphrase, and none was provided";
   }
-  if (isOfPassphrase) return "the passphrase is wrong";
-  if (by.identities.trim() === "") return "it needs an age identity, and you gave none";
+  if (usesPassphrase) return "the passphrase is wrong";
+  if (by.identities.trim() === "") return "it needs an age identity, and none was provided";
   return "none of the identities can decrypt it";
 }
 
-/** Keeps failures of the content apart from those of the encryption. */
+/** Distinguishes errors of the input stream from decryption errors. */
 function watchFailure(content: AsyncIterable<Uint8Array>) {
   let failure: { readonly error: unknown } | undefined;
   const watch = async function* () {
@@ -118,32 +118,32 @@ function watchFailure(content: AsyncIterable<Uint8Array>) {
 function assertRecipients(library: AgeLibrary, to: Recipients): void {
   const { recipients, passphrase } = to;
   if (recipients.length === 0 && !passphrase) {
-    throw new SealingError("there is neither a recipient nor a passphrase to encrypt to");
+    throw new SealingError("no recipient or passphrase was provided");
   }
   if (recipients.length > 0 && passphrase !== undefined) {
     // https://c2sp.org/age: a scrypt recipient stanza must be the only one.
-    throw new SealingError("a file is encrypted either to recipients or with a passphrase");
+    throw new SealingError("recipients and a passphrase cannot be combined");
   }
   for (const [index, recipient] of recipients.entries()) {
     assertRecipient(library, recipient, index + 1);
   }
 }
 
-// Recipients are never quoted: one may be an identity in the wrong place.
-function assertRecipient({ Encrypter }: AgeLibrary, recipient: string, place: number): void {
+// Recipients are never quoted, because one may be a secret key pasted by accident.
+function assertRecipient({ Encrypter }: AgeLibrary, recipient: string, position: number): void {
   if (/^age-(secret-key|plugin)-/i.test(recipient)) {
     throw new SealingError(
-      `recipient ${place} is a secret identity; write its recipient, which age-keygen -y prints`,
+      `recipient ${position} is a secret key; use its public key, which age-keygen -y prints`,
     );
   }
   try {
     new Encrypter().addRecipient(recipient);
   } catch {
-    throw new SealingError(`recipient ${place} is not an age recipient such as age1…`);
+    throw new SealingError(`recipient ${position} is not an age recipient such as age1…`);
   }
 }
 
-/** Identities in an age identity file. Throws SealingError with the number of a wrong line. */
+/** Parses an age identity file. Throws EncryptionError with the number of an invalid line. */
 function identityLines({ Decrypter }: AgeLibrary, text: string): readonly string[] {
   const identities: string[] = [];
   for (const [index, line] of text.split("\n").entries()) {
@@ -153,23 +153,24 @@ function identityLines({ Decrypter }: AgeLibrary, text: string): readonly string
       new Decrypter().addIdentity(identity);
     } catch {
       // The library's message quotes the identity.
-      throw new SealingError(`line ${index + 1} of the identities is not an age identity`);
+      throw new SealingError(`line ${index + 1} of the identity file is not an age identity`);
     }
     identities.push(identity);
   }
   return identities;
 }
 
-// The scrypt stanza of age-encryption.org/v1 (https://c2sp.org/age), with Node's scrypt: the library's own runs in
-// JavaScript and would block everything for seconds, even the renewal of a lease.
+// The scrypt stanza of age-encryption.org/v1 (https://c2sp.org/age). age-encryption 0.3.1 implements it with the same
+// work factors, but calls a synchronous JavaScript scrypt that cannot be replaced. That blocks the event loop for
+// seconds per file, including Lease renewals and signal handlers. Node's scrypt runs in the thread pool.
 
 const tagBytes = 16;
 const label = "age-encryption.org/v1/scrypt";
 const saltBytes = 16;
-/** Memory: 1 KiB × 2^18, as age itself does it (age v1.3.2 scrypt.go, NewScryptRecipient). */
+/** 1 KiB × 2^18 of memory, the default of age (age v1.3.2 scrypt.go, NewScryptRecipient). */
 const workFactor = 18;
-/** 1 GiB: a file from elsewhere must not demand more. */
-const highestWorkFactor = 20;
+/** Limits the memory that an untrusted file can demand to 1 GiB. */
+const maxWorkFactor = 20;
 
 export function passphraseRecipient(
   { Stanza }: Pick<typeof age, "Stanza">,
@@ -178,23 +179,24 @@ export function passphraseRecipient(
   return {
     wrapFileKey: async (fileKey) => {
       const salt = randomBytes(saltBytes);
-      const key = await keyOf(passphrase, salt, workFactor);
-      const cipher = createCipheriv("chacha20-poly1305", key, noNonce(), aead);
+      const key = await deriveKey(passphrase, salt, workFactor);
+      const cipher = createCipheriv("chacha20-poly1305", key, zeroNonce(), aead);
       const body = [cipher.update(fileKey), cipher.final(), cipher.getAuthTag()];
       return [new Stanza(["scrypt", base64(salt), String(workFactor)], Buffer.concat(body))];
     },
   };
 }
 
-/** Returns null for another passphrase. Throws SealingError if trying would cost too much. */
+/** Returns null for a wrong passphrase. Throws EncryptionError if the work factor is too high. */
 export function passphraseIdentity(passphrase: string): Identity {
   return {
     unwrapFileKey: async (stanzas) => {
       const stanza = stanzas.find(({ args }) => args[0] === "scrypt");
       if (stanza === undefined) return null;
-      if (stanzas.length > 1) throw new SealingError("its header has more than a passphrase");
+      if (stanzas.length > 1)
+        throw new SealingError("its header combines a passphrase with other recipients");
       const { salt, factor } = parametersOf(stanza);
-      return unwrap(await keyOf(passphrase, salt, factor), stanza.body);
+      return unwrap(await deriveKey(passphrase, salt, factor), stanza.body);
     },
   };
 }
@@ -208,15 +210,15 @@ function parametersOf({ args, body }: Stanza): { readonly salt: Buffer; readonly
     base64(salt) === saltText &&
     /^[1-9]\d*$/.test(factorText) &&
     body.length === 2 * tagBytes;
-  if (!isWellFormed) throw new SealingError("its header was altered");
+  if (!isWellFormed) throw new SealingError("its header is corrupt");
   const factor = Number(factorText);
-  if (factor > highestWorkFactor) {
+  if (factor > maxWorkFactor) {
     throw new SealingError("checking its passphrase would take more memory than allowed");
   }
   return { salt, factor };
 }
 
-function keyOf(passphrase: string, salt: Uint8Array, factor: number): Promise<Buffer> {
+function deriveKey(passphrase: string, salt: Uint8Array, factor: number): Promise<Buffer> {
   const cost = 2 ** factor;
   const bytes = 1_024 * cost;
   return new Promise((resolve, reject) => {
@@ -227,14 +229,17 @@ function keyOf(passphrase: string, salt: Uint8Array, factor: number): Promise<Bu
       { cost, blockSize: 8, parallelization: 1, maxmem: bytes + 1_048_576 },
       (error, key) => {
         if (error === null) resolve(key);
-        else reject(new SealingError("there is not enough memory for its passphrase"));
+        else
+          reject(
+            new SealingError("there is not enough memory to derive a key from the passphrase"),
+          );
       },
     );
   });
 }
 
 function unwrap(key: Uint8Array, body: Uint8Array): Uint8Array | null {
-  const decipher = createDecipheriv("chacha20-poly1305", key, noNonce(), aead);
+  const decipher = createDecipheriv("chacha20-poly1305", key, zeroNonce(), aead);
   decipher.setAuthTag(body.subarray(-tagBytes));
   const fileKey = decipher.update(body.subarray(0, -tagBytes));
   try {
@@ -247,8 +252,8 @@ function unwrap(key: Uint8Array, body: Uint8Array): Uint8Array | null {
 
 const aead = { authTagLength: tagBytes };
 
-/** Each key is used only once. */
-function noNonce(): Uint8Array {
+/** A zero nonce is safe, because each key is used only once. */
+function zeroNonce(): Uint8Array {
   return new Uint8Array(12);
 }
 

@@ -2,58 +2,59 @@ import { basename } from "node:path";
 import { type BackupPorts, PortError } from "../../ports";
 import { reasonOf, UpgradeError } from "../../errors/upgrade-error";
 import type { ErrorValues } from "../../errors/error-entry";
-import { type Seal, sealInPlace } from "../encryption/encrypt";
-import { sealedEnding, unprovenPath, untriedPath } from "../file-names";
+import { type Encrypt, encryptInPlace } from "../encryption/encrypt";
+import { encryptedSuffix, unverifiedPath, untriedPath } from "../file-names";
 
-interface WorkingPlace {
-  /** Absolute path with which the name of the working file begins. */
+interface WorkingFile {
+  /** Absolute path of the working file, without its suffix. */
   readonly base: string;
   /** Undefined if backups are not encrypted. */
-  readonly seal: Seal | undefined;
+  readonly encrypt: Encrypt | undefined;
   readonly signal?: AbortSignal | undefined;
 }
 
 /**
- * The result of `work`. If it fails after a snapshot was taken, that stays as `.untried` and the error names it. If it
- * was aborted, nothing stays.
+ * Runs `work`. If it fails after a snapshot was taken, the snapshot is kept as `.untried` and the error includes its
+ * path. If it was aborted, the snapshot is removed.
  */
-export async function setAsideOnFailure<Result>(
+export async function quarantineOnFailure<Result>(
   ports: Pick<BackupPorts, "files" | "clock" | "reporter">,
-  place: WorkingPlace,
+  file: WorkingFile,
   work: () => Promise<Result>,
 ): Promise<Result> {
   try {
     return await work();
   } catch (error) {
-    const left = await leave(ports, place);
+    const keptPath = await keepOrRemove(ports, file);
     const failure = error instanceof PortError ? callFailed(error) : error;
-    if (left === undefined) throw error;
-    if (failure instanceof UpgradeError) throw naming(failure, unprovenPath(place.base), left);
-    throw new Error(`${reasonOf(error)}. ${describeLeft(left)}`, { cause: error });
+    if (keptPath === undefined) throw error;
+    if (failure instanceof UpgradeError)
+      throw withKeptPath(failure, unverifiedPath(file.base), keptPath);
+    throw new Error(`${reasonOf(error)}. ${describeKept(keptPath)}`, { cause: error });
   }
 }
 
-/** Path of the snapshot that stays; undefined if there is none. */
-async function leave(
+/** Returns the path of the snapshot that is kept, if any. */
+async function keepOrRemove(
   ports: Pick<BackupPorts, "files" | "clock" | "reporter">,
-  { base, seal, signal }: WorkingPlace,
+  { base, encrypt, signal }: WorkingFile,
 ): Promise<string | undefined> {
-  const path = unprovenPath(base);
+  const path = unverifiedPath(base);
   try {
     if ((await ports.files.size(path)) === undefined) return undefined;
     if (signal?.aborted !== true) {
-      return await setAside(ports, { path, as: untriedPath(base), seal });
+      return await quarantine(ports, { path, as: untriedPath(base), encrypt });
     }
     await ports.files.remove(path);
     return undefined;
   } catch {
-    // The first error already tells about a folder that cannot be written.
+    // The original error already reports an unwritable directory.
     return path;
   }
 }
 
-function describeLeft(left: string): string {
-  return `The etcd snapshot stays at ${left}, but is not a backup`;
+function describeKept(keptPath: string): string {
+  return `The etcd snapshot was kept at ${keptPath}, but is not a backup`;
 }
 
 function callFailed(error: PortError): UpgradeError {
@@ -61,39 +62,39 @@ function callFailed(error: PortError): UpgradeError {
   return new UpgradeError("CLUSTER_CALL_FAILED", { values, cause: error });
 }
 
-function naming(error: UpgradeError, working: string, left: string): UpgradeError {
+function withKeptPath(error: UpgradeError, working: string, keptPath: string): UpgradeError {
   const { code, values, changed, cause } = error;
   const { path, reason = "it failed" } = values;
-  const told: ErrorValues =
-    path === working ? { path: left } : { reason: `${reason}. ${describeLeft(left)}` };
-  return new UpgradeError(code, { values: { ...values, ...told }, changed, cause });
+  const overrides: ErrorValues =
+    path === working ? { path: keptPath } : { reason: `${reason}. ${describeKept(keptPath)}` };
+  return new UpgradeError(code, { values: { ...values, ...overrides }, changed, cause });
 }
 
-interface UnprovenFile {
+interface UnverifiedFile {
   readonly path: string;
   /** Its new path, to which encryption adds `.age`. */
   readonly as: string;
   /** Undefined if backups are not encrypted. */
-  readonly seal: Seal | undefined;
+  readonly encrypt: Encrypt | undefined;
 }
 
 /**
- * Keeps an unproven snapshot under another name, encrypted if backups are, and returns its path. If it cannot be
- * encrypted, it stays in clear text, with a warning: it shows what is wrong, and may be all that the cluster has.
+ * Renames an unverified snapshot, encrypts it if configured, and returns its path. If encryption fails, the plaintext
+ * is kept with a warning: it is needed for diagnosis, and may be the cluster's only snapshot.
  */
-export async function setAside(
+export async function quarantine(
   ports: Pick<BackupPorts, "files" | "clock" | "reporter">,
-  { path, as, seal }: UnprovenFile,
+  { path, as, encrypt }: UnverifiedFile,
 ): Promise<string> {
   const { files, reporter } = ports;
   const size = await files.size(path);
-  if (seal !== undefined && size !== undefined) {
+  if (encrypt !== undefined && size !== undefined) {
     try {
       const clear = { size, pieces: files.stream(path) };
-      return (await sealInPlace(ports, { path, name: basename(as), clear }, { seal })).path;
+      return (await encryptInPlace(ports, { path, name: basename(as), clear }, { encrypt })).path;
     } catch (error) {
-      reporter.warn(`${as} stays unencrypted, because encrypting it failed: ${reasonOf(error)}`);
-      await files.remove(`${as}${sealedEnding}`);
+      reporter.warn(`${as} is left unencrypted, because encryption failed: ${reasonOf(error)}`);
+      await files.remove(`${as}${encryptedSuffix}`);
     }
   }
   if (path !== as) await files.rename(path, as);

@@ -3,20 +3,24 @@ import { type BackupPorts, timeOfDay } from "../../ports";
 import type { BackupState } from "../../model/state";
 import { reasonOf } from "../../errors/upgrade-error";
 import type { BackupKeeping } from "../settings";
-import { inFolder, prepareFolder } from "../directory/backup-directory";
-import { type Seal, sealedTo, sealFile, sealFor } from "../encryption/encrypt";
-import { keepBackup, requireStores } from "../archive/store-backup";
-import { backupName, safeName, unprovenPath, workName } from "../file-names";
+import { inFolder, prepareDirectory } from "../directory/backup-directory";
+import { type Encrypt, sealedTo, encryptFile, sealFor } from "../encryption/encrypt";
+import { storeBackup, requireStores } from "../archive/store-backup";
+import { backupName, safeName, unverifiedPath, workName } from "../file-names";
 import type { BackupFiles, BackupManifest, LocalFile } from "../manifest";
 import { type BackupSubject, factsOfCluster } from "../subject";
-import { once, tallyOfBytes } from "../content";
-import { type Proven, type ProvingOptions, takeProven } from "./take-verified";
-import { setAsideOnFailure } from "./quarantine";
+import { once, digestOfBytes } from "../content";
+import {
+  type VerifiedSnapshot,
+  type VerifiedSnapshotOptions,
+  takeVerifiedSnapshot,
+} from "./take-verified";
+import { quarantineOnFailure } from "./quarantine";
 
-export interface BackupOptions extends Omit<ProvingOptions, "base" | "seal"> {
-  /** Begins the names of the files: the talosconfig's context or the cluster's name. */
+export interface BackupOptions extends Omit<VerifiedSnapshotOptions, "base" | "encrypt"> {
+  /** Prefix of the file names: the talosconfig context or the cluster name. */
   readonly clusterName: string;
-  /** SHA-256 of the authority of its Talos API: by it a manifest is recognised as this cluster's. */
+  /** SHA-256 of the Talos API's CA certificate. Identifies this cluster's manifests. */
   readonly talosAuthority?: string | undefined;
   readonly keeping: Pick<BackupKeeping, "stores" | "required" | "encryption">;
   /** Version of this package. */
@@ -26,56 +30,56 @@ export interface BackupOptions extends Omit<ProvingOptions, "base" | "seal"> {
 }
 
 /**
- * Takes an etcd snapshot, proves it, saves the machine configurations, encrypts all of it if wanted, and writes it
- * into every store. Never changes the cluster. A snapshot that does not become a backup stays as `.bad` or `.untried`,
- * and the error names it. Throws BACKUP_FOLDER_UNWRITABLE, DISK_FULL, ETCD_PROGRAMS_MISSING, BACKUP_FAILED,
- * BACKUP_UNPROVEN, BACKUP_NOT_SEALED, BACKUP_STORE_UNUSABLE, BACKUP_NOT_KEPT.
+ * Takes and verifies an etcd snapshot, saves the machine configurations, encrypts them if configured, and writes them
+ * to every store. Never changes the cluster. A snapshot that does not become a backup is kept as `.bad` or `.untried`,
+ * and the error includes its path. Throws BACKUP_FOLDER_UNWRITABLE, DISK_FULL, ETCD_PROGRAMS_MISSING, BACKUP_FAILED,
+ * BACKUP_UNPROVEN, BACKUP_NOT_SEALED, BACKUP_STORE_UNUSABLE and BACKUP_NOT_KEPT.
  */
 export async function takeBackup(ports: BackupPorts, options: BackupOptions): Promise<BackupState> {
-  await prepareFolder(ports.files, options.directory);
-  const seal = await sealFor(ports, options.keeping.encryption);
+  await prepareDirectory(ports.files, options.directory);
+  const encrypt = await sealFor(ports, options.keeping.encryption);
   await requireStores(ports, options.keeping);
   if (options.proof === "restore") await options.restorations.assertReady();
   const takenAt = timeOfDay(ports.clock);
   const cluster = { clusterName: options.clusterName, clusterUid: options.subject.clusterUid };
   const base = join(options.directory, workName(cluster, takenAt));
-  const taking = { ...options, base, seal };
-  return setAsideOnFailure(ports, taking, async () => {
-    const proof = await takeProven(ports, taking);
-    return keep(ports, { base, proof, takenAt, seal }, options);
+  const snapshotOptions = { ...options, base, encrypt };
+  return quarantineOnFailure(ports, snapshotOptions, async () => {
+    const proof = await takeVerifiedSnapshot(ports, snapshotOptions);
+    return completeBackup(ports, { base, proof, takenAt, encrypt }, options);
   });
 }
 
-interface ProvenSnapshot {
-  /** Absolute path with which the name of the working file begins. */
+interface VerifiedSnapshotFile {
+  /** Absolute path of the working file, without its suffix. */
   readonly base: string;
-  readonly proof: Proven;
+  readonly proof: VerifiedSnapshot;
   readonly takenAt: number;
-  readonly seal: Seal | undefined;
+  readonly encrypt: Encrypt | undefined;
 }
 
-async function keep(
+async function completeBackup(
   ports: BackupPorts,
-  proven: ProvenSnapshot,
+  verified: VerifiedSnapshotFile,
   options: BackupOptions,
 ): Promise<BackupState> {
-  const { proof, takenAt } = proven;
+  const { proof, takenAt } = verified;
   const { size, sha256, etcdRevision, keys } = proof;
   const { clusterName, directory, keeping, signal } = options;
   const base = backupName({ clusterName, revision: etcdRevision, takenAt });
   const places = await inFolder(directory, async () =>
-    keepBackup(ports, {
+    storeBackup(ports, {
       directory,
       base,
-      files: await gatherFiles(ports, { ...proven, name: base }, options),
-      seal: proven.seal,
-      facts: factsOf(proven, options),
+      files: await gatherFiles(ports, { ...verified, name: base }, options),
+      encrypt: verified.encrypt,
+      facts: factsOf(verified, options),
       plain: { size, sha256 },
       keeping,
       signal,
     }),
   );
-  tellKept(ports, places, proof);
+  logBackup(ports, places, proof);
   const [path = ""] = places;
   return {
     path,
@@ -88,23 +92,23 @@ async function keep(
   };
 }
 
-/** Completes the files in the backup folder. A snapshot that is still to be encrypted keeps its working name. */
+/** Collects the files in the backup directory. A snapshot that still has to be encrypted keeps its working name. */
 async function gatherFiles(
   ports: BackupPorts,
-  { base, proof, name, seal }: ProvenSnapshot & { readonly name: string },
+  { base, proof, name, encrypt }: VerifiedSnapshotFile & { readonly name: string },
   { directory, subject }: BackupOptions,
 ): Promise<BackupFiles> {
-  const place = { directory, base: name, seal };
-  const machineConfigurations = await saveMachineConfigurations(ports, subject, place);
-  const working = unprovenPath(base);
-  const path = seal === undefined ? join(directory, `${name}.snapshot`) : working;
+  const target = { directory, base: name, encrypt };
+  const machineConfigurations = await saveMachineConfigurations(ports, subject, target);
+  const working = unverifiedPath(base);
+  const path = encrypt === undefined ? join(directory, `${name}.snapshot`) : working;
   if (path !== working) await ports.files.rename(working, path);
   const { size, sha256 } = proof;
   return { snapshot: { path, name: `${name}.snapshot`, size, sha256 }, machineConfigurations };
 }
 
 function factsOf(
-  { proof, takenAt, seal }: ProvenSnapshot,
+  { proof, takenAt, encrypt }: VerifiedSnapshotFile,
   { subject, clusterName, talosAuthority, tool, upgrade, proof: level, keeping }: BackupOptions,
 ): Omit<BackupManifest, "snapshot" | "machineConfigurations"> {
   return {
@@ -115,15 +119,15 @@ function factsOf(
     ...(upgrade && { upgrade }),
     etcd: { revision: proof.etcdRevision, keys: proof.keys },
     proof: level,
-    encryption: seal === undefined ? "none" : "age",
+    encryption: encrypt === undefined ? "none" : "age",
     sealedTo: sealedTo(keeping.encryption),
   };
 }
 
-function tellKept(
+function logBackup(
   { reporter }: Pick<BackupPorts, "reporter">,
   places: readonly string[],
-  { size, etcdRevision, keys, restoreMs }: Proven,
+  { size, etcdRevision, keys, restoreMs }: VerifiedSnapshot,
 ): void {
   const counted = keys === undefined ? "" : `, ${String(keys)} keys`;
   const restored =
@@ -133,36 +137,36 @@ function tellKept(
   );
 }
 
-interface ConfigurationPlace {
+interface ConfigurationTarget {
   readonly directory: string;
-  /** Begins the names of the files. */
+  /** Common prefix of the file names. */
   readonly base: string;
   /** Undefined if backups are not encrypted. */
-  readonly seal: Seal | undefined;
+  readonly encrypt: Encrypt | undefined;
 }
 
 /**
- * Saves the machine configuration of every control-plane node: without the secrets in it, new machines cannot use a
- * snapshot (Talos documentation, "Disaster Recovery"). Warns of those that are missing. Writes no clear text if they
- * are encrypted.
+ * Saves the machine configuration of every control-plane node, because new machines cannot use a snapshot without its
+ * secrets (Talos documentation, "Disaster Recovery"). Warns about missing ones. With encryption, no plaintext is
+ * written.
  */
 async function saveMachineConfigurations(
   ports: Pick<BackupPorts, "talos" | "files" | "reporter">,
   { nodes, unread }: Pick<BackupSubject, "nodes" | "unread">,
-  { directory, base, seal }: ConfigurationPlace,
+  { directory, base, encrypt }: ConfigurationTarget,
 ): Promise<BackupConfiguration[]> {
   for (const { name, role, reason } of unread) {
     if (role !== "worker") warnOfMissing(ports, name, reason);
   }
   const saved: BackupConfiguration[] = [];
-  // One after the other: each passphrase takes 256 MiB of memory.
+  // Sequential, because each passphrase encryption needs 256 MiB of memory.
   for (const { name: node, address, role } of nodes) {
     if (role !== "controlplane") continue;
     const text = await configurationOf(ports, { node, address });
     if (text === undefined) continue;
     const name = `${base}.${safeName(node)}.machine-configuration.yaml`;
-    const place = { name, path: join(directory, name) };
-    saved.push({ node, ...(await save(ports, place, { text, seal })) });
+    const target = { name, path: join(directory, name) };
+    saved.push({ node, ...(await save(ports, target, { text, encrypt })) });
   }
   return saved;
 }
@@ -192,13 +196,13 @@ async function configurationOf(
 async function save(
   ports: Pick<BackupPorts, "files">,
   { name, path }: Pick<LocalFile, "name" | "path">,
-  { text, seal }: { readonly text: string; readonly seal: Seal | undefined },
+  { text, encrypt }: { readonly text: string; readonly encrypt: Encrypt | undefined },
 ): Promise<LocalFile> {
   const bytes = Buffer.from(text, "utf8");
-  if (seal !== undefined) {
+  if (encrypt !== undefined) {
     const clear = { size: bytes.length, pieces: once(bytes) };
-    return sealFile(ports, { name, path, clear }, seal);
+    return encryptFile(ports, { name, path, clear }, encrypt);
   }
   await ports.files.writeText(path, text, 0o600);
-  return { name, path, ...tallyOfBytes(bytes) };
+  return { name, path, ...digestOfBytes(bytes) };
 }

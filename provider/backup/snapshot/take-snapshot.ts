@@ -3,30 +3,30 @@ import { UpgradeError } from "../../errors/upgrade-error";
 import { applyLagOf, type EtcdView } from "../../model/snapshot";
 import { ownWords } from "../../ports/file-error";
 import type { BackupSubject } from "../subject";
-import type { Seal } from "../encryption/encrypt";
-import { badPath, unprovenPath } from "../file-names";
-import { tellGrowing } from "../content";
-import { folderError } from "../directory/backup-directory";
-import { setAside } from "./quarantine";
+import type { Encrypt } from "../encryption/encrypt";
+import { badPath, unverifiedPath } from "../file-names";
+import { withFileProgress } from "../content";
+import { directoryError } from "../directory/backup-directory";
+import { quarantine } from "./quarantine";
 
 type SnapshotPorts = Pick<BackupPorts, "talosctl" | "files" | "reporter" | "clock">;
 
 export interface SnapshotOptions {
   readonly subject: BackupSubject;
-  /** Absolute path of the backup folder. */
+  /** Absolute path of the backup directory. */
   readonly directory: string;
-  /** Absolute path with which the file's name begins. */
+  /** Absolute path of the file, without its suffix. */
   readonly base: string;
-  /** Longest time for one etcd snapshot, in milliseconds. */
+  /** Timeout of one etcd snapshot. */
   readonly deadlineMs: number;
-  /** Encrypts a broken snapshot that stays; undefined if backups are not encrypted. */
-  readonly seal: Seal | undefined;
+  /** Encrypts a corrupt snapshot that is kept. Undefined if backups are not encrypted. */
+  readonly encrypt: Encrypt | undefined;
   readonly signal?: AbortSignal | undefined;
 }
 
 /**
- * Asks these members in turn for an etcd snapshot, writes it to `<base>.unproven`, and returns the member that gave
- * it. Throws BACKUP_FAILED, DISK_FULL, BACKUP_FOLDER_UNWRITABLE.
+ * Requests an etcd snapshot from each member in turn, writes it to `<base>.unproven`, and returns the member that
+ * provided it. Throws BACKUP_FAILED, DISK_FULL and BACKUP_FOLDER_UNWRITABLE.
  */
 export async function takeSnapshot(
   ports: SnapshotPorts,
@@ -42,53 +42,50 @@ export async function takeSnapshot(
     ports.reporter.warn(`no etcd snapshot from ${source.node}: ${failure}`);
     failures.push(`${source.node}: ${failure}`);
   }
-  const reasons = [...failures, ...unaskedMembers(options.subject)];
-  const reason =
-    reasons.length === 0 ? "there is no healthy etcd member to ask" : reasons.join("; ");
+  const reasons = [...failures, ...skippedMembers(options.subject)];
+  const reason = reasons.length === 0 ? "there is no healthy etcd member" : reasons.join("; ");
   throw new UpgradeError("BACKUP_FAILED", { values: { reason } });
 }
 
-function unaskedMembers({ etcd }: BackupSubject): readonly string[] {
+function skippedMembers({ etcd }: BackupSubject): readonly string[] {
   return etcd.flatMap((view) => {
-    const complaints = memberComplaints(view, etcd);
-    return complaints.length === 0
-      ? []
-      : [`skipped ${view.node}, because ${complaints.join(" and ")}`];
+    const problems = memberProblems(view, etcd);
+    return problems.length === 0 ? [] : [`skipped ${view.node}, because ${problems.join(" and ")}`];
   });
 }
 
-/** Returns why it failed; undefined if the file is there. */
+/** Returns the reason for a failure, or undefined if the file was written. */
 async function saveFrom(
   ports: SnapshotPorts,
   source: BackupSource,
   options: SnapshotOptions,
 ): Promise<string | undefined> {
-  const path = unprovenPath(options.base);
-  const taking = ports.talosctl.etcdSnapshot(source.address, path, {
+  const path = unverifiedPath(options.base);
+  const running = ports.talosctl.etcdSnapshot(source.address, path, {
     deadlineMs: options.deadlineMs,
     ...(options.signal === undefined ? {} : { signal: options.signal }),
   });
   const what = `taking an etcd snapshot from ${source.node}`;
-  const result = await tellGrowing(ports, { what, path: partPath(path) }, taking);
+  const result = await withFileProgress(ports, { what, path: partPath(path) }, running);
   if (result.exitCode === 0 && (await sizeOf(ports, path, options)) !== undefined) return undefined;
-  await keepBroken(ports, options);
+  await quarantineCorrupt(ports, options);
   throwOnFullOrForbidden(result, options.directory);
   return result.exitCode === 0
-    ? "talosctl ended without an error and without a file"
+    ? "talosctl exited successfully but wrote no file"
     : describeFailure(result);
 }
 
-/** talosctl checks a file after it wrote it: one that it refuses is kept as `.bad`. */
-async function keepBroken(ports: SnapshotPorts, options: SnapshotOptions): Promise<void> {
-  const path = unprovenPath(options.base);
+/** talosctl validates the file after writing it. A file that it rejects is kept as `.bad`. */
+async function quarantineCorrupt(ports: SnapshotPorts, options: SnapshotOptions): Promise<void> {
+  const path = unverifiedPath(options.base);
   try {
-    // Left by a killed talosctl, with secrets in it.
+    // A killed talosctl leaves this file, which contains secrets.
     await ports.files.remove(partPath(path));
     if ((await ports.files.size(path)) !== undefined) {
-      await setAside(ports, { path, as: badPath(options.base), seal: options.seal });
+      await quarantine(ports, { path, as: badPath(options.base), encrypt: options.encrypt });
     }
   } catch (error) {
-    throw folderError(options.directory, error);
+    throw directoryError(options.directory, error);
   }
 }
 
@@ -96,7 +93,7 @@ function throwOnFullOrForbidden(result: CommandResult, directory: string): void 
   if (/no space left on device|disk quota exceeded/i.test(result.stderr)) {
     throw new UpgradeError("DISK_FULL", { values: { directory } });
   }
-  // These are about the file on this machine, not about the node.
+  // These errors concern the local file, not the node.
   const forbidden = /open .+: (permission denied|read-only file system)/i.exec(result.stderr)?.[1];
   if (forbidden !== undefined) {
     throw new UpgradeError("BACKUP_FOLDER_UNWRITABLE", {
@@ -113,7 +110,7 @@ async function sizeOf(
   try {
     return await ports.files.size(path);
   } catch (error) {
-    throw folderError(options.directory, error);
+    throw directoryError(options.directory, error);
   }
 }
 
@@ -122,23 +119,25 @@ function partPath(path: string): string {
   return `${path}.part`;
 }
 
-/** A control-plane node whose etcd member can give a snapshot. */
+/** A control-plane node whose etcd member can provide a snapshot. */
 export interface BackupSource {
   readonly node: string;
   readonly address: string;
 }
 
 /**
- * The members to ask for a snapshot, the leader last, because it costs the member some work. Leaves out those that
- * could not give a complete one.
+ * Returns the members that can provide a complete snapshot. The leader comes last, because a snapshot puts load on
+ * the member.
  */
 export function chooseMembers({
   etcd,
   nodes,
 }: Pick<BackupSubject, "etcd" | "nodes">): readonly BackupSource[] {
   return etcd
-    .filter((view) => memberComplaints(view, etcd).length === 0)
-    .toSorted((left, right) => Number(leads(left)) - Number(leads(right)) || byName(left, right))
+    .filter((view) => memberProblems(view, etcd).length === 0)
+    .toSorted(
+      (left, right) => Number(isLeader(left)) - Number(isLeader(right)) || byName(left, right),
+    )
     .flatMap((view) =>
       nodes
         .filter((node) => node.name === view.node)
@@ -146,7 +145,7 @@ export function chooseMembers({
     );
 }
 
-function leads(view: EtcdView): boolean {
+function isLeader(view: EtcdView): boolean {
   return view.leaderId === view.memberId;
 }
 
@@ -154,31 +153,31 @@ function byName(left: EtcdView, right: EtcdView): number {
   return left.node < right.node ? -1 : 1;
 }
 
-/** Why a member could not give a complete snapshot; empty if it can. */
-export function memberComplaints(view: EtcdView, views: readonly EtcdView[]): readonly string[] {
+/** Reasons why a member cannot provide a complete snapshot. Empty if it can. */
+export function memberProblems(view: EtcdView, views: readonly EtcdView[]): readonly string[] {
   const lag = applyLagOf(view, views);
   return [
     ...(view.isLearner ? ["it is a learner"] : []),
-    ...(/^0*$/.test(view.leaderId) ? ["it knows no leader"] : []),
+    ...(/^0*$/.test(view.leaderId) ? ["it has no leader"] : []),
     ...(lag > 0 ? [`it still has to apply ${String(lag)} committed entries`] : []),
     ...view.errors,
-    // Without space etcd refuses writes, but its snapshot is complete (etcd v3.6 documentation, "Maintenance").
+    // With NOSPACE etcd rejects writes, but its snapshot is complete (etcd v3.6 documentation, "Maintenance").
     ...view.alarms
       .filter((alarm) => !alarm.startsWith("NOSPACE"))
-      .map((alarm) => `etcd raises the alarm ${alarm}`),
+      .map((alarm) => `etcd has raised the alarm ${alarm}`),
   ];
 }
 
-/** Longest quotation of talosctl in a message, in characters. */
-const maximalWords = 300;
+/** Maximum length of talosctl output quoted in a message. */
+const maxQuoteLength = 300;
 
-/** Why a talosctl failed: its own last line, or what ended it. */
+/** Describes a talosctl failure by its last line of output, or by how it was terminated. */
 export function describeFailure(result: CommandResult): string {
-  if (result.timedOut) return `talosctl did not end within ${describeSeconds(result.durationMs)}`;
-  if (result.signal !== undefined) return `talosctl was ended by ${result.signal}`;
-  const [words] = ownWords(result.stderr, 1);
-  if (words === undefined) return `talosctl ended with exit code ${String(result.exitCode)}`;
-  return words.slice(0, maximalWords);
+  if (result.timedOut) return `talosctl timed out after ${describeSeconds(result.durationMs)}`;
+  if (result.signal !== undefined) return `talosctl was terminated by ${result.signal}`;
+  const [lastLine] = ownWords(result.stderr, 1);
+  if (lastLine === undefined) return `talosctl exited with code ${String(result.exitCode)}`;
+  return lastLine.slice(0, maxQuoteLength);
 }
 
 function describeSeconds(ms: number): string {

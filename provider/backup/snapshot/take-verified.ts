@@ -5,73 +5,77 @@ import type { ProofLevel } from "../settings";
 import type { Restorations } from "../ports";
 import { proveSnapshot, type SnapshotProof } from "../verify/verify-snapshot";
 import type { BackupSubject } from "../subject";
-import type { ClusterAround } from "../verify/compare-content";
-import { badPath, unprovenPath, untriedPath } from "../file-names";
+import type { LiveClusterCounts } from "../verify/compare-content";
+import { badPath, unverifiedPath, untriedPath } from "../file-names";
 import { inFolder } from "../directory/backup-directory";
-import { tellPassing } from "../content";
+import { withProgress } from "../content";
 import {
   type BackupSource,
   chooseMembers,
   type SnapshotOptions,
   takeSnapshot,
 } from "./take-snapshot";
-import { setAside } from "./quarantine";
+import { quarantine } from "./quarantine";
 
-export interface ProvingOptions extends SnapshotOptions {
+export interface VerifiedSnapshotOptions extends SnapshotOptions {
   readonly proof: ProofLevel;
   readonly restorations: Restorations;
   /** Counts the live cluster's objects, before and after the snapshot. */
   readonly countObjects: () => Promise<readonly ObjectCount[]>;
 }
 
-type Unproven = Exclude<SnapshotProof, Proven>;
+type VerificationFailure = Exclude<SnapshotProof, VerifiedSnapshot>;
 
-export type Proven = Extract<SnapshotProof, { kind: "proven" }>;
+export type VerifiedSnapshot = Extract<SnapshotProof, { kind: "proven" }>;
 
 /**
- * Takes an etcd snapshot as `<base>.unproven` and proves it. If it is too old, because its member follows slowly, asks
- * the next member, the leader last. A snapshot without a proof stays as `.bad` or `.untried`. Throws BACKUP_UNPROVEN,
- * and what `takeSnapshot` and `countObjects` throw.
+ * Takes an etcd snapshot as `<base>.unproven` and verifies it. If it is stale because its member lags, tries the next
+ * member, the leader last. A snapshot that is not verified is kept as `.bad` or `.untried`. Throws BACKUP_UNPROVEN and
+ * the errors of `takeSnapshot` and `countObjects`.
  */
-export async function takeProven(ports: BackupPorts, options: ProvingOptions): Promise<Proven> {
-  warnWithoutSpace(ports, options.subject);
+export async function takeVerifiedSnapshot(
+  ports: BackupPorts,
+  options: VerifiedSnapshotOptions,
+): Promise<VerifiedSnapshot> {
+  warnIfNoSpace(ports, options.subject);
   return takeFromOneOf(ports, options, chooseMembers(options.subject));
 }
 
 async function takeFromOneOf(
   ports: BackupPorts,
-  options: ProvingOptions,
+  options: VerifiedSnapshotOptions,
   sources: readonly BackupSource[],
-): Promise<Proven> {
-  const { source, around } = await takeLookingAround(ports, options, sources);
-  const proof = await prove(ports, options, around);
-  if (proof.kind === "proven") return proof;
+): Promise<VerifiedSnapshot> {
+  const { source, around } = await takeWithCounts(ports, options, sources);
+  const result = await verify(ports, options, around);
+  if (result.kind === "proven") return result;
   const others = sources.slice(sources.indexOf(source) + 1);
   const [next] = others;
-  if (proof.kind !== "outdated" || next === undefined) throw await unproven(ports, options, proof);
+  if (result.kind !== "outdated" || next === undefined)
+    throw await verificationError(ports, options, result);
   ports.reporter.warn(
-    `The etcd snapshot from ${source.node} is not good: ${proof.problem}. Taking another from ${next.node}`,
+    `The etcd snapshot from ${source.node} is stale: ${result.problem}. Taking another from ${next.node}`,
   );
   // Kept until there is a better one.
-  const path = await keepUnproven(ports, options, proof);
+  const path = await quarantineUnverified(ports, options, result);
   try {
     const better = await takeFromOneOf(ports, options, others);
     await ports.files.remove(path);
     return better;
   } catch (error) {
     if (options.signal?.aborted === true) await ports.files.remove(path);
-    else if (isWithoutSnapshot(error)) throw outdatedAtLeast(path, proof, error);
+    else if (isSnapshotFailure(error)) throw onlyStaleSnapshotError(path, result, error);
     throw error;
   }
 }
 
-function isWithoutSnapshot(error: unknown): error is UpgradeError {
+function isSnapshotFailure(error: unknown): error is UpgradeError {
   return error instanceof UpgradeError && error.code === "BACKUP_FAILED";
 }
 
-function outdatedAtLeast(
+function onlyStaleSnapshotError(
   path: string,
-  { problem }: Pick<Unproven, "problem">,
+  { problem }: Pick<VerificationFailure, "problem">,
   cause: UpgradeError,
 ): UpgradeError {
   const others = String(cause.values["reason"] ?? "none was taken");
@@ -79,26 +83,23 @@ function outdatedAtLeast(
   return new UpgradeError("BACKUP_UNPROVEN", { values, cause });
 }
 
-function warnWithoutSpace(
-  { reporter }: Pick<BackupPorts, "reporter">,
-  { etcd }: BackupSubject,
-): void {
+function warnIfNoSpace({ reporter }: Pick<BackupPorts, "reporter">, { etcd }: BackupSubject): void {
   const alarms = etcd.flatMap((view) => view.alarms);
   if (!alarms.some((alarm) => alarm.startsWith("NOSPACE"))) return;
   reporter.warn(
-    "etcd raises the alarm NOSPACE and accepts no writes. Its snapshot is still complete. Free space with talosctl etcd defrag -n <node>, one node at a time, then run talosctl etcd alarm disarm -n <control-plane node>.",
+    "etcd has raised the alarm NOSPACE and rejects writes. Its snapshot is still complete. Free space with talosctl etcd defrag -n <node>, one node at a time, then run talosctl etcd alarm disarm -n <control-plane node>.",
   );
 }
 
 interface Taken {
   readonly source: BackupSource;
-  /** Undefined if the proof compares nothing with the cluster. */
-  readonly around: ClusterAround | undefined;
+  /** Undefined if the verification level compares nothing with the cluster. */
+  readonly around: LiveClusterCounts | undefined;
 }
 
-async function takeLookingAround(
+async function takeWithCounts(
   ports: BackupPorts,
-  options: ProvingOptions,
+  options: VerifiedSnapshotOptions,
   sources: readonly BackupSource[],
 ): Promise<Taken> {
   const { proof, countObjects, subject } = options;
@@ -112,17 +113,17 @@ async function takeLookingAround(
   return { source, around: { before, after, memberIds } };
 }
 
-function prove(
+function verify(
   ports: BackupPorts,
-  { directory, base, proof: level, deadlineMs, signal, restorations }: ProvingOptions,
-  around: ClusterAround | undefined,
+  { directory, base, proof: level, deadlineMs, signal, restorations }: VerifiedSnapshotOptions,
+  around: LiveClusterCounts | undefined,
 ): Promise<SnapshotProof> {
-  const path = unprovenPath(base);
+  const path = unverifiedPath(base);
   const what = "reading the etcd snapshot back";
   ports.reporter.status(what);
   return inFolder(directory, async () => {
     const total = await ports.files.size(path);
-    const stream = (from: string) => tellPassing(ports, ports.files.stream(from), { what, total });
+    const stream = (from: string) => withProgress(ports, ports.files.stream(from), { what, total });
     return proveSnapshot({ ...ports.files, stream }, path, {
       level,
       around,
@@ -131,21 +132,21 @@ function prove(
   });
 }
 
-async function unproven(
+async function verificationError(
   ports: BackupPorts,
-  options: ProvingOptions,
-  proof: Unproven,
+  options: VerifiedSnapshotOptions,
+  failure: VerificationFailure,
 ): Promise<UpgradeError> {
-  const path = await keepUnproven(ports, options, proof);
-  return new UpgradeError("BACKUP_UNPROVEN", { values: { path, problem: proof.problem } });
+  const path = await quarantineUnverified(ports, options, failure);
+  return new UpgradeError("BACKUP_UNPROVEN", { values: { path, problem: failure.problem } });
 }
 
-/** Keeps the snapshot, so that its fault can be examined, and returns its path. */
-function keepUnproven(
+/** Keeps the snapshot for diagnosis and returns its path. */
+function quarantineUnverified(
   ports: BackupPorts,
-  { directory, base, seal }: ProvingOptions,
-  { kind }: Pick<Unproven, "kind">,
+  { directory, base, encrypt }: VerifiedSnapshotOptions,
+  { kind }: Pick<VerificationFailure, "kind">,
 ): Promise<string> {
   const as = kind === "unproven" ? badPath(base) : untriedPath(base);
-  return inFolder(directory, () => setAside(ports, { path: unprovenPath(base), as, seal }));
+  return inFolder(directory, () => quarantine(ports, { path: unverifiedPath(base), as, encrypt }));
 }

@@ -7,23 +7,23 @@ import { untilAborted, watchContent } from "./watch-content";
 import { ask, failureFacts, RequestError } from "./explain-s3-failure";
 import { addressOf, type Bucket, describeObject } from "./open-bucket";
 
-/** Before each new try, in milliseconds. They start again after a mebibyte of progress. */
-const pausesMs: readonly number[] = [500, 1_000, 2_000, 4_000];
+/** Delays before each retry. The sequence restarts after 1 MiB of progress. */
+const retryDelaysMs: readonly number[] = [500, 1_000, 2_000, 4_000];
 const progressBytes = 1_048_576;
 
 interface ObjectRead {
   readonly bucket: Bucket;
   readonly name: string;
   readonly signal: AbortSignal | undefined;
-  /** Progress, and what identifies the object: a new connection must continue the same one. */
+  /** The position and identity of the object, so that a new connection resumes the same one. */
   offset: number;
   etag: string | undefined;
   size: number | undefined;
 }
 
-class BrokenOff extends RequestError {}
+class ConnectionLost extends RequestError {}
 
-/** Reads an object. If the connection breaks, continues where it stopped. */
+/** Reads an object, and resumes at the same offset if the connection breaks. */
 export async function* readObject(
   bucket: Bucket,
   name: string,
@@ -38,8 +38,8 @@ export async function* readObject(
       return;
     } catch (error) {
       failures = read.offset - before >= progressBytes ? 0 : failures;
-      const pause = pausesMs[failures++];
-      if (!(error instanceof BrokenOff) || pause === undefined) throw error;
+      const pause = retryDelaysMs[failures++];
+      if (!(error instanceof ConnectionLost) || pause === undefined) throw error;
       await clock.sleep(pause);
     }
   }
@@ -48,9 +48,9 @@ export async function* readObject(
 async function* restOf(read: ObjectRead): AsyncGenerator<Uint8Array> {
   const body = await openBody(read);
   try {
-    for await (const piece of untilAborted(body as AsyncIterable<Uint8Array>, read.signal)) {
-      read.offset += piece.length;
-      yield piece;
+    for await (const chunk of untilAborted(body as AsyncIterable<Uint8Array>, read.signal)) {
+      read.offset += chunk.length;
+      yield chunk;
     }
   } catch (error) {
     throw bodyFailure(read, error);
@@ -59,7 +59,7 @@ async function* restOf(read: ObjectRead): AsyncGenerator<Uint8Array> {
   }
   if (read.size === undefined || read.offset === read.size) return;
   throw new StoreError(
-    `${placeOf(read)}: the store gave ${read.offset.toString()} bytes in place of ${read.size.toString()}.`,
+    `${placeOf(read)}: the store returned ${read.offset.toString()} bytes instead of ${read.size.toString()}.`,
   );
 }
 
@@ -69,21 +69,25 @@ async function openBody(read: ObjectRead): Promise<Readable> {
     ...addressOf(bucket, name),
     ...(offset === 0 ? {} : { Range: `bytes=${offset.toString()}-`, IfMatch: read.etag }),
   });
-  const answer = await ask(placeOf(read), (until) => bucket.client.send(command, until), signal);
-  const isRest = offset === 0 || answer.ContentRange?.startsWith(`bytes ${offset.toString()}-`);
-  if (!(answer.Body instanceof Readable) || isRest !== true) {
-    throw new StoreError(`${placeOf(read)}: the store does not return parts of a file.`);
+  const response = await ask(
+    placeOf(read),
+    (requestOptions) => bucket.client.send(command, requestOptions),
+    signal,
+  );
+  const isRest = offset === 0 || response.ContentRange?.startsWith(`bytes ${offset.toString()}-`);
+  if (!(response.Body instanceof Readable) || isRest !== true) {
+    throw new StoreError(`${placeOf(read)}: the store does not support range requests.`);
   }
   if (offset === 0) {
-    read.etag = answer.ETag;
-    read.size = answer.ContentLength;
+    read.etag = response.ETag;
+    read.size = response.ContentLength;
   }
-  return answer.Body;
+  return response.Body;
 }
 
 function bodyFailure(read: ObjectRead, error: unknown): unknown {
   if (read.signal?.aborted === true) return error;
-  if (read.offset !== read.size) return new BrokenOff(placeOf(read), failureFacts(error));
+  if (read.offset !== read.size) return new ConnectionLost(placeOf(read), failureFacts(error));
   return new StoreError(
     `${placeOf(read)}: the data does not match the store's own checksum. Check the store.`,
   );
@@ -93,16 +97,16 @@ function placeOf({ bucket, name }: ObjectRead): string {
   return `${bucket.place}/${name}`;
 }
 
-/** The smallest part that S3 accepts. With 10,000 parts an object has 48 GiB; etcd's largest snapshots have 8 GiB. */
+/** S3's minimum part size. 10,000 parts allow 48 GiB; the largest etcd snapshots are 8 GiB. */
 const partBytes = 5_242_880;
 
-/** With the part that is being filled, this limits the memory used. */
+/** Together with the part being filled, this bounds memory use. */
 const partsInFlight = 2;
 
-/** Metadata that identifies the object of this write. */
-const markName = "write-mark";
+/** Metadata key that identifies the object created by this write. */
+const writeIdKey = "write-mark";
 
-/** Writes a new object, in one request or in parts. On failure or abort neither object nor parts stay. */
+/** Writes a new object, as a multipart upload if necessary. A failure or abort leaves no object or parts. */
 export async function writeObject(
   bucket: Bucket,
   name: string,
@@ -110,39 +114,39 @@ export async function writeObject(
   options: { readonly size?: number | undefined; readonly signal?: AbortSignal | undefined },
 ): Promise<void> {
   const { signal } = options;
-  if (await isThere(bucket, name, signal)) throw taken(bucket, name);
-  const mark = randomBytes(16).toString("hex");
+  if (await exists(bucket, name, signal)) throw alreadyExists(bucket, name);
+  const writeId = randomBytes(16).toString("hex");
   const watched = watchContent(content, options);
   const upload = new bucket.sdk.Upload({
-    client: clientUntil(bucket, signal),
+    client: abortableClient(bucket, signal),
     params: {
       ...describeObject(bucket, name),
-      Metadata: { [markName]: mark },
+      Metadata: { [writeIdKey]: writeId },
       IfNoneMatch: "*",
       Body: Readable.from(watched.pieces),
     },
     partSize: partBytes,
     queueSize: partsInFlight,
-    // `abandonUpload` removes them, with several tries.
+    // `abandonUpload` removes them, with retries.
     leavePartsOnError: true,
   });
   try {
     await ask(bucket.place, () => upload.done(), signal);
   } catch (error) {
     const { uploadId } = upload;
-    const answers = uploadId === undefined || (await abandonUpload(bucket, name, uploadId));
-    // If the answer to a write was lost, its repetition finds the name taken by this very write, or the upload gone.
-    if (answers && (await wasWritten(bucket, name, mark))) {
+    const isReachable = uploadId === undefined || (await abandonUpload(bucket, name, uploadId));
+    // If the response to a write was lost, the retry finds the name taken by that same write, or the upload gone.
+    if (isReachable && (await wasWritten(bucket, name, writeId))) {
       if (signal?.aborted !== true) return;
       await removeUnwanted(bucket, name);
     }
     watched.rethrow();
-    throw isTaken(error) ? taken(bucket, name) : error;
+    throw isConflict(error) ? alreadyExists(bucket, name) : error;
   }
 }
 
 /** A listing is used because a failed HEAD does not say why. */
-async function isThere(
+async function exists(
   bucket: Bucket,
   name: string,
   signal: AbortSignal | undefined,
@@ -150,16 +154,16 @@ async function isThere(
   const { sdk, client, place } = bucket;
   const { Bucket, Key } = addressOf(bucket, name);
   const command = new sdk.ListObjectsV2Command({ Bucket, Prefix: Key, MaxKeys: 1 });
-  const listed = await ask(place, (until) => client.send(command, until), signal);
+  const listed = await ask(place, (requestOptions) => client.send(command, requestOptions), signal);
   // The listing is sorted, so the exact name comes first.
   return listed.Contents?.[0]?.Key === Key;
 }
 
 /**
- * The same client, whose requests end with the signal: an upload does not end them itself. The request that starts an
- * upload is waited for, because without its answer the upload could not be removed.
+ * Wraps the client so that the signal aborts its requests, which `Upload` does not do. CreateMultipartUpload is
+ * exempt, because the upload could not be removed without its response.
  */
-function clientUntil({ client, sdk }: Bucket, signal: AbortSignal | undefined): S3Client {
+function abortableClient({ client, sdk }: Bucket, signal: AbortSignal | undefined): S3Client {
   if (signal === undefined) return client;
   const send = (command: Parameters<S3Client["send"]>[0]) =>
     command instanceof sdk.CreateMultipartUploadCommand
@@ -168,12 +172,12 @@ function clientUntil({ client, sdk }: Bucket, signal: AbortSignal | undefined): 
   return Object.create(client, { send: { value: send } }) as S3Client;
 }
 
-/** A part on its way can outlive the end of its upload; S3 wants the end repeated then (API AbortMultipartUpload). */
+/** A part in flight can survive an abort, so S3 recommends repeating it (API reference, AbortMultipartUpload). */
 const abortTries = 5;
 
 /**
- * Removes an unfinished upload with its parts. Returns whether the store answers. What stays is removed by the next
- * clean-up.
+ * Removes an unfinished upload and its parts. Returns whether the store is reachable. The next cleanup removes
+ * anything left over.
  */
 export async function abandonUpload(
   bucket: Bucket,
@@ -191,12 +195,12 @@ export async function abandonUpload(
   return true;
 }
 
-/** False also if the store does not answer. */
-async function wasWritten(bucket: Bucket, name: string, mark: string): Promise<boolean> {
+/** Also returns false if the store is unreachable. */
+async function wasWritten(bucket: Bucket, name: string, writeId: string): Promise<boolean> {
   const { sdk, client } = bucket;
   const command = new sdk.HeadObjectCommand(addressOf(bucket, name));
   const found = await client.send(command).catch(() => undefined);
-  return found?.Metadata?.[markName] === mark;
+  return found?.Metadata?.[writeIdKey] === writeId;
 }
 
 async function removeUnwanted(bucket: Bucket, name: string): Promise<void> {
@@ -205,10 +209,12 @@ async function removeUnwanted(bucket: Bucket, name: string): Promise<void> {
   await client.send(command).catch(() => undefined);
 }
 
-function isTaken(error: unknown): boolean {
+function isConflict(error: unknown): boolean {
   return error instanceof RequestError && [409, 412].includes(error.facts.status ?? 0);
 }
 
-function taken({ place }: Bucket, name: string): StoreError {
-  return new StoreError(`${place}/${name}: a file with this name already exists there. It stays.`);
+function alreadyExists({ place }: Bucket, name: string): StoreError {
+  return new StoreError(
+    `${place}/${name}: a file with this name already exists and was not overwritten.`,
+  );
 }

@@ -1,7 +1,7 @@
 import { StoreError } from "../ports";
 import { throwIfAborted } from "./watch-content";
 
-/** A request to S3 that finally failed. */
+/** An S3 request that failed after all retries. */
 export class RequestError extends StoreError {
   declare readonly facts: FailureFacts;
 
@@ -16,7 +16,7 @@ interface RequestOptions {
   readonly abortSignal?: AbortSignal;
 }
 
-/** Sends a request that ends with the signal. Rejects with RequestError, or with the signal's reason. */
+/** Sends an abortable request. Rejects with RequestError, or with the signal's reason. */
 export async function ask<T>(
   place: string,
   request: (options: RequestOptions) => Promise<T>,
@@ -53,38 +53,38 @@ const byName: readonly Explanation[] = [
   },
   {
     names: ["CredentialsTimeout"],
-    why: () => "no credentials came in time",
-    next: "See whether `aws sts get-caller-identity` answers for the user and the AWS_PROFILE of the process that runs Pulumi.",
+    why: () => "loading the credentials timed out",
+    next: "Check that `aws sts get-caller-identity` works with the user and the AWS_PROFILE of the process that runs Pulumi.",
   },
   {
     names: ["ProxyError"],
-    why: () => "the proxy of HTTPS_PROXY does not lead to the store",
-    next: "Correct HTTPS_PROXY, or name the store's host in NO_PROXY.",
+    why: () => "the store cannot be reached through the proxy in HTTPS_PROXY",
+    next: "Correct HTTPS_PROXY, or add the store's host to NO_PROXY.",
   },
   {
     names: ["InvalidAccessKeyId", "SignatureDoesNotMatch", "InvalidToken"],
-    why: ({ name }) => `the store does not know the credentials (${name})`,
-    next: "Set those of this store, or correct the endpoint.",
+    why: ({ name }) => `the store rejected the credentials (${name})`,
+    next: "Set the credentials for this store, or correct the endpoint.",
   },
   {
     names: ["RequestTimeTooSkewed"],
     why: () => "the clocks of this machine and of the store differ too much",
-    next: "Set the clock of this machine.",
+    next: "Synchronize the clock of this machine.",
   },
   {
     names: ["NoSuchBucket", "InvalidBucketName"],
-    why: () => "there is no such bucket",
+    why: () => "the bucket does not exist",
     next: "Create it, or correct bucket, region or endpoint.",
   },
   {
     names: ["NoSuchKey", "NotFound"],
-    why: () => "the file is not there",
+    why: () => "the file does not exist",
     next: "Check whether someone, or a lifecycle rule of the bucket, removes files.",
   },
   {
     names: ["InvalidObjectState"],
-    why: () => "the file is in an archive, from which it must be restored first",
-    next: "Restore it there, and keep manifests (.manifest.json) out of the lifecycle rule that archives.",
+    why: () => "the file is in an archive storage class and must be restored first",
+    next: "Restore it, and exclude manifests (.manifest.json) from the lifecycle rule that archives files.",
   },
   {
     names: [
@@ -120,7 +120,7 @@ const byName: readonly Explanation[] = [
   },
   {
     names: ["TimeoutError", "RequestTimeout"],
-    why: () => "the store did not answer in time",
+    why: () => "the request timed out",
     next: "Check the network between this machine and the store.",
   },
 ];
@@ -128,12 +128,12 @@ const byName: readonly Explanation[] = [
 const byCode: readonly Explanation[] = [
   {
     codes: ["ENOTFOUND", "EAI_AGAIN"],
-    why: ({ code }) => `the store's host has no address here (${code})`,
+    why: ({ code }) => `the store's host name cannot be resolved (${code})`,
     next: "Correct the endpoint or region, or check DNS.",
   },
   {
     codes: ["ECONNREFUSED"],
-    why: () => "nothing listens at the store's address",
+    why: () => "the store refused the connection",
     next: "Correct the endpoint, or start the store.",
   },
   {
@@ -151,7 +151,7 @@ const byCode: readonly Explanation[] = [
       "ERR_TLS_CERT_ALTNAME_INVALID",
     ],
     why: ({ code }) => `the store's certificate is not trusted (${code})`,
-    next: "Correct the endpoint, or name the store's authority in NODE_EXTRA_CA_CERTS.",
+    next: "Correct the endpoint, or set NODE_EXTRA_CA_CERTS to the store's CA certificate.",
   },
 ];
 
@@ -164,7 +164,7 @@ const byStatus: readonly Explanation[] = [
   {
     statuses: [401, 403],
     why: ({ action }) => `access is denied${action ? ` (${action})` : ""}`,
-    next: "Allow the credentials s3:ListBucket on the bucket, s3:PutObject, s3:GetObject, s3:DeleteObject and s3:AbortMultipartUpload on its objects, and the use of its key, or set others.",
+    next: "Grant s3:ListBucket on the bucket, s3:PutObject, s3:GetObject, s3:DeleteObject and s3:AbortMultipartUpload on its objects, and the use of its encryption key, or use other credentials.",
   },
   {
     statuses: [507],
@@ -173,12 +173,12 @@ const byStatus: readonly Explanation[] = [
   },
   {
     statuses: [429, 500, 502, 503, 504],
-    why: ({ name }) => `the store is overloaded or broken (${name}), and stayed so`,
+    why: ({ name }) => `the store is overloaded or unavailable (${name}), even after retries`,
     next: "Try again later.",
   },
 ];
 
-/** A clause that says why, and a sentence that says what to do. */
+/** Returns the cause as a clause and the remedy as a sentence. */
 export function explainFailure(facts: FailureFacts): {
   readonly why: string;
   readonly next: string;
@@ -188,24 +188,24 @@ export function explainFailure(facts: FailureFacts): {
     byCode.find(({ codes }) => codes?.includes(facts.code)) ??
     byStatus.find(({ statuses }) => statuses?.includes(facts.status ?? 0));
   if (found) return { why: found.why(facts), next: found.next };
-  const told = facts.code || facts.name;
+  const cause = facts.code || facts.name;
   const status = facts.status === undefined ? "" : ` (HTTP ${facts.status.toString()})`;
-  return { why: `the request failed: ${told}${status}`, next: "Check the log of the store." };
+  return { why: `the request failed: ${cause}${status}`, next: "Check the log of the store." };
 }
 
-/** Facts of a failed request, without the store's own text: that may repeat secrets. */
+/** Details of a failed request. Omits the store's own message, which may echo secrets. */
 export interface FailureFacts {
   /** S3's code, such as `AccessDenied`, or the name of the SDK's error. */
   readonly name: string;
-  /** HTTP status; undefined without an answer. */
+  /** HTTP status. Undefined if there was no response. */
   readonly status: number | undefined;
-  /** Node's code, such as `ECONNREFUSED`; else empty. */
+  /** Node's error code, such as `ECONNREFUSED`, or empty. */
   readonly code: string;
   /** The denied action, such as `s3:PutObject`, if the store names it. */
   readonly action: string | undefined;
   /** The bucket's region, if the store names it. */
   readonly region: string | undefined;
-  /** Whether a lock keeps the object. */
+  /** Whether an object lock caused the failure. */
   readonly isLock: boolean;
 }
 
@@ -236,7 +236,7 @@ function regionOf(error: unknown, message: string): string | undefined {
   return candidates.find((candidate) => /^[a-z0-9-]{1,40}$/.test(candidate));
 }
 
-/** Empty for anything longer than a name. */
+/** Returns an empty string unless the value looks like an identifier. */
 function wordAt(value: unknown, key: string): string {
   const text = textAt(value, key);
   return /^[A-Za-z][\w.]{0,60}$/.test(text) ? text : "";

@@ -10,8 +10,8 @@ import { assertStoredName, isStoredName } from "../file-names";
 import { untilAborted, watchContent } from "./watch-content";
 
 /**
- * Opens a user's own store. Its module exports `openStore(options)` with the options of the setting, which returns a
- * BackupStore or a promise of one. For a service that stores files by name:
+ * Opens a custom store. Its module exports `openStore(options)`, which receives the setting's options and returns a
+ * BackupStore or a promise of one. For example, for a service that stores files by name:
  *
  *     exports.openStore = ({ url }) => ({
  *       place: url,
@@ -25,9 +25,9 @@ import { untilAborted, watchContent } from "./watch-content";
  *       close: async () => {},
  *     });
  *
- * A write that fails must leave nothing under the name, and a name that exists must be refused: only the store can do
- * that. Everything else is checked here. Messages of its errors are shown, so they must hold no secret. Packages are
- * looked for from `directory`. Throws BACKUP_STORE_UNUSABLE.
+ * The store must ensure that a failed write leaves no file and that an existing name is rejected. Everything else is
+ * checked here. Its error messages are shown to the user, so they must not contain secrets. Packages are resolved from
+ * `directory`. Throws BACKUP_STORE_UNUSABLE.
  */
 export async function openModuleStore(
   setting: ModuleSetting,
@@ -35,16 +35,16 @@ export async function openModuleStore(
 ): Promise<BackupStore> {
   const unusable = (reason: string, cause?: unknown) =>
     new UpgradeError("BACKUP_STORE_UNUSABLE", { values: { store: setting.module, reason }, cause });
-  const openStore = await answerWithin(callMs, openerOf(setting.module, directory)).catch(
+  const openStore = await answerWithin(callTimeoutMs, openerOf(setting.module, directory)).catch(
     (error: unknown) => {
       throw unusable(`the module cannot be loaded: ${messageOf(error)}`, error);
     },
   );
-  if (typeof openStore !== "function") throw unusable("it exports no function openStore");
+  if (typeof openStore !== "function") throw unusable("it does not export an openStore function");
   const opening = Promise.resolve().then(() =>
     (openStore as (options: unknown) => unknown)(setting.options),
   );
-  const opened: unknown = await answerWithin(callMs, opening).catch((error: unknown) => {
+  const opened: unknown = await answerWithin(callTimeoutMs, opening).catch((error: unknown) => {
     throw unusable(`openStore failed: ${messageOf(error)}`, error);
   });
   const missing = missingIn(opened);
@@ -52,10 +52,10 @@ export async function openModuleStore(
   return guarded(opened as BackupStore);
 }
 
-// In milliseconds. A user's code may be slow.
-const callMs = 1_800_000;
-/** A store may collect gigabytes before it sends them over a slow line. */
-const writeMs = 21_600_000;
+// Custom stores may be slow.
+const callTimeoutMs = 1_800_000;
+/** A store may buffer gigabytes before it sends them over a slow link. */
+const writeTimeoutMs = 21_600_000;
 
 async function openerOf(module: string, directory: string): Promise<unknown> {
   const path = createRequire(join(directory, "_.js")).resolve(module);
@@ -63,7 +63,7 @@ async function openerOf(module: string, directory: string): Promise<unknown> {
     readonly openStore?: unknown;
     readonly default?: { readonly openStore?: unknown };
   };
-  // Node cannot always tell the names in `module.exports = …`; then they are in the default export.
+  // Node cannot always detect the names in `module.exports = …`. They are then on the default export.
   return loaded.openStore ?? loaded.default?.openStore;
 }
 
@@ -87,7 +87,7 @@ function missingIn(opened: unknown): readonly string[] {
 }
 
 function guarded(store: BackupStore): BackupStore {
-  // Places get into state, manifests and journals.
+  // Locations end up in the state, manifests and journals.
   const place = redact(store.place);
   const named = (name: string): string => {
     assertStoredName(place, name);
@@ -97,33 +97,34 @@ function guarded(store: BackupStore): BackupStore {
     place,
     isRemote: store.isRemote,
     placeOf: (name) => redact(store.placeOf(named(name))),
-    assertWritable: () => told(place, async () => store.assertWritable()),
+    assertWritable: () => withStoreErrors(place, async () => store.assertWritable()),
     write: async (name, content, options) => {
       const watched = watchContent(content, options);
-      await answerWhileFed(writeMs, watched.pieces, async (pieces) =>
+      await answerWhileFed(writeTimeoutMs, watched.pieces, async (pieces) =>
         store.write(named(name), pieces, options),
       ).catch((error: unknown) => {
         watched.rethrow();
         throw failureAt(place, error);
       });
-      // The store may have taken a failure of the content for its end.
+      // The store may have treated an error in the content as the end of the stream.
       watched.rethrow();
     },
-    read: (name, options) => readPieces(store, named(name), options?.signal),
-    list: () => told(place, async () => listed(await store.list())),
-    remove: (name) => told(place, async () => removalOf(await store.remove(named(name)))),
-    close: () => told(place, async () => store.close()),
+    read: (name, options) => readChunks(store, named(name), options?.signal),
+    list: () => withStoreErrors(place, async () => listed(await store.list())),
+    remove: (name) =>
+      withStoreErrors(place, async () => removalOf(await store.remove(named(name)))),
+    close: () => withStoreErrors(place, async () => store.close()),
   };
 }
 
-async function* readPieces(
+async function* readChunks(
   store: BackupStore,
   name: string,
   signal: AbortSignal | undefined,
 ): AsyncGenerator<Uint8Array> {
   try {
     yield* untilAborted(
-      piecesWithin(callMs, store.read(name, signal === undefined ? {} : { signal })),
+      piecesWithin(callTimeoutMs, store.read(name, signal === undefined ? {} : { signal })),
       signal,
     );
   } catch (error) {
@@ -159,9 +160,9 @@ function removalOf(removal: unknown): Removal {
   );
 }
 
-async function told<T>(place: string, operation: () => Promise<T>): Promise<T> {
+async function withStoreErrors<T>(place: string, operation: () => Promise<T>): Promise<T> {
   try {
-    return await answerWithin(callMs, operation());
+    return await answerWithin(callTimeoutMs, operation());
   } catch (error) {
     throw failureAt(place, error);
   }

@@ -16,19 +16,19 @@ export interface Bucket {
   readonly client: sdk.S3Client;
 }
 
-/** Times in milliseconds. */
+/** Timeouts and retries. */
 interface S3Limits {
-  /** Until the SDK's chain returns credentials. */
+  /** Timeout of the SDK's credential chain. */
   readonly credentialsMs: number;
   readonly connectMs: number;
-  /** Without a byte in either direction. */
+  /** Maximum time without traffic in either direction. */
   readonly idleMs: number;
-  /** Until an answer starts: enough to send 5 MiB with 18 KiB per second. */
+  /** Time until the response starts. Enough to send 5 MiB at 18 KiB/s. */
   readonly answerMs: number;
   readonly attempts: number;
 }
 
-/** Together they give up a silent server after four minutes. */
+/** With these limits, an unresponsive server fails after four minutes. */
 export const s3Limits: S3Limits = {
   credentialsMs: 60_000,
   connectMs: 10_000,
@@ -41,13 +41,13 @@ export interface BucketOptions {
   readonly limits?: S3Limits | undefined;
   /** For HTTPS_PROXY and NO_PROXY. Default: none. */
   readonly variables?: Readonly<Record<string, string>> | undefined;
-  /** Default: the SDK's usual chain. */
+  /** Defaults to the SDK's credential chain. */
   readonly credentials?: sdk.S3ClientConfig["credentials"];
 }
 
 /**
- * Loads the SDK and creates a client, but sends nothing. Throws BACKUP_STORE_UNUSABLE for a wrong endpoint or a missing
- * region.
+ * Loads the SDK and creates a client without sending a request. Throws BACKUP_STORE_UNUSABLE for an invalid endpoint
+ * or a missing region.
  */
 export async function openBucket(setting: S3Setting, options: BucketOptions): Promise<Bucket> {
   const place = nameOf(setting);
@@ -58,7 +58,7 @@ export async function openBucket(setting: S3Setting, options: BucketOptions): Pr
   ]);
   const client = await clientWithRegion(loaded, setting, options);
   limitCredentials(client, options.limits ?? s3Limits);
-  doWithoutNewerFeatures(client);
+  addCompatibilityFallbacks(client);
   return { setting, place, sdk: { ...loaded, Upload }, client };
 }
 
@@ -68,23 +68,23 @@ async function clientWithRegion(
   options: BucketOptions,
 ): Promise<sdk.S3Client> {
   const client = new loaded.S3Client(configuration(setting, options));
-  const tells = await client.config.region().then(
+  const hasRegion = await client.config.region().then(
     () => true,
     () => false,
   );
-  if (tells) return client;
+  if (hasRegion) return client;
   client.destroy();
-  // Compatible servers seldom have regions; those that check them accept this one.
+  // S3-compatible servers rarely have regions. Those that check the region accept this one.
   if (setting.endpoint !== undefined) {
     return new loaded.S3Client({ ...configuration(setting, options), region: "us-east-1" });
   }
-  const reason = "no region is set, and neither AWS_REGION nor the profile names one";
+  const reason = "no region is set in the store, AWS_REGION or the AWS profile";
   throw new UpgradeError("BACKUP_STORE_UNUSABLE", {
     values: { store: nameOf(setting), reason },
   });
 }
 
-/** The SDK would wait for ever, for example for a `credential_process` that hangs. */
+/** The SDK has no timeout of its own, for example for a `credential_process` that hangs. */
 function limitCredentials({ config }: sdk.S3Client, { credentialsMs }: S3Limits): void {
   const { credentials } = config;
   config.credentials = (properties) =>
@@ -117,17 +117,18 @@ function configuration(
 
 function assertEndpoint(store: string, endpoint: string | undefined): void {
   if (endpoint === undefined) return;
-  const reason = complaintAbout(endpoint);
+  const reason = endpointProblem(endpoint);
   if (reason === undefined) return;
   throw new UpgradeError("BACKUP_STORE_UNUSABLE", { values: { store, reason } });
 }
 
-function complaintAbout(endpoint: string): string | undefined {
-  if (!URL.canParse(endpoint)) return "the endpoint is no URL such as https://s3.example.com";
+function endpointProblem(endpoint: string): string | undefined {
+  if (!URL.canParse(endpoint)) return "the endpoint is not a URL such as https://s3.example.com";
   const { protocol, username, password, search } = new URL(endpoint);
-  if (`${username}${password}${search}` !== "") return "the endpoint holds credentials or a query";
+  if (`${username}${password}${search}` !== "")
+    return "the endpoint contains credentials or a query string";
   if (protocol !== "https:" && protocol !== "http:") {
-    return "the endpoint begins neither with https:// nor with http://";
+    return "the endpoint must start with https:// or http://";
   }
   return undefined;
 }
@@ -136,11 +137,11 @@ export function addressOf(
   { setting }: Pick<Bucket, "setting">,
   name: string,
 ): { readonly Bucket: string; readonly Key: string } {
-  return { Bucket: setting.bucket, Key: `${keyBeginning(setting)}${name}` };
+  return { Bucket: setting.bucket, Key: `${keyPrefix(setting)}${name}` };
 }
 
-/** Begins every key. */
-export function keyBeginning({ prefix }: S3Setting): string {
+/** The prefix of every key. */
+export function keyPrefix({ prefix }: S3Setting): string {
   return prefix === "" ? "" : `${prefix}/`;
 }
 
@@ -176,14 +177,14 @@ function encryptionOf(
 
 type Input = Readonly<Record<string, unknown>>;
 
-/** For servers that know neither conditions nor the checksum headers of newer SDKs. */
-function doWithoutNewerFeatures(client: S3Client): void {
-  doWithoutUnknownConditions(client);
-  doWithoutRefusedChecksums(client);
+/** Adds fallbacks for servers that support neither conditional writes nor the checksum headers of newer SDKs. */
+function addCompatibilityFallbacks(client: S3Client): void {
+  addConditionalWriteFallback(client);
+  addChecksumFallback(client);
 }
 
-/** Such servers answer 501. Whether the name is free was checked before. */
-function doWithoutUnknownConditions({ middlewareStack }: S3Client): void {
+/** Such servers return 501. The caller has already checked that the name is unused. */
+function addConditionalWriteFallback({ middlewareStack }: S3Client): void {
   middlewareStack.add(
     (next) => async (args) => {
       try {
@@ -194,23 +195,23 @@ function doWithoutUnknownConditions({ middlewareStack }: S3Client): void {
         return next({ ...args, input: input as typeof args.input });
       }
     },
-    { step: "initialize", name: "doWithoutUnknownConditions" },
+    { step: "initialize", name: "addConditionalWriteFallback" },
   );
 }
 
 /**
- * Backblaze B2, Cloudflare R2 and older servers refuse the checksum headers. From then on requests carry an MD5, which
- * every server knows.
+ * Backblaze B2, Cloudflare R2 and older servers reject the checksum headers. After that, requests carry Content-MD5,
+ * which every server supports.
  */
-function doWithoutRefusedChecksums({ config, middlewareStack }: S3Client): void {
+function addChecksumFallback({ config, middlewareStack }: S3Client): void {
   let areRefused = false;
   for (const setting of ["requestChecksumCalculation", "responseChecksumValidation"] as const) {
-    const told = config[setting];
-    config[setting] = async () => (areRefused ? "WHEN_REQUIRED" : told());
+    const original = config[setting];
+    config[setting] = async () => (areRefused ? "WHEN_REQUIRED" : original());
   }
   middlewareStack.add(
     (next) => async (args) => {
-      // A copy, because the SDK changes its input.
+      // Copied, because the SDK mutates its input.
       const given: Input = { ...args.input };
       const send = (input: Input) => next({ ...args, input: input as typeof args.input });
       if (areRefused) return send(withMd5(given));
@@ -222,13 +223,13 @@ function doWithoutRefusedChecksums({ config, middlewareStack }: S3Client): void 
         try {
           return await send(withMd5(given));
         } catch (again) {
-          // The cause was another one, such as wrong keys.
+          // The failure had another cause, such as wrong credentials.
           areRefused = !mayRefuseChecksums(again);
           throw again;
         }
       }
     },
-    { step: "initialize", name: "doWithoutRefusedChecksums" },
+    { step: "initialize", name: "addChecksumFallback" },
   );
 }
 
@@ -239,8 +240,8 @@ function withMd5({ ChecksumAlgorithm: _refused, ...input }: Input): Input {
 }
 
 /**
- * B2 answers 400 and names the header; R2 and others answer 501. A server that ignores an unknown header finds a wrong
- * signature, and one without trailers a wrong content.
+ * B2 returns 400 and names the header; R2 and others return 501. A server that ignores an unknown header reports a
+ * signature mismatch, and one without trailer support reports a content mismatch.
  */
 function mayRefuseChecksums(error: unknown): boolean {
   const { name, status } = failureFacts(error);
@@ -248,6 +249,6 @@ function mayRefuseChecksums(error: unknown): boolean {
   if (["SignatureDoesNotMatch", "XAmzContentSHA256Mismatch"].includes(name)) return true;
   const message = error instanceof Error ? error.message : "";
   const isNamed = /\bx-amz-(?:checksum|sdk-checksum|trailer)/i.test(message);
-  // BadDigest means that the server knows checksums, and the content was damaged on its way.
+  // BadDigest means that the server supports checksums and the content was corrupted in transit.
   return status === 400 && isNamed && name !== "BadDigest";
 }

@@ -10,7 +10,7 @@ interface StorePorts {
   readonly variables?: BucketOptions["variables"];
 }
 
-/** The stores and the encryption of this machine. */
+/** The real stores and cipher. */
 export function backupStores({ files, clock }: Omit<StorePorts, "variables">): BackupStores {
   return {
     open: async (setting) => {
@@ -21,16 +21,16 @@ export function backupStores({ files, clock }: Omit<StorePorts, "variables">): B
   };
 }
 
-/** Loads only the kind of store that is asked for. Touches nothing yet. Throws BACKUP_STORE_UNUSABLE. */
+/** Loads only the requested kind of store, without accessing it. Throws BACKUP_STORE_UNUSABLE. */
 export async function openStore(setting: StoreSetting, ports: StorePorts): Promise<BackupStore> {
   switch (setting.kind) {
     case "folder":
-      return (await import("./folder-store.js")).folderStore(setting, ports);
+      return (await import("./directory-store.js")).directoryStore(setting, ports);
     case "s3":
       return (await import("./s3-store.js")).openS3Store(setting, ports);
     case "module": {
       const { openModuleStore } = await import("./module-store.js");
-      // Packages are looked for from the program's working directory, as its own are.
+      // Packages are resolved from the program's working directory, like its own dependencies.
       return openModuleStore(setting, { directory: process.cwd() });
     }
   }

@@ -9,15 +9,15 @@ import {
   type Bucket,
   type BucketOptions,
   describeObject,
-  keyBeginning,
+  keyPrefix,
   openBucket,
 } from "./open-bucket";
 import { abandonUpload, readObject, writeObject } from "./bucket-objects";
-import { assertStoredName, isBackupFile, isStoredName, leftoverMs } from "../file-names";
+import { assertStoredName, isBackupFile, isStoredName, leftoverAgeMs } from "../file-names";
 
 type S3Options = BucketOptions & { readonly clock: Clock };
 
-/** Backups in a bucket of S3 or a compatible server. Sends nothing yet. Throws BACKUP_STORE_UNUSABLE. */
+/** Stores backups in an S3 or S3-compatible bucket. Sends no request yet. Throws BACKUP_STORE_UNUSABLE. */
 export async function openS3Store(setting: S3Setting, options: S3Options): Promise<BackupStore> {
   const bucket = await openBucket(setting, options);
   const { clock } = options;
@@ -44,13 +44,13 @@ export async function openS3Store(setting: S3Setting, options: S3Options): Promi
 /** Files directly below the prefix, sorted by name. */
 async function listObjects(bucket: Bucket): Promise<readonly StoredFile[]> {
   const { sdk, client, place, setting } = bucket;
-  const beginning = keyBeginning(setting);
-  const input = { Bucket: setting.bucket, Prefix: beginning, Delimiter: "/" };
+  const prefix = keyPrefix(setting);
+  const input = { Bucket: setting.bucket, Prefix: prefix, Delimiter: "/" };
   const files: StoredFile[] = [];
   await ask(place, async () => {
     for await (const { Contents = [] } of sdk.paginateListObjectsV2({ client }, input)) {
       for (const { Key = "", Size: size = 0, LastModified } of Contents) {
-        const name = Key.slice(beginning.length);
+        const name = Key.slice(prefix.length);
         if (isStoredName(name)) files.push({ name, size, modified: LastModified?.getTime() ?? 0 });
       }
     }
@@ -59,8 +59,8 @@ async function listObjects(bucket: Bucket): Promise<readonly StoredFile[]> {
 }
 
 /**
- * Removes an object. A bucket with versions keeps the old one, by its own rules. An object with a lock stays, even if
- * the credentials could override that.
+ * Deletes an object. A versioned bucket keeps the old version according to its own rules. A locked object is kept,
+ * even if the credentials could bypass the lock.
  */
 async function removeObject(bucket: Bucket, name: string, now: number): Promise<Removal> {
   const { sdk, client } = bucket;
@@ -75,7 +75,7 @@ async function removeObject(bucket: Bucket, name: string, now: number): Promise<
     return { kind: "removed" };
   } catch (error) {
     const isLock = error instanceof RequestError && error.facts.isLock;
-    if (isLock) return { kind: "held", reason: "the store says that a lock keeps it" };
+    if (isLock) return { kind: "held", reason: "the store reports that it is locked" };
     throw error;
   }
 }
@@ -91,40 +91,38 @@ async function headOf(bucket: Bucket, name: string): Promise<HeadObjectCommandOu
   }
 }
 
-// S3 returns these only with s3:GetObjectRetention and s3:GetObjectLegalHold. Without these rights nothing is lost
-// either: a removal without a version only marks a locked object.
+// S3 returns these fields only with s3:GetObjectRetention and s3:GetObjectLegalHold. Nothing is lost without those
+// permissions either: deleting a locked object without a version ID only adds a delete marker.
 function holdOn(found: HeadObjectCommandOutput, now: number): string | undefined {
-  if (found.ObjectLockLegalHoldStatus === "ON") return "a legal hold keeps it";
+  if (found.ObjectLockLegalHoldStatus === "ON") return "it is under a legal hold";
   const until = found.ObjectLockRetainUntilDate;
   if (until === undefined || until.getTime() <= now) return undefined;
   const mode = found.ObjectLockMode?.toLowerCase() ?? "object";
-  return `a ${mode} lock keeps it until ${until.toISOString()}`;
+  return `it is locked in ${mode} mode until ${until.toISOString()}`;
 }
 
 /** Checks that the bucket accepts backups, and removes what killed processes left there more than a day ago. */
 export async function assertWritable(bucket: Bucket, now: number): Promise<void> {
-  await tryBucket(bucket);
+  await probeBucket(bucket);
   await clearUploads(bucket, now);
   await clearProbes(bucket, now);
 }
 
-const probeBeginning = ".write-probe-";
+const probePrefix = ".write-probe-";
 
-/**
- * Writes, reads back and removes a small object. If it may not be removed it stays: such buckets are good for backups.
- */
-async function tryBucket(bucket: Bucket): Promise<void> {
+/** Writes, reads back and deletes a small object. A denied deletion is ignored: append-only buckets suit backups. */
+async function probeBucket(bucket: Bucket): Promise<void> {
   const { sdk, client, place } = bucket;
   const text = randomBytes(8).toString("hex");
-  const name = `${probeBeginning}${text}`;
+  const name = `${probePrefix}${text}`;
   const command = new sdk.PutObjectCommand({ ...describeObject(bucket, name), Body: text });
   await ask(place, () => client.send(command));
   const found = await readBack(bucket, name);
   const removal = new sdk.DeleteObjectCommand(addressOf(bucket, name));
-  await ask(place, () => client.send(removal)).catch(leaveWhereDenied);
+  await ask(place, () => client.send(removal)).catch(ignoreDenied);
   if (found === text) return;
   throw new StoreError(
-    `${place}: a file written there reads back differently. Check the store, or choose another.`,
+    `${place}: a test file read back differently than it was written. Check the store, or choose another.`,
   );
 }
 
@@ -136,43 +134,43 @@ async function readBack(bucket: Bucket, name: string): Promise<string | undefine
   } catch (error) {
     if (!(error instanceof RequestError) || error.facts.name !== "NoSuchKey") throw error;
     throw new StoreError(
-      `${place}: a file written there disappeared at once. Check the store and the bucket's rules, or choose another.`,
+      `${place}: a test file disappeared right after it was written. Check the store and the bucket's rules, or choose another.`,
     );
   }
 }
 
-function leaveWhereDenied(error: unknown): void {
+function ignoreDenied(error: unknown): void {
   const isDenied = error instanceof RequestError && error.facts.status === 403;
   if (!isDenied) throw error;
 }
 
 /**
- * Removes parts of uploads that killed processes left: S3 would bill them for ever. Only those named like backups,
- * among the first thousand. Ignores a store that refuses to list uploads, because nothing else needs that right.
+ * Aborts multipart uploads left by killed processes, which S3 would bill indefinitely. Considers only backup files
+ * among the first 1,000 uploads. A denied listing is ignored, because nothing else needs that permission.
  */
 async function clearUploads(bucket: Bucket, now: number): Promise<void> {
   const { sdk, client, setting } = bucket;
-  const beginning = keyBeginning(setting);
-  const input = { Bucket: setting.bucket, Prefix: beginning };
+  const prefix = keyPrefix(setting);
+  const input = { Bucket: setting.bucket, Prefix: prefix };
   const listed = await client
     .send(new sdk.ListMultipartUploadsCommand(input))
     .catch(() => undefined);
   for (const { Key = "", UploadId, Initiated } of listed?.Uploads ?? []) {
-    const name = Key.slice(beginning.length);
+    const name = Key.slice(prefix.length);
     const isOurs = isStoredName(name) && isBackupFile(name);
-    const isOld = Initiated !== undefined && now - Initiated.getTime() >= leftoverMs;
+    const isOld = Initiated !== undefined && now - Initiated.getTime() >= leftoverAgeMs;
     if (isOurs && isOld && UploadId !== undefined) await abandonUpload(bucket, name, UploadId);
   }
 }
 
-/** Removes probes that killed processes left, up to a thousand, if the bucket allows it. */
+/** Deletes up to 1,000 probe files left by killed processes, if the bucket allows it. */
 async function clearProbes(bucket: Bucket, now: number): Promise<void> {
   const { sdk, client, setting } = bucket;
-  const Prefix = `${keyBeginning(setting)}${probeBeginning}`;
+  const Prefix = `${keyPrefix(setting)}${probePrefix}`;
   const command = new sdk.ListObjectsV2Command({ Bucket: setting.bucket, Prefix });
   const listed = await client.send(command).catch(() => undefined);
   for (const { Key, LastModified } of listed?.Contents ?? []) {
-    if (LastModified === undefined || now - LastModified.getTime() < leftoverMs) continue;
+    if (LastModified === undefined || now - LastModified.getTime() < leftoverAgeMs) continue;
     const removal = new sdk.DeleteObjectCommand({ Bucket: setting.bucket, Key });
     const isRemoved = await client.send(removal).then(
       () => true,

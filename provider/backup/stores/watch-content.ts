@@ -2,11 +2,11 @@ import { StoreError } from "../ports";
 
 interface WatchedContent {
   readonly pieces: AsyncIterable<Uint8Array>;
-  /** Throws the content's own failure, if there was one: then the store is not at fault. */
+  /** Rethrows the content's own error, if any, in which case the store is not at fault. */
   readonly rethrow: () => void;
 }
 
-/** Lets content fail if its signal is aborted, even while no piece comes, or if it does not have its size. */
+/** Makes the stream fail if the signal is aborted, even while it is stalled, or if it has an unexpected size. */
 export function watchContent(
   content: AsyncIterable<Uint8Array>,
   expected: { readonly size?: number | undefined; readonly signal?: AbortSignal | undefined },
@@ -21,16 +21,16 @@ export function watchContent(
     }
   };
   return {
-    pieces: passing(watch()),
+    pieces: passThrough(watch()),
     rethrow: () => {
       if (failure !== undefined) throw failure.error;
     },
   };
 }
 
-/** Node's streams throw into their source when they stop reading. That is no failure of the content. */
-async function* passing(pieces: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
-  for await (const piece of pieces) yield piece;
+/** Node's streams call `throw` on their source when they stop reading. That is not an error of the content. */
+async function* passThrough(pieces: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+  for await (const chunk of pieces) yield chunk;
 }
 
 async function* measured(
@@ -38,17 +38,17 @@ async function* measured(
   size: number | undefined,
 ): AsyncGenerator<Uint8Array> {
   let length = 0;
-  for await (const piece of content) {
-    length += piece.length;
-    yield piece;
+  for await (const chunk of content) {
+    length += chunk.length;
+    yield chunk;
   }
   if (size === undefined || length === size) return;
   throw new StoreError(
-    `What was to be written has ${length.toString()} bytes in place of ${size.toString()}.`,
+    `The content to write has ${length.toString()} bytes instead of ${size.toString()}.`,
   );
 }
 
-/** Content that ends with the signal's reason, even while no piece comes. */
+/** Makes the stream fail with the signal's reason, even while it is stalled. */
 export async function* untilAborted(
   content: AsyncIterable<Uint8Array>,
   signal: AbortSignal | undefined,
@@ -63,24 +63,24 @@ export async function* untilAborted(
       yield next.value;
     }
   } finally {
-    // Not awaited: a source that waits for its next piece answers only after that.
+    // Not awaited: a source that is waiting for its next chunk returns only after that chunk arrives.
     if (!isEnded) source.return?.().catch(() => undefined);
   }
 }
 
-/** The result of a promise, or at once the signal's reason. A late result is ignored. */
+/** Awaits a promise, but rejects immediately when the signal is aborted. A late result is ignored. */
 export async function unlessAborted<T>(
-  waited: Promise<T>,
+  promise: Promise<T>,
   signal: AbortSignal | undefined,
 ): Promise<T> {
-  if (signal === undefined) return waited;
+  if (signal === undefined) return promise;
   return new Promise<T>((resolve, reject) => {
     const stop = () => {
       reject(abortReason(signal));
     };
     if (signal.aborted) stop();
     signal.addEventListener("abort", stop, { once: true });
-    waited.then(resolve, reject).finally(() => {
+    promise.then(resolve, reject).finally(() => {
       signal.removeEventListener("abort", stop);
     });
   });
@@ -92,5 +92,5 @@ export function throwIfAborted(signal: AbortSignal | undefined): void {
 }
 
 export function abortReason(signal: AbortSignal): Error {
-  return signal.reason instanceof Error ? signal.reason : new Error("It was stopped.");
+  return signal.reason instanceof Error ? signal.reason : new Error("The operation was aborted.");
 }

@@ -13,7 +13,7 @@ export interface BboltFile {
   readonly transaction: bigint;
 }
 
-/** The message names the fault and its place, never stored content. */
+/** The message describes the corruption and its location, never stored content. */
 export class BboltError extends Error {
   constructor(problem: string) {
     super(problem);
@@ -28,7 +28,7 @@ const pageHeaderBytes = 16;
 const metaBytes = 64;
 const checksummedBytes = 56;
 
-/** bbolt tries them, too, when the first meta page is broken. */
+/** bbolt also tries these when the first meta page is corrupt. */
 const possiblePageSizes = Array.from({ length: 15 }, (_, power) => 1024 << power);
 
 /** Opens the newest valid state. Throws BboltError if neither meta page is valid. */
@@ -74,7 +74,7 @@ async function readMeta(read: ReadRange, offset: number): Promise<BboltFile | un
   };
 }
 
-/** FNV-1a of 64 bits, the checksum of meta pages. */
+/** 64-bit FNV-1a, the checksum of meta pages. */
 export function fnv64a(bytes: Uint8Array): bigint {
   return bytes.reduce(
     (hash, byte) => BigInt.asUintN(64, (hash ^ BigInt(byte)) * 0x100000001b3n),
@@ -86,21 +86,21 @@ function compare(left: bigint, right: bigint): number {
   return left === right ? 0 : left < right ? -1 : 1;
 }
 
-/** Bytes per block, and blocks kept: 16 MiB together. */
+/** The cache holds 16 MiB in total. */
 const blockBytes = 64 * 1024;
-const blocksKept = 256;
+const maxCachedBlocks = 256;
 
-/** Reads neighbouring pages together and keeps the latest, for far fewer calls. */
+/** Adds an LRU cache of blocks, so that adjacent pages need only one read. */
 export function withBlockCache(read: ReadRange): ReadRange {
   const blocks = new Map<number, Uint8Array>();
   const blockAt = async (index: number): Promise<Uint8Array> => {
-    const kept = blocks.get(index);
-    const block = kept ?? (await read(index * blockBytes, blockBytes));
-    // A map keeps its order: the first block is the one not used for longest.
+    const cached = blocks.get(index);
+    const block = cached ?? (await read(index * blockBytes, blockBytes));
+    // A Map keeps insertion order, so the first block is the least recently used.
     blocks.delete(index);
     blocks.set(index, block);
     const oldest = blocks.keys().next();
-    if (blocks.size > blocksKept && oldest.done !== true) blocks.delete(oldest.value);
+    if (blocks.size > maxCachedBlocks && oldest.done !== true) blocks.delete(oldest.value);
     return block;
   };
   return async (offset, length) => {
@@ -135,29 +135,30 @@ const branchFlag = 0x01;
 const leafFlag = 0x02;
 const bucketFlag = 0x01;
 
-/** In bytes. etcd's pages are far smaller: a larger one has a broken length. */
-const maximalPageBytes = 64 * 1024 * 1024;
+/** etcd's pages are far smaller, so a larger length is corrupt. */
+const maxPageBytes = 64 * 1024 * 1024;
 
 /** Reads a page and its overflow. Throws BboltError. */
 export async function readPage(file: BboltFile, id: bigint): Promise<Page> {
   const name = `page ${String(id)}`;
   if (id < 2n || id >= file.highWaterMark) {
-    throw new BboltError(`${name} lies outside of the database`);
+    throw new BboltError(`${name} is outside the database`);
   }
   const offset = Number(id) * file.pageSize;
   const first = await file.read(offset, file.pageSize);
-  if (first.length < file.pageSize) throw new BboltError(`${name} is cut off`);
-  if (viewOf(first).getBigUint64(0, true) !== id) throw new BboltError(`${name} is another page`);
+  if (first.length < file.pageSize) throw new BboltError(`${name} is truncated`);
+  if (viewOf(first).getBigUint64(0, true) !== id)
+    throw new BboltError(`${name} has the wrong page ID`);
   const length = (viewOf(first).getUint32(12, true) + 1) * file.pageSize;
-  if (length > maximalPageBytes) throw new BboltError(`${name} claims to be too long`);
+  if (length > maxPageBytes) throw new BboltError(`${name} has an invalid length`);
   const bytes = length === file.pageSize ? first : await file.read(offset, length);
-  if (bytes.length < length) throw new BboltError(`${name} is cut off`);
+  if (bytes.length < length) throw new BboltError(`${name} is truncated`);
   return parsePage(bytes, name);
 }
 
 /** `bytes` include the page's header; `name` is for messages. Throws BboltError. */
 export function parsePage(bytes: Uint8Array, name: string): Page {
-  if (bytes.length < headerBytes) throw new BboltError(`${name} is cut off`);
+  if (bytes.length < headerBytes) throw new BboltError(`${name} is truncated`);
   const flags = viewOf(bytes).getUint16(8, true);
   const count = viewOf(bytes).getUint16(10, true);
   const offsets = Array.from({ length: count }, (_, index) => headerBytes + index * elementBytes);
@@ -208,8 +209,8 @@ function viewOf(bytes: Uint8Array): DataView {
 // bbolt v1.4.3 internal/common/bucket.go.
 const bucketHeaderBytes = 16;
 
-/** No real tree is deeper: a longer way down is a circle. */
-const maximalDepth = 64;
+/** No real tree is this deep, so a longer path is a cycle. */
+const maxDepth = 64;
 
 /** Names of the top-level buckets, in order. Throws BboltError. */
 export async function topLevelBuckets(file: BboltFile): Promise<readonly string[]> {
@@ -227,8 +228,8 @@ export async function lastKey(file: BboltFile, bucket: string): Promise<Uint8Arr
 }
 
 /**
- * The entries of a top-level bucket in the order of their keys, one leaf page at a time; none if the bucket is absent.
- * Throws BboltError for a page that is broken, reached twice, or out of order.
+ * Yields the entries of a top-level bucket in key order, one leaf page at a time, or nothing if the bucket is absent.
+ * Throws BboltError for a page that is corrupt, reached twice, or out of order.
  */
 export async function* bucketLeaves(
   file: BboltFile,
@@ -256,9 +257,9 @@ async function rootOf(file: BboltFile, bucket: string): Promise<Page | undefined
   return undefined;
 }
 
-/** A small bucket lies in its own value, after the bucket's header. */
+/** A small bucket is stored inline in its value, after the bucket header. */
 async function rootPageOf(file: BboltFile, bucket: Uint8Array): Promise<Page> {
-  if (bucket.length < bucketHeaderBytes) throw new BboltError("a bucket's header is cut off");
+  if (bucket.length < bucketHeaderBytes) throw new BboltError("a bucket's header is truncated");
   const root = new DataView(bucket.buffer, bucket.byteOffset).getBigUint64(0, true);
   if (root !== 0n) return readPage(file, root);
   return parsePage(bucket.subarray(bucketHeaderBytes), "inline");
@@ -266,16 +267,16 @@ async function rootPageOf(file: BboltFile, bucket: Uint8Array): Promise<Page> {
 
 async function lastKeyBelow(file: BboltFile, root: Page): Promise<Uint8Array | undefined> {
   let page = root;
-  for (let depth = 0; depth < maximalDepth; depth++) {
+  for (let depth = 0; depth < maxDepth; depth++) {
     if (page.kind === "leaf") return page.entries.at(-1)?.key;
     const last = page.entries.at(-1);
     if (last === undefined) throw new BboltError("a branch page is empty");
     page = await readPage(file, last.page);
   }
-  throw new BboltError("its tree of pages runs in a circle");
+  throw new BboltError("its page tree contains a cycle");
 }
 
-/** A tree has one way to each page. Pages with two ways each would take for ever. */
+/** A tree has one path to each page. Following shared pages would take exponential time. */
 interface Descent {
   readonly seen: Set<bigint>;
   readonly depth: number;
@@ -286,13 +287,13 @@ async function* leavesBelow(
   page: Page,
   { seen, depth }: Descent = { seen: new Set(), depth: 0 },
 ): AsyncGenerator<readonly LeafEntry[], void> {
-  if (depth >= maximalDepth) throw new BboltError("its tree of pages runs in a circle");
+  if (depth >= maxDepth) throw new BboltError("its page tree contains a cycle");
   if (page.kind === "leaf") {
     yield page.entries;
     return;
   }
   for (const entry of page.entries) {
-    if (seen.has(entry.page)) throw new BboltError("its tree of pages runs in a circle");
+    if (seen.has(entry.page)) throw new BboltError("its page tree contains a cycle");
     seen.add(entry.page);
     yield* leavesBelow(file, await readPage(file, entry.page), { seen, depth: depth + 1 });
   }

@@ -3,14 +3,14 @@ import type { RestoredContent } from "../ports";
 import type { DatabaseContent } from "./read-content";
 
 /** The live cluster before and after a snapshot. */
-export interface ClusterAround {
+export interface LiveClusterCounts {
   readonly before: readonly ObjectCount[];
   readonly after: readonly ObjectCount[];
   /** Hexadecimal ids of etcd's members. */
   readonly memberIds: readonly string[];
 }
 
-/** Where the API server keeps each kind in etcd (Kubernetes: pkg/registry/core/rest/storage_core.go). */
+/** The etcd key prefix of each resource (Kubernetes: pkg/registry/core/rest/storage_core.go). */
 const prefixOf: Readonly<Record<CountedResource, string>> = {
   namespaces: "/registry/namespaces/",
   nodes: "/registry/minions/",
@@ -29,55 +29,61 @@ const prefixOf: Readonly<Record<CountedResource, string>> = {
 export const comparedPrefixes: readonly string[] = Object.values(prefixOf);
 
 /**
- * Why a snapshot cannot be one of this cluster; empty if it can. Each write changes the number of one kind by one at
- * most, so numbers may differ by the writes in between.
+ * Returns the reasons why a snapshot cannot belong to this cluster. Each write changes one resource count by at most
+ * one, so counts may differ by the number of revisions in between.
  */
-export function differencesIn(content: DatabaseContent, around: ClusterAround): readonly string[] {
+export function differencesIn(
+  content: DatabaseContent,
+  around: LiveClusterCounts,
+): readonly string[] {
   const { before, after } = around;
   if (before.length === 0 || after.length === 0) {
     return ["Kubernetes reports no revision to compare it with"];
   }
   return [
-    ...strangeMembers(content, around),
+    ...foreignMembers(content, around),
     ...tooNew(content, around),
     ...[...before, ...after].flatMap((count) => outOfBounds(content, count)),
   ].filter((difference, index, all) => all.indexOf(difference) === index);
 }
 
 /** One common member is enough: before 3.5.26 etcd may still list removed members (etcd CHANGELOG-3.5, "v3store"). */
-function strangeMembers(content: DatabaseContent, { memberIds }: ClusterAround): readonly string[] {
+function foreignMembers(
+  content: DatabaseContent,
+  { memberIds }: LiveClusterCounts,
+): readonly string[] {
   const known = new Set(memberIds.map(withoutZeros));
   if (known.size === 0 || content.memberIds.some((id) => known.has(withoutZeros(id)))) return [];
   return ["it lists no member of this cluster's etcd, so it belongs to another cluster"];
 }
 
-/** Why a snapshot is too old; undefined if it is not. */
-export function ageOf(
+/** Returns why a snapshot is stale, or undefined if it is current. */
+export function stalenessOf(
   { revision }: DatabaseContent,
-  { before }: Pick<ClusterAround, "before">,
+  { before }: Pick<LiveClusterCounts, "before">,
 ): string | undefined {
   const first = Math.max(...before.map((count) => count.revision));
   if (revision >= first) return undefined;
   return `its revision ${revision} is older than ${first}, which etcd had before it was taken`;
 }
 
-function tooNew({ revision }: DatabaseContent, { after }: ClusterAround): readonly string[] {
+function tooNew({ revision }: DatabaseContent, { after }: LiveClusterCounts): readonly string[] {
   const last = Math.max(...after.map((count) => count.revision));
   if (revision <= last) return [];
   return [`its revision ${revision} is newer than ${last}, which etcd had after it was taken`];
 }
 
-function outOfBounds({ revision, counts }: DatabaseContent, told: ObjectCount): readonly string[] {
-  const held = counts[prefixOf[told.resource]] ?? 0;
-  if (Math.abs(held - told.count) <= Math.abs(revision - told.revision)) return [];
-  return [`it holds ${held} ${told.resource}, and the cluster has ${told.count}`];
+function outOfBounds({ revision, counts }: DatabaseContent, live: ObjectCount): readonly string[] {
+  const stored = counts[prefixOf[live.resource]] ?? 0;
+  if (Math.abs(stored - live.count) <= Math.abs(revision - live.revision)) return [];
+  return [`it contains ${stored} ${live.resource}, but the cluster has ${live.count}`];
 }
 
 function withoutZeros(id: string): string {
   return id.toLowerCase().replace(/^0+/, "");
 }
 
-/** How a restored etcd differs from its snapshot; empty if it does not. */
+/** Lists the differences between a restored etcd and its snapshot. */
 export function differencesAfterRestore(
   file: Pick<DatabaseContent, "keys" | "counts">,
   restored: Pick<RestoredContent, "keys" | "counts">,
@@ -88,10 +94,10 @@ export function differencesAfterRestore(
   return [
     ...(restored.keys === file.keys
       ? []
-      : [`restored, it serves ${restored.keys} keys of ${file.keys}`]),
+      : [`the restored etcd has ${restored.keys} of ${file.keys} keys`]),
     ...kinds.map(
       (prefix) =>
-        `restored, it serves ${restored.counts[prefix] ?? 0} keys below ${prefix} of ${file.counts[prefix] ?? 0}`,
+        `the restored etcd has ${restored.counts[prefix] ?? 0} of ${file.counts[prefix] ?? 0} keys under ${prefix}`,
     ),
   ];
 }

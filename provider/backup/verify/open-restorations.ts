@@ -13,27 +13,27 @@ import {
 import { UpgradeError } from "../../errors/upgrade-error";
 import { isProgram, runChild } from "../../adapters/system/run-child";
 import type { Restorations } from "../ports";
-import type { EtcdPrograms } from "./restore-snapshot";
+import type { EtcdBinaries } from "./restore-snapshot";
 
-interface RestoringPorts {
+interface RestorePorts {
   readonly clock: Clock;
   readonly environment: () => Environment;
 }
 
-/** Restores snapshots with the etcd and etcdutl of this machine. */
-export function openRestorations({ clock, environment }: RestoringPorts): Restorations {
+/** Restores snapshots with the locally installed etcd and etcdutl. */
+export function openRestorations({ clock, environment }: RestorePorts): Restorations {
   return {
     assertReady: async () => {
-      await findEtcdPrograms(placesIn(environment()));
+      await findEtcdBinaries(searchPathsOf(environment()));
     },
     restore: async (task) => {
       const { restoreSnapshot } = await import("./restore-snapshot.js");
-      const programs = await findEtcdPrograms(placesIn(environment()), task.etcdVersion);
-      // Beside the snapshot there is room for as much again. The paths of sockets must be short.
+      const binaries = await findEtcdBinaries(searchPathsOf(environment()), task.etcdVersion);
+      // The data goes next to the snapshot, where there should be room for it. Socket paths must be short.
       const data = makeScratchFolder(dirname(task.path));
       try {
         return await withScratchFolder((sockets) =>
-          restoreSnapshot(programs, task, {
+          restoreSnapshot(binaries, task, {
             folders: { data: data.path, sockets: sockets.path },
             clock,
           }),
@@ -45,7 +45,7 @@ export function openRestorations({ clock, environment }: RestoringPorts): Restor
   };
 }
 
-function placesIn({ etcd, etcdutl, searchPath, cacheFolder }: Environment): EtcdPlaces {
+function searchPathsOf({ etcd, etcdutl, searchPath, cacheFolder }: Environment): EtcdSearchPaths {
   return {
     explicit: { etcd, etcdutl },
     searchPath,
@@ -55,20 +55,20 @@ function placesIn({ etcd, etcdutl, searchPath, cacheFolder }: Environment): Etcd
   };
 }
 
-export interface EtcdPlaces {
-  /** Paths that the user set: such a program is looked for nowhere else. */
+export interface EtcdSearchPaths {
+  /** Paths set by the user. Such a binary is not searched for elsewhere. */
   readonly explicit: { readonly etcd: string | undefined; readonly etcdutl: string | undefined };
-  /** Folders of PATH, in order. */
+  /** The directories of PATH, in order. */
   readonly searchPath: readonly string[];
-  /** Has `<program>/<version>/<platform>-<arch>/<program>`. */
+  /** Contains `<binary>/<version>/<platform>-<arch>/<binary>`. */
   readonly cacheFolder: string;
   /** As Node.js names them: `linux`, `darwin`; `x64`, `arm64`. */
   readonly platform: string;
   readonly arch: string;
 }
 
-/** How each program prints its version (etcd v3.6.8 server/etcdmain/config.go, etcdutl/etcdutl/version_command.go). */
-const questions = {
+/** How each binary prints its version (etcd v3.6.8 server/etcdmain/config.go, etcdutl/etcdutl/version_command.go). */
+const versionCommands = {
   etcd: { argument: "--version", pattern: /^etcd Version: (\S+)/m },
   etcdutl: { argument: "version", pattern: /^etcdutl version: (\S+)/m },
 } as const;
@@ -76,16 +76,16 @@ const questions = {
 const versionTimeoutMs = 10_000;
 
 /**
- * The first etcd and etcdutl that are not of an older minor than the cluster's etcd: older ones may not know its
+ * Finds the first etcd and etcdutl of the cluster's minor version or newer, because older ones may not support its
  * database. Throws ETCD_PROGRAMS_MISSING.
  */
-export async function findEtcdPrograms(
-  places: EtcdPlaces,
+export async function findEtcdBinaries(
+  paths: EtcdSearchPaths,
   clusterVersion?: Version,
-): Promise<EtcdPrograms> {
+): Promise<EtcdBinaries> {
   const [etcd, etcdutl] = await Promise.all([
-    find("etcd", places, clusterVersion),
-    find("etcdutl", places, clusterVersion),
+    find("etcd", paths, clusterVersion),
+    find("etcdutl", paths, clusterVersion),
   ]);
   if (etcd.path !== undefined && etcdutl.path !== undefined) {
     return { etcd: etcd.path, etcdutl: etcdutl.path };
@@ -94,32 +94,32 @@ export async function findEtcdPrograms(
     ...(etcd.path === undefined ? ["etcd"] : []),
     ...(etcdutl.path === undefined ? ["etcdutl"] : []),
   ].join(" and ");
-  const wanted = clusterVersion === undefined ? "" : ` of ${minorOf(clusterVersion)} or newer`;
-  const seen = [...etcd.unfit, ...etcdutl.unfit].join(", ") || "nothing";
+  const wanted = clusterVersion === undefined ? "" : ` ${minorOf(clusterVersion)} or newer`;
+  const seen = [...etcd.rejected, ...etcdutl.rejected].join(", ") || "nothing";
   throw new UpgradeError("ETCD_PROGRAMS_MISSING", {
-    values: { missing: `${missing}${wanted}`, looked: placesText(places), seen },
+    values: { missing: `${missing}${wanted}`, looked: describeSearchPaths(paths), seen },
   });
 }
 
 interface Found {
   readonly path: string | undefined;
-  /** Programs that cannot be used, with the reason. */
-  readonly unfit: readonly string[];
+  /** Binaries that cannot be used, with the reason. */
+  readonly rejected: readonly string[];
 }
 
 async function find(
-  name: keyof EtcdPrograms,
-  places: EtcdPlaces,
+  name: keyof EtcdBinaries,
+  paths: EtcdSearchPaths,
   clusterVersion: Version | undefined,
 ): Promise<Found> {
-  const unfit: string[] = [];
-  for (const path of await candidates(name, places)) {
+  const rejected: string[] = [];
+  for (const path of await candidates(name, paths)) {
     if (!(await isProgram(path))) continue;
     const version = await versionOf(name, path);
-    if (version !== undefined && isNewEnough(version, clusterVersion)) return { path, unfit };
-    unfit.push(`${path} (${version ?? "not usable"})`);
+    if (version !== undefined && isNewEnough(version, clusterVersion)) return { path, rejected };
+    rejected.push(`${path} (${version ?? "not usable"})`);
   }
-  return { path: undefined, unfit };
+  return { path: undefined, rejected };
 }
 
 function isNewEnough(version: Version, clusterVersion: Version | undefined): boolean {
@@ -127,21 +127,21 @@ function isNewEnough(version: Version, clusterVersion: Version | undefined): boo
 }
 
 async function candidates(
-  name: keyof EtcdPrograms,
-  places: EtcdPlaces,
+  name: keyof EtcdBinaries,
+  paths: EtcdSearchPaths,
 ): Promise<readonly string[]> {
-  const explicit = places.explicit[name];
+  const explicit = paths.explicit[name];
   if (explicit !== undefined) return [explicit];
   return [
-    ...places.searchPath.map((folder) => join(folder, name)),
-    ...(await cached(name, places)),
+    ...paths.searchPath.map((directory) => join(directory, name)),
+    ...(await cached(name, paths)),
   ];
 }
 
 /** Newest first. */
 async function cached(
   name: string,
-  { cacheFolder, platform, arch }: EtcdPlaces,
+  { cacheFolder, platform, arch }: EtcdSearchPaths,
 ): Promise<readonly string[]> {
   const names = await readdir(join(cacheFolder, name)).catch((): string[] => []);
   return names
@@ -150,8 +150,8 @@ async function cached(
     .map((version) => join(cacheFolder, name, version, `${platform}-${arch}`, name));
 }
 
-async function versionOf(name: keyof EtcdPrograms, path: string): Promise<Version | undefined> {
-  const { argument, pattern } = questions[name];
+async function versionOf(name: keyof EtcdBinaries, path: string): Promise<Version | undefined> {
+  const { argument, pattern } = versionCommands[name];
   const { stdout } = await runChild(
     { path, arguments: [argument], environment: {} },
     { deadlineMs: versionTimeoutMs },
@@ -159,7 +159,7 @@ async function versionOf(name: keyof EtcdPrograms, path: string): Promise<Versio
   return parseVersion(pattern.exec(stdout)?.[1] ?? "");
 }
 
-function placesText({ explicit, cacheFolder }: EtcdPlaces): string {
+function describeSearchPaths({ explicit, cacheFolder }: EtcdSearchPaths): string {
   const given = [explicit.etcd, explicit.etcdutl].filter((path) => path !== undefined);
   return given.length === 0
     ? `PATH and ${cacheFolder}`

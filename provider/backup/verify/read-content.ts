@@ -11,13 +11,13 @@ import {
   withBlockCache,
 } from "./bbolt";
 
-/** What a proof asks of an etcd database. */
+/** What verification reads from an etcd database. */
 export interface DatabaseContent {
-  /** Of the last write, or of the last compaction if that removed it. */
+  /** The revision of the last write, or of the last compaction if that removed it. */
   readonly revision: number;
   /** 0 if it was never compacted. */
   readonly compactedRevision: number;
-  /** The version that all members support, always a first patch; undefined if not stored. */
+  /** The cluster version, always with patch 0. Undefined if not stored. */
   readonly etcdVersion: Version | undefined;
   /** Hexadecimal without leading zeros, sorted. */
   readonly memberIds: readonly string[];
@@ -31,8 +31,8 @@ export interface DatabaseContent {
 const compactions = ["scheduledCompactRev", "finishedCompactRev"];
 
 /**
- * Reads an etcd database from its first write to its last. Throws BboltError for a broken page, writes out of order,
- * and a write without a key; and errors of `read`.
+ * Reads every write in an etcd database. Throws BboltError for a corrupt page, writes out of order or a write without
+ * a key, and propagates the errors of `read`.
  */
 export async function readContent(
   read: ReadRange,
@@ -97,7 +97,7 @@ function latinText(bytes: Uint8Array): string {
   return Buffer.from(bytes).toString("latin1");
 }
 
-/** Counts live keys in little memory: keeps a fingerprint of each. */
+/** Counts live keys in little memory by storing only their fingerprints. */
 interface LiveKeys {
   put(key: Uint8Array): void;
   remove(key: Uint8Array): void;
@@ -106,7 +106,7 @@ interface LiveKeys {
   counts(): Readonly<Record<string, number>>;
 }
 
-/** No prefix may begin with another. */
+/** No prefix may start with another prefix. */
 export function liveKeys(prefixes: readonly string[]): LiveKeys {
   const others = new Set<number>();
   const groups = prefixes.map((prefix) => ({
@@ -129,8 +129,8 @@ function startsWith(key: Uint8Array, prefix: Uint8Array): boolean {
 }
 
 /**
- * 53 bits of two sums: FNV-1a and Java's for strings. Two of a million keys collide with a chance of 1 in 18,000, which
- * would make a count wrong by one.
+ * 53 bits from two hashes, FNV-1a and Java's string hash. Among a million keys the chance of a collision is 1 in
+ * 18,000, and it would make a count wrong by one.
  */
 function fingerprint(key: Uint8Array): number {
   let first = 0x811c9dc5;
@@ -164,9 +164,11 @@ export function keyRecord(entry: LeafEntry): KeyRecord {
   const isDeletion =
     entry.key.length === revisionBytes + 1 && entry.key[revisionBytes] === tombstone;
   const { key, modRevision } = readKeyValue(entry.value, revision);
-  if (key.length === 0) throw new BboltError(`revision ${String(revision)} names no key`);
+  if (key.length === 0) throw new BboltError(`revision ${String(revision)} has no key`);
   if (!isDeletion && modRevision !== revision) {
-    throw new BboltError(`revision ${String(revision)} says that it is ${String(modRevision)}`);
+    throw new BboltError(
+      `revision ${String(revision)} has the mismatched mod_revision ${String(modRevision)}`,
+    );
   }
   return { revision, key, isDeletion };
 }
@@ -175,7 +177,7 @@ export function keyRecord(entry: LeafEntry): KeyRecord {
 export function mainRevision(key: Uint8Array): number {
   const isRevision =
     key.length === revisionBytes || (key.length === revisionBytes + 1 && key.at(-1) === tombstone);
-  if (!isRevision) throw new BboltError('a key of the bucket "key" is no revision');
+  if (!isRevision) throw new BboltError('a key of the bucket "key" is not a revision');
   return Number(new DataView(key.buffer, key.byteOffset, key.byteLength).getBigUint64(0));
 }
 
@@ -197,14 +199,14 @@ function readKeyValue(
     return { key, modRevision };
   } catch {
     // The reader's own message has only offsets.
-    throw new BboltError(`revision ${String(revision)} holds no key with a value`);
+    throw new BboltError(`revision ${String(revision)} is not a valid key-value record`);
   }
 }
 
 /** Every etcd database has them: etcd v3.6.8 server/storage/schema/bucket.go. */
 const neededBuckets = ["key", "meta"] as const;
 
-/** Throws BboltError if it is no database of etcd. */
+/** Throws BboltError if the file is not an etcd database. */
 export async function openEtcdDatabase(read: ReadRange): Promise<BboltFile> {
   const file = await openBbolt(read);
   const buckets = await topLevelBuckets(file);

@@ -4,57 +4,57 @@ import type { Clock } from "../../ports";
 import { type ChildEnd, runChild } from "../../adapters/system/run-child";
 import type { RestoreResult, RestoreTask } from "../ports";
 
-/** Paths of the programs that a restore needs. */
-export interface EtcdPrograms {
+/** Paths of the binaries that a restore needs. */
+export interface EtcdBinaries {
   readonly etcd: string;
   readonly etcdutl: string;
 }
 
-/** Both of mode 0700. */
-interface RestoreFolders {
-  /** For the restored database: needs as much room as the snapshot. */
+/** Both have mode 0700. */
+interface RestoreDirectories {
+  /** For the restored database, which needs as much space as the snapshot. */
   readonly data: string;
-  /** For etcd's sockets, whose paths may have 104 characters at most. */
+  /** For etcd's sockets, whose paths are limited to 104 characters. */
   readonly sockets: string;
 }
 
-/** etcd wants a port in every address, and uses host and port as the name of a socket file in its working directory. */
+/** etcd requires a port in every address, and names the socket file in its working directory `host:port`. */
 const clients = "localhost:1";
 const peers = "localhost:2";
-const lookMs = 50;
+const pollIntervalMs = 50;
 
-/** Words of programs that lack space or memory here. */
-const noRoom =
+/** Errors caused by a lack of local resources. */
+const outOfResources =
   /no space left on device|disk quota exceeded|cannot allocate memory|too many open files/i;
 
 /**
- * Restores a snapshot with etcdutl, lets etcd serve it, and counts its keys. etcd serves every Secret of the cluster
- * without authentication, so it listens only on socket files in a private folder.
+ * Restores a snapshot with etcdutl, starts etcd on it, and counts its keys. That etcd serves every Secret of the
+ * cluster without authentication, so it listens only on Unix sockets in a private directory.
  */
 export async function restoreSnapshot(
-  { etcd, etcdutl }: EtcdPrograms,
+  { etcd, etcdutl }: EtcdBinaries,
   task: RestoreTask,
-  { folders, clock }: { readonly folders: RestoreFolders; readonly clock: Clock },
+  { folders, clock }: { readonly folders: RestoreDirectories; readonly clock: Clock },
 ): Promise<RestoreResult> {
   const startedAt = clock.now();
-  const left = (): number => Math.max(1, startedAt + task.deadlineMs - clock.now());
+  const remainingMs = (): number => Math.max(1, startedAt + task.deadlineMs - clock.now());
   const failed = (reason: string): RestoreResult => {
-    const isOver = task.signal?.aborted === true || left() <= 1;
-    return { kind: isOver || noRoom.test(reason) ? "untried" : "failed", reason };
+    const isOver = task.signal?.aborted === true || remainingMs() <= 1;
+    return { kind: isOver || outOfResources.test(reason) ? "untried" : "failed", reason };
   };
-  const run = (path: string, given: readonly string[]): RunningProgram =>
+  const run = (path: string, given: readonly string[]): RunningProcess =>
     runProgram({
       path,
       arguments: given,
       directory: folders.sockets,
       secretsFolder: folders.data,
-      deadlineMs: left(),
+      deadlineMs: remainingMs(),
       signal: task.signal,
     });
   const data = join(folders.data, "data");
   const restore = run(etcdutl, [...["snapshot", "restore", task.path], ...membership(data)]);
-  const refusal = await restore.ended;
-  if (refusal !== undefined) return failed(`etcdutl does not restore it: ${refusal}`);
+  const failure = await restore.ended;
+  if (failure !== undefined) return failed(`etcdutl failed to restore it: ${failure}`);
   const server = run(etcd, [
     ...membership(data),
     ...[
@@ -69,8 +69,9 @@ export async function restoreSnapshot(
   ]);
   try {
     const socket = join(folders.sockets, clients);
-    const problem = await untilHealthy(server, { socket, clock, left });
-    if (problem !== undefined) return failed(`etcd does not serve what was restored: ${problem}`);
+    const problem = await untilHealthy(server, { socket, clock, remainingMs });
+    if (problem !== undefined)
+      return failed(`etcd failed to start on the restored data: ${problem}`);
     const counted = await countKeys(socket, task);
     return { kind: "restored", content: { ...counted, durationMs: clock.now() - startedAt } };
   } catch (error) {
@@ -92,33 +93,32 @@ interface Wait {
   readonly socket: string;
   readonly clock: Clock;
   /** Milliseconds until the deadline, at least 1. */
-  readonly left: () => number;
+  readonly remainingMs: () => number;
 }
 
-/** Returns why it does not serve; undefined once it does. */
+/** Returns undefined once etcd is healthy, or the reason why it is not. */
 async function untilHealthy(
-  { ended }: RunningProgram,
-  { socket, clock, left }: Wait,
+  { ended }: RunningProcess,
+  { socket, clock, remainingMs }: Wait,
 ): Promise<string | undefined> {
-  let end: { readonly words: string } | undefined;
-  void ended.then((words) => {
-    end = { words: words ?? "it ended by itself" };
+  let end: { readonly reason: string } | undefined;
+  void ended.then((reason) => {
+    end = { reason: reason ?? "it exited unexpectedly" };
   });
-  while (left() > 1) {
-    const answer = await askEtcd(socket, "/health").catch(() => undefined);
-    if ((answer as { readonly health?: unknown } | undefined)?.health === "true") return undefined;
-    if (end !== undefined) return end.words;
-    await clock.sleep(lookMs);
+  while (remainingMs() > 1) {
+    const response = await requestEtcd(socket, "/health").catch(() => undefined);
+    if ((response as { readonly health?: unknown } | undefined)?.health === "true")
+      return undefined;
+    if (end !== undefined) return end.reason;
+    await clock.sleep(pollIntervalMs);
   }
-  return "it was not healthy in time";
+  return "it did not become healthy in time";
 }
 
-/**
- * A zero byte stands for the lowest key, and as an end for no end (etcd v3.6 api/etcdserverpb/rpc.proto, RangeRequest).
- */
+/** A zero byte means the lowest key, and as `range_end` no upper bound (etcd v3.6 api/etcdserverpb/rpc.proto). */
 const everything = { from: Buffer.from([0]), to: Buffer.from([0]) };
 
-/** Counts all keys at a revision, and those with each prefix. Rejects if etcd refuses. */
+/** Counts all keys at a revision, and those with each prefix. Rejects if etcd returns an error. */
 export async function countKeys(
   socket: string,
   { revision, prefixes }: { readonly revision: number; readonly prefixes: readonly string[] },
@@ -135,24 +135,24 @@ async function countRange(
   socket: string,
   range: { readonly from: Buffer; readonly to: Buffer; readonly revision: number },
 ): Promise<number> {
-  const answer = await askEtcd(socket, "/v3/kv/range", {
+  const response = await requestEtcd(socket, "/v3/kv/range", {
     key: range.from.toString("base64"),
     range_end: range.to.toString("base64"),
     revision: String(range.revision),
     count_only: true,
   });
-  const { header, count, message } = answer as {
+  const { header, count, message } = response as {
     readonly header?: object;
     readonly count?: string;
     readonly message?: string;
   };
   if (header === undefined)
-    throw new Error(`etcd refuses to count: ${message ?? "no reason told"}`);
-  // etcd leaves out a count of zero.
+    throw new Error(`etcd failed to count the keys: ${message ?? "no reason given"}`);
+  // etcd omits a count of zero.
   return Number(count ?? "0");
 }
 
-/** Ends before the prefix with its last byte raised by one. In text that byte is never the highest. */
+/** The range ends at the prefix with its last byte incremented. In UTF-8 that byte is never 0xff. */
 function rangeOf(prefix: string): { from: Buffer; to: Buffer } {
   const from = Buffer.from(prefix);
   const to = Buffer.from(from);
@@ -160,13 +160,13 @@ function rangeOf(prefix: string): { from: Buffer; to: Buffer } {
   return { from, to };
 }
 
-/** In milliseconds. Only counts are asked for. */
+/** Requests only return counts, so they are quick. */
 const callTimeoutMs = 10_000;
 
-/** Calls etcd's JSON gateway on a socket file. Rejects without an answer in JSON. */
-export function askEtcd(socket: string, path: string, body?: object): Promise<unknown> {
+/** Calls etcd's JSON gateway over a Unix socket. Rejects unless the response is JSON. */
+export function requestEtcd(socket: string, path: string, body?: object): Promise<unknown> {
   return new Promise((resolve, reject) => {
-    const asked = request(
+    const outgoing = request(
       {
         socketPath: socket,
         path,
@@ -182,43 +182,45 @@ export function askEtcd(socket: string, path: string, body?: object): Promise<un
           try {
             resolve(JSON.parse(Buffer.concat(chunks).toString("utf8")));
           } catch (error) {
-            reject(new Error(`etcd answers ${String(response.statusCode)}`, { cause: error }));
+            reject(
+              new Error(`etcd returned HTTP ${String(response.statusCode)}`, { cause: error }),
+            );
           }
         });
       },
     );
-    asked.on("timeout", () => asked.destroy(new Error("etcd does not answer")));
-    asked.on("error", reject);
-    asked.end(body === undefined ? undefined : JSON.stringify(body));
+    outgoing.on("timeout", () => outgoing.destroy(new Error("the request to etcd timed out")));
+    outgoing.on("error", reject);
+    outgoing.end(body === undefined ? undefined : JSON.stringify(body));
   });
 }
 
-/** A program that must end when this process does. */
-export interface ProgramTask {
+/** A child process that must exit when this process does. */
+export interface ProcessTask {
   readonly path: string;
   readonly arguments: readonly string[];
   /** Working directory. */
   readonly directory: string;
-  /** Removed if this process is killed while the program runs. */
+  /** Removed if this process is killed while the child runs. */
   readonly secretsFolder: string;
   readonly deadlineMs: number;
   readonly signal: AbortSignal | undefined;
 }
 
-interface RunningProgram {
-  /** Why it failed; undefined if it ended well, or was ended by `end`. */
+interface RunningProcess {
+  /** The reason for a failure. Undefined if it exited successfully or was stopped by `end`. */
   readonly ended: Promise<string | undefined>;
-  /** Resolves once it has ended. */
+  /** Stops the process and waits for it to exit. */
   end(): Promise<void>;
 }
 
-/** Starts a program under a supervisor, without environment variables. */
-export function runProgram(task: ProgramTask): RunningProgram {
+/** Starts a supervised process with an empty environment. */
+export function runProgram(task: ProcessTask): RunningProcess {
   const { path, arguments: given, directory, secretsFolder, deadlineMs, signal } = task;
   const ending = new AbortController();
-  const program = { path, arguments: given, environment: {}, directory };
+  const command = { path, arguments: given, environment: {}, directory };
   const child = runChild(
-    { ...program, supervision: { secretsFolder } },
+    { ...command, supervision: { secretsFolder } },
     {
       deadlineMs,
       graceMs: 2_000,
@@ -235,19 +237,19 @@ export function runProgram(task: ProgramTask): RunningProgram {
   };
 }
 
-function failureOf(end: ChildEnd, { deadlineMs, signal }: ProgramTask): string | undefined {
-  if (end.notStarted !== undefined) return `the system does not start it: ${end.notStarted}`;
+function failureOf(end: ChildEnd, { deadlineMs, signal }: ProcessTask): string | undefined {
+  if (end.notStarted !== undefined) return `it could not be started: ${end.notStarted}`;
   if (end.exitCode === 0) return undefined;
-  if (end.timedOut) return `it did not end within ${String(Math.round(deadlineMs / 1000))} s`;
+  if (end.timedOut) return `it timed out after ${String(Math.round(deadlineMs / 1000))} s`;
   if (signal?.aborted === true) return "it was stopped";
-  return lastWords(end.stderr) ?? `it ended with exit code ${String(end.exitCode)}`;
+  return errorLine(end.stderr) ?? `it exited with code ${String(end.exitCode)}`;
 }
 
-const longestReason = 500;
+const maxReasonLength = 500;
 
-/** etcd's programs give the reason in their last line, except when they panic: then a trace follows it. */
-function lastWords(stderr: string): string | undefined {
+/** etcd and etcdutl print the error on their last line, except for a panic, which is followed by a stack trace. */
+function errorLine(stderr: string): string | undefined {
   const panic = /^panic: .+/m.exec(stderr)?.[0];
   const last = panic ?? stderr.trim().split("\n").at(-1)?.trim() ?? "";
-  return last === "" ? undefined : last.slice(0, longestReason);
+  return last === "" ? undefined : last.slice(0, maxReasonLength);
 }

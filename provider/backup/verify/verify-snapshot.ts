@@ -3,8 +3,8 @@ import type { Files } from "../../ports";
 import type { RestoreResult, RestoreTask } from "../ports";
 import type { ProofLevel } from "../settings";
 import {
-  ageOf,
-  type ClusterAround,
+  stalenessOf,
+  type LiveClusterCounts,
   comparedPrefixes,
   differencesAfterRestore,
   differencesIn,
@@ -15,12 +15,12 @@ import { type DatabaseContent, mainRevision, openEtcdDatabase, readContent } fro
 export type SnapshotProof =
   | {
       readonly kind: "proven";
-      /** Bytes, with the checksum's 32. */
+      /** In bytes, including the 32-byte checksum. */
       readonly size: number;
-      /** Hexadecimal SHA-256 of the whole file. */
+      /** Hexadecimal SHA-256 of the entire file. */
       readonly sha256: string;
       readonly etcdRevision: number;
-      /** Undefined if the proof did not count them. */
+      /** Undefined if the verification level does not count them. */
       readonly keys: number | undefined;
       /** Milliseconds; undefined if it was not restored. */
       readonly restoreMs: number | undefined;
@@ -29,62 +29,62 @@ export type SnapshotProof =
   | Outdated
   | Untried;
 
-/** Complete, but older than the cluster was before it was taken: its member follows slowly. */
+/** Complete, but older than the cluster's revision before it was taken, because its member lags. */
 interface Outdated {
   readonly kind: "outdated";
   readonly problem: string;
 }
 
-/** This machine could not try it, so it may be good. */
+/** Verification could not run on this machine, so the snapshot may be valid. */
 interface Untried {
   readonly kind: "untried";
   readonly problem: string;
 }
 
-interface WantedProof {
+interface VerifyOptions {
   /** For the level `restore`. */
   readonly restore?:
     | ((task: Pick<RestoreTask, "etcdVersion" | "revision" | "prefixes">) => Promise<RestoreResult>)
     | undefined;
   readonly level: ProofLevel;
   /** Undefined if there is no live cluster to compare with. */
-  readonly around?: ClusterAround | undefined;
+  readonly around?: LiveClusterCounts | undefined;
 }
 
-// etcd v3.6.0 server/etcdserver/api/v3rpc/maintenance.go: the database, then the SHA-256 of it.
+// A snapshot is the database followed by its SHA-256 (etcd v3.6.0 server/etcdserver/api/v3rpc/maintenance.go).
 const checksumBytes = 32;
 const blockBytes = 512;
 
 /**
- * Proves an etcd snapshot to a level. `checksum`: size and checksum are right, and it opens as an etcd database.
- * `read`: every key is read and compared with the live cluster. `restore`: a real etcd serves the same. (talosctl
- * compares only the size: v1.14 cmd/talosctl/cmd/talos/etcd.go.) Throws only errors of reading the file.
+ * Verifies an etcd snapshot. `checksum`: the size and checksum are correct, and it opens as an etcd database. `read`:
+ * every key is read and compared with the live cluster. `restore`: a real etcd serves the same keys. talosctl checks
+ * only the size (v1.14 cmd/talosctl/cmd/talos/etcd.go). Throws only file read errors.
  */
 export async function proveSnapshot(
   files: Pick<Files, "size" | "stream" | "readBytes">,
   path: string,
-  wanted: WantedProof,
+  options: VerifyOptions,
 ): Promise<SnapshotProof> {
   const size = await files.size(path);
-  if (size === undefined) return unproven("the file is not there");
+  if (size === undefined) return invalid("the file does not exist");
   if (size % blockBytes !== checksumBytes) {
-    return unproven(`its size of ${String(size)} bytes does not fit a database with a checksum`);
+    return invalid(`its size of ${String(size)} bytes is not valid for a database with a checksum`);
   }
   const databaseBytes = size - checksumBytes;
   const stored = await files.readBytes(path, databaseBytes, checksumBytes);
   const sums = await snapshotSums(files.stream(path), databaseBytes);
-  if (sums.size !== size) return unproven("it changed while it was read");
+  if (sums.size !== size) return invalid("it changed while it was read");
   if (Buffer.from(stored).toString("hex") !== sums.database) {
-    return unproven("its content does not match the checksum at its end");
+    return invalid("its content does not match the checksum at its end");
   }
   const reading = await readDatabase(
     (offset, length) =>
       files.readBytes(path, offset, Math.max(0, Math.min(length, databaseBytes - offset))),
-    wanted,
+    options,
   );
-  if (typeof reading === "string") return unproven(reading);
+  if (typeof reading === "string") return invalid(reading);
   if ("kind" in reading) return reading;
-  return { kind: "proven", size, sha256: sums.whole, ...reading };
+  return { kind: "proven", size, sha256: sums.file, ...reading };
 }
 
 interface Reading {
@@ -93,13 +93,13 @@ interface Reading {
   readonly restoreMs: number | undefined;
 }
 
-/** Texts say what is wrong. */
+/** A string result describes a verification failure. */
 async function readDatabase(
   read: ReadRange,
-  wanted: WantedProof,
+  options: VerifyOptions,
 ): Promise<Reading | Outdated | Untried | string> {
   try {
-    return await readings[wanted.level](read, wanted);
+    return await readings[options.level](read, options);
   } catch (error) {
     if (error instanceof BboltError) return `its database cannot be read: ${error.message}`;
     throw error;
@@ -109,7 +109,7 @@ async function readDatabase(
 const readings: Readonly<
   Record<
     ProofLevel,
-    (read: ReadRange, wanted: WantedProof) => Promise<Reading | Outdated | Untried | string>
+    (read: ReadRange, options: VerifyOptions) => Promise<Reading | Outdated | Untried | string>
   >
 > = {
   checksum: async (read) => {
@@ -117,17 +117,17 @@ const readings: Readonly<
     const etcdRevision = last === undefined ? 0 : mainRevision(last);
     return { etcdRevision, keys: undefined, restoreMs: undefined };
   },
-  read: async (read, wanted) => {
-    const content = await comparedContent(read, wanted);
+  read: async (read, options) => {
+    const content = await comparedContent(read, options);
     if (typeof content === "string" || "kind" in content) return content;
     return { etcdRevision: content.revision, keys: content.keys, restoreMs: undefined };
   },
-  restore: async (read, wanted) => {
-    const content = await comparedContent(read, wanted);
+  restore: async (read, options) => {
+    const content = await comparedContent(read, options);
     if (typeof content === "string" || "kind" in content) return content;
     const { revision, etcdVersion, keys } = content;
-    const restored = await wanted.restore?.({ revision, etcdVersion, prefixes: comparedPrefixes });
-    if (restored === undefined) return "nothing can restore it here";
+    const restored = await options.restore?.({ revision, etcdVersion, prefixes: comparedPrefixes });
+    if (restored === undefined) return "restoring is not available here";
     if (restored.kind === "failed") return restored.reason;
     if (restored.kind === "untried") return { kind: "untried", problem: restored.reason };
     const differences = differencesAfterRestore(content, restored.content);
@@ -138,30 +138,30 @@ const readings: Readonly<
 
 async function comparedContent(
   read: ReadRange,
-  { around }: WantedProof,
+  { around }: VerifyOptions,
 ): Promise<DatabaseContent | Outdated | string> {
   const content = await readContent(read, comparedPrefixes);
   if (around === undefined) return content;
   const differences = differencesIn(content, around);
   if (differences.length > 0) return differences.join("; ");
-  const problem = ageOf(content, around);
+  const problem = stalenessOf(content, around);
   return problem === undefined ? content : { kind: "outdated", problem };
 }
 
-function unproven(problem: string): SnapshotProof {
+function invalid(problem: string): SnapshotProof {
   return { kind: "unproven", problem };
 }
 
 /** Hexadecimal SHA-256 sums. */
 interface SnapshotSums {
-  /** Of the database, without the checksum at the end. */
+  /** Of the database, without the trailing checksum. */
   readonly database: string;
-  readonly whole: string;
+  readonly file: string;
   /** Bytes. */
   readonly size: number;
 }
 
-/** Reads a snapshot once. `databaseBytes`: its size without the checksum at the end. */
+/** Hashes a snapshot in one pass. `databaseBytes` is its size without the trailing checksum. */
 export async function snapshotSums(
   content: AsyncIterable<Uint8Array>,
   databaseBytes: number,
@@ -169,15 +169,15 @@ export async function snapshotSums(
   const hash = createHash("sha256");
   let size = 0;
   let database: string | undefined;
-  for await (const piece of content) {
-    const ofDatabase = piece.subarray(0, Math.max(0, databaseBytes - size));
+  for await (const chunk of content) {
+    const ofDatabase = chunk.subarray(0, Math.max(0, databaseBytes - size));
     hash.update(ofDatabase);
-    size += piece.length;
-    if (ofDatabase.length < piece.length) {
+    size += chunk.length;
+    if (ofDatabase.length < chunk.length) {
       database ??= hash.copy().digest("hex");
-      hash.update(piece.subarray(ofDatabase.length));
+      hash.update(chunk.subarray(ofDatabase.length));
     }
   }
-  const whole = hash.digest("hex");
-  return { database: database ?? whole, whole, size };
+  const file = hash.digest("hex");
+  return { database: database ?? file, file, size };
 }

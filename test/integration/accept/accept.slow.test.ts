@@ -40,12 +40,12 @@ describe("accept", function () {
     if (directory) await rm(directory, { recursive: true, force: true, maxRetries: 5 });
   });
 
-  it("upgrades a cluster, and finds nothing wrong", async () => {
+  it("upgrades a cluster and reports no problems", async () => {
     simulator = await startSimulator({ directory, factor: 0.05, sim, checker: {} });
     const { code, printed } = await accept(simulator, "--to", "1.13.0/1.35.1", "--yes");
     assert.equal(code, 0, printed);
     simulator.checker?.finish();
-    // The referee would count the test's own writes as the upgrade's.
+    // The invariant checker would attribute the acceptance test's own writes to the upgrade.
     const ours = ({ detail }: { readonly detail: string }) => !detail.includes("default/accept-");
     assert.deepEqual(simulator.sim.violations.filter(ours), []);
     const report = await readFile(join(projectRoot(), "scratch/accept/report.txt"), "utf8");
@@ -64,9 +64,9 @@ describe("accept", function () {
     );
   });
 
-  it("makes a cluster with --create, upgrades it unasked, and takes it down again", async function () {
+  it("creates a cluster with --create, upgrades it without prompting, and destroys it", async function () {
     requireMachines(this);
-    // As a killed run leaves it.
+    // State left by a killed run.
     await mkdir(join(machines, "state/accept"), { recursive: true });
     const { code, printed, commands } = await create("", "--to", "1.13.0/1.34.1");
     assert.equal(code, 0, printed);
@@ -78,7 +78,7 @@ describe("accept", function () {
     assert.equal(existsSync(machines), false);
   });
 
-  it("takes the cluster down at a Ctrl-C while it is made", async function () {
+  it("destroys the cluster on Ctrl-C during creation", async function () {
     requireMachines(this);
     const { code, printed, commands } = await create("kill -INT $PPID; sleep 1");
     assert.equal(code, 130, printed);
@@ -89,7 +89,7 @@ describe("accept", function () {
     assert.equal(existsSync(machines), false);
   });
 
-  it("sees two control-plane nodes that are down at once", async () => {
+  it("detects two control-plane nodes that are down at once", async () => {
     simulator = await startSimulator({ directory, sim });
     const access = accessTo(simulator);
     const { nodes } = await look(access, { minutes: 1 });
@@ -120,11 +120,11 @@ describe("accept", function () {
 
   function requireMachines(context: Context) {
     if (process.getuid?.() !== 0)
-      skipBecause(context, "only root may make virtual machines unasked");
+      skipBecause(context, "only root can create virtual machines without a prompt");
     if (!existsSync("/dev/kvm")) skipBecause(context, "this machine has no /dev/kvm");
   }
 
-  /** With a talosctl whose virtual machines are the sandbox, and which runs a command while it makes them. */
+  /** Uses a talosctl whose `cluster create` returns the simulator, and runs `meanwhile` during creation. */
   async function create(meanwhile: string, ...flags: string[]) {
     simulator = await startSimulator({ directory, sim: { ...sim, talosVersion: "1.13.0" } });
     const log = join(directory, "commands");

@@ -62,15 +62,15 @@ function evidence(change: Partial<Upgrade>): Evidence {
   };
 }
 
-function wrongs(change: Partial<Upgrade>): readonly string[] {
+function failures(change: Partial<Upgrade>): readonly string[] {
   return judge(evidence(change))
     .filter(({ isGood }) => !isGood)
     .map(({ what, detail }) => `${what}: ${detail}`);
 }
 
-describe("what accept takes for wrong", () => {
-  it("nothing where everything went well", () => {
-    assert.deepEqual(wrongs({}), []);
+describe("acceptance checks", () => {
+  it("pass for a successful upgrade", () => {
+    assert.deepEqual(failures({}), []);
   });
 
   const seen = upgrade.seen;
@@ -82,23 +82,23 @@ describe("what accept takes for wrong", () => {
     [{ after: cluster({ ...upgraded, etcd: members.slice(1) }) }, /^after: .*lists as etcd/],
     [{ after: cluster({ ...upgraded, isCordoned: true }) }, /^nodes: cp-secret-1 is cordoned/],
     [{ after: cluster({ ...upgraded, extensions: [] }) }, /^extensions: /],
-    [{ after: cluster(upgraded, { illness: "kubelet is ill" }) }, /^after: kubelet is ill$/],
+    [{ after: cluster(upgraded, { illness: "kubelet is down" }) }, /^after: kubelet is down$/],
     [{ after: cluster(upgraded, { unready: ["shop/web"] }) }, /^pods: shop\/web is not ready$/],
     [{ seen: { ...seen, down: ["cp-secret-1", "cp-secret-2"] } }, /^control plane: down at once/],
     [{ seen: { ...seen, lost: 1 } }, /^writes: 1 of 600 are lost$/],
     [{ seen: { ...seen, stale: 2 } }, /^reads: 2 of 600 missed a write$/],
   ];
-  for (const [change, complaint] of cases) {
-    it(String(complaint), () => {
-      const found = wrongs(change);
+  for (const [change, pattern] of cases) {
+    it(String(pattern), () => {
+      const found = failures(change);
       assert.equal(found.length, 1, found.join("\n"));
-      assert.match(found[0] ?? "", complaint);
+      assert.match(found[0] ?? "", pattern);
     });
   }
 });
 
-describe("the file to send in", () => {
-  it("names versions and what is wrong, but neither nodes, addresses, workloads nor extensions", () => {
+describe("the shareable report", () => {
+  it("contains versions and problems, but no node names, addresses, workloads or extensions", () => {
     const after = cluster(
       { ...upgraded, extensions: [], isCordoned: true },
       { illness: "192.0.2.1: refused", unready: ["shop/web"] },
@@ -111,7 +111,7 @@ describe("the file to send in", () => {
     assert.doesNotMatch(text, /secret|192\.0|shop|private|376567988ad/);
   });
 
-  it("has nothing of what the cluster calls its own, also where everything is wrong", () => {
+  it("contains no cluster-specific values, even if every check fails", () => {
     const bad = { isGood: false, codes: ["NODE_FELL_BACK"] };
     const marked = (stage: string): ClusterFacts => {
       const own = `marker-${stage}`;
@@ -128,7 +128,7 @@ describe("the file to send in", () => {
       const nodes = [1, 2].map((index) => node(index, { ...change, name: `marker-${index}` }));
       return { nodes, illness: own, unready: [`${own}/${own}`] };
     };
-    const whole: Evidence = {
+    const allFailing: Evidence = {
       request: { talos: "1.13.0-marker", kubernetes: "1.35.1+marker" },
       before: marked("before"),
       preview: bad,
@@ -140,8 +140,8 @@ describe("the file to send in", () => {
         seen: { ...upgrade.seen, lost: 1, stale: 1, down: ["marker-1", "marker-2"] },
       },
     };
-    const text = describeForOthers(whole);
-    assert.equal(text.match(/WRONG/g)?.length, judge(whole).length, text);
+    const text = describeForOthers(allFailing);
+    assert.equal(text.match(/WRONG/g)?.length, judge(allFailing).length, text);
     assert.doesNotMatch(text, /marker/i);
     assert.match(text, /requested: Talos 1\.13\.0-build-\d, Kubernetes 1\.35\.1-build-\d\n/);
   });

@@ -29,17 +29,17 @@ const source = `
   });`;
 
 describe("upgrading from an earlier release", () => {
-  // Below the checkout, whose dependencies every package finds.
-  const folder = join(projectRoot(), "scratch", "promise", randomUUID());
+  // Inside the checkout, so that every installed package resolves its dependencies.
+  const dir = join(projectRoot(), "scratch", "promise", randomUUID());
 
   before(() => {
-    mkdirSync(folder, { recursive: true });
-    const pack = ["pack", "--ignore-scripts", "--pack-destination", folder];
+    mkdirSync(dir, { recursive: true });
+    const pack = ["pack", "--ignore-scripts", "--pack-destination", dir];
     execFileSync("npm", pack, { cwd: projectRoot(), stdio: "pipe" });
   });
 
   after(() => {
-    removeFolder(folder);
+    removeFolder(dir);
   });
 
   for (const commit of releaseCommits) {
@@ -48,8 +48,8 @@ describe("upgrading from an earlier release", () => {
       const release =
         buildRelease(commit) ??
         skipBecause(this, `this clone lacks commit ${name}; run git fetch --unshallow`);
-      const [today = ""] = readdirSync(folder).filter((file) => file.endsWith(".tgz"));
-      const program = makeProgram(join(folder, `program-of-${name}`), source);
+      const [today = ""] = readdirSync(dir).filter((file) => file.endsWith(".tgz"));
+      const program = makeProgram(join(dir, `program-of-${name}`), source);
       const stage = await openStage({
         sim: { talosVersion: "1.12.0", kubernetesVersion: "1.34.1" },
         engine: { program },
@@ -61,10 +61,10 @@ describe("upgrading from an earlier release", () => {
         await stage.openStack("dev");
         await run("up", "--yes", "--skip-preview");
 
-        install(join(folder, today), program);
+        install(join(dir, today), program);
         await run("preview", "--expect-no-changes");
         await run("up", "--yes", "--skip-preview", "--expect-no-changes");
-        // Older packages kept such arguments in clear text.
+        // Older releases stored such arguments in plaintext.
         assert.ok(!stage.engine.state("dev").includes(secret));
 
         stage.engine.configure("dev", { ...stage.settings, talosVersion: "1.12.4" });
@@ -79,7 +79,7 @@ describe("upgrading from an earlier release", () => {
   }
 });
 
-/** As npm would: the package whole, and nothing of the one before. */
+/** Replaces the installed package completely, as npm does. */
 function install(tarball: string, program: string): void {
   const installed = join(program, "node_modules", "pulumi-talos-upgrade");
   rmSync(installed, { recursive: true, force: true });

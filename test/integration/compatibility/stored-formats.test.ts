@@ -34,16 +34,16 @@ const textOf = (name: string): string =>
   readFileSync(join(projectRoot(), "test/integration/compatibility/version-1", name), "utf8");
 const read = (name: string): unknown => JSON.parse(textOf(name));
 
-/** Every field that was written is there again with its value; today's code may add others. */
+/** Asserts that every stored field is preserved. The current code may add others. */
 const assertKept = (written: unknown, found: unknown): void => {
   const names = Object.keys(written as Fields);
   const kept = Object.fromEntries(names.map((name) => [name, (found as Fields)[name]]));
   assert.deepEqual(kept, written);
 };
 
-/** What the first release wrote during one upgrade. Users have such files: these never change and stay readable. */
-describe("what version 1 has stored is read whole", () => {
-  it("the outputs in Pulumi's state", () => {
+/** Data that the first release wrote during one upgrade. Users have such files, so the fixtures never change. */
+describe("data stored by the first release", () => {
+  it("keeps the outputs in Pulumi's state", () => {
     const state = read("state.json") as Fields;
     const { nodes, clusterUid, kubernetesVersion, plan, lastUpgrade, talosctl, fallbacks } = state;
     const found = readStoredState(state);
@@ -54,9 +54,9 @@ describe("what version 1 has stored is read whole", () => {
     assertKept(fallback, found.fallbacks[0]);
   });
 
-  it("the provider's text in Pulumi's state, which finds today's code", async () => {
+  it("resolves the serialized provider in Pulumi's state to the current code", async () => {
     const made: { handler?: () => Lifecycle } = {};
-    // As Pulumi's provider process does it; the text needs what strict code has not.
+    // Evaluated as Pulumi's provider process does it. The source does not run in strict mode.
     new Function("exports", "require", textOf("provider.txt"))(made, require);
     const provider = made.handler?.();
     const calls = ["check", "diff", "create", "read", "update", "delete"];
@@ -65,16 +65,16 @@ describe("what version 1 has stored is read whole", () => {
     assert.ok(checked?.failures.some(({ reason }) => reason.startsWith("talosVersion ")));
   });
 
-  it("the journal", () => {
+  it("keeps the journal", () => {
     const text = journalIn(read("journal.json") as ConfigMapObject) ?? "";
     const journal = parseRecord(text);
     assert.ok(journal);
-    // The file said so, in which nothing is written any more.
+    // `isShared` described the journal file, which is no longer written.
     const { isShared: _isShared, ...written } = JSON.parse(text) as Fields;
     assertKept(written, JSON.parse(recordText(journal)));
   });
 
-  it("the lease, its holder, and who asked it to stop", () => {
+  it("keeps the Lease, its holder and the stop request", () => {
     const written = read("lease.json") as LeaseObject;
     const lease = leaseFacts(written);
     assertKept(written, JSON.parse(JSON.stringify(leaseObject(lease))));
@@ -85,7 +85,7 @@ describe("what version 1 has stored is read whole", () => {
     assert.deepEqual(stopRequestedOn(lease), { by: "operator@laptop", at: lease.renewedAt });
   });
 
-  it("the marks on Nodes", () => {
+  it("keeps the Node annotations", () => {
     const ofRun = read("marks-of-run.json") as Record<string, string>;
     const ofFallback = read("marks-of-fallback.json") as Record<string, string>;
     assert.deepEqual(Object.keys(ofRun), [cordonMark, attemptMark]);
@@ -96,7 +96,7 @@ describe("what version 1 has stored is read whole", () => {
     assertKept(JSON.parse(fallback), readFallback("demo-worker-1", fallback));
   });
 
-  it("the manifest of a backup", () => {
+  it("keeps the manifest of a backup", () => {
     const text = textOf("manifest.json");
     const manifest = parseManifest(text);
     assert.ok(manifest);

@@ -15,7 +15,7 @@ describe("the objects of a backup schedule on a real kube-apiserver", function (
     ({ send } = openAccess(real.kubeconfig));
     const crds = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions";
     await create(crds, talosServiceAccounts);
-    // Pulumi would make the namespace first; the dry run of what lies in it needs it too.
+    // Pulumi creates the namespace first. A dry run of namespaced objects needs it too.
     for (const name of ["etcd-backup", "backups"]) {
       const labels = { "pod-security.kubernetes.io/enforce": "restricted" };
       await create("/api/v1/namespaces", { metadata: { name, labels } });
@@ -26,8 +26,8 @@ describe("the objects of a backup schedule on a real kube-apiserver", function (
   after(() => real.stop());
 
   async function create(path: string, body: object): Promise<void> {
-    const answer = await send({ method: "POST", path, body });
-    assert.equal(answer.code, 201, JSON.stringify(answer.body));
+    const response = await send({ method: "POST", path, body });
+    assert.equal(response.code, 201, JSON.stringify(response.body));
   }
 
   async function served(path: string): Promise<void> {
@@ -41,16 +41,16 @@ describe("the objects of a backup schedule on a real kube-apiserver", function (
   const dryRun = "?dryRun=All&fieldValidation=Strict";
 
   for (const [which, args] of [
-    ["the least", leastArguments],
+    ["minimal", leastArguments],
     ["all", allArguments],
   ] as const) {
     const settings = readScheduleSettings("nightly", args);
     const objects = scheduleObjects("nightly", settings);
 
-    it(`takes every object of ${which} arguments`, async () => {
+    it(`accepts every object for ${which} arguments`, async () => {
       const inside = (group: string) => `${group}/namespaces/${settings.namespace}`;
       const rbac = "/apis/rbac.authorization.k8s.io/v1";
-      const places = [
+      const requests = [
         [`${inside("/apis/talos.dev/v1alpha1")}/serviceaccounts`, objects.talosServiceAccount],
         [`${inside("/api/v1")}/serviceaccounts`, objects.serviceAccount],
         [`${inside("/api/v1")}/configmaps`, objects.configMap],
@@ -58,10 +58,10 @@ describe("the objects of a backup schedule on a real kube-apiserver", function (
         [`${rbac}/clusterrolebindings`, objects.clusterRoleBinding],
         [`${inside("/apis/batch/v1")}/cronjobs`, objects.cronJob],
       ] as const;
-      for (const [path, object] of places) await create(`${path}${dryRun}`, object);
+      for (const [path, object] of requests) await create(`${path}${dryRun}`, object);
     });
 
-    it(`admits the pod of ${which} arguments to a restricted namespace, and not one that may gain rights`, async () => {
+    it(`admits the pod for ${which} arguments to a restricted namespace, but not with privilege escalation`, async () => {
       const { metadata, spec } = objects.cronJob.spec.jobTemplate.spec.template;
       const pod = { metadata: { ...metadata, name: "nightly" }, spec };
       const path = `/api/v1/namespaces/${settings.namespace}/pods${dryRun}`;
@@ -77,7 +77,7 @@ describe("the objects of a backup schedule on a real kube-apiserver", function (
     });
   }
 
-  it("takes the namespace that is made with it", async () => {
+  it("accepts the namespace that the schedule creates", async () => {
     const { namespace } = scheduleObjects(
       "nightly",
       readScheduleSettings("nightly", { ...leastArguments, namespace: "made" }),
@@ -87,7 +87,7 @@ describe("the objects of a backup schedule on a real kube-apiserver", function (
   });
 });
 
-// Fields of Talos v1.13.0, talos-service-account-crd.yaml, which the API server of a Talos cluster is given.
+// The CRD that Talos installs in its clusters (Talos v1.13.0, talos-service-account-crd.yaml).
 const talosServiceAccounts = {
   metadata: { name: "serviceaccounts.talos.dev" },
   spec: {

@@ -7,7 +7,7 @@ import {
   type KubernetesUnderTest,
   lease,
   pod,
-  type RawAnswer,
+  type RawResponse,
 } from "./kubernetes-under-test";
 import {
   accessContract,
@@ -21,9 +21,9 @@ const namespace = "contract";
 const nodeName = "contract-node";
 const otherUid = "00000000-0000-4000-8000-000000000000";
 
-/** What the provider's adapter and the sandbox take for granted of an API server, asked of one. */
+/** The API server behavior that the provider's adapter and the simulator rely on. */
 export function kubernetesSuite(title: string, open: () => Promise<KubernetesUnderTest>): void {
-  describe(`Kubernetes as ${title} serves it`, function () {
+  describe(`Kubernetes API contract: ${title}`, function () {
     let opened: KubernetesUnderTest | undefined;
     const cluster = (): KubernetesUnderTest => {
       if (opened === undefined) throw new Error("The cluster is not open yet.");
@@ -60,21 +60,21 @@ export function kubernetesSuite(title: string, open: () => Promise<KubernetesUnd
 }
 
 const podsPath = `/api/v1/namespaces/${namespace}/pods`;
-const budgetPath = `/apis/policy/v1/namespaces/${namespace}/poddisruptionbudgets`;
+const pdbPath = `/apis/policy/v1/namespaces/${namespace}/poddisruptionbudgets`;
 const leasesPath = `/apis/coordination.k8s.io/v1/namespaces/${namespace}/leases`;
 const mapsPath = `/api/v1/namespaces/${namespace}/configmaps`;
 
 type Send = KubernetesUnderTest["send"];
 
 async function create(send: Send, path: string, body: object): Promise<void> {
-  const { code, body: answer } = await send({ method: "POST", path, body });
-  assert.equal(code, 201, JSON.stringify(answer));
+  const { code, body: response } = await send({ method: "POST", path, body });
+  assert.equal(code, 201, JSON.stringify(response));
 }
 
 async function patch(send: Send, path: string, body: object): Promise<void> {
   const contentType = "application/merge-patch+json";
-  const { code, body: answer } = await send({ method: "PATCH", path, contentType, body });
-  assert.equal(code, 200, JSON.stringify(answer));
+  const { code, body: response } = await send({ method: "PATCH", path, contentType, body });
+  assert.equal(code, 200, JSON.stringify(response));
 }
 
 async function fill({ send }: KubernetesUnderTest): Promise<void> {
@@ -84,23 +84,23 @@ async function fill({ send }: KubernetesUnderTest): Promise<void> {
   for (const name of ["one", "two", "free"]) {
     const app = name === "free" ? "free" : "web";
     await create(send, podsPath, pod({ namespace, name, node: nodeName, app }));
-    // No kubelet and no controller runs beside a real API server: the test writes what they would.
+    // No kubelet or controller runs with the real API server, so the test writes their status.
     const lastTransitionTime = "2026-01-01T00:00:00Z";
     const conditions = [{ type: "Ready", status: "True", lastTransitionTime }];
     await patch(send, `${podsPath}/${name}/status`, { status: { phase: "Running", conditions } });
   }
-  await create(send, budgetPath, budget({ namespace, name: "web", minAvailable: 2 }));
-  await judgeBudget(send, { disruptionsAllowed: 0, desiredHealthy: 2 });
+  await create(send, pdbPath, budget({ namespace, name: "web", minAvailable: 2 }));
+  await setPdbStatus(send, { disruptionsAllowed: 0, desiredHealthy: 2 });
 }
 
-async function judgeBudget(
+async function setPdbStatus(
   send: Send,
-  judged: { readonly disruptionsAllowed: number; readonly desiredHealthy: number },
+  counts: { readonly disruptionsAllowed: number; readonly desiredHealthy: number },
 ): Promise<void> {
-  const found = await send({ method: "GET", path: `${budgetPath}/web` });
+  const found = await send({ method: "GET", path: `${pdbPath}/web` });
   const { generation: observedGeneration } = found.body.metadata as { generation: number };
-  const status = { ...judged, currentHealthy: 2, expectedPods: 2, observedGeneration };
-  await patch(send, `${budgetPath}/web/status`, { status });
+  const status = { ...counts, currentHealthy: 2, expectedPods: 2, observedGeneration };
+  await patch(send, `${pdbPath}/web/status`, { status });
 }
 
 function nodeContract(cluster: () => KubernetesUnderTest): void {
@@ -110,27 +110,27 @@ function nodeContract(cluster: () => KubernetesUnderTest): void {
     return node;
   };
 
-  it("lists nodes with what kubelet told", async () => {
+  it("lists nodes with the status that the kubelet reported", async () => {
     const { role, kubeletVersion, addresses, ready, unschedulable, labels } = await read();
     assert.deepEqual([role, kubeletVersion, addresses], ["worker", "1.35.0", ["10.5.9.9"]]);
     assert.deepEqual([ready, unschedulable, labels.zone], [true, false, "a"]);
   });
 
-  it("cordons by one patch that sets and removes annotations and keeps the others", async () => {
+  it("cordons with one patch that sets and removes annotations and keeps the others", async () => {
     const { api } = cluster();
-    for (const [unschedulable, mark] of [
+    for (const [unschedulable, value] of [
       [true, "false"],
       [false, null],
     ] as const) {
-      await api.patchNode(nodeName, { unschedulable, annotations: { "a.test/mark": mark } });
+      await api.patchNode(nodeName, { unschedulable, annotations: { "a.test/flag": value } });
       const node = await read();
       assert.equal(node.unschedulable, unschedulable);
-      assert.equal(node.annotations["a.test/mark"], mark ?? undefined);
+      assert.equal(node.annotations["a.test/flag"], value ?? undefined);
       assert.equal(node.annotations["a.test/kept"], "yes");
     }
   });
 
-  it("annotates without a word on the cordon", async () => {
+  it("annotates without changing the cordon", async () => {
     const { api } = cluster();
     await api.patchNode(nodeName, { unschedulable: true, annotations: {} });
     await api.annotateNode(nodeName, { "a.test/note": "text" });
@@ -138,14 +138,14 @@ function nodeContract(cluster: () => KubernetesUnderTest): void {
     await api.patchNode(nodeName, { unschedulable: false, annotations: { "a.test/note": null } });
   });
 
-  it("refuses to patch a Node that is not there", async () => {
+  it("fails to patch a missing Node", async () => {
     const patch = { unschedulable: true, annotations: {} };
     await assert.rejects(cluster().api.patchNode("nowhere", patch), { kind: "not-found" });
   });
 }
 
 function podContract(cluster: () => KubernetesUnderTest): void {
-  it("lists the pods of one node as they are", async () => {
+  it("lists the raw pods of one node", async () => {
     const podsOn = async (node: string, name?: string) => {
       const named = name === undefined ? {} : { name };
       const selection = { apiVersion: "v1", kind: "Pod", namespace: undefined, node, ...named };
@@ -166,7 +166,7 @@ function podContract(cluster: () => KubernetesUnderTest): void {
     assert.deepEqual([terminating, controller], [false, undefined]);
   });
 
-  it("applies a budget's matchExpressions and tells how many pods are ready", async () => {
+  it("applies a PDB's matchExpressions and reports its healthy pods", async () => {
     const budgets = await cluster().api.budgets();
     const web = budgets.find((each) => each.namespace === namespace);
     assert.deepEqual(web?.pods.toSorted(), ["one", "two"]);
@@ -181,12 +181,12 @@ function evictionContract(cluster: () => KubernetesUnderTest): void {
     return found;
   };
 
-  it("refuses an eviction that a budget forbids, with 429 and a body that names it", async () => {
+  it("rejects an eviction that a PDB blocks, with 429 and a body that names the PDB", async () => {
     const metadata = { name: "one", namespace };
     const body = { apiVersion: "policy/v1", kind: "Eviction", metadata };
     const path = `${podsPath}/one/eviction`;
-    const answer = await cluster().send({ method: "POST", path, body });
-    assert.deepEqual(told(answer), {
+    const response = await cluster().send({ method: "POST", path, body });
+    assert.deepEqual(statusFields(response), {
       code: 429,
       kind: "Status",
       apiVersion: "v1",
@@ -202,35 +202,35 @@ function evictionContract(cluster: () => KubernetesUnderTest): void {
     });
   });
 
-  it("tells that refusal through the adapter", async () => {
+  it("reports the blocked eviction through the adapter", async () => {
     const refusal = await cluster().api.evict(await podNamed("one"));
     assert.equal(refusal.kind, "refused");
     assert.match(refusal.reason, /budget web needs 2 healthy pods and has 2 currently/);
   });
 
-  it("takes a pod with another uid for gone", async () => {
-    const stranger = { namespace, name: "free", uid: otherUid };
-    assert.deepEqual(await cluster().api.evict(stranger), { kind: "gone" });
-    assert.deepEqual(await cluster().api.evict({ ...stranger, name: "nobody" }), { kind: "gone" });
+  it("treats a pod with another UID as gone", async () => {
+    const otherPod = { namespace, name: "free", uid: otherUid };
+    assert.deepEqual(await cluster().api.evict(otherPod), { kind: "gone" });
+    assert.deepEqual(await cluster().api.evict({ ...otherPod, name: "nobody" }), { kind: "gone" });
     assert.equal((await podNamed("free")).terminating, false);
   });
 
-  it("asks the budget first, whichever pod of that name is meant", async () => {
-    const stranger = { namespace, name: "one", uid: otherUid };
-    assert.equal((await cluster().api.evict(stranger)).kind, "refused");
+  it("checks the PDB before the pod's UID", async () => {
+    const otherPod = { namespace, name: "one", uid: otherUid };
+    assert.equal((await cluster().api.evict(otherPod)).kind, "refused");
     assert.equal((await podNamed("one")).terminating, false);
   });
 
-  it("evicts when the budget lets go", async () => {
+  it("evicts once the PDB allows it", async () => {
     const { send } = cluster();
-    await patch(send, `${budgetPath}/web`, { spec: { minAvailable: 1 } });
-    await judgeBudget(send, { disruptionsAllowed: 1, desiredHealthy: 1 });
+    await patch(send, `${pdbPath}/web`, { spec: { minAvailable: 1 } });
+    await setPdbStatus(send, { disruptionsAllowed: 1, desiredHealthy: 1 });
     assert.deepEqual(await cluster().api.evict(await podNamed("two")), { kind: "accepted" });
     const left = (await cluster().api.podsOnNode(nodeName)).find(({ name }) => name === "two");
     assert.equal(left?.terminating ?? true, true);
   });
 
-  it("deletes exactly the pod that is meant", async () => {
+  it("deletes only the pod with the given UID", async () => {
     const free = await podNamed("free");
     await cluster().api.deletePod({ ...free, uid: otherUid });
     assert.equal((await podNamed("free")).terminating, false);
@@ -246,7 +246,7 @@ const configMap = (name: string) => ({
 });
 
 function objectContract(cluster: () => KubernetesUnderTest): void {
-  it("lets only one of two writers change a lease", async () => {
+  it("lets only one of two writers change a Lease", async () => {
     const { send } = cluster();
     const made = await send({ method: "POST", path: leasesPath, body: lease(namespace, "first") });
     assert.equal(made.code, 201);
@@ -267,7 +267,7 @@ function objectContract(cluster: () => KubernetesUnderTest): void {
   });
 
   it("creates and changes by server-side apply", async () => {
-    const apply = (value: string): Promise<RawAnswer> =>
+    const apply = (value: string): Promise<RawResponse> =>
       cluster().send({
         method: "PATCH",
         path: `${mapsPath}/applied?fieldManager=contract`,
@@ -281,7 +281,7 @@ function objectContract(cluster: () => KubernetesUnderTest): void {
     }
   });
 
-  it("tells a watcher what changes after the version that it names", async () => {
+  it("sends a watcher the changes after its resourceVersion", async () => {
     const { send, watch } = cluster();
     const list = await send({ method: "GET", path: mapsPath });
     const { resourceVersion } = list.body.metadata as { resourceVersion: string };
@@ -302,7 +302,7 @@ function objectContract(cluster: () => KubernetesUnderTest): void {
     );
   });
 
-  it("tells a watcher that its version is too old", async () => {
+  it("returns 410 to a watcher whose resourceVersion is too old", async () => {
     const { send, forgetChanges, watch } = cluster();
     const { body } = await send({ method: "GET", path: mapsPath });
     const { resourceVersion } = body.metadata as { resourceVersion: string };
@@ -316,8 +316,8 @@ function objectContract(cluster: () => KubernetesUnderTest): void {
   });
 }
 
-/** The parts of a refusal on which callers rely. */
-function told({ code, body }: RawAnswer): Json {
+/** The fields of a Status response that callers rely on. */
+function statusFields({ code, body }: RawResponse): Json {
   const { kind, apiVersion, status, reason, message, details } = body;
   const causes = (details as { causes?: unknown } | undefined)?.causes;
   return { code, kind, apiVersion, status, reason, message, causes };

@@ -9,31 +9,31 @@ import type { KubernetesInspection } from "../../../provider/ports/inspection";
 import type { Journals, Leases } from "../../../provider/ports/leases";
 import { systemClock } from "../../../provider/adapters/system/clock";
 
-const patient = { clock: systemClock, callTimeoutMs: 120_000 };
+const clientOptions = { clock: systemClock, callTimeoutMs: 120_000 };
 
-/** The ways into the cluster of a kubeconfig: the provider's adapters, and plain requests past them. */
+/** Clients for the cluster of a kubeconfig: the provider's adapters, and raw requests. */
 export function openAccess(kubeconfig: string) {
   return {
-    api: kubernetesApi(kubeconfig, patient),
-    inspection: kubernetesInspection(kubeconfig, patient),
-    leases: kubernetesLeases(kubeconfig, patient),
-    journals: kubernetesJournals(kubeconfig, patient),
+    api: kubernetesApi(kubeconfig, clientOptions),
+    inspection: kubernetesInspection(kubeconfig, clientOptions),
+    leases: kubernetesLeases(kubeconfig, clientOptions),
+    journals: kubernetesJournals(kubeconfig, clientOptions),
     ...rawRequests(kubeconfig),
   };
 }
 
-/** An API server that the suite may fill: the sandbox's or a real one. */
+/** An API server that the suite may write to, simulated or real. */
 export interface KubernetesUnderTest {
-  /** The provider's adapter on it. */
+  /** The provider's adapter. */
   readonly api: KubernetesApi;
   readonly inspection: KubernetesInspection;
   readonly leases: Leases;
   readonly journals: Journals;
-  /** Sends a request as an administrator and gives what came back, whatever it is. */
-  readonly send: (request: RawRequest) => Promise<RawAnswer>;
-  /** Opens a watch; gives its events as they come until it ends or so many have come. */
+  /** Sends a request as an administrator and returns the response, whatever its status. */
+  readonly send: (request: RawRequest) => Promise<RawResponse>;
+  /** Collects watch events until the stream ends or `events` have arrived. */
   readonly watch: (path: string, events: number) => Promise<readonly WatchEvent[]>;
-  /** Has it forget the changes up to now. */
+  /** Compacts the change history. */
   readonly forgetChanges: () => Promise<void>;
   readonly stop: () => Promise<void>;
 }
@@ -46,7 +46,7 @@ export interface RawRequest {
   readonly contentType?: string;
 }
 
-export interface RawAnswer {
+export interface RawResponse {
   readonly code: number;
   readonly body: Json;
 }
@@ -58,7 +58,7 @@ export interface WatchEvent {
   readonly object: Json;
 }
 
-/** A Node as kubelet registers it, Ready from its first moment. */
+/** A Ready Node, as a kubelet registers it. */
 export function bareNode(name: string): object {
   return {
     apiVersion: "v1",
@@ -84,13 +84,13 @@ export function bareNode(name: string): object {
 }
 
 /** A bound pod with local data and without a controller. */
-export function pod(place: {
+export function pod(options: {
   readonly namespace: string;
   readonly name: string;
   readonly node: string;
   readonly app: string;
 }): object {
-  const { namespace, name, node, app } = place;
+  const { namespace, name, node, app } = options;
   return {
     apiVersion: "v1",
     kind: "Pod",
@@ -103,7 +103,7 @@ export function pod(place: {
   };
 }
 
-/** A budget over the pods with the label app=web, said by an expression. */
+/** A PDB that selects app=web with matchExpressions. */
 export function budget(what: {
   readonly namespace: string;
   readonly name: string;
@@ -128,14 +128,14 @@ export function lease(namespace: string, holderIdentity: string): object {
   };
 }
 
-/** Requests by node:https with the credentials of a kubeconfig, past the adapter. */
+/** Sends requests with node:https and the credentials of a kubeconfig, bypassing the adapter. */
 export function rawRequests(kubeconfig: string): Pick<KubernetesUnderTest, "send" | "watch"> {
   const { server, plain } = parseKubeconfig(kubeconfig);
   const options = { ...plain?.tls, agent: false } as const;
   const token = plain?.token === undefined ? {} : { authorization: `Bearer ${plain.token}` };
   return {
     send: ({ method, path, body, contentType = "application/json" }: RawRequest) =>
-      new Promise<RawAnswer>((resolve, reject) => {
+      new Promise<RawResponse>((resolve, reject) => {
         const headers = { ...token, "content-type": contentType, accept: "application/json" };
         const sent = request(`${server}${path}`, { ...options, method, headers }, (response) => {
           let text = "";
@@ -167,9 +167,9 @@ export function rawRequests(kubeconfig: string): Pick<KubernetesUnderTest, "send
   };
 }
 
-function jsonOf(text: string): RawAnswer["body"] {
+function jsonOf(text: string): RawResponse["body"] {
   try {
-    return JSON.parse(text) as RawAnswer["body"];
+    return JSON.parse(text) as RawResponse["body"];
   } catch {
     return { text };
   }

@@ -8,9 +8,9 @@ import { recordMark } from "../../../provider/lease/lease";
 import { longestRecord } from "../../../provider/lease/lease-record";
 import type { KubernetesUnderTest } from "./kubernetes-under-test";
 
-/** What the rehearsal takes for granted of the questions about rights. */
+/** The access review behavior that the preflight checks rely on. */
 export function accessContract(cluster: () => Pick<KubernetesUnderTest, "send">): void {
-  const ask = (spec: object) =>
+  const review = (spec: object) =>
     cluster().send({
       method: "POST",
       path: "/apis/authorization.k8s.io/v1/selfsubjectaccessreviews",
@@ -21,21 +21,21 @@ export function accessContract(cluster: () => Pick<KubernetesUnderTest, "send">)
       },
     });
 
-  it("tells an administrator that all is permitted, and keeps no review", async () => {
+  it("allows an administrator everything, and does not persist reviews", async () => {
     const leases = { group: "coordination.k8s.io", resource: "leases", namespace: "kube-system" };
     for (const verb of ["get", "create", "update", "delete"]) {
-      const { code, body } = await ask({ resourceAttributes: { ...leases, verb } });
+      const { code, body } = await review({ resourceAttributes: { ...leases, verb } });
       assert.equal(code, 201);
       assert.equal((body.status as { readonly allowed: boolean }).allowed, true);
     }
     const eviction = { group: "", resource: "pods", subresource: "eviction", verb: "create" };
-    assert.equal((await ask({ resourceAttributes: eviction })).code, 201);
+    assert.equal((await review({ resourceAttributes: eviction })).code, 201);
   });
 }
 
 const mapsPath = "/api/v1/namespaces/default/configmaps";
 
-/** How many objects there are, and of which revision of etcd that is. */
+/** Object counts and the etcd revision that they belong to. */
 export function countContract(cluster: () => KubernetesUnderTest): void {
   const countMaps = async (): Promise<ObjectCount> => {
     const counts = await cluster().api.objectCounts();
@@ -44,7 +44,7 @@ export function countContract(cluster: () => KubernetesUnderTest): void {
     return maps;
   };
 
-  it("tells how many objects there are, exactly and with the revision of that", async () => {
+  it("returns exact object counts with their revision", async () => {
     const before = await countMaps();
     for (const name of ["count-a", "count-b", "count-c"]) {
       const body = { apiVersion: "v1", kind: "ConfigMap", metadata: { name } };
@@ -84,7 +84,7 @@ const definition = {
   },
 };
 
-/** The user's health checks, asked of custom resources. */
+/** User-defined health checks on custom resources. */
 export function customObjectsContract(cluster: () => KubernetesUnderTest): void {
   const check = (expression: string, objectKind = "CephCluster"): HealthCheck => ({
     ...{ kind: "object", apiVersion, objectKind, expression, timeoutMs: 0 },
@@ -93,18 +93,18 @@ export function customObjectsContract(cluster: () => KubernetesUnderTest): void 
   });
   const reasons = async (...checks: readonly HealthCheck[]): Promise<readonly string[]> => {
     const outside = { run: refuse, send: refuse };
-    const closed = await runHealthChecks(checks, { kubernetes: cluster().api, outside });
-    return closed.map(({ reason }) => reason);
+    const failed = await runHealthChecks(checks, { kubernetes: cluster().api, outside });
+    return failed.map(({ reason }) => reason);
   };
 
-  it("answers health checks about custom resources", async () => {
+  it("evaluates health checks on custom resources", async () => {
     const { send } = cluster();
     const healthy = check('status.ceph.health == "HEALTH_OK"');
     assert.deepEqual(await reasons(healthy), [`the cluster has no CephCluster of ${apiVersion}`]);
     const made = await send({ method: "POST", path: definitions, body: definition });
     assert.equal(made.code, 201, JSON.stringify(made.body));
     const path = "/apis/ceph.rook.io/v1/namespaces/contract/cephclusters";
-    // An API server serves a new kind only after a while.
+    // The API server needs a moment to serve a new kind.
     while ((await send({ method: "GET", path })).code === 404) await sleep(100);
     for (const [name, health] of [
       ["one", "HEALTH_OK"],
@@ -114,8 +114,8 @@ export function customObjectsContract(cluster: () => KubernetesUnderTest): void 
         ...{ apiVersion, kind: "CephCluster", metadata: { name } },
         status: { ceph: { health } },
       };
-      const { code, body: answer } = await send({ method: "POST", path, body });
-      assert.equal(code, 201, JSON.stringify(answer));
+      const { code, body: response } = await send({ method: "POST", path, body });
+      assert.equal(code, 201, JSON.stringify(response));
     }
     assert.deepEqual(await reasons(check("has(status.ceph)")), []);
     const [reason = "", ...others] = await reasons(healthy, check("has(status.ceph)"));
@@ -126,12 +126,12 @@ export function customObjectsContract(cluster: () => KubernetesUnderTest): void 
 }
 
 function refuse(): Promise<never> {
-  return Promise.reject(new Error("Nothing outside of the cluster is asked."));
+  return Promise.reject(new Error("Unexpected external call."));
 }
 
-/** What is taken for granted of the API server that keeps the journals of earlier releases. */
+/** The API server behavior that reading the journals of earlier releases relies on. */
 export function journalContract(cluster: () => KubernetesUnderTest): void {
-  it("removes a journal, and one that is gone as well", async () => {
+  it("removes a journal, even if it is already gone", async () => {
     const { journals, send } = cluster();
     const key: LeaseKey = { namespace: "kube-system", name: "gone-journal" };
     assert.equal(await journals.read(key), undefined);
@@ -155,25 +155,25 @@ const content: LeaseContent = {
   annotations: { "a.test/note": "worker-1" },
 };
 
-/** What a holder of a lease relies on. */
+/** The behavior that a Lease holder relies on. */
 export function leaseContract(leases: () => Leases): void {
   const key = (name: string): LeaseKey => ({ namespace: "kube-system", name });
 
-  it("keeps all that a lease says", async () => {
+  it("preserves all fields of a Lease", async () => {
     assert.equal(await leases().read(key("absent")), undefined);
     const made = await leases().create({ ...key("kept"), ...content });
     assert.deepEqual({ ...made, ...content, ...key("kept") }, made);
     assert.deepEqual(await leases().read(key("kept")), made);
   });
 
-  it("creates a lease for one of two only", async () => {
+  it("lets only one of two writers create a Lease", async () => {
     await leases().create({ ...key("made"), ...content });
     const again = leases().create({ ...key("made"), ...content, holder: "bob" });
     await assert.rejects(again, { kind: "conflict" });
     assert.equal((await leases().read(key("made")))?.holder, content.holder);
   });
 
-  it("replaces a lease for one of two only, annotations and all", async () => {
+  it("lets only one of two writers replace a Lease, including its annotations", async () => {
     const made = await leases().create({ ...key("replaced"), ...content });
     const mine = { ...made, holder: "bob", annotations: {} };
     const replaced = await leases().replace(mine);
@@ -182,13 +182,13 @@ export function leaseContract(leases: () => Leases): void {
     assert.deepEqual(await leases().read(key("replaced")), replaced);
   });
 
-  it("takes the longest record of a run, in the longest characters", async () => {
+  it("accepts the longest run record in multi-byte characters", async () => {
     const annotations = { [recordMark]: "€".repeat(longestRecord) };
     const made = await leases().create({ ...key("long"), ...content, annotations });
     assert.deepEqual(made.annotations, annotations);
   });
 
-  it("gives a lease up, without a holder", async () => {
+  it("releases a Lease by clearing its holder", async () => {
     const made = await leases().create({ ...key("free"), ...content });
     const given = {
       holder: "",

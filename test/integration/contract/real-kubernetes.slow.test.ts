@@ -3,7 +3,7 @@ import { openAccess } from "./kubernetes-under-test";
 import { startRealKubernetes } from "./real-kubernetes";
 
 kubernetesSuite("a real kube-apiserver on a real etcd", async () => {
-  // Its own cache would remember for minutes what etcd has forgotten.
+  // The watch cache would keep compacted revisions for minutes.
   const real = await startRealKubernetes(["--watch-cache-sizes=configmaps#0"]);
   return {
     ...openAccess(real.kubeconfig),

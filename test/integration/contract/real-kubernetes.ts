@@ -9,7 +9,7 @@ import { startRealKubeApiserver } from "../../../simulator/processes/real-kube-a
 import { scaledClock } from "../../../simulator/cluster/clocks";
 import { findEtcd, findKubeApiserver } from "../../../scripts/find-tools";
 
-/** A kube-apiserver with these further flags, on an etcd of one member. */
+/** Starts a kube-apiserver with additional flags on a single-member etcd. */
 export async function startRealKubernetes(flags: readonly string[] = []) {
   const directory = await mkdtemp(join(tmpdir(), "real-kubernetes-"));
   const clock = scaledClock(1);

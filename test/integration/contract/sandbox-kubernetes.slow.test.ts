@@ -5,7 +5,7 @@ import { startSimulator } from "../../../simulator/start-simulator";
 import { kubernetesSuite } from "./kubernetes-suite";
 import { openAccess } from "./kubernetes-under-test";
 
-kubernetesSuite("the sandbox", async () => {
+kubernetesSuite("the simulator", async () => {
   const directory = await mkdtemp(join(tmpdir(), "contract-"));
   const simulator = await startSimulator({
     directory,

@@ -5,13 +5,13 @@ import { askTalos, type Answer } from "../../e2e/accept/commands";
 import { projectRoot } from "../../../scripts/project-root";
 import { rowsOf } from "../../support/rows-of";
 
-/** A cluster, real or simulated, and what talosctl needs to ask it. */
+/** A real or simulated cluster, and what talosctl needs to query it. */
 export interface AskedCluster {
   readonly talosctl: string;
   /** Talosconfigs with the role os:admin and os:reader. */
   readonly admin: string;
   readonly reader: string;
-  /** Addresses by the names in the questions. Only those about a node with an address are asked. */
+  /** Addresses by the node names in `queries`. Queries for other nodes are skipped. */
   readonly nodes: Readonly<Partial<Record<string, string>>>;
 }
 
@@ -19,10 +19,10 @@ export interface AskedCluster {
 export const unknown = "192.0.2.1";
 
 /**
- * What the product, or a command of talosctl that it runs, relies on: who asks which node, and the command. Of the real
- * ones, controlPlane and worker are containers; machine has disks and a boot loader.
+ * The queries that the product or its talosctl commands rely on: role, node and command. In the real cluster,
+ * controlPlane and worker are containers, and machine has disks and a boot loader.
  */
-const questions = rowsOf(`
+const queries = rowsOf(`
   admin  | controlPlane | version
   admin  | controlPlane | services
   admin  | worker       | services
@@ -80,58 +80,59 @@ const questions = rowsOf(`
   reader | controlPlane | upgrade --image example.invalid/none:v1 --legacy --wait=false
 `);
 
-/** Lines of each answer, by question. What differs between any two clusters is replaced by its kind. */
+/** The lines of each response, by query. Values that differ between clusters are masked. */
 export type Answers = Readonly<Record<string, readonly string[]>>;
 
-/** Asks all that is to be asked, a few questions at a time. */
+/** Runs all queries, a few at a time. */
 export async function askAll(cluster: AskedCluster): Promise<Answers> {
-  const answers: Record<string, readonly string[]> = {};
-  const left = questions.filter(([, node = ""]) => cluster.nodes[node] !== undefined);
-  const asked = left.map(nameOf);
-  const askOn = async (): Promise<void> => {
+  const responses: Record<string, readonly string[]> = {};
+  const left = queries.filter(([, node = ""]) => cluster.nodes[node] !== undefined);
+  const names = left.map(nameOf);
+  const worker = async (): Promise<void> => {
     for (let row = left.shift(); row !== undefined; row = left.shift())
-      answers[nameOf(row)] = await askOne(cluster, row);
+      responses[nameOf(row)] = await runQuery(cluster, row);
   };
-  await Promise.all([askOn(), askOn(), askOn()]);
-  return Object.fromEntries(asked.map((question) => [question, answers[question] ?? []]));
+  await Promise.all([worker(), worker(), worker()]);
+  return Object.fromEntries(names.map((query) => [query, responses[query] ?? []]));
 }
 
 function nameOf([who = "", node = "", command = ""]: readonly string[]): string {
   return `${who}, ${node}: ${command}`;
 }
 
-async function askOne(cluster: AskedCluster, [who, node = "", command = ""]: readonly string[]) {
+async function runQuery(cluster: AskedCluster, [who, node = "", command = ""]: readonly string[]) {
   const { talosctl, nodes } = cluster;
   const talosconfig = who === "reader" ? cluster.reader : cluster.admin;
   const words = command.split(" ");
   const form = words[0] === "get" ? ["--output", "json"] : [];
-  const asked = ["--nodes", nodes[node] ?? "", ...words, ...form];
-  return describe(await askTalos({ talosctl, talosconfig }, asked, { seconds: 60 }));
+  const args = ["--nodes", nodes[node] ?? "", ...words, ...form];
+  return describe(await askTalos({ talosctl, talosconfig }, args, { seconds: 60 }));
 }
 
 function describe({ isGood, text, complaint }: Answer): readonly string[] {
   const documents = text.split(/^(?=\{$)/m).filter((document) => document.startsWith("{\n"));
-  const told = documents.length === 0 ? text.split("\n") : documents.flatMap(linesOf);
-  const lines = [...told, ...(isGood ? [] : ["exit code 1"]), ...complaint.split("\n")]
+  const printed = documents.length === 0 ? text.split("\n") : documents.flatMap(linesOf);
+  const lines = [...printed, ...(isGood ? [] : ["exit code 1"]), ...complaint.split("\n")]
     .map((line) => mask(line).trim())
-    .filter((line) => line !== "" && !byChance.test(line));
+    .filter((line) => line !== "" && !nondeterministic.test(line));
   return [...new Set(lines)];
 }
 
 /**
- * talosctl says the first only if the answer is slower than its own display. The second is known only to the node that
- * won the race to apply the manifests (v1.13.0 internal/app/machined/pkg/controllers/k8s/manifest_apply.go). The third
- * tells of a container that has restarted, as some do while a slow cluster starts.
+ * Nondeterministic lines. talosctl prints the first only if the response is slower than its display. The second is
+ * known only to the node that won the race to apply the manifests (v1.13.0
+ * internal/app/machined/pkg/controllers/k8s/manifest_apply.go). The third describes a container that restarted, as
+ * some do while a slow cluster starts.
  */
-const byChance = /waiting for actor ID$|\/owning-inventory: |\.lastState\./;
+const nondeterministic = /waiting for actor ID$|\/owning-inventory: |\.lastState\./;
 
 /** Each value with its path, such as `spec.status.ready: true`. */
 function linesOf(document: string): readonly string[] {
-  return valuesOf(JSON.parse(document), "").filter((line) => !everywhere.test(line));
+  return valuesOf(JSON.parse(document), "").filter((line) => !commonFields.test(line));
 }
 
-/** What every resource of every cluster has. */
-const everywhere = /^(?:node|metadata\.(?:created|updated|version|phase)): /;
+/** Fields that every resource has. */
+const commonFields = /^(?:node|metadata\.(?:created|updated|version|phase)): /;
 
 function valuesOf(value: unknown, path: string): readonly string[] {
   if (Array.isArray(value)) {
@@ -170,21 +171,21 @@ function mask(line: string): string {
 
 const file = join(projectRoot(), "test/integration/contract/talos-1.13.0.json");
 
-/** What real nodes with Talos 1.13.0 answered. */
+/** The responses of real nodes with Talos 1.13.0. */
 export function readRecordedAnswers(): Answers {
   return JSON.parse(readFileSync(file, "utf8")) as Answers;
 }
 
-/** With RECORD=1 these answers are recorded; else they must be as recorded. */
-export function requireRecorded(answers: Answers): void {
+/** Asserts that the responses match the recording, or records them with RECORD=1. */
+export function requireRecorded(responses: Answers): void {
   const recorded = readRecordedAnswers();
   if (process.env["RECORD"] === "1") {
-    const all = { ...recorded, ...answers };
-    const known = questions.map(nameOf).filter((question) => question in all);
-    const sorted = Object.fromEntries(known.map((question) => [question, all[question]]));
+    const all = { ...recorded, ...responses };
+    const known = queries.map(nameOf).filter((query) => query in all);
+    const sorted = Object.fromEntries(known.map((query) => [query, all[query]]));
     writeFileSync(file, `${JSON.stringify(sorted, undefined, 2)}\n`);
     return;
   }
-  const known = Object.keys(answers).map((question) => [question, recorded[question]]);
-  assert.deepEqual(answers, Object.fromEntries(known));
+  const known = Object.keys(responses).map((query) => [query, recorded[query]]);
+  assert.deepEqual(responses, Object.fromEntries(known));
 }

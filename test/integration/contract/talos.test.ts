@@ -7,10 +7,10 @@ import { findTalosctl } from "../../../scripts/find-tools";
 import { askAll, readRecordedAnswers, unknown, type Answers } from "./talos-answers";
 
 /**
- * Where the simulated nodes say something that the recorded ones did not: which questions, which lines, and why. What
- * only the recorded ones say is no matter: nobody reads it.
+ * Accepted differences from the recording: query, lines and reason. Lines that only the recorded nodes print are
+ * ignored, because nothing reads them.
  */
-const excused: readonly (readonly [RegExp, RegExp, string])[] = [
+const acceptedDifferences: readonly (readonly [RegExp, RegExp, string])[] = [
   [/: version$/, /^(?:SHA|Go version): /, "both are made up"],
   [/: services$/, / (?:auditd|syslogd|udevd) /, "containers have none of these"],
   [
@@ -23,7 +23,7 @@ const excused: readonly (readonly [RegExp, RegExp, string])[] = [
   [/etcd status$/, / 3\.6\.9 /, "the recorded nodes ran etcd 3.6.8"],
   [/get manifests$/, /./, "the recorded cluster had neither Flannel nor CoreDNS"],
   [/get bootstrapmanifestsconfig$/, /cniName/, "the recorded cluster had none"],
-  [/unknown: version$/, /no route to host/, "networks differ in how soon they say it"],
+  [/unknown: version$/, /no route to host/, "networks differ in how soon they report it"],
 ];
 
 describe("the simulated Talos", () => {
@@ -52,22 +52,24 @@ describe("the simulated Talos", () => {
     await rm(directory, { recursive: true, force: true });
   });
 
-  it("says nothing that real nodes did not say", () => {
+  it("prints nothing that real nodes did not print", () => {
     const recorded = readRecordedAnswers();
-    const isExcused = (question: string, line: string) =>
-      excused.some(([asked, told]) => asked.test(question) && told.test(line));
-    const invented = Object.entries(simulated).flatMap(([question, lines]) =>
+    const isAccepted = (query: string, line: string) =>
+      acceptedDifferences.some(
+        ([queryPattern, linePattern]) => queryPattern.test(query) && linePattern.test(line),
+      );
+    const invented = Object.entries(simulated).flatMap(([query, lines]) =>
       lines
-        .filter((line) => !recorded[question]?.includes(line) && !isExcused(question, line))
-        .map((line) => `${question} → ${line}`),
+        .filter((line) => !recorded[query]?.includes(line) && !isAccepted(query, line))
+        .map((line) => `${query} → ${line}`),
     );
     assert.deepEqual(invented, []);
   });
 
-  it("has an answer wherever they had one", () => {
+  it("responds to every query that real nodes responded to", () => {
     const silent = Object.entries(readRecordedAnswers())
-      .filter(([question, lines]) => lines.length > 0 && simulated[question]?.length === 0)
-      .map(([question]) => question);
+      .filter(([query, lines]) => lines.length > 0 && simulated[query]?.length === 0)
+      .map(([query]) => query);
     // Only what was pulled for an upgrade is in the simulated store.
     assert.deepEqual(silent, ["admin, controlPlane: image list --namespace system"]);
   });

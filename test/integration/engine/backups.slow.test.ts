@@ -10,7 +10,7 @@ import type { LastUpgrade } from "../../../provider/model/state";
 import { type S3Server, startS3Server } from "../../unit/provider/backup/stores/s3-server";
 import { mutationsOf, openStage, secretsOf, type Stage } from "./support/stage";
 
-describe("engine: backups that are kept", function () {
+describe("engine: stored backups", function () {
   let stage: Stage;
   let s3: S3Server;
   let identity: string;
@@ -34,7 +34,7 @@ describe("engine: backups that are kept", function () {
     await s3.close();
   });
 
-  const folders = () => ["one", "two"].map((name) => join(stage.engine.folder, name));
+  const directories = () => ["one", "two"].map((name) => join(stage.engine.folder, name));
   const backupsTaken = () =>
     stage.simulator.sim.log.filter(({ action }) => action === "etcd-snapshot").length;
   const request = (kubernetesVersion: string, change: object = {}) => {
@@ -44,33 +44,33 @@ describe("engine: backups that are kept", function () {
       backup: {
         ...(stage.settings["backup"] as object),
         proof: "read",
-        stores: folders().map((directory) => ({ kind: "folder", directory })),
+        stores: directories().map((directory) => ({ kind: "folder", directory })),
         encryption: { recipients: [recipient] },
         ...change,
       },
     });
   };
 
-  it("lie encrypted in every store, with what it takes to use them, before anything changes", async () => {
+  it("are encrypted in every store, with machine configurations, before anything changes", async () => {
     request("1.35.1");
     const { output } = await stage.succeeds("up");
     const { backup } = (await stage.engine.outputs("dev"))["lastUpgrade"] as LastUpgrade;
     assert.equal(backup?.places?.length, 2);
-    for (const folder of folders()) {
-      const manifest = manifestIn(folder);
+    for (const dir of directories()) {
+      const manifest = manifestIn(dir);
       assert.equal(manifest.encryption, "age");
       assert.deepEqual(
         manifest.machineConfigurations.map(({ node }) => node),
         ["demo-control-plane-1"],
       );
       const { name, sha256, plain } = manifest.snapshot;
-      const sealed = readFileSync(join(folder, name));
-      assert.equal(tallyOf(sealed), sha256);
-      assert.equal(tallyOf(await unsealed(sealed, identity)), plain.sha256);
+      const encrypted = readFileSync(join(dir, name));
+      assert.equal(sha256Of(encrypted), sha256);
+      assert.equal(sha256Of(await decrypt(encrypted, identity)), plain.sha256);
       assert.equal(plain.sha256, backup.sha256);
       for (const secret of secretsOf(stage)) {
-        for (const file of readdirSync(folder))
-          assert.ok(!readFileSync(join(folder, file)).includes(secret), file);
+        for (const file of readdirSync(dir))
+          assert.ok(!readFileSync(join(dir, file)).includes(secret), file);
       }
     }
     const working = readdirSync(join(stage.engine.folder, "backups"));
@@ -91,13 +91,13 @@ describe("engine: backups that are kept", function () {
         ({ action, detail }) => action !== "etcd-snapshot" && !/^(Lease|ConfigMap) /.test(detail),
       );
 
-  it("are not even begun where too few places can take them", async () => {
+  it("are not taken if too few stores are writable", async () => {
     const [before, taken] = [mutationsOf(stage).length, backupsTaken()];
     const nowhere = {
       kind: "folder",
       directory: join(stage.engine.folder, "one", ".gitignore", "x"),
     };
-    request("1.35.2", { stores: [nowhere, { kind: "folder", directory: folders()[0] }] });
+    request("1.35.2", { stores: [nowhere, { kind: "folder", directory: directories()[0] }] });
     const output = await stage.fails("up");
     assert.match(output, /Cannot use a backup store/);
     assert.match(output, /BACKUP_STORE_UNUSABLE/);
@@ -105,12 +105,12 @@ describe("engine: backups that are kept", function () {
     assert.deepEqual(changesSince(before), []);
   });
 
-  it("stop the run with nothing touched where a store of the user's own does not keep them", async () => {
+  it("stop the run before any change if a custom store loses them", async () => {
     const before = mutationsOf(stage).length;
     const module = join(stage.engine.folder, "forgetful-store.js");
     writeFileSync(module, forgetfulStore);
     const own = { kind: "module", module, options: { url: "memory://nowhere" } };
-    request("1.35.2", { stores: [own, { kind: "folder", directory: folders()[0] }] });
+    request("1.35.2", { stores: [own, { kind: "folder", directory: directories()[0] }] });
     const output = await stage.fails("up");
     assert.match(output, /1 of 2 required stores have it/);
     assert.match(output, /memory:\/\/nowhere: there is no such file/);
@@ -120,9 +120,9 @@ describe("engine: backups that are kept", function () {
     assert.ok(kept.some((name) => name.endsWith(".snapshot.age")));
   });
 
-  it("are used again while they are young, which the preview says", async () => {
+  it("are reused while recent, as the preview announces", async () => {
     const before = backupsTaken();
-    const stores = [{ kind: "folder", directory: folders()[0] }];
+    const stores = [{ kind: "folder", directory: directories()[0] }];
     request("1.35.2", { stores, maxAgeSeconds: 86_400 });
     const preview = await stage.succeeds("preview");
     assert.match(
@@ -130,14 +130,14 @@ describe("engine: backups that are kept", function () {
       /The etcd backup \S+ of \S+ is younger than backup\.maxAgeSeconds/,
     );
     const { output } = await stage.succeeds("up");
-    assert.match(output, /is recent enough\. This run uses it again/);
+    assert.match(output, /Reusing the recent etcd backup/);
     assert.equal(backupsTaken(), before);
     const { backup } = (await stage.engine.outputs("dev"))["lastUpgrade"] as LastUpgrade;
     assert.equal(backup?.reused, true);
     assert.deepEqual(stage.simulator.sim.violations, []);
   });
 
-  it("lie encrypted in a bucket of S3, whose keys reach no state and no output", async () => {
+  it("are encrypted in an S3 bucket, whose credentials appear in no state or output", async () => {
     const { bucket, endpoint = "" } = await s3.newBucket();
     request("1.35.3", { stores: [{ kind: "s3", bucket, prefix: "prod", endpoint }] });
     const { output } = await stage.succeeds("up");
@@ -151,8 +151,8 @@ describe("engine: backups that are kept", function () {
       "snapshot.age",
     ]);
     const { accessKeyId, secretAccessKey } = s3.credentials;
-    for (const told of [output, stage.engine.state("dev")]) {
-      assert.ok(!told.includes(secretAccessKey) && !told.includes(accessKeyId));
+    for (const text of [output, stage.engine.state("dev")]) {
+      assert.ok(!text.includes(secretAccessKey) && !text.includes(accessKeyId));
     }
     assert.deepEqual(stage.simulator.sim.violations, []);
   });
@@ -177,25 +177,25 @@ const forgetfulStore = `
   });
 `;
 
-function manifestIn(folder: string): BackupManifest {
-  const names = readdirSync(folder).filter((name) => name.endsWith(manifestEnding));
+function manifestIn(dir: string): BackupManifest {
+  const names = readdirSync(dir).filter((name) => name.endsWith(manifestEnding));
   assert.equal(names.length, 1);
-  const manifest = parseManifest(readFileSync(join(folder, names[0] ?? ""), "utf8"));
+  const manifest = parseManifest(readFileSync(join(dir, names[0] ?? ""), "utf8"));
   assert.ok(manifest !== undefined);
   return manifest;
 }
 
-async function unsealed(bytes: Uint8Array, identities: string): Promise<Uint8Array> {
-  const sealing = await openSealing();
+async function decrypt(bytes: Uint8Array, identities: string): Promise<Uint8Array> {
+  const cipher = await openSealing();
   const content = (async function* () {
     yield await Promise.resolve(bytes);
   })();
-  const pieces: Uint8Array[] = [];
-  for await (const piece of sealing.unseal(content, { identities, passphrase: undefined }))
-    pieces.push(piece);
-  return Buffer.concat(pieces);
+  const chunks: Uint8Array[] = [];
+  for await (const chunk of cipher.unseal(content, { identities, passphrase: undefined }))
+    chunks.push(chunk);
+  return Buffer.concat(chunks);
 }
 
-function tallyOf(bytes: Uint8Array): string {
+function sha256Of(bytes: Uint8Array): string {
   return createHash("sha256").update(bytes).digest("hex");
 }

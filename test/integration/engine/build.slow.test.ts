@@ -16,8 +16,8 @@ describe("engine: the build of this program", () => {
 
   before(async () => {
     const root = projectRoot();
-    const folder = join(root, "scratch", "engine", randomBytes(6).toString("hex"));
-    checkout = join(folder, "checkout");
+    const dir = join(root, "scratch", "engine", randomBytes(6).toString("hex"));
+    checkout = join(dir, "checkout");
     mkdirSync(join(checkout, "scripts"), { recursive: true });
     for (const name of ["Pulumi.yaml", "program.js", "package.json", "index.ts"]) {
       cpSync(join(root, name), join(checkout, name));
@@ -27,7 +27,7 @@ describe("engine: the build of this program", () => {
       cpSync(join(root, name), join(checkout, name), { recursive: true });
     }
     symlinkSync(join(root, "node_modules"), join(checkout, "node_modules"));
-    engine = await openEngine({ folder, program: checkout });
+    engine = await openEngine({ folder: dir, program: checkout });
     await engine.init("dev");
     engine.configure("dev", { talosVersion: "1.13.0" });
   });
@@ -36,11 +36,11 @@ describe("engine: the build of this program", () => {
     engine.remove();
   });
 
-  it("is asked for when it is missing", async () => {
+  it("is reported if it is missing", async () => {
     assert.match(await preview(), /The program is not built.*Run `npm run build`/);
   });
 
-  it("is said to be stale when it was made from other sources", async () => {
+  it("is reported as stale if it was built from other sources", async () => {
     cpSync(join(projectRoot(), "dist"), join(checkout, "dist"), { recursive: true });
     writeFileSync(join(checkout, "dist", ".stamp-build"), "of other sources\n");
     assert.match(
@@ -49,7 +49,7 @@ describe("engine: the build of this program", () => {
     );
   });
 
-  it("is not complained of when it is fresh", async () => {
+  it("causes no warning if it is up to date", async () => {
     const { sourceStamp } = await loadSetUp("build");
     writeFileSync(join(checkout, "dist", ".stamp-build"), `${sourceStamp(checkout, "build")}\n`);
     assert.doesNotMatch(await preview(), /older than its sources|not built/);

@@ -3,7 +3,7 @@ import { armFault } from "../../../simulator/cluster/faults";
 import type { LogEntry } from "../../../simulator/cluster/types";
 import { fail } from "./support/engine";
 import { openStage, runningOn, type Stage, whenLogged } from "./support/stage";
-import { assertNothingLeft, requireProcesses, workersOf } from "./support/traces";
+import { assertNothingLeft, requireProcesses, providerProcessesOf } from "./support/traces";
 
 describe("engine: Ctrl-C while a node is upgraded", () => {
   let stage: Stage;
@@ -20,7 +20,7 @@ describe("engine: Ctrl-C while a node is upgraded", () => {
     stage.close();
   });
 
-  it("finishes the node, begins no other, and stores what was reached", async () => {
+  it("finishes the node, starts no other, and stores the partial state", async () => {
     const letBoot = armFault(stage.simulator.sim, {
       kind: "node-stays-down",
       node: "demo-worker-1",
@@ -53,7 +53,7 @@ describe("engine: Ctrl-C while a node is upgraded", () => {
     );
   });
 
-  it("is continued by the next up", async () => {
+  it("is resumed by the next up", async () => {
     await stage.succeeds("up");
     assert.deepEqual(
       runningOn(stage).map((line) => line.split(" ")[1]),
@@ -67,7 +67,8 @@ describe("engine: Ctrl-C while a node is upgraded", () => {
 
 describe("engine: Ctrl-C during talosctl upgrade-k8s", () => {
   let stage: Stage;
-  const isRunning = (): boolean => workersOf(stage).some((line) => line.includes(" upgrade-k8s "));
+  const isRunning = (): boolean =>
+    providerProcessesOf(stage).some((line) => line.includes(" upgrade-k8s "));
   const isOf =
     (component: string) =>
     ({ action, node, detail }: LogEntry): boolean =>
@@ -88,7 +89,7 @@ describe("engine: Ctrl-C during talosctl upgrade-k8s", () => {
     stage.close();
   });
 
-  it("interrupts it, observes what it has reached, and stores that", async () => {
+  it("interrupts it, observes the cluster, and stores the partial state", async () => {
     const up = stage.start("up");
     await whenLogged(stage, isOf("kube-apiserver"));
     assert.ok(isRunning());
@@ -108,7 +109,7 @@ describe("engine: Ctrl-C during talosctl upgrade-k8s", () => {
     assert.match(stage.engine.state("dev"), /"initErrors"[^]*RUN_STOPPED/);
   });
 
-  it("is planned again by the preview and gone on with by the next up", async () => {
+  it("is planned again by the preview and resumed by the next up", async () => {
     const plan = (await stage.plan()).join("\n");
     assert.match(plan, /Kubernetes .*1\.35\.1/);
     await stage.succeeds("up");

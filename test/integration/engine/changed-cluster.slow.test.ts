@@ -6,7 +6,7 @@ import { type Simulator, startSimulator } from "../../../simulator/start-simulat
 import { storedCluster } from "./support/engine";
 import { mutationsOf, openStage, type Stage } from "./support/stage";
 
-describe("engine: a cluster that somebody else changes", function () {
+describe("engine: a cluster that is changed out of band", function () {
   let stage: Stage;
 
   before(async () => {
@@ -43,12 +43,12 @@ describe("engine: a cluster that somebody else changes", function () {
       outputs.nodes.map(({ name, talosVersion }) => `${name} ${talosVersion}`),
       ["demo-control-plane-1 1.12.0", "demo-worker-1 1.13.0", "demo-worker-2 1.12.0"],
     );
-    // Refresh compares with the request of the last `up`, which was reached.
+    // Refresh compares with the inputs of the last `up`, which the cluster had reached.
     assert.equal(outputs.talosVersion, "1.12.0");
     assert.equal(mutationsOf(stage).length, before);
   });
 
-  it("only writes into state what runs, once all nodes are where the request wants them", async () => {
+  it("only updates the state once all nodes run the requested version", async () => {
     for (const node of ["demo-control-plane-1", "demo-worker-2"]) {
       changeOutOfBand(stage.simulator.sim, { node, talosVersion: "1.13.0" });
     }
@@ -102,13 +102,13 @@ describe("engine: the identity of a cluster", function () {
     assert.match(output, /pulumi config set allow '\[.*"cluster-changed"\]'/);
   });
 
-  it("keeps the old values on refresh when another cluster answers", async () => {
+  it("keeps the old values on refresh when the credentials now point to another cluster", async () => {
     // Refresh uses the credentials of the last `up`, which still lead to the first cluster.
     await stage.succeeds("refresh");
     assert.ok(stage.engine.state("dev").includes("demo-control-plane-1"));
   });
 
-  it("takes the other cluster when the hazard is allowed", async () => {
+  it("adopts the other cluster when the hazard is allowed", async () => {
     const allow = ["control-plane-downtime", "cluster-changed"];
     stage.configure({ allow });
     await stage.succeeds("up");
@@ -127,7 +127,7 @@ describe("engine: a cluster that cannot be reached", function () {
     stage = await openStage();
     await stage.openStack("dev");
     await stage.succeeds("up");
-    // Accepts connections and never answers: the slowest way to be unreachable.
+    // Accepts connections and never responds, which is the slowest way to be unreachable.
     silence = createServer();
     await new Promise<void>((resolve) => silence.listen(0, "127.0.0.1", resolve));
     const port = (silence.address() as { port: number }).port;
@@ -158,7 +158,7 @@ describe("engine: a cluster that cannot be reached", function () {
   });
 
   it("keeps the cluster on refresh", async () => {
-    // Refresh uses the credentials of the last `up`, which still lead to the sandbox.
+    // Refresh uses the credentials of the last `up`, which still lead to the simulator.
     stage.simulator.stop();
     stage.configure();
     const { output } = await stage.succeeds("refresh");
@@ -166,13 +166,13 @@ describe("engine: a cluster that cannot be reached", function () {
     assert.match(stage.engine.state("dev"), /demo-control-plane-1/);
   });
 
-  it("is an error always with onUnreachable: fail", async () => {
+  it("always fails with onUnreachable: fail", async () => {
     stage.configure({ onUnreachable: "fail" });
     const output = await stage.fails("preview");
     assert.match(output, /CLUSTER_UNREACHABLE/);
   });
 
-  it("is forgotten by destroy all the same", async () => {
+  it("is removed from the state by destroy anyway", async () => {
     await stage.succeeds("destroy");
   });
 });
@@ -183,7 +183,7 @@ function outputsIn(state: string): unknown {
   };
   const isCluster = ({ type }: { type: string }) => type.endsWith("/talos:Talos");
   const outputs = checkpoint.latest.resources.find(isCluster)?.outputs ?? {};
-  // Secrets are encrypted anew whenever the state is written.
+  // Secrets are re-encrypted whenever the state is written.
   return Object.fromEntries(
     Object.entries(outputs).filter(([, value]) => !JSON.stringify(value).includes("ciphertext")),
   );

@@ -10,7 +10,7 @@ describe("engine: a node that fell back", function () {
   let stage: Stage;
   let clearFault: () => void;
   const request = { talosVersion: "1.13.0", upgradeType: "os" };
-  const markOf = () => nodeAnnotations(stage.simulator.sim, node)[fallbackMark];
+  const annotation = () => nodeAnnotations(stage.simulator.sim, node)[fallbackMark];
 
   before(async () => {
     stage = await openStage({ sim: { controlPlanes: 3, workers: 0 } });
@@ -27,12 +27,12 @@ describe("engine: a node that fell back", function () {
     const output = await stage.fails("up");
     assert.match(output, /Code: NODE_FELL_BACK\b/);
     assert.match(output, /Changed so far: .*upgrade of demo-control-plane-2 to \S+ \S+ was begun/);
-    assert.match(markOf() ?? "", /"old-slot".*:v1\.13\.0/);
+    assert.match(annotation() ?? "", /"old-slot".*:v1\.13\.0/);
     assert.match(stage.engine.state("dev"), /"fallbacks":\[\{[^}]*demo-control-plane-2/);
     assert.ok(runningOn(stage).includes(`${node} 1.12.0 1.34.1`));
   });
 
-  it("is left alone by a plain up, which says why and what to write", async () => {
+  it("is not retried by a plain up, which prints the reason and the setting that allows it", async () => {
     clearFault();
     const before = mutationsOf(stage).length;
     const output = await stage.fails("up");
@@ -44,17 +44,17 @@ describe("engine: a node that fell back", function () {
     assert.deepEqual(mutationsOf(stage).slice(before), []);
   });
 
-  it("is left alone as well where a human took its mark off: the lease tells, and preview says so", async () => {
+  it("is not retried if its annotation was removed, because the Lease records it", async () => {
     const { kubernetes } = stage.simulator.sim;
     const object = kubernetes.get("Node", undefined, node);
     assert.ok(object);
-    const { [fallbackMark]: _mark, ...annotations } = object.metadata.annotations ?? {};
+    const { [fallbackMark]: _removed, ...annotations } = object.metadata.annotations ?? {};
     kubernetes.update({ ...object, metadata: { ...object.metadata, annotations } });
     const output = await stage.fails("preview");
     assert.match(output, /NODE_FELL_BACK_BEFORE/);
   });
 
-  it("is left alone where somebody deleted the lease as well: the state tells", async () => {
+  it("is not retried if the Lease was deleted too, because the state records it", async () => {
     stage.simulator.sim.kubernetes.delete("Lease", "kube-system", "pulumi-talos-upgrade");
     const before = mutationsOf(stage).length;
     const preview = await stage.succeeds("preview");
@@ -64,12 +64,12 @@ describe("engine: a node that fell back", function () {
     assert.deepEqual(mutationsOf(stage).slice(before), []);
   });
 
-  it("is upgraded when allow names it, and nothing is recorded of it any more", async () => {
+  it("is upgraded when allow lists it, and its fallback record is cleared", async () => {
     const allow = ["control-plane-downtime", `retry-fallback:${node}`];
     stage.configure({ ...request, allow });
     await stage.succeeds("up");
     assert.ok(runningOn(stage).every((line) => line.includes(" 1.13.0 ")));
-    assert.equal(markOf(), undefined);
+    assert.equal(annotation(), undefined);
     assert.doesNotMatch(stage.engine.state("dev"), /"fallbacks":\s*\[\s*\{/);
     const again = await stage.succeeds("preview --expect-no-changes");
     assert.match(again.output, /that node did not fall back\. Remove it/);

@@ -32,9 +32,9 @@ describe("engine: bad configuration", function () {
     });
   };
 
-  // The specs of provider/inputs check each text. Here all of them must reach the terminal together.
+  // The specs of provider/inputs check each message. This checks that all of them reach the terminal together.
   refuses(
-    "names every wrong setting at once",
+    "reports every invalid setting at once",
     () => ({
       talosVersion: "1.13",
       kubernetesVersion: "1.35.1+abc",
@@ -47,9 +47,9 @@ describe("engine: bad configuration", function () {
     /kubernetesVersion.*"1\.35\.1\+abc" has a build suffix.*write "1\.35\.1"/,
     /talosVersoin.*did you mean "talosVersion"\?/,
     /talosconfig.*cannot be used with talosconfigPath/,
-    /workers\.parallel.*must be a whole number from 1 on/,
+    /workers\.parallel.*must be a positive integer/,
     /workers\.paralel.*did you mean "parallel"\?/,
-    /allow\[0\] names no hazard.*control-plane-downtime/,
+    /allow\[0\] is not a hazard.*control-plane-downtime/,
   );
   refuses(
     "refuses a version below the running one",
@@ -57,9 +57,9 @@ describe("engine: bad configuration", function () {
     /talosVersion.*1\.12\.0.*TALOS_DOWNGRADE/s,
   );
   refuses(
-    "refuses hazards that are not named, with the whole line to write",
+    "refuses hazards that are not allowed, and prints the complete allow list",
     () => ({ talosVersion: "1.14.0", allow: [] }),
-    /etcd-minor-crossing: .*write: allow: \["control-plane-downtime", "etcd-minor-crossing"\]/s,
+    /etcd-minor-crossing: .*set: allow: \["control-plane-downtime", "etcd-minor-crossing"\]/s,
   );
 
   it("refuses a talosconfig that expired, without printing it", async () => {
@@ -83,13 +83,13 @@ type Settings = Readonly<Record<string, unknown>>;
 const source = `
 const pulumi = require("@pulumi/pulumi");
 const { TalosClusterVersion } = require("pulumi-talos-upgrade");
-const later = { create: async (inputs) => ({ id: "later", outs: { told: inputs.request } }) };
+const later = { create: async (inputs) => ({ id: "later", outs: { value: inputs.request } }) };
 class Later extends pulumi.dynamic.Resource {
-  constructor(name, request) { super(later, name, { request, told: undefined }); }
+  constructor(name, request) { super(later, name, { request, value: undefined }); }
 }
 const config = new pulumi.Config();
 const cluster = new TalosClusterVersion("cluster", {
-  talosVersion: new Later("later", config.require("talosVersion")).told,
+  talosVersion: new Later("later", config.require("talosVersion")).value,
   kubernetesVersion: config.require("kubernetesVersion"),
   talosconfig: config.requireSecret("talosconfig"),
   backup: config.requireObject("backup"),
@@ -102,9 +102,9 @@ describe("engine: inputs that are not known in a preview", function () {
   let stage: Stage;
 
   before(async () => {
-    const folder = join(projectRoot(), "scratch", "engine", randomBytes(6).toString("hex"));
-    const program = makeProgram(join(folder, "program"), source);
-    stage = await openStage({ engine: { folder, program } });
+    const dir = join(projectRoot(), "scratch", "engine", randomBytes(6).toString("hex"));
+    const program = makeProgram(join(dir, "program"), source);
+    stage = await openStage({ engine: { folder: dir, program } });
     await stage.openStack("dev");
   });
 
@@ -113,20 +113,20 @@ describe("engine: inputs that are not known in a preview", function () {
     stage.close();
   });
 
-  it("leave the plan open and break nothing", async () => {
+  it("leave the plan unknown without failing", async () => {
     const { newState } = clusterIn(await stage.engine.preview("dev"));
     assert.notEqual(newState?.inputs?.["plan"], undefined);
     assert.ok(!Array.isArray(newState?.inputs?.["plan"]));
   });
 
-  it("do not hide what is wrong with those that are known", async () => {
+  it("do not hide validation errors of known inputs", async () => {
     stage.configure({ kubernetesVersion: "1.34" });
     const output = await stage.fails("preview");
     assert.match(output, /kubernetesVersion.*names a minor release line/);
     stage.configure();
   });
 
-  it("are known to up, in a user's own program too", async () => {
+  it("are resolved by up, also in a user's own program", async () => {
     await stage.succeeds("up --yes");
     const outputs = await stage.engine.outputs("dev");
     assert.deepEqual(outputs, { plan: [], talosVersion: "1.12.0" });
@@ -145,7 +145,7 @@ describe("engine: a setting that was set with --secret", function () {
     stage.close();
   });
 
-  it("stays one on its way to the resource, also where it is a list", async () => {
+  it("stays secret in the resource's inputs, even if it is a list", async () => {
     await stage.engine.setSecret("dev", "nodes", JSON.stringify(["demo-worker-1"]));
     const { newState } = clusterIn(await stage.engine.preview("dev"));
     assert.equal(newState?.inputs?.["nodes"], "[secret]");
@@ -154,8 +154,8 @@ describe("engine: a setting that was set with --secret", function () {
 });
 
 describe("engine: a run of a large cluster that fails early", () => {
-  const folder = mkdtempSync(join(tmpdir(), "large-failure-"));
-  const talosctl = join(folder, "talosctl");
+  const dir = mkdtempSync(join(tmpdir(), "large-failure-"));
+  const talosctl = join(dir, "talosctl");
 
   before(async () => {
     const real = await findTalosctl("1.13.0");
@@ -164,10 +164,10 @@ describe("engine: a run of a large cluster that fails early", () => {
   });
 
   after(() => {
-    removeFolder(folder);
+    removeFolder(dir);
   });
 
-  it("ends, and stores what was reached, with 500 workers", async () => {
+  it("exits and stores the partial state, with 500 workers", async () => {
     const workers = 500;
     const environment = { PULUMI_TALOS_UPGRADE_TALOSCTL: talosctl };
     const stage = await openStage({ sim: { workers }, engine: { environment } });

@@ -7,10 +7,10 @@ import {
   assertNothingLeft,
   endLanguageHostsOf,
   requireProcesses,
-  secretFoldersOf,
+  secretDirectoriesOf,
   signalProvider,
   whenNobodyWorks,
-  workersOf,
+  providerProcessesOf,
 } from "./support/traces";
 
 const request = {
@@ -54,7 +54,7 @@ describe("engine: SIGTERM to the provider while no node is down", () => {
     stage.close();
   });
 
-  it("gives the lease back and leaves nothing, so that the next up begins at once", async () => {
+  it("releases the Lease and cleans up, so that the next up starts immediately", async () => {
     const up = stage.start("up");
     await whenLogged(stage, ({ action }) => action === "etcd-snapshot");
     assert.notEqual(holderOf(stage), undefined);
@@ -63,7 +63,7 @@ describe("engine: SIGTERM to the provider while no node is down", () => {
     await whenNobodyWorks(stage);
     assert.match(output, /The lease kube-system\/pulumi-talos-upgrade is released\./);
     assert.equal(holderOf(stage), undefined);
-    assert.deepEqual(secretFoldersOf(stage), []);
+    assert.deepEqual(secretDirectoriesOf(stage), []);
     const next = await stage.succeeds("up");
     assert.doesNotMatch(next.output, /taken over|abandoned/);
     assert.deepEqual(talosOn(stage), ["1.13.0", "1.13.0"]);
@@ -83,14 +83,14 @@ describe("engine: Ctrl-C twice while a node is upgraded", () => {
     stage.close();
   });
 
-  it("ends at once, with talosctl and without secrets left, and says what was under way", async () => {
+  it("exits immediately with talosctl, leaves no secrets, and reports what was in flight", async () => {
     const letBoot = armFault(stage.simulator.sim, {
       kind: "node-stays-down",
       node: "demo-worker-1",
     });
     const up = stage.start("up");
     await whenFirstWorkerIsDown(stage);
-    assert.equal(secretFoldersOf(stage).length, 1);
+    assert.equal(secretDirectoriesOf(stage).length, 1);
     const stopping = up.said(/Stopping: Pulumi was interrupted/);
     up.signal("SIGINT");
     await stopping;
@@ -98,8 +98,8 @@ describe("engine: Ctrl-C twice while a node is upgraded", () => {
     const output = fail(await up.ended);
     letBoot();
     await whenNobodyWorks(stage);
-    assert.deepEqual(secretFoldersOf(stage), []);
-    // Pulumi kills a provider that has not ended within five seconds, and then it prints nothing
+    assert.deepEqual(secretDirectoriesOf(stage), []);
+    // Pulumi kills a provider that has not exited within five seconds, and then it prints nothing
     // (sdk/go/common/util/cmdutil/child_unix.go).
     assert.match(output, /Ended by SIGINT at: demo-worker-1: /);
     assert.match(
@@ -108,7 +108,7 @@ describe("engine: Ctrl-C twice while a node is upgraded", () => {
     );
   });
 
-  it("is continued by the next up at once, which restores the cordon", async () => {
+  it("is resumed immediately by the next up, which restores the cordon", async () => {
     const { output } = await stage.succeeds("up");
     assert.match(
       output,
@@ -121,7 +121,7 @@ describe("engine: Ctrl-C twice while a node is upgraded", () => {
   });
 });
 
-describe("engine: the command line is killed while a node is upgraded", () => {
+describe("engine: the Pulumi CLI is killed while a node is upgraded", () => {
   let stage: Stage;
 
   before(async function () {
@@ -134,21 +134,21 @@ describe("engine: the command line is killed while a node is upgraded", () => {
     stage.close();
   });
 
-  it("finishes the node that nobody waits for any more, begins no other, and ends", async () => {
+  it("finishes the current node, starts no other, and exits", async () => {
     // Gives the provider time to notice that its engine is gone.
     armFault(stage.simulator.sim, { kind: "boot-slow", node: "demo-worker-1", ms: 600_000 });
     const up = stage.start("up");
     await whenFirstWorkerIsDown(stage);
     up.signal("SIGKILL");
     assert.equal((await up.ended).exitCode, -1);
-    assert.notDeepEqual(workersOf(stage), []);
+    assert.notDeepEqual(providerProcessesOf(stage), []);
     await whenNobodyWorks(stage);
-    assert.deepEqual(secretFoldersOf(stage), []);
+    assert.deepEqual(secretDirectoriesOf(stage), []);
     assert.deepEqual(talosOn(stage), ["1.13.0", "1.13.0", "1.12.0"]);
     await assertNothingLeft(stage, { but: ["record"] });
   });
 
-  it("is continued by the next up, once the lock of the killed one is taken away", async () => {
+  it("is resumed by the next up, once the stack lock is removed", async () => {
     await stage.engine.cancel("dev");
     await stage.succeeds("up");
     assert.deepEqual(talosOn(stage), ["1.13.0", "1.13.0", "1.13.0"]);

@@ -12,7 +12,7 @@ import { mutationsOf, openStage, runningOn, type Stage, whenLogged } from "./sup
 const program = resolve(__dirname, "../../../cli/pulumi-talos-upgrade.js");
 const key = { namespace: "kube-system", name: "pulumi-talos-upgrade" };
 
-describe("engine: the lease of a cluster", () => {
+describe("engine: the cluster's Lease", () => {
   let stage: Stage;
   let leases: Leases;
   const request = {
@@ -32,7 +32,7 @@ describe("engine: the lease of a cluster", () => {
     stage.close();
   });
 
-  it("keeps a second run out, which says who is at work and what to type", async () => {
+  it("blocks a second run, which prints the holder and the commands to use", async () => {
     const now = systemClock.now();
     const held = await leases.create({
       ...key,
@@ -55,7 +55,7 @@ describe("engine: the lease of a cluster", () => {
     await leases.replace(withoutHolder(held));
   });
 
-  it("carries a stop to the run that holds it, wherever that is", async () => {
+  it("delivers a stop request to its holder", async () => {
     const letBoot = armFault(stage.simulator.sim, {
       kind: "node-stays-down",
       node: "demo-worker-1",
@@ -67,7 +67,7 @@ describe("engine: the lease of a cluster", () => {
     await stopping;
     letBoot();
     const output = fail(await run.ended);
-    assert.match(output, /Stopping: \S+ asked for it at \S+, through the lease of the cluster/);
+    assert.match(output, /Stopping: \S+ requested it at \S+, through the cluster's Lease/);
     assert.match(output, /Code: RUN_STOPPED/);
     assert.deepEqual(runningOn(stage), [
       "demo-control-plane-1 1.13.0 1.34.1",
@@ -77,7 +77,7 @@ describe("engine: the lease of a cluster", () => {
     assert.equal((await leases.read(key))?.holder, "");
   });
 
-  it("is given back by the run that goes on", async () => {
+  it("is released by the resuming run", async () => {
     await stage.succeeds("up");
     assert.equal((await leases.read(key))?.holder, "");
     await stage.succeeds("preview --expect-no-changes");
@@ -110,12 +110,12 @@ describe("engine: a run that fails in the middle", () => {
     stage.close();
   });
 
-  it("stops, and says what happened, why, what was changed and what to do next", async () => {
+  it("stops and reports the error", async () => {
     assert.match(await stage.fails("up"), /Code: NODE_NOT_UPGRADED/);
     assert.deepEqual(runningOn(stage), halfWay);
   });
 
-  it("leaves in state what is true, and the reason in words", () => {
+  it("stores the actual versions and the error message in the state", () => {
     const { outputs, initErrors = [] } = storedCluster(stage.engine, "dev");
     assert.deepEqual(
       outputs.nodes.map(({ name, talosVersion }) => `${name} ${talosVersion}`),
@@ -135,7 +135,7 @@ describe("engine: a run that fails in the middle", () => {
     assert.equal(code, "Code: NODE_NOT_UPGRADED");
   });
 
-  it("has its remains shown by the preview, also after a refresh, which changes nothing", async () => {
+  it("shows the remaining work in the preview, also after a refresh", async () => {
     const before = mutationsOf(stage).length;
     const plan = await stage.plan();
     assert.ok(plan.includes("back up etcd before the first change"), plan.join("\n"));
@@ -151,7 +151,7 @@ describe("engine: a run that fails in the middle", () => {
     assert.equal(mutationsOf(stage).length, before);
   });
 
-  it("is continued by the next up without a change of the inputs, with a backup of its own", async () => {
+  it("is resumed by the next up with unchanged inputs and its own backup", async () => {
     clearFault();
     await stage.succeeds("up");
     assert.deepEqual(

@@ -7,7 +7,7 @@ import { changeFactory } from "../../../simulator/cluster/factory/releases";
 import { type CommandOutcome, fail, succeed } from "./support/engine";
 import { mutationsOf, openStage, runningOn, type Stage } from "./support/stage";
 
-describe("engine: a journey over several hops", function () {
+describe("engine: a multi-hop upgrade", function () {
   let stage: Stage;
   let cache: string;
   const request = { talosVersion: "1.13.0", kubernetesVersion: "1.35.1" };
@@ -16,7 +16,7 @@ describe("engine: a journey over several hops", function () {
     stage.engine.run("dev", ...argv);
 
   before(async () => {
-    cache = mkdtempSync(join(tmpdir(), "journey-cache-"));
+    cache = mkdtempSync(join(tmpdir(), "multi-hop-cache-"));
     stage = await openStage({
       sim: { controlPlanes: 1, workers: 1, talosVersion: "1.11.6", kubernetesVersion: "1.34.1" },
       engine: { environment: { PULUMI_EXPERIMENTAL: "true", XDG_CACHE_HOME: cache } },
@@ -46,7 +46,7 @@ describe("engine: a journey over several hops", function () {
     assert.deepEqual(mutationsOf(stage), []);
   });
 
-  it("holds up to a saved plan: one that moved is refused before anything is touched", async () => {
+  it("refuses an outdated saved plan before any change", async () => {
     succeed(await run("preview", "--save-plan", planFile()));
     assert.match(readFileSync(planFile(), "utf8"), /hop 1 of 3/);
     changeOutOfBand(stage.simulator.sim, { node: "demo-worker-1", talosVersion: "1.12.90" });
@@ -56,7 +56,7 @@ describe("engine: a journey over several hops", function () {
     rmSync(planFile());
   });
 
-  it("goes all the way, and takes one backup for it, by a saved plan that a new patch does not change", async () => {
+  it("completes with one backup, from a saved plan that a new patch release does not change", async () => {
     succeed(await run("preview", "--save-plan", planFile()));
     changeFactory(stage.simulator.sim, { published: ["1.12.91"] });
     const { output } = succeed(await run("up", "--yes", "--skip-preview", "--plan", planFile()));
@@ -70,7 +70,7 @@ describe("engine: a journey over several hops", function () {
     succeed(await run("preview", "--expect-no-changes"));
   });
 
-  it("keeps what it measured for the next estimate", async () => {
+  it("stores the measured durations for the next estimate", async () => {
     const { lastUpgrade } = await stage.engine.outputs("dev");
     const { durations } = lastUpgrade as { durations: Record<string, number> };
     const kinds = ["controlPlaneNodeMs", "kubernetesMs", "workerMs"];

@@ -155,7 +155,7 @@ describe("engine: the commands of docs/operations.md", () => {
     succeed(await pulumi("pulumi refresh"));
     succeed(await pulumi("pulumi refresh --yes --clear-pending-creates"));
     const { output } = succeed(await pulumi("pulumi destroy"));
-    assert.match(output, /Nothing on the cluster is touched/);
+    assert.match(output, /The cluster is not changed/);
   });
 
   it("forget it also where nobody can load the package any more", async () => {

@@ -4,7 +4,7 @@ import { plantDefect } from "../../../simulator/cluster/defects/plant-defect";
 import { clusterIn } from "./support/engine";
 import { mutationsOf, openStage, type Stage } from "./support/stage";
 
-describe("engine: what a preview rehearses", function () {
+describe("engine: preflight checks in a preview", function () {
   let stage: Stage;
   const request = { talosVersion: "1.13.0", kubernetesVersion: "1.35.1" };
   const worker = "demo-worker-1";
@@ -20,30 +20,30 @@ describe("engine: what a preview rehearses", function () {
     stage.close();
   });
 
-  const rehearsed = async () => {
+  const runPreview = async () => {
     const digest = await stage.engine.preview("dev");
     return {
       plan: clusterIn(digest).newState?.inputs?.["plan"],
-      told: (digest.diagnostics ?? []).map(({ message }) => message).join("\n"),
+      messages: (digest.diagnostics ?? []).map(({ message }) => message).join("\n"),
     };
   };
 
-  it("says nothing of a healthy cluster, and warns beside a plan that stays the same", async () => {
-    const healthy = await rehearsed();
-    const codes = healthy.told.match(/\((?:[a-z]+-)+[a-z]+\)$/gm);
+  it("report no problem for a healthy cluster, and warn without changing the plan", async () => {
+    const healthy = await runPreview();
+    const codes = healthy.messages.match(/\((?:[a-z]+-)+[a-z]+\)$/gm);
     assert.deepEqual(codes, ["(talos-patch-newer)"]);
     const clear = plantDefect(stage.simulator.sim, {
       kind: "long-grace-period",
       node: worker,
       seconds: 7_200,
     });
-    const { plan, told } = await rehearsed();
-    assert.match(told, /\[demo-worker-1\] .*\(grace-period-too-long\)/);
+    const { plan, messages } = await runPreview();
+    assert.match(messages, /\[demo-worker-1\] .*\(grace-period-too-long\)/);
     assert.deepEqual(plan, healthy.plan);
     clear();
   });
 
-  it("refuses what cannot work, all of it at once, with the remedies", async () => {
+  it("report all blocking findings at once, with remedies", async () => {
     const clears = [
       plantDefect(stage.simulator.sim, { kind: "budget-without-disruptions", node: worker }),
       plantDefect(stage.simulator.sim, { kind: "managed-elsewhere", by: "omni" }),
@@ -60,7 +60,7 @@ describe("engine: what a preview rehearses", function () {
     for (const clear of clears) clear();
   });
 
-  it("asks the factory for the image before the plan is called good", async () => {
+  it("check that the image exists in the Image Factory", async () => {
     const image =
       "factory.talos.dev/metal-installer/613e1592b2da41ae5e265e8789429f22e121aab91cb4deb6bc3c0b6262961245:v1.13.0";
     const clear = armFault(stage.simulator.sim, { kind: "image-missing", reference: image });
@@ -69,14 +69,14 @@ describe("engine: what a preview rehearses", function () {
     clear();
   });
 
-  it("takes a factory that cannot be asked from here for unknown", async () => {
+  it("report the image as unknown if the Image Factory is unreachable", async () => {
     const clear = armFault(stage.simulator.sim, { kind: "factory-unreachable" });
     const { output } = await stage.succeeds("preview --diff");
     assert.match(output, /\(image-unknown\)/);
     clear();
   });
 
-  it("refuses a talosconfig that may only read, before the cluster is asked", async () => {
+  it("refuse a read-only talosconfig before querying the cluster", async () => {
     const talosconfig = await stage.simulator.sign({ roles: ["os:reader"] });
     await stage.engine.setSecret("dev", "talosconfig", talosconfig);
     const output = await stage.fails("preview --diff");

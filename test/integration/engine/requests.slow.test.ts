@@ -22,7 +22,7 @@ describe("engine: upgradeType", function () {
     stage.close();
   });
 
-  it("k8s moves Kubernetes only, and needs no Talos version", async () => {
+  it("k8s upgrades only Kubernetes, and needs no Talos version", async () => {
     const request = { talosVersion: undefined, kubernetesVersion: "1.35.1" };
     stage.configure({ ...request, upgradeType: "k8s" });
     await stage.succeeds("up");
@@ -34,7 +34,7 @@ describe("engine: upgradeType", function () {
     assert.ok(!mutationsOf(stage).some(({ action }) => action === "upgrade"));
   });
 
-  it("os moves Talos only, and needs no Kubernetes version", async () => {
+  it("os upgrades only Talos, and needs no Kubernetes version", async () => {
     const backup = { ...(stage.settings["backup"] as object), proof: "restore" };
     const request = { talosVersion: "1.13.0", kubernetesVersion: undefined };
     stage.configure({ ...request, upgradeType: "os", backup });
@@ -47,9 +47,9 @@ describe("engine: upgradeType", function () {
     const { lastUpgrade } = await stage.engine.outputs("dev");
     const taken = (lastUpgrade as LastUpgrade).backup;
     assert.ok(taken?.proof === "restore" && (taken.keys ?? 0) > 0, JSON.stringify(taken));
-    const folder = (backup as unknown as { readonly directory: string }).directory;
+    const dir = (backup as unknown as { readonly directory: string }).directory;
     assert.deepEqual(
-      readdirSync(folder).filter(
+      readdirSync(dir).filter(
         (name) =>
           !/^\.gitignore$|^talosctl.*\.log$|\.snapshot$|\.machine-configuration\.yaml$|\.json$/.test(
             name,
@@ -84,7 +84,7 @@ describe("engine: a schematic given as a customization", function () {
     stage.close();
   });
 
-  it("shows which extension comes, posts nothing in a preview, and says what will be posted", async () => {
+  it("shows the added extension and the new schematic in a preview, without creating it", async () => {
     stage.configure({ schematic });
     const digest = await stage.engine.preview("dev");
     const plan = clusterIn(digest).newState?.inputs?.["plan"] as readonly string[];
@@ -98,7 +98,7 @@ describe("engine: a schematic given as a customization", function () {
     assert.ok(!stage.simulator.sim.log.some(({ action }) => action === "schematic-created"));
   });
 
-  it("is an upgrade like any other: the node boots it", async () => {
+  it("is applied like any other upgrade", async () => {
     await stage.succeeds("up");
     const [node] = [...stage.simulator.sim.nodes.values()];
     assert.equal(node?.running.talosVersion, "1.12.0");
@@ -154,7 +154,7 @@ describe("engine: maintenance windows", function () {
     assert.match(stage.engine.state("dev"), /demo-control-plane-1/);
   });
 
-  it("let the same upgrade run while one is open", async () => {
+  it("allow the same upgrade while one is open", async () => {
     request(windowIn(10), windowIn(-1));
     await stage.succeeds("up");
     for (const { name, running } of stage.simulator.sim.nodes.values()) {

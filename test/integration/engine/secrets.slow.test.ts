@@ -44,21 +44,21 @@ if (pulumi.getStack() === "source") {
 
 type Arguments = Readonly<Record<string, unknown>>;
 
-/** A mistake in an argument with secrets, and our error for it. */
+/** Invalid arguments that contain secrets, and the expected errors. */
 interface Case {
   readonly args: Arguments;
-  readonly says: readonly RegExp[];
+  readonly expected: readonly RegExp[];
 }
 
-// Part of every secret that the test makes up.
+// Part of every secret that the test creates.
 const marker = "quiet-5f1d";
 /** Separate, because secrets of the environment are removed from all output, which would hide a leak. */
 const awsKey = "quiet-aws-5f1d";
 
-/** A program that prints its arguments. */
+/** A command that prints its arguments. */
 const printing = ["sh", "-c", "echo refused: $0 >&2; exit 1", `--token=${marker}`];
 
-/** A user's own store that prints what it is given. */
+/** A custom store that prints its options. */
 const storeSource = `
 const load = (name) => require(${JSON.stringify(join(projectRoot(), "dist"))} + name);
 const ports = { files: load("/provider/adapters/system/files").systemFiles, clock: load("/provider/adapters/system/clock").systemClock };
@@ -66,7 +66,7 @@ exports.openStore = ({ token, directory }) => {
   if (directory === undefined) throw new Error("cannot log in with " + token);
   const place = "https://anna:" + token + "@vault";
   const placeOf = (name) => "https://vault/" + name + "?token=" + token;
-  return { ...load("/provider/backup/stores/folder-store").folderStore({ directory }, ports), place, placeOf };
+  return { ...load("/provider/backup/stores/directory-store").directoryStore({ directory }, ports), place, placeOf };
 };
 `;
 
@@ -79,15 +79,15 @@ describe("engine: secrets that a program passes", function () {
   let runs: Readonly<Record<string, Case>>;
 
   before(async () => {
-    const folder = join(projectRoot(), "scratch", "engine", randomBytes(6).toString("hex"));
-    const program = makeProgram(join(folder, "program"), source);
+    const dir = join(projectRoot(), "scratch", "engine", randomBytes(6).toString("hex"));
+    const program = makeProgram(join(dir, "program"), source);
     writeFileSync(join(program, "store.js"), storeSource);
     // With credentials in the environment the AWS SDK does not look for others.
     const environment = { AWS_ACCESS_KEY_ID: "anna", AWS_SECRET_ACCESS_KEY: awsKey };
-    const engine = { folder, program, environment };
+    const engine = { folder: dir, program, environment };
     stage = await openStage({ engine, checker: { controlPlaneMayStop: true } });
     const sim = { controlPlanes: 1, workers: 1, workloads: [], seed: 2 };
-    other = await startSimulator({ sim, directory: join(folder, "other") });
+    other = await startSimulator({ sim, directory: join(dir, "other") });
     // Refuses everything, and quotes the request.
     server = createServer((request, response) => {
       response.statusCode = 403;
@@ -118,17 +118,17 @@ describe("engine: secrets that a program passes", function () {
     writeFileSync(file, JSON.stringify({ name, way, all }));
   };
 
-  /** Runs a command of the engine, and returns everything that could be read afterwards. */
-  const tell = async (...argv: readonly string[]) => {
+  /** Runs a Pulumi command, and returns its output together with its event log. */
+  const run = async (...argv: readonly string[]) => {
     const events = join(stage.engine.folder, "events.json");
     const ended = await stage.engine.run("dev", ...argv, "--event-log", events);
     // With --debug Pulumi itself prints everything that the program passes to it.
     const lines = readFileSync(events, "utf8").split("\n");
     const seen = lines.filter((line) => !line.includes('"severity":"debug"'));
-    return { ...ended, told: [ended.output, ...seen].join("\n") };
+    return { ...ended, printed: [ended.output, ...seen].join("\n") };
   };
 
-  const holdsSecret = (text: string): boolean =>
+  const containsSecret = (text: string): boolean =>
     [...secretsOf(stage), ...secretsOf({ simulator: other }), marker, awsKey].some((secret) =>
       text.includes(secret),
     );
@@ -148,7 +148,7 @@ describe("engine: secrets that a program passes", function () {
       return kubeconfigWith({ users: users.map(({ name }) => ({ name, user })) });
     };
     return {
-      "arguments that are all wrong": {
+      "arguments that are all invalid": {
         args: {
           ...stage.settings,
           talosconfig: parse(talosconfig) as object,
@@ -176,17 +176,17 @@ describe("engine: secrets that a program passes", function () {
           },
           silences: { alertmanager: `anna:${marker}@alerts`, matchers: ["a=b"] },
         },
-        says: [
+        expected: [
           /talosconfig must be text/,
           /talosconfig cannot be used with talosconfigPath/,
           /talosconfigPath is the content of a file/,
           /clientConfiguration cannot be used with talosconfig/,
-          /talosconifg is no argument/,
-          /kubeConfig is no argument/,
+          /talosconifg is not an argument/,
+          /kubeConfig is not an argument/,
           /schematic .*extraKernelArg/,
           /installerImage is a registry path/,
           /factory must be only the host/,
-          /backup\.stores\[0\]\.endpoint has credentials/,
+          /backup\.stores\[0\]\.endpoint contains credentials/,
           /backup\.encryption\.recipients\[0\] is not an age recipient/,
           /healthChecks\[0\]\.prometheus\.url must/,
           /healthChecks\[1\]\.timeout must/,
@@ -203,71 +203,71 @@ describe("engine: secrets that a program passes", function () {
           hooks: marker,
           kubeconfig: [marker],
         },
-        says: [/schematic .*line 2/, /hooks must/, /kubeconfig must/],
+        expected: [/schematic .*line 2/, /hooks must/, /kubeconfig must/],
       },
       "a talosconfig with a broken line": {
         args: { ...good, talosconfig: talosconfig.replace(/\n\s+key:/, "\n\tkey:") },
-        says: [/TALOSCONFIG_UNUSABLE/],
+        expected: [/TALOSCONFIG_UNUSABLE/],
       },
       "a context that is not there": {
         args: { ...good, context: "staging" },
-        says: [/TALOSCONFIG_UNUSABLE/],
+        expected: [/TALOSCONFIG_UNUSABLE/],
       },
       "a talosconfig that expired": {
         args: { ...good, talosconfig: await signed({ validity: ended }) },
-        says: [/expired on/],
+        expected: [/expired on/],
       },
       "a talosconfig that may only read": {
         args: { ...behind, talosconfig: await signed({ roles: ["os:reader"] }) },
-        says: [/os:admin/],
+        expected: [/os:admin/],
       },
       "a talosconfig that the cluster does not know": {
         args: { ...good, talosconfig: await signed({ isByStranger: true }), onUnreachable: "fail" },
-        says: [/ACCESS_REJECTED/],
+        expected: [/ACCESS_REJECTED/],
       },
-      "a cluster that is away": {
+      "an unreachable cluster": {
         args: {
           ...{ ...good, onUnreachable: "fail" },
           talosconfig: talosconfig.replace(/127\.0\.0\.1:\d+/g, url),
         },
-        says: [/CLUSTER_UNREACHABLE/],
+        expected: [/CLUSTER_UNREACHABLE/],
       },
       "a cluster that was rebuilt": {
         args: { ...good, talosconfig: other.talosconfig },
-        says: [/CLUSTER_CHANGED/],
+        expected: [/CLUSTER_CHANGED/],
       },
-      "a clientConfiguration whose cluster is away": {
+      "a clientConfiguration of an unreachable cluster": {
         args: { ...stage.settings, clientConfiguration, endpoints: [url], onUnreachable: "fail" },
-        says: [/CLUSTER_UNREACHABLE/],
+        expected: [/CLUSTER_UNREACHABLE/],
       },
       "a clientConfiguration with a misspelt key, and no endpoints": {
         args: {
           ...stage.settings,
           clientConfiguration: { caCertificate: ca, clientCertificate: crt, clientkey: key },
         },
-        says: [/lacks clientConfiguration\.clientKey and endpoints/],
+        expected: [/lacks clientConfiguration\.clientKey and endpoints/],
       },
       "another stack's talosconfig that cannot be used": {
         args: { ...stage.settings, clusterStack: "organization/other/source" },
-        says: [/TALOSCONFIG_UNUSABLE/],
+        expected: [/TALOSCONFIG_UNUSABLE/],
       },
       "a kubeconfig without its context": {
         args: { ...good, kubeconfig: kubeconfigWith({ "current-context": "staging" }) },
-        says: [/KUBECONFIG_UNREADABLE/],
+        expected: [/KUBECONFIG_UNREADABLE/],
       },
       "a kubeconfig with a broken line": {
         args: { ...good, kubeconfig: `${userWith({ token: marker })}\n\tpassword: ${marker}` },
-        says: [/KUBECONFIG_UNREADABLE/],
+        expected: [/KUBECONFIG_UNREADABLE/],
       },
       "a kubeconfig of another cluster": {
         args: { ...good, kubeconfig: other.kubeconfig },
-        says: [/CLUSTER_MISMATCH/],
+        expected: [/CLUSTER_MISMATCH/],
       },
       "a kubeconfig with a token that is refused": {
         args: { ...good, kubeconfig: userWith({ token: marker }), onUnreachable: "fail" },
-        says: [/ACCESS_REJECTED/],
+        expected: [/ACCESS_REJECTED/],
       },
-      "a kubeconfig whose program fails": {
+      "a kubeconfig whose exec plugin fails": {
         args: {
           ...{ ...good, onUnreachable: "fail" },
           kubeconfig: userWith({
@@ -277,7 +277,7 @@ describe("engine: secrets that a program passes", function () {
             },
           }),
         },
-        says: [/KUBECONFIG_UNREADABLE|CLUSTER_UNREACHABLE/],
+        expected: [/KUBECONFIG_UNREADABLE|CLUSTER_UNREACHABLE/],
       },
     };
   }
@@ -290,7 +290,7 @@ describe("engine: secrets that a program passes", function () {
     const directory = join(stage.engine.folder, "kept");
     const options = { token: marker, directory };
     return {
-      good: { args: good, says: [/1 created/] },
+      good: { args: good, expected: [/1 created/] },
       "a bucket that refuses": {
         args: {
           ...behind,
@@ -299,7 +299,7 @@ describe("engine: secrets that a program passes", function () {
             stores: [{ kind: "s3", bucket: "etcd", endpoint: `http://${url}` }],
           },
         },
-        says: [/BACKUP_STORE_UNUSABLE/],
+        expected: [/BACKUP_STORE_UNUSABLE/],
       },
       "a store that refuses": {
         args: {
@@ -309,11 +309,11 @@ describe("engine: secrets that a program passes", function () {
             stores: [{ kind: "module", module: "./store.js", options: { token: marker } }],
           },
         },
-        says: [/BACKUP_STORE_UNUSABLE/],
+        expected: [/BACKUP_STORE_UNUSABLE/],
       },
       "a hook that fails": {
         args: { ...behind, hooks: { beforeRun: [{ webhook }, { command: printing }] } },
-        says: [/HOOK_FAILED/],
+        expected: [/HOOK_FAILED/],
       },
       "an upgrade": {
         args: {
@@ -323,23 +323,23 @@ describe("engine: secrets that a program passes", function () {
           hooks: { beforeRun: [{ webhook }], afterRun: [{ command: printing }] },
           silences: { alertmanager: `http://anna:${marker}@${url}`, matchers: ["a=b"] },
         },
-        says: [/The afterRun hook sh failed: sh exited with code 1: refused: /],
+        expected: [/The afterRun hook sh failed: sh exited with code 1: refused: /],
       },
     };
   }
 
   const ways = ["program", "resource", "stack"] as const;
 
-  it("are told in no preview, whatever is wrong", async () => {
-    const wrong: string[] = [];
-    for (const [index, [name, { says }]] of Object.entries(refused).entries()) {
+  it("appear in no failing preview", async () => {
+    const failures: string[] = [];
+    for (const [index, [name, { expected }]] of Object.entries(refused).entries()) {
       give(name, ways[index % ways.length] ?? "program");
-      const { told, exitCode } = await tell("preview", "--diff");
-      if (exitCode === 0 || !says.every((text) => text.test(told)))
-        wrong.push(`${name}: it says ${told.slice(0, 2_000)}`);
-      if (holdsSecret(told)) wrong.push(`${name}: a secret is told`);
+      const { printed, exitCode } = await run("preview", "--diff");
+      if (exitCode === 0 || !expected.every((text) => text.test(printed)))
+        failures.push(`${name}: it printed ${printed.slice(0, 2_000)}`);
+      if (containsSecret(printed)) failures.push(`${name}: a secret was printed`);
     }
-    assert.deepEqual(wrong, []);
+    assert.deepEqual(failures, []);
   });
 
   for (const name of [
@@ -348,25 +348,25 @@ describe("engine: secrets that a program passes", function () {
     "a hook that fails",
     "an upgrade",
   ])
-    it(`are kept by pulumi up: ${name}`, async () => {
+    it(`are not leaked by pulumi up: ${name}`, async () => {
       give(name, "plain");
-      const { told, exitCode } = await tell("up", "--yes", "--diff");
-      for (const text of runs[name]?.says ?? [/$^/]) assert.match(told, text);
+      const { printed, exitCode } = await run("up", "--yes", "--diff");
+      for (const text of runs[name]?.expected ?? [/$^/]) assert.match(printed, text);
       assert.equal(exitCode === 0, name === "an upgrade");
       const { kubernetes } = stage.simulator.sim;
       const backups = join(stage.engine.folder, "backups");
       const files = readdirSync(backups).filter((file) => /\.(?:log|json)$/.test(file));
       const written = {
-        "the terminal": told,
+        "the terminal": printed,
         "the state": stage.engine.state("dev"),
         "the cluster": JSON.stringify([kubernetes.list("ConfigMap"), kubernetes.list("Lease")]),
         ...Object.fromEntries(
           files.map((file) => [file, readFileSync(join(backups, file), "utf8")]),
         ),
       };
-      const loud = Object.entries(written).filter(([, text]) => holdsSecret(text));
+      const leaks = Object.entries(written).filter(([, text]) => containsSecret(text));
       assert.deepEqual(
-        loud.map(([place]) => place),
+        leaks.map(([location]) => location),
         [],
       );
     });

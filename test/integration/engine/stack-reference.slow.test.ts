@@ -20,11 +20,11 @@ describe("engine: a cluster that another stack provisions", function () {
 
   before(async () => {
     stage = await openStage();
-    const { folder } = stage.engine;
-    profile = join(folder, "profile.yaml");
+    const { folder: dir } = stage.engine;
+    profile = join(dir, "profile.yaml");
     writeFileSync(profile, profileText);
     provisioning = await openEngine({
-      folder,
+      folder: dir,
       program: join(projectRoot(), "stacks", "provisioning"),
     });
     await provisioning.init("provisioning");
@@ -50,23 +50,23 @@ describe("engine: a cluster that another stack provisions", function () {
     stage.close();
   });
 
-  it("takes its access from that stack's outputs, which stay secret", async () => {
+  it("reads its credentials from that stack's outputs, which stay secret", async () => {
     const { output } = await stage.succeeds("up --yes");
     const state = stage.engine.state("dev");
     for (const secret of secretsOf(stage)) {
-      assert.ok(!state.includes(secret) && !output.includes(secret), "a secret was told");
+      assert.ok(!state.includes(secret) && !output.includes(secret), "a secret was leaked");
     }
     assert.ok(state.includes("demo-control-plane-1"));
   });
 
-  it("says which output is missing", async () => {
+  it("reports a missing output", async () => {
     const settings = { ...stage.settings, clusterStack, clusterStackOutputs: { talosconfig: "x" } };
     stage.engine.configure("dev", settings);
     const output = await stage.fails("preview");
     assert.match(output, /The stack .*provisioning has no output "x" with a talosconfig/);
   });
 
-  it("takes no requested version for one that the cluster runs already", async () => {
+  it("does not treat a requested version as already running", async () => {
     const request = { talosVersion: "1.13.0", kubernetesVersion: "1.35.1", clusterStack };
     stage.configure(request);
     const { output } = await stage.succeeds("preview");
@@ -93,7 +93,7 @@ describe("engine: a cluster that another stack provisions", function () {
     );
   });
 
-  it("lets that stack run again without moving anything back", async () => {
+  it("lets that stack run again without reverting anything", async () => {
     const upgraded = ["demo-control-plane-1 1.13.0 1.35.1", "demo-worker-1 1.13.0 1.35.1"];
     assert.deepEqual(runningOn(stage), upgraded);
     const boots = [...stage.simulator.sim.nodes.values()].map(({ bootId }) => bootId);

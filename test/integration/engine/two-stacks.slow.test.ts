@@ -12,8 +12,8 @@ import { fail, succeed } from "./support/engine";
 import { openStage, type Stage, whenLogged } from "./support/stage";
 
 describe("engine: two stacks share a backup directory and run at the same time", () => {
-  const folder = join(projectRoot(), "scratch", "engine", randomUUID());
-  const directory = join(folder, "backups");
+  const dir = join(projectRoot(), "scratch", "engine", randomUUID());
+  const directory = join(dir, "backups");
   const stages = new Map<string, Stage>();
 
   const stageOf = (stack: string): Stage => stages.get(stack) ?? assert.fail(stack);
@@ -22,13 +22,13 @@ describe("engine: two stacks share a backup directory and run at the same time",
   async function report(stack: string) {
     const env = {
       PATH: [(await findPulumi()).directory, process.env["PATH"]].join(delimiter),
-      PULUMI_BACKEND_URL: `file://${join(folder, "state")}`,
-      PULUMI_HOME: join(folder, "home"),
+      PULUMI_BACKEND_URL: `file://${join(dir, "state")}`,
+      PULUMI_HOME: join(dir, "home"),
       PULUMI_CONFIG_PASSPHRASE: "",
     };
-    const place = { cwd: join(folder, "config"), env };
+    const options = { cwd: join(dir, "config"), env };
     const words = ["report", "--stack", stack, "--directory", directory, "--json"];
-    const { exitCode, stdout, stderr } = await runProgram(place, ...words);
+    const { exitCode, stdout, stderr } = await runProgram(options, ...words);
     assert.notEqual(exitCode, 1, stderr);
     return { exitCode, ...(JSON.parse(stdout) as UpgradeReport) };
   }
@@ -40,7 +40,7 @@ describe("engine: two stacks share a backup directory and run at the same time",
       ["test", 2, 1],
     ] as const) {
       const sim = { seed, workers, talosVersion: "1.12.0", kubernetesVersion: "1.34.1" };
-      const stage = await openStage({ sim, engine: { folder } });
+      const stage = await openStage({ sim, engine: { folder: dir } });
       stages.set(stack, stage);
       await stage.openStack(stack);
       stage.engine.configure(stack, { ...stage.settings, talosVersion: "1.13.0" });

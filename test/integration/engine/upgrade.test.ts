@@ -19,13 +19,13 @@ const pending = [
   `[demo-worker-2 10.5.0.6] ${move}`,
 ];
 
-const guarded = {
+const clusterWithPdb = {
   controlPlanes: 3,
   workers: 2,
   workloads: [{ namespace: "default", name: "web", replicas: 3, minAvailable: 2 }],
 };
 
-describe("engine: the life of a cluster in a stack", function () {
+describe("engine: the lifecycle of a cluster in a stack", function () {
   let stage: Stage;
   const outputs: string[] = [];
   const run = async (...argv: readonly string[]): Promise<CommandOutcome> => {
@@ -36,7 +36,7 @@ describe("engine: the life of a cluster in a stack", function () {
 
   before(async () => {
     const environment = { PULUMI_TALOS_UPGRADE_PACE: "0.05" };
-    stage = await openStage({ sim: guarded, checker: {}, engine: { environment } });
+    stage = await openStage({ sim: clusterWithPdb, checker: {}, engine: { environment } });
     await stage.openStack("dev");
   });
 
@@ -54,7 +54,7 @@ describe("engine: the life of a cluster in a stack", function () {
     assert.equal(exported["lastUpgrade"], null);
   });
 
-  it("finds nothing to do while the request is what runs, and reads versions with v", async () => {
+  it("plans nothing if the requested versions run, and accepts a v prefix", async () => {
     stage.configure({ talosVersion: "v1.12.0" });
     succeed(await run("preview", "--expect-no-changes"));
   });
@@ -86,7 +86,7 @@ describe("engine: the life of a cluster in a stack", function () {
     assert.deepEqual(stage.simulator.sim.violations, []);
   });
 
-  it("exports the live truth and the proven backup", async () => {
+  it("exports the live versions and the verified backup", async () => {
     const exported = await stage.engine.outputs("dev");
     assert.equal(exported["talosVersion"], "1.13.0");
     assert.equal(exported["kubernetesVersion"], "1.35.1");
@@ -115,34 +115,34 @@ describe("engine: the life of a cluster in a stack", function () {
     succeed(await run("preview", "--expect-no-changes"));
   });
 
-  it("leaves the cluster alone on refresh and on destroy, and says so", async () => {
+  it("does not touch the cluster on refresh or destroy, and reports that", async () => {
     const before = mutationsOf(stage).length;
     succeed(await run("refresh", "--yes", "--skip-preview"));
     const { output } = succeed(await run("destroy", "--yes", "--skip-preview"));
-    assert.match(output, /Nothing on the cluster is touched/);
+    assert.match(output, /The cluster is not changed/);
     assert.equal(mutationsOf(stage).length, before);
   });
 
-  it("never let a secret out: not into state, output, event log or a file that stays", () => {
-    const { folder } = stage.engine;
-    const stored = [...textsBelow(join(folder, "state")), readFileSync(eventLog(), "utf8")].join();
+  it("leaks no secret into the state, output, event log or remaining files", () => {
+    const { folder: dir } = stage.engine;
+    const stored = [...textsBelow(join(dir, "state")), readFileSync(eventLog(), "utf8")].join();
     const printed = outputs.join("\n");
     assert.ok(printed.includes("demo-control-plane-1") && stored.includes("demo-control-plane-1"));
     assert.ok(secretsOf(stage).length > 4);
     for (const secret of secretsOf(stage)) {
-      assert.ok(!stored.includes(secret), "a secret stands in the state or the event log");
+      assert.ok(!stored.includes(secret), "a secret is in the state or the event log");
       assert.ok(!printed.includes(secret), "a secret was printed");
     }
-    const left = readdirSync(join(folder, "tmp")).filter((name) => name.includes("talos"));
+    const left = readdirSync(join(dir, "tmp")).filter((name) => name.includes("talos"));
     assert.deepEqual(left, []);
   });
 
   const eventLog = () => join(stage.engine.folder, "events.log");
 });
 
-function textsBelow(folder: string): string[] {
-  return readdirSync(folder, { recursive: true, encoding: "utf8" })
-    .map((name) => join(folder, name))
+function textsBelow(dir: string): string[] {
+  return readdirSync(dir, { recursive: true, encoding: "utf8" })
+    .map((name) => join(dir, name))
     .filter((path) => statSync(path).isFile())
     .map((path) => readFileSync(path, "utf8"));
 }

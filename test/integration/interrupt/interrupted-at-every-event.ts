@@ -8,7 +8,7 @@ import { tableTimeoutMs, tellTable } from "../../simulation/interrupts/table";
  */
 export function interruptedAtEveryEvent(rows: readonly Row[], least: number): void {
   describe(`interrupt: in every other way at every event: ${rows.map(nameOf).join(", ")}`, () => {
-    it("the next run goes on, and nothing was hurt", async function () {
+    it("the next run resumes, and no invariant is violated", async function () {
       this.timeout(tableTimeoutMs);
       const interruptions = otherInterruptions;
       await tellTable("other interruptions at every event", { rows, interruptions, least });

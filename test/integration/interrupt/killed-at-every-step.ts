@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { killAtStep, stepsOf } from "../engine/support/interrupt";
-import { describeJudgement } from "../engine/support/evaluate";
+import { describeEvaluation } from "../engine/support/evaluate";
 import { describeScenario, type Scenario } from "../engine/support/scene";
 import { requireProcesses } from "../engine/support/traces";
 
@@ -18,10 +18,10 @@ export function killedAtEveryStep(api: Scenario["api"], upgrade: string): void {
       requireProcesses(this);
     });
 
-    it("is continued by the next up, wherever it was", async () => {
+    it("is resumed by the next up, at any step", async () => {
       const steps = await stepsOf(scenario);
       assert.ok(steps.includes(`${upgrade} demo-worker-1`), steps.join("\n"));
-      const failures = await tellKills(scenario, steps, (line) => {
+      const failures = await runKills(scenario, steps, (line) => {
         process.stdout.write(`${line}\n`);
       });
       assert.deepEqual(failures, []);
@@ -29,43 +29,41 @@ export function killedAtEveryStep(api: Scenario["api"], upgrade: string): void {
   });
 }
 
-/** Scenes run in parallel, because they mostly wait. */
-const scenesAtOnce = 4;
+/** Scenarios run in parallel, because they mostly wait. */
+const concurrency = 4;
 
 /**
- * Kills the provider at each of the steps, several scenes at a time. Prints each result at once, and returns the
- * bad ones.
+ * Kills the provider at each step, several scenarios at a time. Prints each result immediately, and returns the
+ * failures.
  */
-async function tellKills(
+async function runKills(
   scenario: Scenario,
   steps: readonly string[],
   write: (line: string) => void,
 ): Promise<readonly string[]> {
   const failures: string[] = [];
   const left = [...steps];
-  const tellNext = async (): Promise<void> => {
+  const runNext = async (): Promise<void> => {
     for (let step = left.shift(); step !== undefined; step = left.shift()) {
-      const { line, isWell } = await tellKill(scenario, step);
+      const { line, passed } = await runKill(scenario, step);
       write(line);
-      if (!isWell) failures.push(line);
+      if (!passed) failures.push(line);
     }
   };
-  await Promise.all(Array.from({ length: scenesAtOnce }, tellNext));
-  write(
-    `${describeScenario(scenario)}: ${steps.length} kills, ${failures.length} of them not well`,
-  );
+  await Promise.all(Array.from({ length: concurrency }, runNext));
+  write(`${describeScenario(scenario)}: ${steps.length} kills, ${failures.length} failed`);
   return failures;
 }
 
-async function tellKill(
+async function runKill(
   scenario: Scenario,
   step: string,
-): Promise<{ line: string; isWell: boolean }> {
+): Promise<{ line: string; passed: boolean }> {
   const what = `${describeScenario(scenario)}, provider killed at ${step}`;
   try {
-    const judgement = await killAtStep(scenario, step);
-    return { line: describeJudgement(what, judgement), isWell: judgement.complaints.length === 0 };
+    const evaluation = await killAtStep(scenario, step);
+    return { line: describeEvaluation(what, evaluation), passed: evaluation.problems.length === 0 };
   } catch (error) {
-    return { line: `${what}: ${String(error)}`, isWell: false };
+    return { line: `${what}: ${String(error)}`, passed: false };
   }
 }

@@ -3,7 +3,7 @@ import { rows } from "../../simulation/interrupts/rows";
 import { tableTimeoutMs, tellTable } from "../../simulation/interrupts/table";
 
 describe("interrupt: kill -9 at every event", () => {
-  it("the next run goes on, and nothing was hurt", async function () {
+  it("the next run resumes, and no invariant is violated", async function () {
     this.timeout(tableTimeoutMs);
     await tellTable("kill -9 at every event", { rows, interruptions: [killed], least: 1_600 });
   });

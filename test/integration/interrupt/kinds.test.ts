@@ -17,7 +17,7 @@ import {
   type StartedCommand,
   succeed,
 } from "../engine/support/engine";
-import { describeJudgement, type Judgement } from "../engine/support/evaluate";
+import { describeEvaluation, type Evaluation } from "../engine/support/evaluate";
 import { interruptAtStep, type Interruption } from "../engine/support/interrupt";
 import { describeScenario, type Scenario, type Scene } from "../engine/support/scene";
 import { requireProcesses } from "../engine/support/traces";
@@ -37,28 +37,28 @@ const interruptions: readonly (readonly [string, string | undefined, Interruptio
   ["Ctrl-C, twice", atBoot, { act: interruptTwice, after: failed }],
   ["SIGTERM", atDrain, { act: signalled("SIGTERM"), after: failed }],
   [
-    "the command line is killed",
+    "the Pulumi CLI is killed",
     atBoot,
     { act: signalled("SIGKILL"), after: ({ stage }) => stage.engine.cancel("dev") },
   ],
   ["the network to the cluster is cut while a node is drained", atDrain, { act: cutTheNetwork }],
   ["the network to the cluster is cut while a node boots", atBoot, { act: cutTheNetwork }],
   ["the lease is stolen", atDrain, { act: stealLease, after: endTheft }],
-  ["a second up is begun from another folder", "etcd-snapshot", upFromElsewhere()],
+  ["a second up starts from another directory", "etcd-snapshot", upFromElsewhere()],
   [
-    "the disk has no room for a snapshot",
+    "the disk has no space for a snapshot",
     undefined,
     diskFull("backups", failedBy("DISK_FULL", "backups")),
   ],
   // No talosctl runs at this step. Its temporary talosconfig would free space when it ends.
   [
-    "the disk has no room for a talosconfig",
+    "the disk has no space for a talosconfig",
     atDrain,
     diskFull("tmp", failedBy("FILE_UNUSABLE", "tmp")),
   ],
-  ["the disk has no room when the backup is taken", atDrain, diskFull("backups", wentWell)],
+  ["the disk has no space when the backup is taken", atDrain, diskFull("backups", succeeded)],
   [
-    "the disk has no room for the profile",
+    "the disk has no space for the profile",
     atBoot,
     diskFull("profiles", failedBy("FILE_UNUSABLE", "profiles"), nameProfile),
   ],
@@ -66,39 +66,37 @@ const interruptions: readonly (readonly [string, string | undefined, Interruptio
 
 describe("interrupt: one of each kind", function () {
   this.timeout(3_600_000);
-  let judgements: readonly Promise<Judgement>[];
+  let evaluations: readonly Promise<Evaluation>[];
   const failures: string[] = [];
 
   before(function () {
     requireProcesses(this);
-    // Scenes run in parallel, because they mostly wait.
-    const oneOfFew = atMost(4);
+    // Scenarios run in parallel, because they mostly wait.
+    const limit = atMost(4);
     const canMount = mayMount();
-    judgements = interruptions
+    evaluations = interruptions
       .filter(([what]) => !needsDisk(what) || canMount)
-      .map(([, step, interruption]) =>
-        oneOfFew(() => interruptAtStep(scenario, step, interruption)),
-      );
-    // Each test awaits its own judgement.
-    void Promise.allSettled(judgements);
+      .map(([, step, interruption]) => limit(() => interruptAtStep(scenario, step, interruption)));
+    // Each test awaits its own result.
+    void Promise.allSettled(evaluations);
   });
 
   after(() => {
     process.stdout.write(
-      `${describeScenario(scenario)}: ${interruptions.length} interruptions, ${failures.length} of them not well\n`,
+      `${describeScenario(scenario)}: ${interruptions.length} interruptions, ${failures.length} failed\n`,
     );
   });
 
   for (const [index, [what, step]] of interruptions.entries()) {
     const where = `${what}, at ${step ?? "its beginning"}`;
 
-    it(`${where}, and the next up goes on`, async function () {
-      const judgement = judgements[index];
-      if (judgement === undefined) skipBecause(this, "this process may not mount a small disk");
+    it(`${where}, and the next up resumes`, async function () {
+      const evaluation = evaluations[index];
+      if (evaluation === undefined) skipBecause(this, "this process may not mount a small disk");
       failures.push(where);
-      const judged = await judgement;
-      process.stdout.write(`${describeJudgement(where, judged)}\n`);
-      assert.deepEqual(judged.complaints, []);
+      const evaluated = await evaluation;
+      process.stdout.write(`${describeEvaluation(where, evaluated)}\n`);
+      assert.deepEqual(evaluated.problems, []);
       failures.pop();
     });
   }
@@ -108,17 +106,17 @@ function failed(_scene: Scene, { exitCode, output }: CommandOutcome): void {
   assert.notEqual(exitCode, 0, output);
 }
 
-/** The run must fail with this code, and name the command that shows the free space of this folder. */
-function failedBy(code: ErrorCode, folder: string): NonNullable<Interruption["after"]> {
+/** The run must fail with this code, and name the command that shows the free space of this directory. */
+function failedBy(code: ErrorCode, dir: string): NonNullable<Interruption["after"]> {
   return (scene, outcome) => {
     failed(scene, outcome);
     assert.match(outcome.output, new RegExp(`Code: ${code}\\b`));
-    const command = `df -h ${join(scene.stage.engine.folder, folder)}`;
+    const command = `df -h ${join(scene.stage.engine.folder, dir)}`;
     assert.ok(outcome.output.includes(command), outcome.output);
   };
 }
 
-function wentWell(_scene: Scene, outcome: CommandOutcome): void {
+function succeeded(_scene: Scene, outcome: CommandOutcome): void {
   succeed(outcome);
 }
 
@@ -197,7 +195,7 @@ function upFromElsewhere(): Interruption {
         clear();
       }
     },
-    after: wentWell,
+    after: succeeded,
     cleanUp: () => engine?.remove(),
   };
 }
@@ -207,9 +205,9 @@ function needsDisk(what: string): boolean {
 }
 
 /** Puts the profile on the small disk, with the current versions. */
-function nameProfile({ stage, settings }: Scene, folder: string): void {
+function nameProfile({ stage, settings }: Scene, dir: string): void {
   const { talosVersion, kubernetesVersion } = stage.settings;
-  const profile = join(folder, "cluster.yaml");
+  const profile = join(dir, "cluster.yaml");
   const versions = { version: talosVersion, kubernetes_version: kubernetesVersion };
   writeFileSync(profile, stringify({ talos: versions }));
   stage.engine.configure("dev", { ...settings, profile });
@@ -218,28 +216,28 @@ function nameProfile({ stage, settings }: Scene, folder: string): void {
 /** Fills the disk from this step until the run has ended. */
 function diskFull(
   name: "backups" | "tmp" | "profiles",
-  look: NonNullable<Interruption["after"]>,
-  furnish: (scene: Scene, folder: string) => void = () => undefined,
+  check: NonNullable<Interruption["after"]>,
+  populate: (scene: Scene, dir: string) => void = () => undefined,
 ): Interruption {
-  const folderOf = ({ stage }: Scene): string => join(stage.engine.folder, name);
+  const directoryOf = ({ stage }: Scene): string => join(stage.engine.folder, name);
   let disk: SmallDisk | undefined;
   return {
     prepare: (scene) => {
-      disk = mountSmallDisk(folderOf(scene));
-      furnish(scene, folderOf(scene));
+      disk = mountSmallDisk(directoryOf(scene));
+      populate(scene, directoryOf(scene));
     },
     act: () => disk?.fill(),
     after: async (scene, outcome) => {
       disk?.free();
-      await look(scene, outcome);
+      await check(scene, outcome);
     },
     cleanUp: (scene) => {
-      if (disk !== undefined) unmountSmallDisk(folderOf(scene));
+      if (disk !== undefined) unmountSmallDisk(directoryOf(scene));
     },
   };
 }
 
-/** An engine folder on a real, small file system that can be full. Needs the right to mount. */
+/** An engine directory on a small real file system that can fill up. Needs permission to mount. */
 interface SmallDisk {
   fill(): void;
   free(): void;
@@ -248,12 +246,12 @@ interface SmallDisk {
 const bytes = 64 * 1024 * 1024;
 const fillerName = "filler";
 
-function mountSmallDisk(folder: string): SmallDisk {
-  mkdirSync(folder, { recursive: true });
-  execFileSync("mount", ["-t", "tmpfs", "-o", `size=${bytes},mode=0700`, "tmpfs", folder], {
+function mountSmallDisk(dir: string): SmallDisk {
+  mkdirSync(dir, { recursive: true });
+  execFileSync("mount", ["-t", "tmpfs", "-o", `size=${bytes},mode=0700`, "tmpfs", dir], {
     stdio: "pipe",
   });
-  const filler = join(folder, fillerName);
+  const filler = join(dir, fillerName);
   return {
     fill: () => {
       for (const chunk of [1024 * 1024, 4096]) appendUntilFull(filler, chunk);
@@ -265,21 +263,21 @@ function mountSmallDisk(folder: string): SmallDisk {
 }
 
 /** Works even while it is in use. */
-function unmountSmallDisk(folder: string): void {
-  execFileSync("umount", ["--lazy", folder], { stdio: "pipe" });
+function unmountSmallDisk(dir: string): void {
+  execFileSync("umount", ["--lazy", dir], { stdio: "pipe" });
 }
 
 /** Whether this process may mount. */
 function mayMount(): boolean {
-  const folder = mkdtempSync(join(tmpdir(), "small-disk-"));
+  const dir = mkdtempSync(join(tmpdir(), "small-disk-"));
   try {
-    mountSmallDisk(folder);
-    unmountSmallDisk(folder);
+    mountSmallDisk(dir);
+    unmountSmallDisk(dir);
     return true;
   } catch {
     return false;
   } finally {
-    rmSync(folder, { recursive: true, force: true });
+    rmSync(dir, { recursive: true, force: true });
   }
 }
 

@@ -8,7 +8,7 @@ import { nodeAt, useWireCluster, type WireCluster } from "../wire/wire-cluster";
  * cmd/talosctl/cmd/talos/upgrade.go), and its Kubernetes upgrades start at 1.19 (go-kubernetes v0.2.36
  * kubernetes/upgrade/path.go).
  */
-describe("talosctl 1.13.0 goes the whole way from Talos 1.9.5 with Kubernetes 1.30.4", () => {
+describe("talosctl 1.13.0 performs every hop from Talos 1.9.5 with Kubernetes 1.30.4", () => {
   const pair = {
     client: "1.13.0",
     talos: "1.9.5",

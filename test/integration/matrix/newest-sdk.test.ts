@@ -7,21 +7,21 @@ import { assertSeesCancel } from "../../unit/provider/adapters/system/support/pr
 
 /** The installed SDK is the oldest that we support. Users may have any newer one. */
 describe("matrix: the newest SDK of Pulumi 3", () => {
-  let folder: string;
+  let dir: string;
 
   before(async () => {
-    folder = mkdtempSync(join(tmpdir(), "newest-sdk-"));
-    writeFileSync(join(folder, "package.json"), "{}");
+    dir = mkdtempSync(join(tmpdir(), "newest-sdk-"));
+    writeFileSync(join(dir, "package.json"), "{}");
     const options = ["--ignore-scripts", "--no-audit", "--no-fund"];
-    await execa("npm", ["install", ...options, "@pulumi/pulumi@3"], { cwd: folder });
+    await execa("npm", ["install", ...options, "@pulumi/pulumi@3"], { cwd: dir });
   });
 
   after(() => {
-    rmSync(folder, { recursive: true, force: true });
+    rmSync(dir, { recursive: true, force: true });
   });
 
-  it("has its Cancel seen", async () => {
-    const sdk = createRequire(join(folder, "package.json"));
+  it("delivers Cancel to the provider", async () => {
+    const sdk = createRequire(join(dir, "package.json"));
     await assertSeesCancel(sdk.resolve("@pulumi/pulumi/cmd/dynamic-provider"));
   });
 });

@@ -15,12 +15,12 @@ interface Packed {
 }
 
 describe("the package as npm packs it", function () {
-  const folder = mkdtempSync(join(tmpdir(), "package-"));
-  const installed = join(folder, "node_modules", "pulumi-talos-upgrade");
+  const dir = mkdtempSync(join(tmpdir(), "package-"));
+  const installed = join(dir, "node_modules", "pulumi-talos-upgrade");
   let packed: Packed;
 
   const node = (...argv: readonly string[]) =>
-    run(process.execPath, argv, { cwd: folder }).then(({ stdout }) => stdout.trim());
+    run(process.execPath, argv, { cwd: dir }).then(({ stdout }) => stdout.trim());
 
   const compile = (...flags: readonly string[]) => {
     const compiler = join(projectRoot(), "node_modules", "typescript", "bin", "tsc");
@@ -28,22 +28,22 @@ describe("the package as npm packs it", function () {
   };
 
   before(async () => {
-    const pack = ["pack", "--json", "--ignore-scripts", "--pack-destination", folder];
+    const pack = ["pack", "--json", "--ignore-scripts", "--pack-destination", dir];
     const { stdout } = await run("npm", pack, { cwd: projectRoot() });
-    const answer = JSON.parse(stdout) as readonly Packed[] | Record<string, Packed>;
-    const [first] = Object.values(answer);
+    const result = JSON.parse(stdout) as readonly Packed[] | Record<string, Packed>;
+    const [first] = Object.values(result);
     assert.ok(first);
     packed = first;
-    writeFileSync(join(folder, "package.json"), '{ "name": "empty", "private": true }');
+    writeFileSync(join(dir, "package.json"), '{ "name": "empty", "private": true }');
     const flags = ["--ignore-scripts", "--prefer-offline", "--no-audit", "--no-fund"];
-    await run("npm", ["install", join(folder, packed.filename), ...flags], { cwd: folder });
+    await run("npm", ["install", join(dir, packed.filename), ...flags], { cwd: dir });
   });
 
   after(() => {
-    rmSync(folder, { recursive: true, force: true });
+    rmSync(dir, { recursive: true, force: true });
   });
 
-  it("holds what users import, its licence and its README, and no tests", () => {
+  it("contains the entry points, licence and README, and no tests", () => {
     const paths = packed.files.map(({ path }) => path);
     for (const wanted of [
       "LICENSE",
@@ -53,29 +53,29 @@ describe("the package as npm packs it", function () {
     ]) {
       assert.ok(paths.includes(wanted), wanted);
     }
-    const strangers = paths.filter((path) =>
+    const unexpected = paths.filter((path) =>
       /(?:^|\/)(?:test|scripts|scratch|simulator\/(?:processes|talos-api|control))\/|\.map$/.test(
         path,
       ),
     );
-    assert.deepEqual(strangers, []);
+    assert.deepEqual(unexpected, []);
   });
 
-  it("holds no path of this machine and no key", () => {
+  it("contains no local path and no private key", () => {
     for (const { path } of packed.files) {
       const text = readFileSync(join(installed, path), "utf8");
-      for (const place of [projectRoot(), `${homedir()}/`, folder]) {
-        assert.ok(!text.includes(place), `${path} names ${place}`);
+      for (const local of [projectRoot(), `${homedir()}/`, dir]) {
+        assert.ok(!text.includes(local), `${path} names ${local}`);
       }
       assert.doesNotMatch(text, /-----BEGIN [A-Z ]*PRIVATE KEY-----\n[A-Za-z0-9+/]{20}/, path);
     }
   });
 
-  it("has the simulator for rehearsals", async () => {
-    writeFileSync(join(folder, "cluster.json"), JSON.stringify({ ...buildCopy(), workloads: [] }));
+  it("includes the simulator for the rehearse command", async () => {
+    writeFileSync(join(dir, "cluster.json"), JSON.stringify({ ...buildCopy(), workloads: [] }));
     const command = join(installed, "dist", "cli", "pulumi-talos-upgrade.js");
-    const told = await node(command, "rehearse", "--from", "cluster.json", "--stories", "2");
-    assert.match(told, /^Ready[^]*Simulated upgrade \(2 runs\)\n {2}Duration: +~\d+ min/);
+    const output = await node(command, "rehearse", "--from", "cluster.json", "--stories", "2");
+    assert.match(output, /^Ready[^]*Simulated upgrade \(2 runs\)\n {2}Duration: +~\d+ min/);
   });
 
   it("is imported by CommonJS", async () => {
@@ -94,7 +94,7 @@ describe("the package as npm packs it", function () {
     assert.equal(await node("--input-type=module", "-e", program), "function function");
   });
 
-  it("finds its runtime as the shell does, from the program's folder, and answers the engine", async () => {
+  it("resolves its runtime from the program's directory, and responds to the engine", async () => {
     const program = `
       const { createRequire } = require("node:module");
       const { v1 } = createRequire(process.cwd() + "/_.js")("pulumi-talos-upgrade/runtime");
@@ -103,9 +103,9 @@ describe("the package as npm packs it", function () {
     assert.match(await node("-e", program), /kubernetesVersion.*talosVersion/);
   });
 
-  it("brings types that a strict program compiles against", async () => {
+  it("has types that a strict program compiles against", async () => {
     writeFileSync(
-      join(folder, "program.ts"),
+      join(dir, "program.ts"),
       `import { TalosClusterVersion } from "pulumi-talos-upgrade";
        const cluster = new TalosClusterVersion("c", { talosVersion: "1.13.0", kubernetesVersion: "1.35.1" });
        export const plan = cluster.plan;
@@ -124,7 +124,7 @@ describe("the package as npm packs it", function () {
     assert.deepEqual(program.match(/\bexport .*/g), [
       "export const lastUpgrade = cluster.lastUpgrade;",
     ]);
-    writeFileSync(join(folder, "program.ts"), program);
+    writeFileSync(join(dir, "program.ts"), program);
     await compile("--module", "nodenext", "--skipLibCheck");
   });
 
@@ -132,13 +132,13 @@ describe("the package as npm packs it", function () {
     import { ClusterUpgrade } from "pulumi-talos-upgrade/components";
     export const { plan } = new ClusterUpgrade("c", { talosVersion: "1.13.0" });`;
 
-  it("brings types that compile with the settings of Pulumi's template, which examines libraries too", async () => {
-    writeFileSync(join(folder, "program.ts"), components);
+  it("has types that compile with Pulumi's template settings, which also check libraries", async () => {
+    writeFileSync(join(dir, "program.ts"), components);
     await compile("--module", "nodenext", "--target", "es2020");
   });
 
-  it("brings the types of its components to programs that resolve modules as Pulumi does by default", async () => {
-    writeFileSync(join(folder, "program.ts"), components);
+  it("exposes its component types under Pulumi's default module resolution", async () => {
+    writeFileSync(join(dir, "program.ts"), components);
     const resolution = ["--moduleResolution", "node10", "--ignoreDeprecations", "6.0"];
     await compile("--module", "commonjs", "--skipLibCheck", ...resolution);
   });

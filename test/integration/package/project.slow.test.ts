@@ -21,33 +21,33 @@ const program = `
 
 /** Creates a source for `npm install` and returns its argument. */
 const sources = {
-  package: async (folder: string) => {
-    const argv = ["pack", "--silent", "--ignore-scripts", "--pack-destination", folder];
+  package: async (dir: string) => {
+    const argv = ["pack", "--silent", "--ignore-scripts", "--pack-destination", dir];
     const { stdout } = await execa("npm", argv, { cwd: projectRoot() });
-    return join(folder, stdout.trim());
+    return join(dir, stdout.trim());
   },
-  "git URL": async (folder: string) => {
-    const clone = join(folder, "clone.git");
+  "git URL": async (dir: string) => {
+    const clone = join(dir, "clone.git");
     await execa("git", ["clone", "--quiet", "--bare", projectRoot(), clone]);
     const { stdout } = await execa("git", ["rev-parse", "HEAD"], { cwd: projectRoot() });
     return `git+file://${clone}#${stdout.trim()}`;
   },
 };
 
-describe("a Pulumi project of a user's own", () => {
+describe("a user's own Pulumi project", () => {
   for (const { source, sdk } of [
     { source: "package", sdk: "3.52.0" },
     { source: "git URL", sdk: "latest" },
   ] as const) {
-    it(`adopts a cluster and forgets it, installed from a ${source} beside @pulumi/pulumi ${sdk}`, async () => {
-      const folder = realpathSync(mkdtempSync(join(tmpdir(), "own-project-")));
-      const project = join(folder, "project");
+    it(`adopts and removes a cluster, installed from a ${source} with @pulumi/pulumi ${sdk}`, async () => {
+      const dir = realpathSync(mkdtempSync(join(tmpdir(), "own-project-")));
+      const project = join(dir, "project");
       mkdirSync(project);
       const runtime = "runtime:\n  name: nodejs\n  options:\n    typescript: false\n";
       writeFileSync(join(project, "Pulumi.yaml"), `name: own\n${runtime}`);
       writeFileSync(join(project, "package.json"), '{ "name": "own", "main": "index.js" }');
       writeFileSync(join(project, "index.js"), program);
-      const packages = [await sources[source](folder), `@pulumi/pulumi@${sdk}`];
+      const packages = [await sources[source](dir), `@pulumi/pulumi@${sdk}`];
       await execa("npm", ["install", "--allow-git=all", "--no-audit", "--no-fund", ...packages], {
         cwd: project,
       });
@@ -60,13 +60,13 @@ describe("a Pulumi project of a user's own", () => {
         await stage.openStack("dev");
         const up = ["up", "--yes", "--skip-preview"];
         assert.match(succeed(await stage.engine.run("dev", ...up)).output, /2 created/);
-        // Resource and package leave with one commit.
+        // The resource and the package are removed in one commit.
         writeFileSync(join(project, "index.js"), "");
         rmSync(installed, { recursive: true });
         assert.match(succeed(await stage.engine.run("dev", ...up)).output, /1 deleted/);
       } finally {
         stage.close();
-        removeFolder(folder);
+        removeFolder(dir);
       }
     });
   }

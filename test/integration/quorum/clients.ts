@@ -4,7 +4,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 export interface StoreEvent {
   readonly key: string;
   readonly value: string;
-  /** Revision of the whole store. Every write increases it. */
+  /** Revision of the entire store. Every write increases it. */
   readonly revision: number;
 }
 
@@ -12,7 +12,7 @@ export interface StoreEvent {
 export const keyPrefix = "/quorum/";
 
 /** Identifies an event of the store. */
-export function markOf({ key, value, revision }: StoreEvent): string {
+export function eventId({ key, value, revision }: StoreEvent): string {
   return `${revision} ${key}=${value}`;
 }
 
@@ -30,7 +30,7 @@ export interface Writer {
   stop(): Promise<void>;
 }
 
-/** Pause between two writes in milliseconds, to spare the processor. */
+/** Delay between two writes, to limit CPU use. */
 const writeRestMs = 4;
 
 /** Writes one key after another. Each is repeated until a member acknowledges it. */
@@ -66,11 +66,11 @@ export async function tryPut(
   { key, value }: Omit<StoreEvent, "revision">,
 ): Promise<number | undefined> {
   try {
-    const answer = (await etcdCall(url, "kv/put", {
+    const response = (await etcdCall(url, "kv/put", {
       key: base64(key),
       value: base64(value),
     })) as { readonly header?: { readonly revision?: string } };
-    return Number(answer.header?.revision);
+    return Number(response.header?.revision);
   } catch {
     return undefined;
   }
@@ -95,37 +95,38 @@ export function startReader(
   let reads = 0;
   const read = async (): Promise<void> => {
     const newest = acknowledged.at(-1);
-    const answer = newest && (await tryRead(endpoint.current(), newest.key));
+    const response = newest && (await tryRead(endpoint.current(), newest.key));
     endpoint.next();
-    if (newest === undefined || answer === undefined) return;
+    if (newest === undefined || response === undefined) return;
     reads += 1;
-    if (!isAsNew(answer, newest)) lost.push(`${JSON.stringify(answer)} after ${newest.revision}`);
+    if (!isAsNew(response, newest))
+      lost.push(`${JSON.stringify(response)} after ${newest.revision}`);
   };
   return { reads: () => reads, lost, stop: repeat(read, readRestMs).stop };
 }
 
-/** A write that its first endpoint gave up may happen twice, the second time later, with the same value. */
-function isAsNew({ value, revision }: Answer, newest: StoreEvent): boolean {
+/** A write that timed out at its first endpoint may be applied a second time, with the same value. */
+function isAsNew({ value, revision }: ReadResult, newest: StoreEvent): boolean {
   return value === newest.value && revision >= newest.revision;
 }
 
-async function tryRead(url: string, key: string): Promise<Answer | undefined> {
+async function tryRead(url: string, key: string): Promise<ReadResult | undefined> {
   try {
-    const answer = (await etcdCall(url, "kv/range", { key: base64(key) })) as {
+    const response = (await etcdCall(url, "kv/range", { key: base64(key) })) as {
       readonly header?: { readonly revision?: string };
       readonly kvs?: readonly { readonly value?: string }[];
     };
-    const value = answer.kvs?.[0]?.value;
+    const value = response.kvs?.[0]?.value;
     return {
       value: value === undefined ? undefined : fromBase64(value),
-      revision: Number(answer.header?.revision),
+      revision: Number(response.header?.revision),
     };
   } catch {
     return undefined;
   }
 }
 
-interface Answer {
+interface ReadResult {
   readonly value: string | undefined;
   /** Revision of the store at the time of the read. */
   readonly revision: number;
@@ -181,7 +182,7 @@ async function followWrites(
 ): Promise<void> {
   const silent = new AbortController();
   const timer = setTimeout(() => {
-    silent.abort(new Error("nothing heard"));
+    silent.abort(new Error("the watch timed out"));
   }, silenceMs);
   try {
     const response = await fetch(`${url}/v3/watch`, {
@@ -247,14 +248,14 @@ function eventsIn(line: string): readonly StoreEvent[] {
 }
 
 /** How long a client waits for one endpoint, in milliseconds. */
-const patienceMs = 500;
+const requestTimeoutMs = 500;
 
-/** One call of etcd's JSON gateway. Rejects if the member refuses or does not answer in time. */
+/** One call of etcd's JSON gateway. Rejects if the member returns an error or times out. */
 export async function etcdCall(url: string, path: string, body: object): Promise<unknown> {
   const response = await fetch(`${url}/v3/${path}`, {
     method: "POST",
     body: JSON.stringify(body),
-    signal: AbortSignal.timeout(patienceMs),
+    signal: AbortSignal.timeout(requestTimeoutMs),
   });
   const text = await response.text();
   if (!response.ok) throw new Error(`${url}: ${text.slice(0, 200)}`);
@@ -269,7 +270,7 @@ function fromBase64(text: string): string {
   return Buffer.from(text, "base64").toString("utf8");
 }
 
-/** Tries the endpoints in turn until one answers. Starts with the last good one. */
+/** Rotates through the endpoints, and stays on one while it works. */
 function steadyEndpoint(urls: () => readonly string[]) {
   let turn = 0;
   return {

@@ -3,8 +3,8 @@ import {
   untilAccepted,
 } from "../../unit/simulator/processes/fixtures/join-as-learner";
 import { waitUntil } from "../wire/wait-until";
-import { demandMember, lead, type Stage, type StageOptions } from "./stage";
-import { type EngineWatch, saysIn } from "./witness";
+import { requireMember, lead, type Stage, type StageOptions } from "./stage";
+import { type EngineWatch, hasPrinted } from "./witness";
 import { base64, etcdCall } from "./clients";
 
 /** The moment at which a control-plane node has been checked and is about to be upgraded. */
@@ -18,10 +18,10 @@ export interface Scene {
 }
 
 /** A disturbance that makes it unsafe to take the node down now. */
-export interface Harm {
+export interface Disturbance {
   readonly what: string;
   /** What the engine must print while it waits. */
-  readonly told: RegExp;
+  readonly message: RegExp;
   readonly clear: () => Promise<void> | void;
 }
 
@@ -32,10 +32,10 @@ export interface Leg {
   /** Nodes that must be upgraded in the end. */
   readonly nodes: readonly string[];
   /**
-   * Called once at this scene, while the engine waits. Returns the harm that must be lifted after the engine has
-   * waited for it.
+   * Called once at this moment, while the engine waits. Returns the disturbance to clear after the engine has waited
+   * for it.
    */
-  readonly disturb?: (scene: Scene) => Promise<Harm | undefined>;
+  readonly disturb?: (scene: Scene) => Promise<Disturbance | undefined>;
   /** How often the disturbance itself changes the leader. */
   readonly ownLeaderMoves: number;
 }
@@ -63,32 +63,32 @@ const small: StageOptions = {
 const oneNode: StageOptions = { ...small, request: { ...small.request, nodes: [second] } };
 
 /**
- * In every leg a reboot ends etcd by SIGKILL, and the first node's member leads at the start.
- * `test/integration/quorum/wire-roll.slow.test.ts` upgrades a whole, larger cluster without any disturbance.
+ * In every scenario a reboot kills etcd with SIGKILL, and the first node's member starts as the leader.
+ * `test/integration/quorum/wire-roll.slow.test.ts` upgrades a larger cluster without any disturbance.
  */
 export const legs = {
   controlPlane: {
-    title: "three control-plane nodes, of which the first leads",
+    title: "three control-plane nodes, the first of them the leader",
     options: small,
     nodes: all,
     ownLeaderMoves: 0,
   },
   frozen: {
-    title: "a member stands still before a node goes",
+    title: "a member is frozen before a node goes down",
     options: oneNode,
     nodes: [second],
     disturb: freeze,
     ownLeaderMoves: 0,
   },
   lagging: {
-    title: "a member is thousands of entries behind before a node goes",
+    title: "a member is thousands of entries behind before a node goes down",
     options: oneNode,
     nodes: [second],
     disturb: fallBehind,
     ownLeaderMoves: 0,
   },
   learner: {
-    title: "a member has become a learner before a node goes",
+    title: "a member has become a learner before a node goes down",
     options: oneNode,
     nodes: [second],
     disturb: rejoin,
@@ -105,65 +105,66 @@ export const legs = {
 
 export type LegName = keyof typeof legs;
 
-/** The guard must refuse this many times before the harm is lifted. */
+/** The guard must refuse this many times before the disturbance is cleared. */
 const refusals = 3;
 /** Keys per log entry while a member is frozen, so that catching up takes it longer than one check. */
 const keysPerEntry = 32;
 
 /** What the guard prints about a frozen member. */
-const toldOfSilence = /waiting for etcd to be safe without it: .* no answer/;
+const frozenMessage = /waiting for etcd to be safe without it: .* no answer/;
 
-async function untilRefused({ stage, engine, node }: Scene, told: RegExp): Promise<void> {
+async function untilRefused({ stage, engine, node }: Scene, message: RegExp): Promise<void> {
   const address = stage.sim.nodes.get(node)?.address ?? "";
-  const before = engine.asked(address);
+  const before = engine.statusCalls(address);
   const isRefused = (): boolean =>
-    engine.asked(address) > before + refusals && saysIn(engine, told);
-  await waitUntil(`the guard refuses: ${told.source}`, isRefused);
+    engine.statusCalls(address) > before + refusals && hasPrinted(engine, message);
+  await waitUntil(`the guard refuses: ${message.source}`, isRefused);
 }
 
-function freeze(scene: Scene): Promise<Harm> {
+function freeze(scene: Scene): Promise<Disturbance> {
   const { stage, other } = scene;
-  const { process } = demandMember(stage.etcd, other);
+  const { process } = requireMember(stage.etcd, other);
   process.freeze();
   return Promise.resolve({
-    what: `${other} stands still`,
-    told: toldOfSilence,
+    what: `${other} is frozen`,
+    message: frozenMessage,
     clear: async () => {
-      await untilRefused(scene, toldOfSilence);
+      await untilRefused(scene, frozenMessage);
       process.thaw();
     },
   });
 }
 
 /**
- * Freezes the member while the others write, and wakes it when the guard asks it, far behind the others. The
- * witness judges what the engine does from then on.
+ * Freezes the member while the others write, and thaws it, far behind, when the guard queries it. The witness checks
+ * what the engine does from then on.
  */
-async function fallBehind(scene: Scene): Promise<Harm> {
+async function fallBehind(scene: Scene): Promise<Disturbance> {
   const { stage, engine, other } = scene;
-  const { process } = demandMember(stage.etcd, other);
+  const { process } = requireMember(stage.etcd, other);
   const living = stage.leaders.statuses;
   process.freeze();
   await waitUntil("the member is silent", () => !living.has(other));
   await writeMany(
-    [...living.keys()].map((name) => demandMember(stage.etcd, name).clientUrl),
+    [...living.keys()].map((name) => requireMember(stage.etcd, name).clientUrl),
     6_000,
   );
   const address = stage.sim.nodes.get(other)?.address ?? "";
   return {
-    what: `${other} stands still, far behind`,
-    told: toldOfSilence,
+    what: `${other} is frozen, far behind`,
+    message: frozenMessage,
     clear: async () => {
-      await waitUntil("the guard waits", () => saysIn(engine, toldOfSilence));
-      const asked = engine.asked(address);
-      const isAsked = (): boolean => engine.asked(address) > asked && engine.waiting(address) > 0;
-      await waitUntil("the guard asks it", isAsked);
+      await waitUntil("the guard waits", () => hasPrinted(engine, frozenMessage));
+      const statusCalls = engine.statusCalls(address);
+      const isQueried = (): boolean =>
+        engine.statusCalls(address) > statusCalls && engine.waiting(address) > 0;
+      await waitUntil("the guard queries it", isQueried);
       process.thaw();
     },
   };
 }
 
-/** Writes many log entries quickly, and repeats those without an answer. */
+/** Writes many log entries quickly, and retries failed writes. */
 async function writeMany(urls: readonly string[], count: number): Promise<void> {
   let left = count;
   let failures = 0;
@@ -189,7 +190,7 @@ function putsOf(entry: number): readonly object[] {
 }
 
 /** Removes the member of the other node and lets it join again. */
-async function rejoin(scene: Scene): Promise<Harm> {
+async function rejoin(scene: Scene): Promise<Disturbance> {
   const { stage, other } = scene;
   const id = await joinAsLearner(stage.etcd, other);
   const { statuses } = stage.leaders;
@@ -197,17 +198,17 @@ async function rejoin(scene: Scene): Promise<Harm> {
     const status = statuses.get(other);
     return status?.isLearner === true && status.leaderId !== 0n;
   });
-  const told = new RegExp(
+  const message = new RegExp(
     `waiting for etcd to be safe without it: .*etcd on ${other} is a learner`,
   );
   return {
     what: `${other} is a learner`,
-    told,
+    message,
     clear: async () => {
-      await untilRefused(scene, told);
+      await untilRefused(scene, message);
       const voter = [...stage.etcd.members.values()].find(({ name }) => name !== other);
       if (voter === undefined) throw new Error("There is no other member.");
-      // Etcd promotes it only when it is in sync.
+      // etcd promotes it only when it is in sync.
       await untilAccepted(() => voter.gateway.promote(id));
     },
   };

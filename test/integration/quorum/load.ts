@@ -5,7 +5,7 @@ import type { SimulatedCluster } from "../../../simulator/cluster/types";
 import { waitUntil } from "../wire/wait-until";
 import {
   keyPrefix,
-  markOf,
+  eventId,
   type Pause,
   type Reader,
   startReader,
@@ -35,7 +35,7 @@ export interface LoadReport {
 export interface LeaderReport {
   /** How often a leader was elected, for any reason. */
   readonly leaderChanges: number;
-  /** How often the engine asked for it. */
+  /** How often the engine requested a leadership transfer. */
   readonly handOffs: number;
 }
 
@@ -44,7 +44,7 @@ export interface LeaderReport {
  * time that the test moved the leader (`ownMoves`). On a busy machine an unrequested election may happen: it
  * allows one more hand-off, and a pause as long as an election.
  */
-export function judgeLoad(
+export function assertLoad(
   report: LoadReport & LeaderReport,
   { least, ownMoves = 0 }: { readonly least: number; readonly ownMoves?: number },
 ): void {
@@ -53,9 +53,9 @@ export function judgeLoad(
   assert.deepEqual(report.staleReads, [], "linearizable reads saw less than was acknowledged");
   assert.deepEqual(report.lostEvents, [], "events of the watch are lost");
   assert.ok(Math.min(writes, reads) >= least, `hardly any load: ${writes} writes, ${reads} reads`);
-  const unasked = Math.max(0, leaderChanges - handOffs - ownMoves);
-  assert.ok(handOffs <= 1 + ownMoves + unasked, `${handOffs} hand-offs in one hop`);
-  const longest = 2 * electionMs * (1 + unasked);
+  const unrequested = Math.max(0, leaderChanges - handOffs - ownMoves);
+  assert.ok(handOffs <= 1 + ownMoves + unrequested, `${handOffs} hand-offs in one hop`);
+  const longest = 2 * electionMs * (1 + unrequested);
   assert.ok(longestPauseMs <= longest, `the writer paused for ${Math.round(longestPauseMs)} ms`);
 }
 
@@ -84,7 +84,7 @@ export function handOffsIn({ log }: SimulatedCluster): number {
 
 export interface Load {
   readonly writer: Pick<Writer, "acknowledged">;
-  /** Stops the load, and reads the whole history back. */
+  /** Stops the load and reads the entire history back. */
   finish(): Promise<LoadReport>;
   /** Stops the load without any check. */
   stop(): Promise<void>;
@@ -92,12 +92,12 @@ export interface Load {
 
 /** Starts a writer, a linearizable reader and a watcher on all endpoints. */
 export function startLoad(urls: () => readonly string[], fromRevision: number): Load {
-  const standstills = watchStandstills();
+  const stalls = watchStalls();
   const writer = startWriter(urls);
   const reader = startReader(urls, writer.acknowledged);
   const watcher = startWatcher(urls, fromRevision);
   const stop = async (): Promise<void> => {
-    standstills.stop();
+    stalls.stop();
     await Promise.all([writer.stop(), reader.stop(), watcher.stop()]);
   };
   return {
@@ -109,43 +109,43 @@ export function startLoad(urls: () => readonly string[], fromRevision: number): 
       const history = await readHistory(urls, { from: fromRevision, end });
       await untilSeen(watcher.events, end);
       await stop();
-      const net = (pause: Pause): number => pause.to - pause.from - standstills.within(pause);
+      const net = (pause: Pause): number => pause.to - pause.from - stalls.within(pause);
       const longestPauseMs = Math.max(0, ...writer.pauses.map(net));
-      return { longestPauseMs, ...judged({ writer, reader, watcher }, history) };
+      return { longestPauseMs, ...compareWithHistory({ writer, reader, watcher }, history) };
     },
   };
 }
 
-function judged(
+function compareWithHistory(
   load: { readonly writer: Writer; readonly reader: Reader; readonly watcher: Watcher },
   history: readonly StoreEvent[],
 ): Omit<LoadReport, "longestPauseMs"> {
   const { writer, reader, watcher } = load;
-  const stored = new Set(history.map(markOf));
-  const seen = new Set(watcher.events.map(markOf));
+  const stored = new Set(history.map(eventId));
+  const seen = new Set(watcher.events.map(eventId));
   return {
     writes: writer.acknowledged.length,
     reads: reader.reads(),
     events: watcher.events.length,
     resumed: watcher.resumed(),
-    lostWrites: writer.acknowledged.map(markOf).filter((mark) => !stored.has(mark)),
-    lostEvents: history.map(markOf).filter((mark) => !seen.has(mark)),
+    lostWrites: writer.acknowledged.map(eventId).filter((id) => !stored.has(id)),
+    lostEvents: history.map(eventId).filter((id) => !seen.has(id)),
     staleReads: reader.lost,
   };
 }
 
-const mark = { key: `${keyPrefix}end`, value: "no more" };
+const endMarker = { key: `${keyPrefix}end`, value: "no more" };
 
-const patienceMs = 30_000;
+const timeoutMs = 30_000;
 const restMs = 20;
 
 /** The last write of a run. Rejects if no member acknowledges it within 30 s. */
 async function writeEnd(urls: readonly string[]): Promise<StoreEvent> {
-  const end = performance.now() + patienceMs;
+  const end = performance.now() + timeoutMs;
   while (performance.now() < end) {
     for (const url of urls) {
-      const revision = await tryPut(url, mark);
-      if (revision !== undefined) return { ...mark, revision };
+      const revision = await tryPut(url, endMarker);
+      if (revision !== undefined) return { ...endMarker, revision };
     }
     await setTimeout(restMs);
   }
@@ -172,14 +172,14 @@ function untilSeen(events: readonly StoreEvent[], end: StoreEvent): Promise<void
 
 const beatMs = 20;
 
-/** Times in which this process did not run because the machine was busy. */
-interface Standstills {
+/** Periods in which this process did not run because the machine was busy. */
+interface Stalls {
   /** How much of a pause is due to that, in milliseconds. */
   within(pause: Pause): number;
   stop(): void;
 }
 
-function watchStandstills(): Standstills {
+function watchStalls(): Stalls {
   const missed: Pause[] = [];
   let last = performance.now();
   const timer = setInterval(() => {

@@ -1,33 +1,33 @@
 import assert from "node:assert/strict";
 import type { RunResult } from "../../../provider/run/run-result";
 import { waitUntil } from "../wire/wait-until";
-import { describeLoad, handOffsIn, judgeLoad, type LeaderReport, type LoadReport } from "./load";
+import { describeLoad, handOffsIn, assertLoad, type LeaderReport, type LoadReport } from "./load";
 import { openStage, type Stage } from "./stage";
-import { type Harm, type Leg, type LegName, legs, type Scene } from "./legs";
-import { type EngineWatch, saysIn, watchEngine, watchRequests, type Witness } from "./witness";
+import { type Disturbance, type Leg, type LegName, legs, type Scene } from "./legs";
+import { type EngineWatch, hasPrinted, watchEngine, watchRequests, type Witness } from "./witness";
 
-/** Fewest writes and reads in a leg. The number depends on the machine; pauses are judged separately. */
+/** Minimum number of writes and reads. The actual number depends on the machine, so pauses are checked separately. */
 const leastLoad = 10;
 
-/** The measurements of a leg. */
+/** The measurements of a scenario. */
 interface LegReport extends LoadReport, LeaderReport {
   readonly leg: LegName;
   /** Real time of the run, in milliseconds. */
   readonly runMs: number;
-  /** How long the harm delayed the upgrade, in milliseconds. Undefined without a harm. */
+  /** How long the disturbance delayed the upgrade. Undefined without one. */
   readonly heldMs: number | undefined;
 }
 
-/** Plays a leg with the real engine and judges it. On a failure it cleans up and rejects. */
-export async function playLeg(name: LegName): Promise<LegReport> {
+/** Runs a scenario with the real engine and checks the result. On failure it cleans up and rejects. */
+export async function runLeg(name: LegName): Promise<LegReport> {
   const leg: Leg = legs[name];
-  const play = newPlay(leg);
-  const stage = await openStage({ ...leg.options, ports: play.ports });
+  const runner = createRunner(leg);
+  const stage = await openStage({ ...leg.options, ports: runner.ports });
   const witness = watchRequests(stage);
   try {
     const began = performance.now();
-    const held = play.begin(stage, witness);
-    const result = await Promise.race([stage.run(), witness.rash, held.failed]);
+    const held = runner.begin(stage, witness);
+    const result = await Promise.race([stage.run(), witness.unsafeUpgrade, held.failed]);
     const runMs = performance.now() - began;
     stage.checker.finish();
     const report = {
@@ -38,7 +38,7 @@ export async function playLeg(name: LegName): Promise<LegReport> {
       leaderChanges: stage.leaders.changes(),
       ...(await stage.load.finish()),
     };
-    judge({ leg, stage, result }, report);
+    assertResult({ leg, stage, result }, report);
     return report;
   } finally {
     await stage.close();
@@ -51,7 +51,7 @@ interface Held {
 }
 
 /** Connects the engine's ports, which exist only once the stage is ready, with the disturbance. */
-function newPlay(leg: Leg) {
+function createRunner(leg: Leg) {
   let engine: EngineWatch | undefined;
   let onAttempt: (node: string) => Promise<void> = () => Promise.resolve();
   return {
@@ -71,10 +71,10 @@ function newPlay(leg: Leg) {
         if (isDisturbed || leg.disturb === undefined || engine === undefined) return;
         isDisturbed = true;
         const scene = { stage, engine, node, other: otherThan(stage, node) };
-        const harm = await leg.disturb(scene);
-        if (harm === undefined) return;
+        const disturbance = await leg.disturb(scene);
+        if (disturbance === undefined) return;
         const began = performance.now();
-        hold(scene, harm, witness).then(() => {
+        hold(scene, disturbance, witness).then(() => {
           ms = performance.now() - began;
         }, fail);
       };
@@ -88,24 +88,26 @@ function otherThan({ leaders }: Stage, node: string): string {
   const found = [...leaders.statuses].find(
     ([name, { leaderId, memberId }]) => name !== node && leaderId !== memberId,
   );
-  if (found === undefined) throw new Error("Nobody but the leader answers.");
+  if (found === undefined) throw new Error("Only the leader responds.");
   return found[0];
 }
 
-/** Keeps up the harm until it is lifted. The engine must have printed why it waits. */
-async function hold({ engine }: Scene, harm: Harm, witness: Witness): Promise<void> {
-  witness.harms.add(harm.what);
-  await harm.clear();
-  witness.harms.delete(harm.what);
-  await waitUntil(`it is said that ${harm.what}`, () => saysIn(engine, harm.told)).catch(
-    (error: unknown) => {
-      const told = engine.lines().slice(-5).join("; ");
-      throw new Error(`The engine held for another reason, or not: ${told}`, { cause: error });
-    },
-  );
+/** Keeps the disturbance active until it is cleared. The engine must have printed why it waits. */
+async function hold({ engine }: Scene, disturbance: Disturbance, witness: Witness): Promise<void> {
+  witness.disturbances.add(disturbance.what);
+  await disturbance.clear();
+  witness.disturbances.delete(disturbance.what);
+  await waitUntil(`the engine reports that ${disturbance.what}`, () =>
+    hasPrinted(engine, disturbance.message),
+  ).catch((error: unknown) => {
+    const recent = engine.lines().slice(-5).join("; ");
+    throw new Error(`The engine did not wait, or waited for another reason: ${recent}`, {
+      cause: error,
+    });
+  });
 }
 
-function judge(
+function assertResult(
   { leg, stage, result }: { readonly leg: Leg; readonly stage: Stage; readonly result: RunResult },
   report: LegReport,
 ): void {
@@ -120,10 +122,10 @@ function judge(
   assert.deepEqual(stage.sim.violations, []);
   assert.ok((result.backup?.etcdRevision ?? 0) > 1, "the backup is not of the real member");
   assert.equal(report.heldMs !== undefined, leg.disturb !== undefined && leg.ownLeaderMoves === 0);
-  judgeLoad(report, { least: leastLoad, ownMoves: leg.ownLeaderMoves });
+  assertLoad(report, { least: leastLoad, ownMoves: leg.ownLeaderMoves });
 }
 
-/** The measurements of a leg in one line. */
+/** The measurements of a scenario in one line. */
 export function describeLeg(report: LegReport): string {
   const { leg, heldMs } = report;
   const held = heldMs === undefined ? [] : [`roll held ${Math.round(heldMs)} ms`];

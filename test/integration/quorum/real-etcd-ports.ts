@@ -29,18 +29,18 @@ function etcdReads(
   sim: SimulatedCluster,
   etcd: RealEtcd,
 ): Pick<TalosApi, "etcdStatus" | "etcdMembers" | "etcdAlarms"> {
-  const ask = <T>(address: string, read: (gateway: EtcdGateway) => Promise<T>): Promise<T> =>
-    inPortWords(() => {
+  const query = <T>(address: string, read: (gateway: EtcdGateway) => Promise<T>): Promise<T> =>
+    withPortErrors(() => {
       const { name } = reachNode(sim, address);
       const member = etcd.members.get(name);
-      if (member !== undefined) return askMember(member, silenceMs, read);
+      if (member !== undefined) return queryMember(member, silenceMs, read);
       const message = "etcd is only available on control plane nodes";
       throw new PortError({ kind: "unsupported", message });
     });
   return {
-    etcdStatus: (address) => ask(address, statusOf),
-    etcdMembers: (address) => ask(address, membersOf),
-    etcdAlarms: (address = anyEndpoint(sim)) => ask(address, alarmsOf),
+    etcdStatus: (address) => query(address, statusOf),
+    etcdMembers: (address) => query(address, membersOf),
+    etcdAlarms: (address = anyEndpoint(sim)) => query(address, alarmsOf),
   };
 }
 
@@ -63,7 +63,7 @@ function etcdCommands(
   };
 }
 
-/** The first control-plane node whose apid answers. */
+/** The first control-plane node whose apid is reachable. */
 function anyEndpoint({ nodes }: SimulatedCluster): string {
   const endpoints = [...nodes.values()].filter(({ role }) => role === "controlplane");
   return endpoints.find(({ isUp }) => isUp)?.address ?? "";
@@ -75,7 +75,7 @@ function reachNode(sim: SimulatedCluster, address: string): SimulatedNode {
   throw new PortError({ kind: "unreachable", message: `${address} does not answer` });
 }
 
-async function inPortWords<T>(call: () => Promise<T>): Promise<T> {
+async function withPortErrors<T>(call: () => Promise<T>): Promise<T> {
   try {
     return await call();
   } catch (error) {
@@ -86,8 +86,8 @@ async function inPortWords<T>(call: () => Promise<T>): Promise<T> {
 
 /** Without the address, which is local to this machine. */
 function reasonIn({ message }: EtcdFailure): string {
-  const told = /"message":"([^"]+)"/.exec(message)?.[1];
-  return told ?? "its etcd gives no answer";
+  const reason = /"message":"([^"]+)"/.exec(message)?.[1];
+  return reason ?? "its etcd did not respond";
 }
 
 async function statusOf(gateway: EtcdGateway): Promise<EtcdStatusFacts> {
@@ -131,22 +131,22 @@ function hex(id: bigint): string {
 }
 
 /**
- * Asks a member. A frozen one is given up after `silenceMs`; one that only lacks processor time is waited for.
+ * Queries a member. A frozen one times out after `silenceMs`; one that only lacks CPU time is waited for.
  * Throws EtcdFailure.
  */
-export async function askMember<T>(
+export async function queryMember<T>(
   { process, gateway }: Pick<RealMember, "process" | "gateway">,
   silenceMs: number,
-  ask: (gateway: EtcdGateway) => Promise<T>,
+  query: (gateway: EtcdGateway) => Promise<T>,
 ): Promise<T> {
   let timer: NodeJS.Timeout | undefined;
   const silence = new Promise<never>((_resolve, reject) => {
     timer = setInterval(() => {
-      if (process.isFrozen()) reject(new EtcdFailure("It stands still."));
+      if (process.isFrozen()) reject(new EtcdFailure("The process is frozen."));
     }, silenceMs);
   });
   try {
-    return await Promise.race([ask(gateway), silence]);
+    return await Promise.race([query(gateway), silence]);
   } finally {
     clearInterval(timer);
   }

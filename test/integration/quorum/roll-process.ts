@@ -3,13 +3,13 @@ import type { Properties } from "../../../provider/lifecycle/engine/outputs";
 import { newStack, type Outcome, up } from "../../simulation/runner/pulumi";
 
 /** Result and output of the run. */
-export interface RollAnswer {
+export interface RollResult {
   readonly kind: Outcome["kind"];
   readonly text: string;
 }
 
 /** `pulumi up` of a new stack in its own process, so that nothing else slows it down. */
-async function roll(request: Properties): Promise<RollAnswer> {
+async function roll(request: Properties): Promise<RollResult> {
   const outcome = await up(v1, newStack(), request);
   const reasons = outcome.kind === "done" ? [] : outcome.reasons;
   return { kind: outcome.kind, text: reasons.map(({ text }) => text).join("\n") };
@@ -17,8 +17,8 @@ async function roll(request: Properties): Promise<RollAnswer> {
 
 process.once("message", (request: Properties) => {
   roll(request)
-    .catch((error: unknown): RollAnswer => ({ kind: "failed", text: String(error) }))
-    .then((answer) => process.send?.(answer, () => process.exit()))
+    .catch((error: unknown): RollResult => ({ kind: "failed", text: String(error) }))
+    .then((result) => process.send?.(result, () => process.exit()))
     .catch(() => process.exit(1));
 });
 // The parent process is gone, so the result is not needed.

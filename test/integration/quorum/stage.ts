@@ -26,9 +26,9 @@ import { findEtcd } from "../../../scripts/find-tools";
 import type { EtcdStatus } from "../../../simulator/processes/etcd-gateway";
 import { buildRequest } from "../../support/request-builder";
 import { type Load, startLoad } from "./load";
-import { askMember, withRealEtcd } from "./real-etcd-ports";
+import { queryMember, withRealEtcd } from "./real-etcd-ports";
 
-/** A minute of the world takes three seconds. */
+/** A simulated minute takes three seconds. */
 const factor = 0.05;
 
 /** Short, except for the reboot: a node is down for a minute, or 3 s of real time, long enough for two elections. */
@@ -50,7 +50,7 @@ export interface StageOptions {
   readonly ports?: (ports: InProcess, stage: Omit<Stage, "run" | "close">) => InProcess;
 }
 
-/** A world with real etcd processes under load. */
+/** A simulated cluster with real etcd processes under load. */
 export interface Stage {
   readonly sim: SimulatedCluster;
   readonly etcd: RealEtcd;
@@ -141,14 +141,14 @@ function controlPlanesOf({ nodes }: SimulatedCluster): readonly string[] {
 
 /** Makes this member the leader. */
 export async function lead(etcd: RealEtcd, name: string): Promise<void> {
-  const target = (await demandMember(etcd, name).gateway.status()).memberId;
+  const target = (await requireMember(etcd, name).gateway.status()).memberId;
   for (const { gateway } of etcd.members.values()) {
     const { memberId, leaderId } = await gateway.status();
     if (memberId === leaderId && memberId !== target) await gateway.moveLeader(target);
   }
 }
 
-export function demandMember(etcd: RealEtcd, name: string): RealMember {
+export function requireMember(etcd: RealEtcd, name: string): RealMember {
   const member = etcd.members.get(name);
   if (member === undefined) throw new Error(`There is no member on ${name}.`);
   return member;
@@ -159,39 +159,39 @@ const silenceMs = 300;
 
 /** Continuously updated status of the members. */
 export interface FollowedLeaders {
-  /** The last status of each member, by name. Members that do not answer are missing. */
+  /** The last status of each member, by name. Members that do not respond are missing. */
   readonly statuses: ReadonlyMap<string, EtcdStatus>;
   /** How often the leader changed, with or without a hand-off. */
   readonly changes: () => number;
   stop(): void;
 }
 
-/** Asks every process for its status again and again. `clock` is real time. */
+/** Polls the status of every process. `clock` is real time. */
 function followLeaders(etcd: RealEtcd, clock: SimulatedClock): FollowedLeaders {
   const statuses = new Map<string, EtcdStatus>();
   const terms = new Set<number>();
-  const isAsked = new Set<string>();
+  const inFlight = new Set<string>();
   let isOver = false;
-  const ask = async (member: RealMember): Promise<void> => {
+  const query = async (member: RealMember): Promise<void> => {
     const { name } = member;
-    isAsked.add(name);
+    inFlight.add(name);
     try {
-      const status = await askMember(member, silenceMs, (gateway) => gateway.status());
+      const status = await queryMember(member, silenceMs, (gateway) => gateway.status());
       statuses.set(name, status);
       if (status.leaderId !== 0n) terms.add(status.raftTerm);
     } catch {
       statuses.delete(name);
     }
-    isAsked.delete(name);
+    inFlight.delete(name);
   };
-  const look = (): void => {
+  const poll = (): void => {
     if (isOver) return;
     for (const member of etcd.members.values()) {
-      if (!isAsked.has(member.name)) void ask(member);
+      if (!inFlight.has(member.name)) void query(member);
     }
-    clock.after(intervalMs, look);
+    clock.after(intervalMs, poll);
   };
-  look();
+  poll();
   return {
     statuses,
     changes: () => Math.max(0, terms.size - 1),

@@ -10,14 +10,14 @@ import { findEtcd, findKubeApiserver, findTalosctl } from "../../../scripts/find
 import {
   describeLoad,
   handOffsIn,
-  judgeLoad,
+  assertLoad,
   startLoad,
   type LeaderReport,
   type LoadReport,
 } from "./load";
-import type { RollAnswer } from "./roll-process";
+import type { RollResult } from "./roll-process";
 
-/** Real time per world time: a boot of a minute takes 2.4 s, longer than two elections. */
+/** Real time per simulated time: a boot of a minute takes 2.4 s, longer than two elections. */
 const factor = 0.04;
 const request = { talosVersion: "1.13.0", kubernetesVersion: "1.35.1" };
 const sim = {
@@ -28,7 +28,7 @@ const sim = {
   workloads: [{ namespace: "default", name: "web", replicas: 3, minAvailable: 2 }],
 };
 
-describe("a roll over real etcd members and a real kube-apiserver, with the real talosctl", () => {
+describe("a rolling upgrade with real etcd members, a real kube-apiserver and the real talosctl", () => {
   it("3+2 nodes, Kubernetes and then Talos: no acknowledged write and no event is lost", async () => {
     const directory = await mkdtemp(join(tmpdir(), "quorum-wire-"));
     const [etcd, kubeApiserver] = await Promise.all([findEtcd(), findKubeApiserver()]);
@@ -39,9 +39,9 @@ describe("a roll over real etcd members and a real kube-apiserver, with the real
       const moves = `API server killed and started elsewhere ${report.apiserverMoves} times`;
       process.stdout.write(`${describeLoad("wire", report, [moves])}\n`);
       assert.deepEqual(report.outcome, { kind: "done", text: "" });
-      judgeSimulated(simulator);
-      judgeLoad(report, { least: 100 });
-      await judgeServers(simulator, report);
+      assertUpgraded(simulator);
+      assertLoad(report, { least: 100 });
+      await assertServersConsistent(simulator, report);
     } finally {
       await simulator.servers?.stop();
       simulator.stop();
@@ -50,7 +50,7 @@ describe("a roll over real etcd members and a real kube-apiserver, with the real
   });
 });
 
-function judgeSimulated({ sim: { nodes, violations } }: Simulator): void {
+function assertUpgraded({ sim: { nodes, violations } }: Simulator): void {
   for (const { name, running, kubelet } of nodes.values()) {
     const runs = { name, talos: running.talosVersion, kubelet: imageVersion(kubelet.image) };
     assert.deepEqual(runs, {
@@ -62,7 +62,7 @@ function judgeSimulated({ sim: { nodes, violations } }: Simulator): void {
   assert.deepEqual(violations, []);
 }
 
-async function judgeServers({ sim: { etcd }, servers }: Simulator, report: RollReport) {
+async function assertServersConsistent({ sim: { etcd }, servers }: Simulator, report: RollReport) {
   assert.ok(servers);
   assert.deepEqual(servers.mirror.refusals, []);
   assert.ok(report.apiserverMoves >= 1, "the API server outlived its node");
@@ -79,7 +79,7 @@ async function judgeServers({ sim: { etcd }, servers }: Simulator, report: RollR
 
 /** The result of an upgrade, with its measurements. */
 interface RollReport extends LoadReport, LeaderReport {
-  readonly outcome: RollAnswer;
+  readonly outcome: RollResult;
   /** Real time of the run, in milliseconds. */
   readonly runMs: number;
   /** How often the API server went down with its node and started on another. */
@@ -114,7 +114,7 @@ async function rollUnderLoad(simulator: Simulator): Promise<RollReport> {
   }
 }
 
-async function runInProcess(simulator: Simulator, request: object): Promise<RollAnswer> {
+async function runInProcess(simulator: Simulator, request: object): Promise<RollResult> {
   const child = fork(join(__dirname, "roll-process.js"), {
     execArgv: [],
     stdio: ["ignore", "ignore", "ignore", "ipc"],
@@ -125,28 +125,28 @@ async function runInProcess(simulator: Simulator, request: object): Promise<Roll
       PULUMI_TALOS_UPGRADE_TALOSCTL: await findTalosctl("1.13.0"),
       PULUMI_TALOS_UPGRADE_PACE: "0.1",
       PULUMI_TALOS_UPGRADE_MIRRORS: simulator.mirrors,
-      // The sandbox is in a temporary folder, where backups are otherwise refused.
+      // The simulator is in a temporary directory, where backups are otherwise refused.
       PULUMI_TALOS_UPGRADE_TEMPORARY_FOLDERS: join(simulator.directory, "tmp"),
     },
   });
   try {
-    const answered = once(child, "message");
+    const received = once(child, "message");
     child.send({ ...request, talosconfig: simulator.talosconfig });
-    const [answer] = (await Promise.race([answered, once(child, "exit").then(refuse)])) as [
-      RollAnswer,
+    const [result] = (await Promise.race([received, once(child, "exit").then(refuse)])) as [
+      RollResult,
     ];
-    return answer;
+    return result;
   } finally {
     if (child.connected) child.disconnect();
   }
 }
 
 function refuse(): never {
-  throw new Error("The process that rolled the cluster ended without a word.");
+  throw new Error("The upgrade process exited without a result.");
 }
 
-async function bytesOf(folder: string): Promise<number> {
-  const files = await readdir(folder);
-  const sizes = await Promise.all(files.map(async (file) => (await stat(join(folder, file))).size));
+async function bytesOf(dir: string): Promise<number> {
+  const files = await readdir(dir);
+  const sizes = await Promise.all(files.map(async (file) => (await stat(join(dir, file))).size));
   return Math.max(0, ...sizes);
 }

@@ -8,55 +8,55 @@ import type { FollowedLeaders, Stage } from "./stage";
 /** Watches the state of the real etcd whenever the engine upgrades a control-plane node. */
 export interface Witness {
   /** Current disturbances that make an upgrade unsafe. */
-  readonly harms: Set<string>;
+  readonly disturbances: Set<string>;
   /** Upgraded nodes in order. */
-  readonly told: readonly string[];
+  readonly upgraded: readonly string[];
   /** Rejects when a node is upgraded although it is unsafe. */
-  readonly rash: Promise<never>;
+  readonly unsafeUpgrade: Promise<never>;
 }
 
-/** Log entries that the cluster may write between the answers of two members. */
-const passing = 100;
+/** Log entries that the cluster may write between the responses of two members. */
+const toleratedLag = 100;
 
 const requests = new Set(["upgrade", "lifecycle-upgrade", "reboot"]);
 
 export function watchRequests({ sim, leaders, etcd }: Stage): Witness {
-  const harms = new Set<string>();
-  const told: string[] = [];
+  const disturbances = new Set<string>();
+  const upgraded: string[] = [];
   let reject: (error: Error) => void = () => undefined;
-  const rash = new Promise<never>((_resolve, fail) => {
+  const unsafeUpgrade = new Promise<never>((_resolve, fail) => {
     reject = fail;
   });
-  rash.catch(() => undefined);
-  const object = (node: string, reasons: readonly string[]): void => {
-    if (reasons.length > 0) reject(new Error(`${node} was told to go while ${reasons.join(", ")}`));
+  unsafeUpgrade.catch(() => undefined);
+  const reportUnsafe = (node: string, reasons: readonly string[]): void => {
+    if (reasons.length > 0) reject(new Error(`${node} was upgraded while ${reasons.join(", ")}`));
   };
   sim.listeners.add((change) => {
-    const node = nodeToldIn(sim, change);
+    const node = upgradedNodeIn(sim, change);
     if (node === undefined) return;
-    told.push(node);
-    object(node, [...harms]);
+    upgraded.push(node);
+    reportUnsafe(node, [...disturbances]);
     void isLeader(etcd, leaders, node).then((leads) => {
-      object(node, leads ? ["it leads"] : []);
+      reportUnsafe(node, leads ? ["it leads"] : []);
     });
     void farBehind(etcd, leaders, node).then((names) => {
-      object(
+      reportUnsafe(
         node,
         names.map((name) => `${name} is still catching up`),
       );
     });
   });
-  return { harms, told, rash };
+  return { disturbances, upgraded, unsafeUpgrade };
 }
 
-function nodeToldIn(sim: SimulatedCluster, change: SimulatedChange): string | undefined {
+function upgradedNodeIn(sim: SimulatedCluster, change: SimulatedChange): string | undefined {
   if (change.kind !== "log" || !requests.has(change.entry.action)) return undefined;
   const node = sim.nodes.get(change.entry.node ?? "");
   return node?.role === "controlplane" ? node.name : undefined;
 }
 
 /**
- * Asks the other members now: the node itself is about to go down, and its last status may be older than a
+ * Queries the other members now: the node itself is about to go down, and its last status may be older than a
  * hand-off.
  */
 async function isLeader(
@@ -66,14 +66,14 @@ async function isLeader(
 ): Promise<boolean> {
   const own = statuses.get(node)?.memberId;
   const others = [...etcd.members.values()].filter(({ name }) => name !== node);
-  const told = await Promise.all(
+  const responses = await Promise.all(
     others.map(({ gateway }) => gateway.status().catch(() => undefined)),
   );
-  return own !== undefined && told.some((status) => status?.leaderId === own);
+  return own !== undefined && responses.some((status) => status?.leaderId === own);
 }
 
 /**
- * Other members that still lack entries known when the node was told to upgrade. They are asked again, because a
+ * Other members that still lack entries known when the node's upgrade was requested. They are queried again, because a
  * member that has just woken up catches up within milliseconds.
  */
 async function farBehind(
@@ -89,7 +89,7 @@ async function farBehind(
       return { name, lag: status === undefined ? 0 : newest - status.raftAppliedIndex };
     }),
   );
-  return lags.filter(({ lag }) => lag > passing).map(({ name }) => name);
+  return lags.filter(({ lag }) => lag > toleratedLag).map(({ name }) => name);
 }
 
 /** What the engine does, as its ports see it. */
@@ -98,7 +98,7 @@ export interface EngineWatch {
   /** Everything that it has printed. */
   readonly lines: () => readonly string[];
   /** Number of status calls to a member that have begun. */
-  readonly asked: (address: string) => number;
+  readonly statusCalls: (address: string) => number;
   readonly waiting: (address: string) => number;
 }
 
@@ -106,14 +106,14 @@ export interface EngineWatch {
  * The engine's deadlines are this many times longer: operations on real members take real time, more on a busy
  * machine. The intervals of its checks stay the same.
  */
-const patience = 30;
+const deadlineFactor = 30;
 
 /** Passes all calls on. `onAttempt` is awaited before a node is upgraded. */
 export function watchEngine(
   ports: InProcess,
   onAttempt: (node: string) => Promise<void>,
 ): EngineWatch {
-  const asked = new Map<string, number>();
+  const statusCalls = new Map<string, number>();
   const waiting = new Map<string, number>();
   const count = (map: Map<string, number>, address: string, by: number): void => {
     map.set(address, (map.get(address) ?? 0) + by);
@@ -121,15 +121,15 @@ export function watchEngine(
   const { talos, kubernetes, reporter } = ports;
   return {
     lines: () => reporter.lines.map(({ text }) => text),
-    asked: (address) => asked.get(address) ?? 0,
+    statusCalls: (address) => statusCalls.get(address) ?? 0,
     waiting: (address) => waiting.get(address) ?? 0,
     ports: {
       ...ports,
-      clock: patientClock(ports.clock),
+      clock: slowClock(ports.clock),
       talos: {
         ...talos,
         etcdStatus: async (address) => {
-          count(asked, address, 1);
+          count(statusCalls, address, 1);
           count(waiting, address, 1);
           try {
             return await talos.etcdStatus(address);
@@ -149,11 +149,11 @@ export function watchEngine(
   };
 }
 
-function patientClock(clock: Clock): Clock {
+function slowClock(clock: Clock): Clock {
   const began = clock.now();
-  return { ...clock, now: () => began + (clock.now() - began) / patience };
+  return { ...clock, now: () => began + (clock.now() - began) / deadlineFactor };
 }
 
-export function saysIn({ lines }: EngineWatch, words: RegExp): boolean {
+export function hasPrinted({ lines }: EngineWatch, words: RegExp): boolean {
   return lines().some((line) => words.test(line));
 }

@@ -28,19 +28,19 @@ new TalosClusterVersion("cluster", {
 });
 `;
 
-/** What a user sees. RECORD=1 writes it anew. */
+/** What a user sees. RECORD=1 rewrites it. */
 const recording = join(projectRoot(), "test/integration/recording/first-hour.txt");
 
 describe("the first hour of a new user, on a terminal of 100 columns", () => {
-  let folder: string;
+  let dir: string;
   let project: string;
   let simulator: Simulator;
   let terminal: Terminal;
 
   before(async () => {
-    folder = realpathSync(mkdtempSync(join(tmpdir(), "first-hour-")));
-    project = join(folder, "homelab");
-    for (const name of ["home", "homelab", "state", "tmp"]) mkdirSync(join(folder, name));
+    dir = realpathSync(mkdtempSync(join(tmpdir(), "first-hour-")));
+    project = join(dir, "homelab");
+    for (const name of ["home", "homelab", "state", "tmp"]) mkdirSync(join(dir, name));
     writeFileSync(join(project, "Pulumi.yaml"), "name: homelab\nruntime: nodejs\n");
     writeFileSync(join(project, "package.json"), '{ "name": "homelab", "main": "index.js" }');
     writeFileSync(join(project, "index.js"), program);
@@ -50,7 +50,7 @@ describe("the first hour of a new user, on a terminal of 100 columns", () => {
       sim: { controlPlanes: 3, workers: 2, talosVersion: "1.12.0", kubernetesVersion: "1.34.1" },
       factor: 0.03,
       checker: {},
-      directory: join(folder, "sandbox"),
+      directory: join(dir, "sandbox"),
     });
     writeFileSync(join(project, "talosconfig"), simulator.talosconfig, { mode: 0o600 });
     const { directory } = await findPulumi();
@@ -61,17 +61,17 @@ describe("the first hour of a new user, on a terminal of 100 columns", () => {
       environment: {
         // This machine has only Node.js and pulumi.
         PATH: [directory, dirname(process.execPath), "/usr/bin", "/bin"].join(delimiter),
-        HOME: join(folder, "home"),
-        TMPDIR: join(folder, "tmp"),
+        HOME: join(dir, "home"),
+        TMPDIR: join(dir, "tmp"),
         npm_config_cache: process.env["npm_config_cache"] ?? (await npmCache()),
         ...registryOf(process.env),
-        PULUMI_BACKEND_URL: `file://${join(folder, "state")}`,
+        PULUMI_BACKEND_URL: `file://${join(dir, "state")}`,
         PULUMI_CONFIG_PASSPHRASE: "",
         PULUMI_SKIP_UPDATE_CHECK: "true",
-        PULUMI_TALOS_UPGRADE_TALOS_RELEASES: await releasesIn(folder),
+        PULUMI_TALOS_UPGRADE_TALOS_RELEASES: await releasesIn(dir),
         PULUMI_TALOS_UPGRADE_MIRRORS: simulator.mirrors,
         PULUMI_TALOS_UPGRADE_PACE: "0.2",
-        PULUMI_TALOS_UPGRADE_TEMPORARY_FOLDERS: join(folder, "tmp"),
+        PULUMI_TALOS_UPGRADE_TEMPORARY_FOLDERS: join(dir, "tmp"),
         NO_PROXY: "127.0.0.1",
       },
     });
@@ -80,15 +80,15 @@ describe("the first hour of a new user, on a terminal of 100 columns", () => {
   after(() => {
     terminal.close();
     simulator.stop();
-    removeFolder(folder);
+    removeFolder(dir);
   });
 
-  it("reads as it was recorded, and upgrades the cluster", async function () {
+  it("matches the recording and upgrades the cluster", async function () {
     this.timeout(1_200_000);
     const frames: string[] = [];
     const show = async (title: string, pattern: RegExp, part = /[^]*/): Promise<void> => {
       const [seen = ""] = part.exec(await terminal.shows(pattern)) ?? [];
-      frames.push(`## ${title}\n\n${steady(seen, folder)}\n`);
+      frames.push(`## ${title}\n\n${steady(seen, dir)}\n`);
     };
     const run = (line: string): void => {
       terminal.type(`clear; ${line}; echo "exit code $?"`);
@@ -116,7 +116,7 @@ describe("the first hour of a new user, on a terminal of 100 columns", () => {
     terminal.press("Up", "Enter");
     await show("On the way", /2\/6 done/);
     terminal.press("C-c");
-    // The table above it may already tell the end.
+    // The table above it may already show the final status.
     await show("Ctrl-C", /System Messages\n.*\n.*\n/, /System Messages(?:\n.+)+/);
     const stopped = await terminal.shows(ended);
     assert.match(stopped, /Do next: Run pulumi up again: it skips what is done/);
@@ -135,8 +135,8 @@ describe("the first hour of a new user, on a terminal of 100 columns", () => {
 });
 
 /** A server with the official release, from the files of this machine. */
-async function releasesIn(folder: string): Promise<string> {
-  const release = join(folder, "releases", "v1.13.0");
+async function releasesIn(dir: string): Promise<string> {
+  const release = join(dir, "releases", "v1.13.0");
   mkdirSync(release, { recursive: true });
   const name = `talosctl-${process.platform}-${process.arch === "x64" ? "amd64" : process.arch}`;
   copyFileSync(await findTalosctl("1.13.0"), join(release, name));

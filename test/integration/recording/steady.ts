@@ -1,8 +1,8 @@
 /** The final screen without what differs between runs: paths, times, and the dots of Pulumi's progress. */
-export function steady(screen: string, folder: string): string {
+export function steady(screen: string, dir: string): string {
   const [, updating = screen] = /^[^]*\n(Updating \([^]*)$/.exec(screen) ?? [];
   const lines = updating
-    .replaceAll(folder, "~")
+    .replaceAll(dir, "~")
     .replace(/\((?:\d+m)?\d+s\)\.*/g, "(…)")
     .replace(/running\.+/g, "running")
     .replace(/(\d+\/\d+ done).*/g, "$1 …")

@@ -16,28 +16,28 @@ export interface Terminal {
 export interface TerminalOptions {
   readonly columns: number;
   readonly rows: number;
-  /** Folder of the socket, and the shell's working directory. */
+  /** Directory of the socket, and the shell's working directory. */
   readonly folder: string;
-  /** The shell's whole environment. */
+  /** The shell's entire environment. */
   readonly environment: Readonly<Record<string, string>>;
 }
 
-const lookMs = 100;
+const pollIntervalMs = 100;
 
 export function openTerminal(options: TerminalOptions): Terminal {
-  const { columns, rows, folder, environment } = options;
+  const { columns, rows, folder: dir, environment } = options;
   const tmux = (...argv: readonly string[]): string =>
-    execFileSync("tmux", ["-S", join(folder, "tmux"), "-f", "/dev/null", ...argv], {
+    execFileSync("tmux", ["-S", join(dir, "tmux"), "-f", "/dev/null", ...argv], {
       encoding: "utf8",
       env: { ...environment, TERM: "xterm-256color", LANG: "C.UTF-8" },
     });
   const size = ["-x", String(columns), "-y", String(rows)];
-  tmux("new-session", "-d", "-s", "one", ...size, "-c", folder, "bash --norc --noprofile");
+  tmux("new-session", "-d", "-s", "one", ...size, "-c", dir, "bash --norc --noprofile");
   // Where a line with a path wraps depends on the temporary folder, so -J joins what the terminal has wrapped.
   const screen = (): string => tmux("capture-pane", "-p", "-J", "-t", "one").replace(/ +$/gm, "");
   return {
     type: (line) => {
-      // What the line before has printed is no answer to this one.
+      // Clears the screen, so that earlier output does not match.
       tmux("send-keys", "-R", "-t", "one");
       tmux("send-keys", "-t", "one", "-l", line);
       tmux("send-keys", "-t", "one", "Enter");
@@ -49,7 +49,7 @@ export function openTerminal(options: TerminalOptions): Terminal {
       for (;;) {
         const seen = screen();
         if (pattern.test(seen)) return seen;
-        await setTimeout(lookMs);
+        await setTimeout(pollIntervalMs);
       }
     },
     close: () => {

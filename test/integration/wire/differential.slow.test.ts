@@ -10,7 +10,7 @@ import { talosctlBinary } from "./wire-cluster";
 import { ahead, atMost } from "./wait-until";
 import { openWireRoll } from "./wire-roll";
 
-/** Faults that exist from the start and do not depend on how the cluster is asked. */
+/** Faults that exist from the start and do not depend on how the cluster is queried. */
 const kinds: readonly NodeFaultKind[] = [
   "installer-fails",
   "installer-fails-late",
@@ -24,7 +24,7 @@ const kinds: readonly NodeFaultKind[] = [
   "apid-stream-dies",
 ];
 const talosVersion = "1.13.9";
-const atOnce = 5;
+const concurrency = 5;
 
 /** A cluster and its fault. */
 interface GeneratedScenario {
@@ -53,12 +53,12 @@ describe("the same seeds in memory and over the wire with talosctl 1.13.0", func
   before(async function () {
     const binary = await talosctlBinary("1.13.0");
     if ("reason" in binary) skipBecause(this, binary.reason);
-    const oneOfFew = atMost(atOnce);
+    const limit = atMost(concurrency);
     for (const seed of seeds) {
-      const play = () => playOverTheWire(draw(seed), binary.path);
+      const run = () => runOverTheWire(draw(seed), binary.path);
       overTheWire.set(
         seed,
-        ahead(() => oneOfFew(play)),
+        ahead(() => limit(run)),
       );
     }
   });
@@ -68,7 +68,7 @@ describe("the same seeds in memory and over the wire with talosctl 1.13.0", func
     const cluster = `${sim.controlPlanes}+${sim.workers}`;
     const names = faults.map((fault) => ("node" in fault ? `${fault.kind} on ${fault.node}` : ""));
     it(`seed ${seed}, ${cluster}, ${names.join(", ") || "no fault"}`, async () => {
-      assert.deepEqual(await overTheWire.get(seed)?.(), await playInMemory(draw(seed)));
+      assert.deepEqual(await overTheWire.get(seed)?.(), await runInMemory(draw(seed)));
     });
   }
 });
@@ -98,7 +98,7 @@ function draw(seed: number): GeneratedScenario {
   };
 }
 
-async function playInMemory({ sim: options, faults }: GeneratedScenario): Promise<States> {
+async function runInMemory({ sim: options, faults }: GeneratedScenario): Promise<States> {
   const { sim, clock, start } = simulate({
     sim: options,
     request: {
@@ -115,7 +115,7 @@ async function playInMemory({ sim: options, faults }: GeneratedScenario): Promis
   return states(result.kind === "done" ? "done" : result.error.code);
 }
 
-async function playOverTheWire(scenario: GeneratedScenario, talosctl: string): Promise<States> {
+async function runOverTheWire(scenario: GeneratedScenario, talosctl: string): Promise<States> {
   const request = { talosVersion, upgradeType: "os", allow: ["control-plane-downtime"] };
   const roll = await openWireRoll({ sim: scenario.sim, talosctl, request });
   try {

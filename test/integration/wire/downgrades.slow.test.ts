@@ -26,20 +26,20 @@ describe("a downgrade with talosctl 1.13.0 from Talos 1.13.0", () => {
     return roll;
   };
 
-  it("is refused before anything is touched where nobody asked for it", async function () {
+  it("is refused before any change unless it is allowed", async function () {
     const end = await opened().up();
     assert.ok(end.kind === "failed");
     assert.match(end.message, /allow: \[?"?downgrade/);
     assert.deepEqual(mutations(opened().simulator.sim), []);
   });
 
-  it("goes one minor down on every node where it is allowed, one control-plane node at a time", async function () {
+  it("downgrades every node by one minor version if allowed, one control-plane node at a time", async function () {
     const { sim } = opened().simulator;
     const watched = watchOneRun(sim, { talosMayGoBack: true });
     const end = await opened().up({ allow: ["downgrade"] });
     watched.finish();
-    const told = opened().told().slice(-15).join("\n");
-    assert.equal(end.kind, "done", end.kind === "failed" ? `${end.message}\n${told}` : told);
+    const output = opened().output().slice(-15).join("\n");
+    assert.equal(end.kind, "done", end.kind === "failed" ? `${end.message}\n${output}` : output);
     assert.deepEqual(versionsOf(sim), [request.talosVersion]);
     assert.deepEqual(sim.violations, []);
   });

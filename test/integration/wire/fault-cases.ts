@@ -14,10 +14,10 @@ export interface FaultCase {
   /** Further arguments of the first run and of the run after the fault. */
   readonly request?: Readonly<Record<string, unknown>>;
   /** Further arguments of the run after the fault. */
-  readonly wishAfter?: Readonly<Record<string, unknown>>;
-  /** The fault begins when the world first logs this action. Default: before the run. */
+  readonly requestAfter?: Readonly<Record<string, unknown>>;
+  /** The fault starts when the simulator first logs this action. Default: before the run. */
   readonly since?: string;
-  /** The fault ends after this many milliseconds of world time, during the run. */
+  /** The fault ends during the run, after this many simulated milliseconds. */
   readonly lastsMs?: number;
   /** Name of the case. Default: the kind of the fault. */
   readonly title?: string;
@@ -34,7 +34,7 @@ const members: CreateClusterOptions = { controlPlanes: 3, workers: 0, workloads:
 
 const worker = "demo-worker-1";
 const member = "demo-control-plane-2";
-const shortPatience = { timeouts: { nodeSeconds: 600, verifySeconds: 300 } };
+const shortTimeouts = { timeouts: { nodeSeconds: 600, verifySeconds: 300 } };
 
 /** Faults of one worker, after the control plane has been upgraded. */
 const ofWorkers: readonly FaultCase[] = [
@@ -46,17 +46,17 @@ const ofWorkers: readonly FaultCase[] = [
   {
     fault: { kind: "another-schematic", node: worker },
     end: "NODE_CAME_BACK_DIFFERENT",
-    wishAfter: { schematicId: defaultSimulatedOptions.schematic?.id },
+    requestAfter: { schematicId: defaultSimulatedOptions.schematic?.id },
   },
   {
     fault: { kind: "maintenance-mode", node: worker },
     end: "NODE_IN_MAINTENANCE",
-    request: shortPatience,
+    request: shortTimeouts,
   },
   {
     fault: { kind: "node-stays-down", node: worker },
     end: "NODE_NOT_BACK",
-    request: shortPatience,
+    request: shortTimeouts,
   },
   { fault: { kind: "boot-slow", node: worker, ms: 120_000 }, end: "done" },
   { fault: { kind: "pull-fails", node: worker }, end: "IMAGE_NOT_PULLED" },
@@ -71,21 +71,21 @@ const ofWorkers: readonly FaultCase[] = [
     },
     end: "CHECKS_FAILED",
     since: "lifecycle-upgrade",
-    request: shortPatience,
+    request: shortTimeouts,
   },
   {
     title: "endpoint-moves while the installer works",
     fault: { kind: "endpoint-moves", node: "demo-control-plane-1", address: "10.5.200.9" },
     end: "NODE_NOT_UPGRADED",
     since: "lifecycle-upgrade",
-    request: shortPatience,
+    request: shortTimeouts,
   },
   {
     title: "endpoint-moves while the node boots",
     fault: { kind: "endpoint-moves", node: "demo-control-plane-1", address: "10.5.200.9" },
     end: "done",
     since: "reboot",
-    request: shortPatience,
+    request: shortTimeouts,
   },
   {
     fault: { kind: "kubelet-not-ready", node: worker },
@@ -97,7 +97,7 @@ const ofWorkers: readonly FaultCase[] = [
     fault: { kind: "kubelet-not-ready", node: worker },
     end: "CHECKS_FAILED",
     since: "lifecycle-upgrade",
-    request: shortPatience,
+    request: shortTimeouts,
   },
 ];
 
@@ -112,13 +112,13 @@ const ofMembers: readonly FaultCase[] = [
   {
     fault: { kind: "etcd-stays-down", node: member },
     end: "CHECKS_FAILED",
-    request: shortPatience,
+    request: shortTimeouts,
   },
 ];
 
 const ofKubernetes: readonly FaultCase[] = [
   {
-    title: "kubernetes-api-away for a while",
+    title: "kubernetes-api-away, temporarily",
     fault: { kind: "kubernetes-api-away" },
     end: "done",
     since: "etcd-snapshot",
@@ -189,8 +189,8 @@ export const faultCases: readonly FaultCase[] = [
   ...ofOthers.map((each) => ({ sim: small, ...each })),
 ];
 
-/** Shell code around the real talosctl for the command `upgrade`, so that its result is wrong. */
-export interface WrongWord {
+/** A shell wrapper that makes `talosctl upgrade` misreport its result. */
+export interface WrapperCase {
   readonly title: string;
   readonly wrapper: string;
   readonly end: ErrorCode | "done";
@@ -204,7 +204,7 @@ function killedAt(action: string): string {
   return `${onlyUpgrade}\n(until ${isDue}; do sleep 0.02; done; kill -9 $$) 2>/dev/null &\nexec "$talosctl" "$@"`;
 }
 
-export const wrongWords: readonly WrongWord[] = [
+export const wrapperCases: readonly WrapperCase[] = [
   {
     title: "a talosctl that is killed",
     // The installer runs, but the reboot has not been requested yet.
@@ -217,17 +217,17 @@ export const wrongWords: readonly WrongWord[] = [
     end: "done",
   },
   {
-    title: "a talosctl that fails after all went well",
+    title: "a talosctl that fails after a successful upgrade",
     wrapper: `${onlyUpgrade}\n"$talosctl" "$@"\nexit 1`,
     end: "done",
   },
   {
-    title: "a talosctl that hangs after all went well",
+    title: "a talosctl that hangs after a successful upgrade",
     wrapper: `${onlyUpgrade}\n"$talosctl" "$@"\nexec sleep 60`,
     end: "done",
   },
   {
-    title: "a talosctl that says yes and does nothing",
+    title: "a talosctl that reports success and does nothing",
     wrapper: `${onlyUpgrade}\nexit 0`,
     end: "NODE_NOT_UPGRADED",
   },

@@ -7,10 +7,10 @@ import { watchOneRun } from "../../simulation/assertions";
 import { talosctlBinary } from "./wire-cluster";
 import { ahead, atMost, waitUntil } from "./wait-until";
 import { openWireRoll, type RollEnd, type WireRoll, type WireRollOptions } from "./wire-roll";
-import { type FaultCase, faultCases, wrongWords } from "./fault-cases";
+import { type FaultCase, faultCases, wrapperCases } from "./fault-cases";
 
 /** Clusters in parallel, because they mostly wait. */
-const atOnce = 8;
+const concurrency = 8;
 const from = { talosVersion: "1.13.0", kubernetesVersion: "1.34.1" };
 const request = {
   talosVersion: "1.13.9",
@@ -18,8 +18,8 @@ const request = {
   allow: ["control-plane-downtime"],
 };
 
-/** The results of a story, which its test then checks. */
-interface Played {
+/** The results of a scenario, which its test then checks. */
+interface ScenarioOutcome {
   readonly first: RollEnd;
   /** What was not as requested after the first run. */
   readonly missing: readonly string[];
@@ -28,26 +28,26 @@ interface Played {
   /** What was not as requested after the second run. */
   readonly left: readonly string[];
   readonly sim: SimulatedCluster;
-  readonly told: readonly string[];
+  readonly output: readonly string[];
 }
 
 /** Each fault has its own cluster, with the real talosctl. */
 describe("faults with talosctl 1.13.0 against Talos 1.13.0", function () {
-  // World time is fifty times faster: if the machine is busy for a second, a minute is lost, and the story changes.
+  // Simulated time is 50 times faster, so a one-second stall of the machine costs a minute and changes the outcome.
   this.retries(2);
-  const scenarios = [...faultCases, ...wrongWords];
-  const plays = new Map<(typeof scenarios)[number], () => Promise<Played>>();
+  const scenarios = [...faultCases, ...wrapperCases];
+  const runs = new Map<(typeof scenarios)[number], () => Promise<ScenarioOutcome>>();
 
   before(async function () {
     const binary = await talosctlBinary("1.13.0");
     if ("reason" in binary) skipBecause(this, binary.reason);
-    const oneOfFew = atMost(atOnce);
+    const limit = atMost(concurrency);
     for (const each of scenarios) {
-      const play = () =>
-        "fault" in each ? playFault(each, binary.path) : playWord(each, binary.path);
-      plays.set(
+      const runScenario = () =>
+        "fault" in each ? runWithFault(each, binary.path) : runWithWrapper(each, binary.path);
+      runs.set(
         each,
-        ahead(() => oneOfFew(play)),
+        ahead(() => limit(runScenario)),
       );
     }
   });
@@ -55,22 +55,22 @@ describe("faults with talosctl 1.13.0 against Talos 1.13.0", function () {
   for (const each of scenarios) {
     const title = each.title ?? ("fault" in each ? each.fault.kind : "");
     it(`${title}: ${each.end}`, async () => {
-      const played = await plays.get(each)?.();
-      assert.ok(played);
-      assertScenario(played, each);
-      assert.ok(played.fired > 0, "the fault has struck");
+      const outcome = await runs.get(each)?.();
+      assert.ok(outcome);
+      assertScenario(outcome, each);
+      assert.ok(outcome.fired > 0, "the fault never fired");
     });
   }
 });
 
-function assertScenario(played: Played, { end }: Pick<FaultCase, "end">): void {
-  const { first, second, sim, told } = played;
-  const report = told.slice(-15).join("\n");
+function assertScenario(outcome: ScenarioOutcome, { end }: Pick<FaultCase, "end">): void {
+  const { first, second, sim, output } = outcome;
+  const report = output.slice(-15).join("\n");
   assert.equal(first.kind === "done" ? "done" : first.code, end, `${textOf(first)}\n${report}`);
   // A successful run has reached the request, and a failed one has not.
-  assert.equal(played.missing.length === 0, end === "done", played.missing.join("; "));
+  assert.equal(outcome.missing.length === 0, end === "done", outcome.missing.join("; "));
   assert.equal(second.kind, "done", textOf(second));
-  assert.deepEqual(played.left, []);
+  assert.deepEqual(outcome.left, []);
   assert.deepEqual(sim.violations, []);
 }
 
@@ -78,10 +78,10 @@ function textOf(end: RollEnd): string {
   return end.kind === "done" ? "done" : end.message;
 }
 
-async function playFault(each: FaultCase, talosctl: string): Promise<Played> {
-  const { sim = {}, request = {}, wishAfter = {} } = each;
-  const options = { sim, request, wishAfter, talosctl };
-  return play(options, async (roll) => {
+async function runWithFault(each: FaultCase, talosctl: string): Promise<ScenarioOutcome> {
+  const { sim = {}, request = {}, requestAfter = {} } = each;
+  const options = { sim, request, requestAfter, talosctl };
+  return runScenario(options, async (roll) => {
     const { sim } = roll.simulator;
     const clear = armWhenDue(sim, each);
     const first = await roll.up();
@@ -91,21 +91,24 @@ async function playFault(each: FaultCase, talosctl: string): Promise<Played> {
   });
 }
 
-function playWord({ wrapper }: (typeof wrongWords)[number], talosctl: string): Promise<Played> {
+function runWithWrapper(
+  { wrapper }: (typeof wrapperCases)[number],
+  talosctl: string,
+): Promise<ScenarioOutcome> {
   const sim = { controlPlanes: 1, workers: 0, workloads: [] };
-  return play({ sim, wrapper, talosctl }, async (roll) => {
+  return runScenario({ sim, wrapper, talosctl }, async (roll) => {
     const first = await roll.up();
     const missing = missingIn(roll.simulator.sim);
-    roll.straighten();
+    roll.removeWrapper();
     return { first, missing, fired: 1 };
   });
 }
 
-/** Runs the story with the fault, and once more after the fault. */
-async function play(
-  options: Omit<WireRollOptions, "request"> & Pick<FaultCase, "request" | "wishAfter">,
-  firstRun: (roll: WireRoll) => Promise<Pick<Played, "first" | "missing" | "fired">>,
-): Promise<Played> {
+/** Runs the scenario with the fault, and again after clearing it. */
+async function runScenario(
+  options: Omit<WireRollOptions, "request"> & Pick<FaultCase, "request" | "requestAfter">,
+  firstRun: (roll: WireRoll) => Promise<Pick<ScenarioOutcome, "first" | "missing" | "fired">>,
+): Promise<ScenarioOutcome> {
   const roll = await openWireRoll({
     ...options,
     sim: { ...from, ...options.sim },
@@ -122,9 +125,9 @@ async function play(
     const watchedAgain = watchOneRun(sim, { retryFallback });
     const retries = retryFallback.map((node) => `retry-fallback:${node}`);
     const allow = [...request.allow, ...retries];
-    const second = await roll.up({ allow, timeouts: {}, ...options.wishAfter });
+    const second = await roll.up({ allow, timeouts: {}, ...options.requestAfter });
     watchedAgain.finish();
-    return { ...first, second, left: missingIn(sim), sim, told: roll.told() };
+    return { ...first, second, left: missingIn(sim), sim, output: roll.output() };
   } finally {
     await roll.close();
   }
@@ -134,7 +137,7 @@ function isSettled({ nodes }: SimulatedCluster): boolean {
   return [...nodes.values()].every(({ isUp, ready, sequence }) => isUp && ready && !sequence);
 }
 
-/** Differences between the world and the request. */
+/** Differences between the simulated cluster and the request. */
 function missingIn({ nodes, options }: SimulatedCluster): readonly string[] {
   return [...nodes.values()].flatMap(({ name, running, ready }) => [
     ...(running.talosVersion === request.talosVersion
@@ -153,9 +156,9 @@ function armWhenDue(sim: SimulatedCluster, { fault, since, lastsMs }: FaultCase)
     const disarm = armFault(sim, fault);
     clear = () => {
       disarm();
-      tellListeners(sim, fault);
+      notifyNodeChanged(sim, fault);
     };
-    tellListeners(sim, fault);
+    notifyNodeChanged(sim, fault);
     if (lastsMs !== undefined) sim.clock.after(lastsMs, clear);
   };
   if (since === undefined) arm();
@@ -163,8 +166,8 @@ function armWhenDue(sim: SimulatedCluster, { fault, since, lastsMs }: FaultCase)
   return () => clear?.();
 }
 
-/** Tells the sandbox's servers that the node has changed. */
-function tellListeners(sim: SimulatedCluster, fault: FaultCase["fault"]): void {
+/** Notifies the simulator's servers that the node has changed. */
+function notifyNodeChanged(sim: SimulatedCluster, fault: FaultCase["fault"]): void {
   if ("node" in fault) announce(sim, { kind: "node", node: fault.node });
 }
 

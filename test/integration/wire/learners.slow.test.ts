@@ -12,7 +12,7 @@ function learnerSuite(pair: WirePair): void {
   describe(`a learner, for ${titleOf(pair)}`, () => {
     const cluster = useWireCluster(pair);
 
-    it("tells its status, and refuses to list members and alarms", async () => {
+    it("reports its status, and refuses to list members and alarms", async () => {
       const { address, name } = nodeAt(cluster().controlPlanes, 1);
       const clear = armFault(cluster().simulator.sim, { kind: "etcd-learner", node: name });
       assert.match((await cluster().succeeds(`etcd status -n ${address}`)).stdout, / true /);
@@ -24,7 +24,7 @@ function learnerSuite(pair: WirePair): void {
       await cluster().succeeds(`etcd members -n ${address}`);
     });
 
-    it("is read as a learner by us", async () => {
+    it("is recognized as a learner by the adapter", async () => {
       const { controlPlanes, simulator } = cluster();
       const { name } = nodeAt(controlPlanes, 1);
       const parsed = parseTalosconfig(simulator.talosconfig, { now: Date.now() });

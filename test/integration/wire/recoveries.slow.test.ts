@@ -38,7 +38,7 @@ function recoverySuite(pair: WirePair): void {
       assert.match(refused.stderr, /only available on control plane nodes/);
     });
 
-    it("brings back what the snapshot holds, and every member", async () => {
+    it("restores the snapshot's content and every member", async () => {
       const { simulator, controlPlanes, scratch } = cluster();
       const { kubernetes } = simulator.sim;
       const [first, second] = [nodeAt(controlPlanes, 0), nodeAt(controlPlanes, 1)];
@@ -99,7 +99,7 @@ async function emptyEtcd(cluster: WireCluster, nodes = cluster.controlPlanes): P
   assert.match(stdout, /STATE +Preparing/);
 }
 
-/** Etcd refuses a snapshot without its hash only after Talos has answered, and leaves its data directory behind. */
+/** etcd rejects a snapshot without its hash only after Talos has responded, and leaves its data directory behind. */
 async function failsToRecover(
   cluster: WireCluster,
   node: SimulatedNode,

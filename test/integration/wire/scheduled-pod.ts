@@ -25,7 +25,7 @@ export function nightlyInto(
   return readScheduleSettings("nightly", {
     schedule: "@daily",
     clusterName: "production",
-    image: "registry.example.org/pulumi-talos-upgrade:0.1.0",
+    image: "registry.example.org/pulumi-talos-upgrade:1.0.0",
     stores: [{ bucket, prefix, region, endpoint, pathStyle: true }],
     recipients: [recipient],
     retention: { newest: 1 },
@@ -39,40 +39,40 @@ export interface PodAccess {
   readonly kubeconfig: string;
 }
 
-/** Writes the files that the pod mounts into a folder, and returns the path of its configuration. */
+/** Writes the files that the pod mounts into a directory, and returns the path of its configuration. */
 export function layOutPod(
-  folder: string,
+  dir: string,
   { configMap }: ScheduleObjects,
   { talosconfig, kubeconfig }: PodAccess,
 ): string {
-  mkdirSync(join(folder, "talos"), { recursive: true });
+  mkdirSync(join(dir, "talos"), { recursive: true });
   const secret = { mode: 0o600 };
-  writeFileSync(join(folder, "talos", "config"), talosconfig, secret);
-  writeFileSync(join(folder, "kubeconfig"), kubeconfig, secret);
+  writeFileSync(join(dir, "talos", "config"), talosconfig, secret);
+  writeFileSync(join(dir, "kubeconfig"), kubeconfig, secret);
   const config = configMap.data["backup.yaml"]
-    .replaceAll(talosFolder, join(folder, "talos"))
-    .replaceAll(workingDirectory, join(folder, "work"))
+    .replaceAll(talosFolder, join(dir, "talos"))
+    .replaceAll(workingDirectory, join(dir, "work"))
     // The service account has a fixed path, which a test cannot use.
-    .replace("inCluster: true", `kubeconfigPath: ${join(folder, "kubeconfig")}`);
-  writeFileSync(join(folder, "backup.yaml"), config);
-  return join(folder, "backup.yaml");
+    .replace("inCluster: true", `kubeconfigPath: ${join(dir, "kubeconfig")}`);
+  writeFileSync(join(dir, "backup.yaml"), config);
+  return join(dir, "backup.yaml");
 }
 
-/** Runs the image's entry point with the container's arguments, in the folder of its configuration. */
+/** Runs the image's entry point with the container's arguments, in the directory of its configuration. */
 export async function runPod(
   config: string,
   { client, credentials }: { readonly client: string; readonly credentials: Credentials },
 ) {
   const binary = await talosctlBinary(client);
   assert.ok("path" in binary);
-  const folder = join(config, "..");
+  const dir = join(config, "..");
   return execa("node", [...entryPoint(), "--config", config], {
-    cwd: folder,
+    cwd: dir,
     reject: false,
     extendEnv: false,
     env: {
       PATH: process.env["PATH"],
-      HOME: folder,
+      HOME: dir,
       AWS_ACCESS_KEY_ID: credentials.accessKeyId,
       AWS_SECRET_ACCESS_KEY: credentials.secretAccessKey,
       PULUMI_TALOS_UPGRADE_TALOSCTL: binary.path,

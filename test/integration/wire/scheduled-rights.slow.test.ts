@@ -19,7 +19,7 @@ import { useRealS3 } from "../../unit/provider/backup/stores/real-bucket";
 import { layOutPod, nightlyInto, runPod } from "./scheduled-pod";
 import { wirePairs } from "./wire-cluster";
 
-/** Logs who asked for what, and whether it was allowed (kubernetes.io/docs/tasks/debug/debug-cluster/audit). */
+/** Logs each request and whether it was allowed (kubernetes.io/docs/tasks/debug/debug-cluster/audit). */
 const auditPolicy = {
   apiVersion: "audit.k8s.io/v1",
   kind: "Policy",
@@ -39,25 +39,25 @@ interface AuditEvent {
   readonly responseStatus: { readonly code: number };
 }
 
-describe("A backup on a schedule, by the rights of its service account on a real kube-apiserver", function () {
+describe("RBAC of a scheduled backup on a real kube-apiserver", function () {
   const pair = wirePairs["1.13"];
   const s3 = useRealS3();
-  let folder: string;
+  let dir: string;
   let simulator: Simulator;
   let send: ReturnType<typeof rawRequests>["send"];
 
   before(async () => {
-    folder = await mkdtemp(join(tmpdir(), "rights-"));
-    writeFileSync(join(folder, "policy.json"), JSON.stringify(auditPolicy));
+    dir = await mkdtemp(join(tmpdir(), "rights-"));
+    writeFileSync(join(dir, "policy.json"), JSON.stringify(auditPolicy));
     simulator = await startSimulator({
-      directory: join(folder, "sandbox"),
+      directory: join(dir, "sandbox"),
       sim: { talosVersion: pair.talos, kubernetesVersion: pair.kubernetes.from },
       real: {
         etcd: await findEtcd(),
         kubeApiserver: await findKubeApiserver(),
         kubeApiserverFlags: [
-          `--audit-policy-file=${join(folder, "policy.json")}`,
-          `--audit-log-path=${join(folder, "audit")}`,
+          `--audit-policy-file=${join(dir, "policy.json")}`,
+          `--audit-log-path=${join(dir, "audit")}`,
         ],
       },
     });
@@ -67,11 +67,11 @@ describe("A backup on a schedule, by the rights of its service account on a real
   after(async () => {
     await simulator.servers?.stop();
     simulator.stop();
-    await rm(folder, { recursive: true, force: true });
+    await rm(dir, { recursive: true, force: true });
   });
 
   for (const proof of ["checksum", "read"] as const) {
-    it(`may do all that ${proof} needs, and needs all that it may do`, async () => {
+    it(`grants exactly the permissions that level ${proof} uses`, async () => {
       const setting = await s3.server().newBucket();
       const settings = { ...nightlyInto(setting, proof), namespace: `backup-${proof}` };
       const objects = scheduleObjects("nightly", settings);
@@ -79,23 +79,25 @@ describe("A backup on a schedule, by the rights of its service account on a real
       const talosconfig = await simulator.signServiceAccount(
         objects.talosServiceAccount.spec.roles,
       );
-      const config = layOutPod(join(folder, proof), objects, { talosconfig, kubeconfig });
+      const config = layOutPod(join(dir, proof), objects, { talosconfig, kubeconfig });
       const { credentials } = s3.server();
       const { exitCode, stderr } = await runPod(config, { client: pair.client, credentials });
       assert.equal(exitCode, 0, stderr);
 
-      const asked = requestsFrom(settings.namespace);
+      const requests = requestsFrom(settings.namespace);
       assert.deepEqual(
-        asked.filter(({ responseStatus }) => responseStatus.code === 403),
+        requests.filter(({ responseStatus }) => responseStatus.code === 403),
         [],
       );
-      const used = new Set(asked.flatMap(({ verb, objectRef }) => rightOf(verb, objectRef)));
-      assert.deepEqual([...used].toSorted(), [...new Set(rightsOf(objects))].toSorted());
+      const used = new Set(
+        requests.flatMap(({ verb, objectRef }) => permissionOf(verb, objectRef)),
+      );
+      assert.deepEqual([...used].toSorted(), [...new Set(permissionsOf(objects))].toSorted());
       await assertRefused(kubeconfig, proof);
     });
   }
 
-  /** Creates the objects of a schedule that grant rights, and the kubeconfig of its pod. */
+  /** Creates the objects of a schedule that grant permissions, and the kubeconfig of its pod. */
   async function declare(objects: ScheduleObjects): Promise<string> {
     const { serviceAccount, clusterRole, clusterRoleBinding } = objects;
     const { namespace, name } = serviceAccount.metadata;
@@ -116,13 +118,13 @@ describe("A backup on a schedule, by the rights of its service account on a real
   }
 
   async function create(path: string, body: object): Promise<Json> {
-    const answer = await send({ method: "POST", path, body });
-    assert.equal(answer.code, 201, JSON.stringify(answer.body));
-    return answer.body;
+    const response = await send({ method: "POST", path, body });
+    assert.equal(response.code, 201, JSON.stringify(response.body));
+    return response.body;
   }
 
   function requestsFrom(namespace: string): readonly AuditEvent[] {
-    return readFileSync(join(folder, "audit"), "utf8")
+    return readFileSync(join(dir, "audit"), "utf8")
       .trim()
       .split("\n")
       .map((line) => JSON.parse(line) as AuditEvent)
@@ -130,7 +132,7 @@ describe("A backup on a schedule, by the rights of its service account on a real
   }
 });
 
-/** Rights that no backup needs. Only the proof `read` may list Secrets, because it counts them. */
+/** Permissions that no backup needs. Only level `read` may list Secrets, because it counts them. */
 async function assertRefused(kubeconfig: string, proof: "checksum" | "read"): Promise<void> {
   const { send } = rawRequests(kubeconfig);
   const inSystem = "/api/v1/namespaces/kube-system";
@@ -150,13 +152,13 @@ async function assertRefused(kubeconfig: string, proof: "checksum" | "read"): Pr
   }
 }
 
-/** Each right of a role as `verb group/resource`, with the name if it covers a single object. */
-function rightsOf({ clusterRole }: ScheduleObjects): readonly string[] {
+/** Each permission of a role as `verb group/resource`, with the name if it covers a single object. */
+function permissionsOf({ clusterRole }: ScheduleObjects): readonly string[] {
   return clusterRole.rules.flatMap((rule) =>
     rule.verbs.flatMap((verb) =>
       rule.resources.flatMap((resource) =>
         (("resourceNames" in rule ? rule.resourceNames : undefined) ?? [""]).flatMap((name) =>
-          rightOf(verb, { resource, apiGroup: rule.apiGroups[0] ?? "", name }),
+          permissionOf(verb, { resource, apiGroup: rule.apiGroups[0] ?? "", name }),
         ),
       ),
     ),
@@ -165,7 +167,7 @@ function rightsOf({ clusterRole }: ScheduleObjects): readonly string[] {
 
 const givenByName: readonly string[] = ["configmaps", "leases", "namespaces"];
 
-function rightOf(verb: string, object: AuditEvent["objectRef"]): readonly string[] {
+function permissionOf(verb: string, object: AuditEvent["objectRef"]): readonly string[] {
   if (object === undefined) return [];
   const { resource, apiGroup = "", name } = object;
   const one = verb === "get" && givenByName.includes(resource) ? ` ${name ?? ""}` : "";

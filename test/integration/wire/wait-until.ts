@@ -1,6 +1,6 @@
 import { setTimeout } from "node:timers/promises";
 
-/** Waits until a condition holds in a sandbox. Fails after this many real milliseconds. */
+/** Polls until a condition holds. Fails after `limit` real milliseconds. */
 export async function waitUntil(what: string, holds: () => boolean, limit = 60_000): Promise<void> {
   const end = performance.now() + limit;
   while (!holds()) {
@@ -20,7 +20,7 @@ export function ahead<T>(work: () => Promise<T>): () => Promise<T> {
   };
 }
 
-/** Runs at most this many pieces of work in parallel. The others wait in order. */
+/** Runs at most this many tasks in parallel. The others wait in order. */
 export function atMost(limit: number): <T>(work: () => Promise<T>) => Promise<T> {
   const waiting: (() => void)[] = [];
   let running = 0;

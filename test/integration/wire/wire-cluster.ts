@@ -67,7 +67,7 @@ interface Printed<Spec> {
 
 type WireOptions = Pick<SimulatorOptions, "sim" | "factor" | "etcdSnapshot">;
 
-/** Creates a sandbox for the tests of a suite, and skips them if the talosctl is not available. */
+/** Creates a simulator for the tests of a suite, and skips them if the talosctl is not available. */
 export function useWireCluster(pair: WirePair, options: WireOptions = {}): () => WireCluster {
   let cluster: WireCluster | undefined;
 
@@ -83,7 +83,7 @@ export function useWireCluster(pair: WirePair, options: WireOptions = {}): () =>
   });
 
   return () => {
-    if (cluster === undefined) throw new Error("The cluster is asked for before it is there.");
+    if (cluster === undefined) throw new Error("The cluster has not been started yet.");
     return cluster;
   };
 }
@@ -144,7 +144,7 @@ interface TalosctlRun {
   readonly timeout?: number;
 }
 
-/** A new folder for the files of a run. */
+/** A new directory for the files of a run. */
 export function makeScratch(): Promise<string> {
   return mkdtemp(join(tmpdir(), "talos-wire-"));
 }
@@ -197,6 +197,6 @@ export async function talosctlBinary(
     return { path: await findTalosctl(version) };
   } catch (error) {
     if (!isToolMissing(error)) throw error;
-    return { reason: `talosctl ${version} is not to be had here` };
+    return { reason: `talosctl ${version} is not available` };
   }
 }

@@ -20,8 +20,8 @@ const tickMs = 5;
 const longestTickMs = 20;
 
 /**
- * Real milliseconds in which this process could run. World time is faster: if a busy machine pauses for a
- * second, a deadline of a minute would pass without a single look at the cluster.
+ * Real milliseconds in which this process could run. Simulated time is faster: if a busy machine stalls for a
+ * second, a one-minute deadline would pass without a single poll of the cluster.
  */
 function awakeTime(): () => number {
   let counted = 0;
@@ -40,15 +40,15 @@ export type RollEnd =
   | { readonly kind: "done" }
   | { readonly kind: "failed"; readonly code: ErrorCode; readonly message: string };
 
-/** A sandbox on loopback, upgraded by our real lifecycle with the real talosctl. */
+/** A simulator on loopback, upgraded by our real lifecycle with the real talosctl. */
 export interface WireRoll {
   readonly simulator: Simulator;
   /** Runs `pulumi up` with additional arguments. */
   up(request?: Readonly<Record<string, unknown>>): Promise<RollEnd>;
   /** Removes the wrapper around talosctl. */
-  straighten(): void;
+  removeWrapper(): void;
   /** All output so far, for the report of a failed test. */
-  told(): readonly string[];
+  output(): readonly string[];
   close(): Promise<void>;
 }
 
@@ -58,17 +58,17 @@ export interface WireRollOptions {
   readonly talosctl: string;
   /**
    * Shell commands that replace talosctl and can call it by `"$talosctl" "$@"`. The file `"$did-<action>"`
-   * appears as soon as the world has logged that action, such as `reboot`.
+   * appears as soon as the simulator has logged that action, such as `reboot`.
    */
   readonly wrapper?: string;
   /** Arguments of every run. */
   readonly request: Readonly<Record<string, unknown>>;
 }
 
-/** Real time per world time, also for our engine: the two minutes of one node take 2.6 s. */
+/** Real time per simulated time, also for our engine: the two minutes of one node take 2.6 s. */
 const factor = 0.02;
 
-/** Starts the cluster. The engine's clock is as fast as the world's, so that its deadlines fit. */
+/** Starts the cluster. The engine's clock is as fast as the simulator's, so that its deadlines fit. */
 export async function openWireRoll(options: WireRollOptions): Promise<WireRoll> {
   const scratch = await makeScratch();
   const simulator = await startSimulator({
@@ -88,7 +88,7 @@ export async function openWireRoll(options: WireRollOptions): Promise<WireRoll> 
       temporaryDirectories: [],
     }),
     openProgress: () => ({
-      ...tellerInto(lines),
+      ...reporterInto(lines),
       overview: () => undefined,
       end: () => Promise.resolve(),
     }),
@@ -107,10 +107,10 @@ export async function openWireRoll(options: WireRollOptions): Promise<WireRoll> 
   return {
     simulator,
     up: (request = {}) => endOf(lifecycle.create({ ...inputs, ...request })),
-    straighten: () => {
+    removeWrapper: () => {
       writeFileSync(join(scratch, "talosctl-straight"), "");
     },
-    told: () => lines,
+    output: () => lines,
     close: async () => {
       simulator.stop();
       await rm(scratch, { recursive: true, force: true });
@@ -127,9 +127,9 @@ const simulatedClock: Clock = {
   sleep: (ms) => setTimeout(ms * factor),
 };
 
-function tellerInto(lines: string[]): Reporter {
-  const tell = (line: string): void => void lines.push(line);
-  return { status: tell, info: tell, warn: tell };
+function reporterInto(lines: string[]): Reporter {
+  const log = (line: string): void => void lines.push(line);
+  return { status: log, info: log, warn: log };
 }
 
 function writeWrapper(scratch: string, { talosctl, wrapper }: WireRollOptions): string {

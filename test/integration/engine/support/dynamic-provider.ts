@@ -29,14 +29,14 @@ export interface DynamicProviderOptions {
   readonly environment?: NodeJS.ProcessEnv;
 }
 
-/** Starts the server with the program's folder as its working directory. */
+/** Starts the server in the program's directory. */
 export async function startDynamicProvider(
-  folder: string,
+  dir: string,
   options: DynamicProviderOptions = {},
 ): Promise<DynamicProvider> {
   const script = require.resolve("@pulumi/pulumi/cmd/dynamic-provider");
   const child = spawn(process.execPath, [script, options.engine ?? "no-engine"], {
-    cwd: folder,
+    cwd: dir,
     env: { ...process.env, PULUMI_NODEJS_PROJECT: "project", ...options.environment },
     stdio: ["ignore", "pipe", "ignore"],
   });
@@ -57,14 +57,14 @@ export async function startDynamicProvider(
   };
 }
 
-/** A lost answer must not block a test. */
+/** A lost response must not block a test. */
 const longestCallMs = 120_000;
 
 function call<Request, Response>(
   method: (
     request: Request,
     options: { deadline: number },
-    answer: (error: ServiceError | null, response: Response) => void,
+    callback: (error: ServiceError | null, response: Response) => void,
   ) => unknown,
   request: Request,
 ): Promise<Response> {
@@ -101,8 +101,8 @@ function methodsOf(client: ResourceProviderClient): Omit<DynamicProvider, "stop"
         .setOlds(structOf(olds))
         .setNews(structOf(news));
       const response = await call<unknown, messages.DiffResponse>(method("diff"), request);
-      const answers = ["unknown", "no changes", "changes"] as const;
-      return answers[response.getChanges()];
+      const results = ["unknown", "no changes", "changes"] as const;
+      return results[response.getChanges()];
     },
     create: async (inputs) => {
       const request = new messages.CreateRequest().setProperties(structOf(inputs));

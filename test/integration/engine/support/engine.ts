@@ -18,7 +18,7 @@ export interface CommandOutcome {
 
 /** A running engine command. */
 export interface StartedCommand {
-  /** Signals only the command line, not its child processes. */
+  /** Signals only the CLI, not its child processes. */
   signal(name: NodeJS.Signals): void;
   /** Resolves when the output matches. */
   said(text: RegExp): Promise<void>;
@@ -26,11 +26,11 @@ export interface StartedCommand {
 }
 
 export interface EngineOptions {
-  /** Folder of the program. Default: this repository. */
+  /** Directory of the program. Defaults to this repository. */
   readonly program?: string;
   /** Environment for program and provider, in addition to this process's own. */
   readonly environment?: NodeJS.ProcessEnv;
-  /** Folder with the state and home of another engine, to share them. Default: a new folder. */
+  /** Directory of another engine, to share its state and home. Defaults to a new one. */
   readonly folder?: string;
 }
 
@@ -73,18 +73,18 @@ export async function openEngine(options: EngineOptions = {}): Promise<Engine> {
   const { directory } = await findPulumi();
   const root = projectRoot();
   const program = options.program ?? root;
-  const folder = options.folder ?? join(root, "scratch", "engine", randomBytes(6).toString("hex"));
+  const dir = options.folder ?? join(root, "scratch", "engine", randomBytes(6).toString("hex"));
   for (const name of ["state", "home", "config", "tmp"])
-    mkdirSync(join(folder, name), { recursive: true });
+    mkdirSync(join(dir, name), { recursive: true });
   const environment = {
     ...process.env,
     CI: "",
-    TMPDIR: join(folder, "tmp"),
-    // The checkout may be in a temporary folder, where backups are otherwise refused.
-    PULUMI_TALOS_UPGRADE_TEMPORARY_FOLDERS: join(folder, "tmp"),
+    TMPDIR: join(dir, "tmp"),
+    // The checkout may be in a temporary directory, where backups are otherwise refused.
+    PULUMI_TALOS_UPGRADE_TEMPORARY_FOLDERS: join(dir, "tmp"),
     PATH: [directory, process.env.PATH].join(delimiter),
-    PULUMI_BACKEND_URL: `file://${join(folder, "state")}`,
-    PULUMI_HOME: join(folder, "home"),
+    PULUMI_BACKEND_URL: `file://${join(dir, "state")}`,
+    PULUMI_HOME: join(dir, "home"),
     PULUMI_CONFIG_PASSPHRASE: "",
     PULUMI_SKIP_UPDATE_CHECK: "true",
     // Enables --event-log.
@@ -94,11 +94,11 @@ export async function openEngine(options: EngineOptions = {}): Promise<Engine> {
     NO_COLOR: "1",
     ...options.environment,
   };
-  const configFile = (stack: string) => join(folder, "config", `Pulumi.${stack}.yaml`);
+  const configFile = (stack: string) => join(dir, "config", `Pulumi.${stack}.yaml`);
   const project = projectName(program);
-  const pulumi = (argv: readonly string[], place = program, input = ""): StartedCommand =>
+  const pulumi = (argv: readonly string[], directory = program, input = ""): StartedCommand =>
     startCommand(join(directory, "pulumi"), [...argv, "--non-interactive"], {
-      cwd: place,
+      cwd: directory,
       env: environment,
       input,
     });
@@ -108,15 +108,15 @@ export async function openEngine(options: EngineOptions = {}): Promise<Engine> {
   const runPlain: Engine["runPlain"] = (stack, ...argv) =>
     pulumi([...argv, "--stack", stack]).ended;
   return {
-    folder,
+    folder: dir,
     start,
     run,
     runPlain,
     init: async (stack) => {
-      // `stack init` always writes the configuration file beside Pulumi.yaml, even with --config-file.
-      const beside = join(folder, "config");
-      writeFileSync(join(beside, "Pulumi.yaml"), `name: ${project}\nruntime: nodejs\n`);
-      succeed(await pulumi(["stack", "init", stack], beside).ended);
+      // `stack init` always writes the configuration file next to Pulumi.yaml, even with --config-file.
+      const configDirectory = join(dir, "config");
+      writeFileSync(join(configDirectory, "Pulumi.yaml"), `name: ${project}\nruntime: nodejs\n`);
+      succeed(await pulumi(["stack", "init", stack], configDirectory).ended);
     },
     setSecret: async (stack, key, value) => {
       const argv = ["config", "set", "--secret", key, "--stack", stack];
@@ -146,9 +146,9 @@ export async function openEngine(options: EngineOptions = {}): Promise<Engine> {
       return JSON.parse(outcome.stdout) as Record<string, unknown>;
     },
     state: (stack) =>
-      readFileSync(join(folder, "state", ".pulumi", "stacks", project, `${stack}.json`), "utf8"),
+      readFileSync(join(dir, "state", ".pulumi", "stacks", project, `${stack}.json`), "utf8"),
     remove: () => {
-      removeFolder(folder);
+      removeFolder(dir);
     },
   };
 }
@@ -156,7 +156,7 @@ export async function openEngine(options: EngineOptions = {}): Promise<Engine> {
 /** The preview's step for the cluster. */
 export function clusterIn({ steps }: PreviewDigest): PreviewStep {
   const step = steps.find(({ urn }) => urn.includes("talos:Talos::"));
-  if (step === undefined) throw new Error("the preview does not tell of the cluster");
+  if (step === undefined) throw new Error("the preview has no step for the cluster");
   return step;
 }
 
@@ -174,8 +174,8 @@ export function fail({ exitCode, output }: CommandOutcome): string {
   return output;
 }
 
-function projectName(folder: string): string {
-  const text = readFileSync(join(folder, "Pulumi.yaml"), "utf8");
+function projectName(dir: string): string {
+  const text = readFileSync(join(dir, "Pulumi.yaml"), "utf8");
   return /^name:\s*(\S+)/m.exec(text)?.[1] ?? "";
 }
 
@@ -192,7 +192,7 @@ function keptSettings(file: string): { secrets: Record<string, unknown>; encrypt
   return { ...rest, secrets: Object.fromEntries(secrets) };
 }
 
-interface Place {
+interface CommandOptions {
   readonly cwd: string;
   readonly env: NodeJS.ProcessEnv;
   readonly input: string;
@@ -201,31 +201,31 @@ interface Place {
 function startCommand(
   program: string,
   argv: readonly string[],
-  { input, ...place }: Place,
+  { input, ...spawnOptions }: CommandOptions,
 ): StartedCommand {
-  const child = spawn(program, argv, { ...place, stdio: ["pipe", "pipe", "pipe"] });
+  const child = spawn(program, argv, { ...spawnOptions, stdio: ["pipe", "pipe", "pipe"] });
   child.stdin.end(input);
   return {
     signal: (name) => child.kill(name),
-    said: (text) => said(child, text),
+    said: (text) => waitForOutput(child, text),
     ended: outcomeOf(child),
   };
 }
 
-function said(child: ChildProcessWithoutNullStreams, text: RegExp): Promise<void> {
-  let heard = "";
-  const saying = new Promise<void>((resolve, reject) => {
+function waitForOutput(child: ChildProcessWithoutNullStreams, text: RegExp): Promise<void> {
+  let output = "";
+  const matched = new Promise<void>((resolve, reject) => {
     child.stdout.on("data", (chunk: string) => {
-      heard += chunk;
-      if (text.test(heard)) resolve();
+      output += chunk;
+      if (text.test(output)) resolve();
     });
     child.once("close", () => {
-      reject(new Error(`It ended without saying ${String(text)}:\n${heard}`));
+      reject(new Error(`It exited without printing ${String(text)}:\n${output}`));
     });
   });
   // Avoids an unhandled rejection if it is awaited later.
-  saying.catch(() => undefined);
-  return saying;
+  matched.catch(() => undefined);
+  return matched;
 }
 
 function outcomeOf(child: ChildProcessWithoutNullStreams): Promise<CommandOutcome> {
@@ -268,19 +268,19 @@ interface State {
 export function storedCluster(engine: Engine, stack: string): StoredCluster {
   const { resources } = (JSON.parse(engine.state(stack)) as State).checkpoint.latest;
   const found = resources.find(({ type }) => type.endsWith("/talos:Talos"));
-  if (found === undefined) throw new Error("the state does not tell of the cluster");
+  if (found === undefined) throw new Error("the state has no cluster resource");
   return found;
 }
 
-/** Creates the folder of a user's program, with this package installed. */
-export function makeProgram(folder: string, source: string): string {
+/** Creates the directory of a user's program, with this package installed. */
+export function makeProgram(dir: string, source: string): string {
   const modules = join(projectRoot(), "node_modules");
-  mkdirSync(join(folder, "node_modules"), { recursive: true });
-  symlinkSync(projectRoot(), join(folder, "node_modules", "pulumi-talos-upgrade"));
-  symlinkSync(join(modules, "@pulumi"), join(folder, "node_modules", "@pulumi"));
-  writeFileSync(join(folder, "package.json"), JSON.stringify({ name: "other", main: "index.js" }));
+  mkdirSync(join(dir, "node_modules"), { recursive: true });
+  symlinkSync(projectRoot(), join(dir, "node_modules", "pulumi-talos-upgrade"));
+  symlinkSync(join(modules, "@pulumi"), join(dir, "node_modules", "@pulumi"));
+  writeFileSync(join(dir, "package.json"), JSON.stringify({ name: "other", main: "index.js" }));
   const runtime = "runtime:\n  name: nodejs\n  options:\n    typescript: false\n";
-  writeFileSync(join(folder, "Pulumi.yaml"), `name: other\n${runtime}`);
-  writeFileSync(join(folder, "index.js"), source);
-  return folder;
+  writeFileSync(join(dir, "Pulumi.yaml"), `name: other\n${runtime}`);
+  writeFileSync(join(dir, "index.js"), source);
+  return dir;
 }

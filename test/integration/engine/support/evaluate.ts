@@ -4,26 +4,26 @@ import { runningOn } from "./stage";
 import { tracesLeft } from "./traces";
 import type { Scene } from "./scene";
 
-/** The verdict on an interrupted run and the run after it. */
-export interface Judgement {
+/** The evaluation of an interrupted run and the run after it. */
+export interface Evaluation {
   /** How often each node went down, in the order of the nodes. */
   readonly boots: readonly number[];
   /** Most nodes that were down at the same time. */
   readonly mostDown: number;
   readonly backups: number;
-  /** Empty if all is well. */
-  readonly complaints: readonly string[];
+  /** Empty on success. */
+  readonly problems: readonly string[];
 }
 
 /**
- * Judges by the cluster's log, the referee and what is left over. `wentOnAt` is the length of the log when the
- * last run began.
+ * Evaluates the cluster's log, the invariant checker and any leftovers. `resumedAt` is the length of the log when the
+ * last run started.
  */
-export async function judge(
+export async function evaluate(
   scene: Scene,
   last: CommandOutcome,
-  wentOnAt: number,
-): Promise<Judgement> {
+  resumedAt: number,
+): Promise<Evaluation> {
   const { stage } = scene;
   const { sim, checker } = stage.simulator;
   const boots = [...sim.nodes.keys()].map((name) => bootsOf(sim.log, name));
@@ -32,22 +32,22 @@ export async function judge(
   const violations = (checker?.finish() ?? []).map(
     ({ invariant, detail }) => `${invariant}: ${detail}`,
   );
-  const complaints = [
+  const problems = [
     ...(last.exitCode === 0 ? [] : [`the last run failed: ${last.output}`]),
-    ...runningOn(stage).filter((line) => !isAsWished(line, scene.request)),
+    ...runningOn(stage).filter((line) => !runsRequested(line, scene.request)),
     ...wrongBoots(scene, boots),
     ...(mostDown > 1 ? [`${mostDown} nodes were down at once`] : []),
-    ...unguardedChange(sim.log.slice(wentOnAt)),
+    ...unguardedChange(sim.log.slice(resumedAt)),
     ...violations,
     ...(await tracesLeft(stage)).map((what) => `left: ${what}`),
   ];
-  return { boots, mostDown, backups, complaints };
+  return { boots, mostDown, backups, problems };
 }
 
-export function describeJudgement(what: string, judgement: Judgement): string {
-  const { boots, mostDown, backups, complaints } = judgement;
+export function describeEvaluation(what: string, evaluation: Evaluation): string {
+  const { boots, mostDown, backups, problems } = evaluation;
   const counts = `boots ${boots.join(" ")}, at once ${mostDown}, backups ${backups}`;
-  const verdict = complaints.length === 0 ? "well" : `NOT WELL: ${complaints.join("; ")}`;
+  const verdict = problems.length === 0 ? "ok" : `FAILED: ${problems.join("; ")}`;
   return `${what}: ${counts}, ${verdict}`;
 }
 
@@ -58,7 +58,10 @@ function wrongBoots({ scenario }: Scene, boots: readonly number[]): readonly str
     : [`nodes went down ${boots.join(", ")} times`];
 }
 
-function isAsWished(line: string, { talosVersion, kubernetesVersion }: Scene["request"]): boolean {
+function runsRequested(
+  line: string,
+  { talosVersion, kubernetesVersion }: Scene["request"],
+): boolean {
   return line.endsWith(` ${talosVersion} ${kubernetesVersion}`);
 }
 
@@ -78,7 +81,7 @@ function mostDownIn(log: readonly LogEntry[]): number {
   return most;
 }
 
-/** A run that continues must take its own backup before it changes anything. */
+/** A resuming run must take its own backup before it changes anything. */
 function unguardedChange(log: readonly LogEntry[]): readonly string[] {
   const changes = log.findIndex(({ isMutation, action, detail }) => {
     if (!isMutation || action === "pull-image") return false;
@@ -116,8 +119,8 @@ function stepOf(entry: LogEntry): string | undefined {
     case "kubernetes-delete":
       return `${action} ${detail}`;
     case "kubernetes-update":
-      // The lease is written all the time, independently of steps.
-      return detail.startsWith("Node ") ? `mark ${detail}` : undefined;
+      // The Lease is renewed continuously, independently of steps.
+      return detail.startsWith("Node ") ? `annotate ${detail}` : undefined;
     default:
       return undefined;
   }

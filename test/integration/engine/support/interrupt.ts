@@ -1,7 +1,7 @@
 import type { SimulatedChange } from "../../../../simulator/cluster/types";
 import { type CommandOutcome, type StartedCommand, succeed } from "./engine";
 import { assertNothingLeft, endLanguageHostsOf, signalProvider, whenNobodyWorks } from "./traces";
-import { judge, stepsIn, type Judgement } from "./evaluate";
+import { evaluate, stepsIn, type Evaluation } from "./evaluate";
 import { openScene, type Scenario, type Scene } from "./scene";
 
 /** Something that interrupts a run. */
@@ -21,16 +21,16 @@ export async function interruptAtStep(
   scenario: Scenario,
   step: string | undefined,
   interruption: Interruption,
-): Promise<Judgement> {
+): Promise<Evaluation> {
   const scene = await openScene(scenario);
   try {
     await interruption.prepare?.(scene);
     const outcome = await runInterrupted(scene, step, interruption);
     await whenNobodyWorks(scene.stage);
     await interruption.after?.(scene, outcome);
-    await assertNothingLeft(scene.stage, { but: ["lease", "record", "cordon", "mark"] });
-    const wentOnAt = scene.stage.simulator.sim.log.length;
-    return await judge(scene, await scene.upToTheEnd(), wentOnAt);
+    await assertNothingLeft(scene.stage, { but: ["lease", "record", "cordon", "annotation"] });
+    const resumedAt = scene.stage.simulator.sim.log.length;
+    return await evaluate(scene, await scene.runUp(), resumedAt);
   } finally {
     endLanguageHostsOf(scene.stage);
     interruption.cleanUp?.(scene);
@@ -62,13 +62,13 @@ async function runInterrupted(
   }
 }
 
-/** The steps of an uninterrupted upgrade. Throws if that run itself is not good. */
+/** The steps of an uninterrupted upgrade. Throws if that run fails. */
 export async function stepsOf(scenario: Scenario): Promise<readonly string[]> {
   const scene = await openScene(scenario);
   try {
-    const outcome = succeed(await scene.upToTheEnd());
-    const { complaints } = await judge(scene, outcome, 0);
-    if (complaints.length > 0) throw new Error(complaints.join("; "));
+    const outcome = succeed(await scene.runUp());
+    const { problems } = await evaluate(scene, outcome, 0);
+    if (problems.length > 0) throw new Error(problems.join("; "));
     return stepsIn(scene.stage.simulator.sim.log);
   } finally {
     scene.close();
@@ -76,7 +76,7 @@ export async function stepsOf(scenario: Scenario): Promise<readonly string[]> {
 }
 
 /** Kills the provider by SIGKILL at a step, and runs `pulumi up` again. */
-export function killAtStep(scenario: Scenario, step: string): Promise<Judgement> {
+export function killAtStep(scenario: Scenario, step: string): Promise<Evaluation> {
   const act: Interruption["act"] = ({ stage }) => {
     signalProvider(stage, "SIGKILL");
   };

@@ -22,7 +22,7 @@ export interface Scene {
   /** Starts `pulumi up`. */
   up(): StartedCommand;
   /** Runs `pulumi up` to its end. */
-  upToTheEnd(): Promise<CommandOutcome>;
+  runUp(): Promise<CommandOutcome>;
   close(): void;
 }
 
@@ -66,7 +66,7 @@ export async function openScene(scenario: Scenario): Promise<Scene> {
     request,
     settings,
     up,
-    upToTheEnd: () => up().ended,
+    runUp: () => up().ended,
     close: () => {
       stage.close();
     },

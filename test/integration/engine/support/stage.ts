@@ -31,7 +31,7 @@ export interface Stage {
   openStack(name: string): Promise<void>;
   /** Gives the stack `dev` the settings with this change. */
   configure(change?: Readonly<Record<string, unknown>>): void;
-  /** Starts a command for the stack `dev`. `up`, `refresh` and `destroy` ask no questions. */
+  /** Starts a command for the stack `dev`. `up`, `refresh` and `destroy` do not prompt. */
   start(command: string): StartedCommand;
   /** The same command must succeed. */
   succeeds(command: string): Promise<CommandOutcome>;
@@ -47,18 +47,18 @@ interface StageOptions {
   readonly engine?: EngineOptions;
   /** Default 1.13.0. */
   readonly talosctl?: string;
-  /** What the referee allows. Default: no referee. */
+  /** Options of the invariant checker. Default: no checker. */
   readonly checker?: SimulatorOptions["checker"];
 }
 
-/** Real time per world time: a boot of a minute takes 1.8 s. Below 0.02 talosctl can miss that a node was down. */
+/** Real time per simulated time: a one-minute boot takes 1.8 s. Below 0.02 talosctl can miss that a node was down. */
 const factor = 0.03;
 
 /** Starts a cluster, by default with one control-plane node and one worker. */
 export async function openStage(options: StageOptions = {}): Promise<Stage> {
   const talosctl = await findTalosctl(options.talosctl ?? "1.13.0");
   const directory = mkdtempSync(join(tmpdir(), "stage-sandbox-"));
-  // A workload with a budget would need a second worker.
+  // A workload with a PDB would need a second worker.
   const sim = { controlPlanes: 1, workers: 1, workloads: [], ...options.sim };
   const { checker } = options;
   const watch = checker === undefined ? {} : { checker };
@@ -77,8 +77,8 @@ export async function openStage(options: StageOptions = {}): Promise<Stage> {
     allow: ["control-plane-downtime"],
   };
   const start = (command: string): StartedCommand => {
-    const unasked = /^(?:up|refresh|destroy)$/.test(command) ? ["--yes", "--skip-preview"] : [];
-    return engine.start("dev", ...command.split(" "), ...unasked);
+    const noPrompt = /^(?:up|refresh|destroy)$/.test(command) ? ["--yes", "--skip-preview"] : [];
+    return engine.start("dev", ...command.split(" "), ...noPrompt);
   };
   return {
     simulator,
@@ -138,12 +138,12 @@ export function secretsOf({ simulator }: Pick<Stage, "simulator">): readonly str
 /** Resolves when the cluster's log has such an entry. */
 export function whenLogged(
   { simulator: { sim } }: Stage,
-  isMeant: (entry: LogEntry) => boolean,
+  matches: (entry: LogEntry) => boolean,
 ): Promise<void> {
-  if (sim.log.some(isMeant)) return Promise.resolve();
+  if (sim.log.some(matches)) return Promise.resolve();
   return new Promise((resolve) => {
     const listener = (): void => {
-      if (!sim.log.some(isMeant)) return;
+      if (!sim.log.some(matches)) return;
       sim.listeners.delete(listener);
       resolve();
     };

@@ -8,7 +8,7 @@ import { cordonedNodes } from "../../../simulation/node-objects";
 import { skipBecause } from "../../../support/skip-because";
 import { secretsOf, type Stage } from "./stage";
 
-/** Something that a run of ours has left, on this machine or in the cluster. */
+/** Something that a run left on this machine or in the cluster. */
 interface Trace {
   readonly kind: TraceKind;
   /** Description of the trace. */
@@ -20,17 +20,17 @@ type TraceKind =
   | "process"
   /** A port on which such a process listens. */
   | "listener"
-  /** A file or folder that should be deleted at the end of a run. */
+  /** A file or directory that should be deleted at the end of a run. */
   | "scratch"
-  /** A private key of the cluster in clear text, anywhere in the engine's folder except in backups. */
+  /** A plaintext private key of the cluster, anywhere in the engine's directory except in backups. */
   | "secret"
-  /** A lease with a holder. */
+  /** A Lease with a holder. */
   | "lease"
-  /** A record on the lease for the next run. */
+  /** A run record on the Lease. */
   | "record"
   | "cordon"
   /** An annotation of ours on a Node. */
-  | "mark";
+  | "annotation";
 
 /** How long processes get to end: the shell around a provider ends after the provider. */
 const graceMs = 60_000;
@@ -57,7 +57,7 @@ export async function tracesLeft(
   return left();
 }
 
-/** Ends the language hosts of a killed command line. */
+/** Kills the language hosts that a killed CLI left running. */
 export function endLanguageHostsOf(stage: Pick<Stage, "engine">): void {
   const hosts = processesOf(stage).filter((pid) => languageHost.test(textOf(pid, "cmdline")));
   for (const pid of hosts) {
@@ -77,9 +77,11 @@ function processesOf({ engine }: Pick<Stage, "engine">): readonly string[] {
 }
 
 /** Recognized by environment, command line, working directory or open files. */
-function belongsTo(pid: string, folder: string): boolean {
-  const says = (file: string): boolean => textOf(pid, file).includes(folder);
-  return says("environ") || says("cmdline") || linksOf(pid).some((to) => to.startsWith(folder));
+function belongsTo(pid: string, dir: string): boolean {
+  const mentions = (file: string): boolean => textOf(pid, file).includes(dir);
+  return (
+    mentions("environ") || mentions("cmdline") || linksOf(pid).some((to) => to.startsWith(dir))
+  );
 }
 
 function linksOf(pid: string): readonly string[] {
@@ -87,16 +89,16 @@ function linksOf(pid: string): readonly string[] {
 }
 
 function descriptorsOf(pid: string): readonly string[] {
-  const folder = join("/proc", pid, "fd");
+  const dir = join("/proc", pid, "fd");
   try {
-    return readdirSync(folder).map((name) => linkAt(join(folder, name)));
+    return readdirSync(dir).map((name) => linkAt(join(dir, name)));
   } catch {
     // It has already ended.
     return [];
   }
 }
 
-/** Pulumi's language host, which outlives a killed command line. */
+/** Pulumi's language host, which outlives a killed CLI. */
 const languageHost = /^\S*pulumi-language-nodejs /;
 
 function processTraces(stage: Stage): readonly Trace[] {
@@ -133,27 +135,27 @@ function listeningSockets(): ReadonlyMap<string, number> {
 const ofPulumiItself = /^(?:ts-node-|pulumi-node-pipes)/;
 
 function fileTraces(stage: Stage): readonly Trace[] {
-  const { folder } = stage.engine;
+  const { folder: dir } = stage.engine;
   const keys = secretsOf(stage);
-  const scratch = namesBelow(join(folder, "tmp"))
+  const scratch = namesBelow(join(dir, "tmp"))
     .filter((name) => !ofPulumiItself.test(name))
     .map((name) => join("tmp", name));
-  const halves = namesBelow(folder).filter((name) => name.endsWith(".part"));
-  const secrets = namesBelow(folder)
+  const partial = namesBelow(dir).filter((name) => name.endsWith(".part"));
+  const secrets = namesBelow(dir)
     .filter((name) => !/\.(?:snapshot|unproven|bad|machine-configuration\.yaml)$/.test(name))
-    .filter((name) => holdsOneOf(join(folder, name), keys));
+    .filter((name) => containsAny(join(dir, name), keys));
   return [
-    ...[...scratch, ...halves].map((what) => ({ kind: "scratch" as const, what })),
+    ...[...scratch, ...partial].map((what) => ({ kind: "scratch" as const, what })),
     ...secrets.map((what) => ({ kind: "secret" as const, what })),
   ];
 }
 
-function namesBelow(folder: string): readonly string[] {
-  if (!existsSync(folder)) return [];
-  return readdirSync(folder, { recursive: true, encoding: "utf8" });
+function namesBelow(dir: string): readonly string[] {
+  if (!existsSync(dir)) return [];
+  return readdirSync(dir, { recursive: true, encoding: "utf8" });
 }
 
-function holdsOneOf(path: string, keys: readonly string[]): boolean {
+function containsAny(path: string, keys: readonly string[]): boolean {
   const isFile = statSync(path, { throwIfNoEntry: false })?.isFile() ?? false;
   if (!isFile) return false;
   const text = readFileSync(path, "utf8");
@@ -161,7 +163,7 @@ function holdsOneOf(path: string, keys: readonly string[]): boolean {
 }
 
 function clusterTraces(stage: Stage): readonly Trace[] {
-  // Reads the store itself: the API server is away while a single control plane reboots.
+  // Reads the store directly, because the API server is down while a single control-plane node reboots.
   const { store } = internalsOf(stage.simulator.sim);
   const nodes = store.peekAll("Node");
   const leases = store
@@ -170,7 +172,7 @@ function clusterTraces(stage: Stage): readonly Trace[] {
   const held = leases.filter(
     ({ spec }) => (spec as { holderIdentity?: string }).holderIdentity !== undefined,
   );
-  const marksOn = (objects: typeof nodes) =>
+  const annotationsOn = (objects: typeof nodes) =>
     objects.flatMap(({ metadata }) =>
       Object.keys(metadata.annotations ?? {})
         .filter((name) => name.startsWith("talos-upgrade.pulumi.com/"))
@@ -178,9 +180,9 @@ function clusterTraces(stage: Stage): readonly Trace[] {
     );
   return [
     ...held.map(({ metadata }) => ({ kind: "lease" as const, what: metadata.name })),
-    ...marksOn(leases).map((what) => ({ kind: "record" as const, what })),
+    ...annotationsOn(leases).map((what) => ({ kind: "record" as const, what })),
     ...cordonedNodes(stage.simulator.sim).map((what) => ({ kind: "cordon" as const, what })),
-    ...marksOn(nodes).map((what) => ({ kind: "mark" as const, what })),
+    ...annotationsOn(nodes).map((what) => ({ kind: "annotation" as const, what })),
   ];
 }
 
@@ -208,9 +210,9 @@ export function requireProcesses(context: Context): void {
 
 /**
  * Command lines of the provider's processes: its server, talosctl, their supervisor, and the one that deletes
- * its folder.
+ * its directory.
  */
-export function workersOf(stage: Pick<Stage, "engine">): readonly string[] {
+export function providerProcessesOf(stage: Pick<Stage, "engine">): readonly string[] {
   return processesOf(stage)
     .map((pid) => textOf(pid, "cmdline"))
     .filter((command) => /dynamic-provider|talosctl|remover\.js/.test(command));
@@ -222,8 +224,8 @@ export function signalProvider(stage: Pick<Stage, "engine">, signal: NodeJS.Sign
     if (textOf(pid, "cmdline").includes("dynamic-provider")) process.kill(Number(pid), signal);
 }
 
-/** Folders with secrets on the engine's disk. */
-export function secretFoldersOf({ engine }: Stage): readonly string[] {
+/** Temporary directories with secrets in the engine's directory. */
+export function secretDirectoriesOf({ engine }: Stage): readonly string[] {
   return readdirSync(join(engine.folder, "tmp")).filter((name) =>
     name.startsWith("pulumi-talos-upgrade-"),
   );
@@ -231,5 +233,5 @@ export function secretFoldersOf({ engine }: Stage): readonly string[] {
 
 /** Waits until no provider process of the engine is left. The time limit is the test's own. */
 export async function whenNobodyWorks(stage: Pick<Stage, "engine">): Promise<void> {
-  while (workersOf(stage).length > 0) await setTimeout(50);
+  while (providerProcessesOf(stage).length > 0) await setTimeout(50);
 }

@@ -23,7 +23,7 @@ import {
 
 /** The adapters must read the same as the real talosctl prints. */
 export function adaptersSuite(pair: WirePair): void {
-  describe(`The adapters beside ${titleOf(pair)}`, () => {
+  describe(`The adapters compared with ${titleOf(pair)}`, () => {
     const cluster = useWireCluster(pair);
     let opened: TalosApi | undefined;
     const api = (): TalosApi => (opened ??= openTalosApi(cluster().simulator.talosconfig));
@@ -67,10 +67,10 @@ function talosReads(cluster: () => WireCluster, api: () => TalosApi): void {
   it("read the same version and platform of every node", async () => {
     for (const { address } of cluster().simulator.sim.nodes.values()) {
       const { stdout } = await cluster().succeeds(`version --json -n ${address}`);
-      const [told] = jsonObjects<{ version: { tag: string }; platform: object }>(stdout);
+      const [printed] = jsonObjects<{ version: { tag: string }; platform: object }>(stdout);
       const { talosVersion, platform, mode } = await api().version(address);
-      assert.deepEqual({ name: platform, mode }, told?.platform);
-      assert.equal(`v${talosVersion}`, told?.version.tag);
+      assert.deepEqual({ name: platform, mode }, printed?.platform);
+      assert.equal(`v${talosVersion}`, printed?.version.tag);
     }
   });
 
@@ -179,7 +179,7 @@ function talosReads(cluster: () => WireCluster, api: () => TalosApi): void {
     assert.deepEqual(await api().etcdAlarms(node), []);
   });
 
-  it("find the endpoints beside a node", async () => {
+  it("find the endpoints other than a given node", async () => {
     const { endpoints } = cluster().simulator;
     for (const { name, address } of cluster().controlPlanes) {
       const others = [...endpoints].filter(([node]) => node !== name);
@@ -198,14 +198,14 @@ function byId<Item extends { readonly id: string }>(items: readonly Item[]): Ite
 }
 
 function talosRefusals(cluster: () => WireCluster, api: () => TalosApi): void {
-  it("tell a node that nobody knows, and etcd on a worker", async () => {
+  it("report an unknown node, and etcd on a worker", async () => {
     await assert.rejects(api().version("10.99.99.99"), { kind: "unreachable" });
     await assert.rejects(api().etcdStatus(nodeAt(cluster().workers, 0).address), {
       kind: "unsupported",
     });
   });
 
-  it("tell that a reader may not read the machine configuration", async () => {
+  it("report that a reader may not read the machine configuration", async () => {
     const reader = openTalosApi(await cluster().simulator.sign({ roles: ["os:reader"] }));
     try {
       const node = nodeAt(cluster().controlPlanes, 0).address;
@@ -216,12 +216,12 @@ function talosRefusals(cluster: () => WireCluster, api: () => TalosApi): void {
     }
   });
 
-  it("tell that the cluster does not know who signed the certificate", async () => {
-    const stranger = openTalosApi(await cluster().simulator.sign({ isByStranger: true }));
+  it("report a certificate from an unknown CA", async () => {
+    const untrusted = openTalosApi(await cluster().simulator.sign({ isByStranger: true }));
     try {
-      await assert.rejects(stranger.members(), { kind: "not-permitted" });
+      await assert.rejects(untrusted.members(), { kind: "not-permitted" });
     } finally {
-      stranger.close();
+      untrusted.close();
     }
   });
 }
@@ -232,7 +232,7 @@ function kubernetesCalls(cluster: () => WireCluster, api: () => TalosApi): void 
     kubernetes = kubernetesApi(await api().kubeconfig(), { clock: systemClock });
   });
 
-  it("unpack the kubeconfig that talosctl hands out", async () => {
+  it("extract the same kubeconfig as talosctl", async () => {
     const path = join(cluster().scratch, "kubeconfig-of-talosctl");
     const node = nodeAt(cluster().controlPlanes, 0).address;
     await cluster().succeeds("kubeconfig", path, "--merge=false", "-n", node);
@@ -269,43 +269,49 @@ function kubernetesCalls(cluster: () => WireCluster, api: () => TalosApi): void 
     assert.equal(await kubernetes.workload("Deployment", "kube-system", "absent"), undefined);
   });
 
-  it("cordon a node with a mark and restore it", async () => {
+  it("cordon a node with an annotation and restore it", async () => {
     const node = nodeAt(cluster().workers, 1).name;
     const read = async () => (await kubernetes.nodes()).find(({ name }) => name === node);
-    await kubernetes.patchNode(node, { unschedulable: true, annotations: { "test/mark": "run" } });
+    await kubernetes.patchNode(node, {
+      unschedulable: true,
+      annotations: { "test/annotation": "run" },
+    });
     const cordoned = await read();
     assert.equal(cordoned?.unschedulable, true);
-    assert.equal(cordoned.annotations["test/mark"], "run");
-    await kubernetes.patchNode(node, { unschedulable: false, annotations: { "test/mark": null } });
+    assert.equal(cordoned.annotations["test/annotation"], "run");
+    await kubernetes.patchNode(node, {
+      unschedulable: false,
+      annotations: { "test/annotation": null },
+    });
     const restored = await read();
     assert.equal(restored?.unschedulable, false);
-    assert.equal(restored.annotations["test/mark"], undefined);
+    assert.equal(restored.annotations["test/annotation"], undefined);
   });
 
   it("annotate a node without touching its cordon", async () => {
     const node = nodeAt(cluster().workers, 1).name;
     const read = async () => (await kubernetes.nodes()).find(({ name }) => name === node);
     const before = (await read())?.unschedulable;
-    await kubernetes.annotateNode(node, { "test/mark": "run" });
-    assert.equal((await read())?.annotations["test/mark"], "run");
+    await kubernetes.annotateNode(node, { "test/annotation": "run" });
+    assert.equal((await read())?.annotations["test/annotation"], "run");
     assert.equal((await read())?.unschedulable, before);
-    await kubernetes.annotateNode(node, { "test/mark": null });
-    assert.equal((await read())?.annotations["test/mark"], undefined);
+    await kubernetes.annotateNode(node, { "test/annotation": null });
+    assert.equal((await read())?.annotations["test/annotation"], undefined);
   });
 
-  it("evict what a budget allows, and hear which budget refuses", async () => {
-    const [budget] = await kubernetes.budgets();
-    assert.ok(budget);
-    assert.deepEqual([budget.name, budget.pods.length, budget.disruptionsAllowed], ["web", 3, 1]);
+  it("evict what a PDB allows, and report the PDB that blocks an eviction", async () => {
+    const [pdb] = await kubernetes.budgets();
+    assert.ok(pdb);
+    assert.deepEqual([pdb.name, pdb.pods.length, pdb.disruptionsAllowed], ["web", 3, 1]);
     const nodes = await kubernetes.nodes();
     const all = (await Promise.all(nodes.map(({ name }) => kubernetes.podsOnNode(name)))).flat();
-    const guarded = all.filter(({ name }) => budget.pods.includes(name));
-    const [first, second] = guarded;
-    assert.ok(first && second && guarded.length === 3);
-    // Evicts both at once: the budget allows only one until it has a ready successor.
-    const answers = await Promise.all([kubernetes.evict(first), kubernetes.evict(second)]);
-    const refused = answers.find(({ kind }) => kind === "refused");
-    assert.deepEqual(answers.map(({ kind }) => kind).toSorted(), ["accepted", "refused"]);
+    const covered = all.filter(({ name }) => pdb.pods.includes(name));
+    const [first, second] = covered;
+    assert.ok(first && second && covered.length === 3);
+    // Evicts both at once. The PDB allows only one until its replacement is ready.
+    const results = await Promise.all([kubernetes.evict(first), kubernetes.evict(second)]);
+    const refused = results.find(({ kind }) => kind === "refused");
+    assert.deepEqual(results.map(({ kind }) => kind).toSorted(), ["accepted", "refused"]);
     assert.ok(refused?.kind === "refused");
     assert.match(refused.reason, /disruption budget web needs 2 healthy pods/);
   });
@@ -327,7 +333,7 @@ function commands(pair: WirePair, cluster: () => WireCluster): void {
     });
   };
 
-  it("run talosctl: version, health and a snapshot that tells what it saved", async () => {
+  it("run talosctl version, health and etcd snapshot", async () => {
     const client = await open(cluster().simulator.talosconfigPath);
     const node = nodeAt(cluster().controlPlanes, 0).address;
     assert.equal(await client.version(), pair.client);
@@ -345,7 +351,7 @@ function commands(pair: WirePair, cluster: () => WireCluster): void {
     assert.equal(statSync(file).mode & 0o777, 0o600);
   });
 
-  it("explain what talosctl says to an image that does not exist", async () => {
+  it("explain talosctl's error for an image that does not exist", async () => {
     const client = await open(cluster().simulator.talosconfigPath);
     const result = await client.upgrade(
       {

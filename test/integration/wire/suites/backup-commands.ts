@@ -20,7 +20,7 @@ interface Taken {
 
 /** The backup commands of the CLI with the real talosctl. */
 export function backupCommandsSuite(pair: WirePair): void {
-  describe(`The commands of backups, with ${titleOf(pair)}`, function () {
+  describe(`The backup commands with ${titleOf(pair)}`, function () {
     const cluster = useWireCluster(pair);
     let taken: Taken;
 
@@ -42,13 +42,18 @@ export function backupCommandsSuite(pair: WirePair): void {
       );
     });
 
-    it("prove it, and list it", async () => {
+    it("verify and list the backup", async () => {
       const [path = ""] = taken.places;
       const verified = await run(cluster(), pair, ["verify-backup", path, "--json"]);
       assert.equal(verified.exitCode, 0, verified.stderr);
-      const proof = JSON.parse(verified.stdout) as Record<string, unknown>;
+      const verification = JSON.parse(verified.stdout) as Record<string, unknown>;
       assert.deepEqual(
-        [proof["verdict"], proof["manifest"], proof["sha256"], proof["revision"]],
+        [
+          verification["verdict"],
+          verification["manifest"],
+          verification["sha256"],
+          verification["revision"],
+        ],
         ["proven", "same", taken.sha256, taken.revision],
       );
       const listed = await run(cluster(), pair, ["list-backups", "backups", "--json"]);
@@ -59,7 +64,7 @@ export function backupCommandsSuite(pair: WirePair): void {
       );
     });
 
-    it("say in sentences where it lies", async () => {
+    it("print the backup's location", async () => {
       const { talosconfigPath } = cluster().simulator;
       const line = ["backup", "--talosconfig", talosconfigPath, "--directory", "others"];
       const { exitCode, stdout } = await run(cluster(), pair, [...line, "--level", "checksum"]);

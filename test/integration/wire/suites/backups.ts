@@ -25,7 +25,7 @@ import {
   type WirePair,
 } from "../wire-cluster";
 
-/** A backup with the real talosctl, proven at each level. `restore` uses a real etcdutl and a real etcd. */
+/** A backup with the real talosctl, verified at each level. `restore` uses a real etcdutl and a real etcd. */
 export function backupsSuite(pair: WirePair): void {
   describe(`A backup with ${titleOf(pair)}`, function () {
     const cluster = useWireCluster(pair);
@@ -34,12 +34,12 @@ export function backupsSuite(pair: WirePair): void {
     after(() => opened?.close());
 
     for (const level of proofLevels) {
-      it(`is taken, and proven to the level ${level}`, async () => {
+      it(`is taken and verified at level ${level}`, async () => {
         const lines: string[] = [];
         const talos = (opened ??= openTalosApi(cluster()));
         const directory = join(cluster().scratch, `backups-${level}`);
         const ports = await portsOn(pair, cluster(), { talos, lines });
-        const options = { ...(await lookAt(talos)), directory, proof: level };
+        const options = { ...(await backupOptionsOf(talos)), directory, proof: level };
         const backup = await takeBackup(ports, options);
         assert.equal(backup.proof, level);
         const { revision } = cluster().simulator.sim.etcd;
@@ -73,7 +73,7 @@ async function portsOn(
 ): Promise<BackupPorts> {
   const binary = await talosctlBinary(pair.client);
   assert.ok("path" in binary);
-  const say = (line: string): void => void lines.push(line);
+  const log = (line: string): void => void lines.push(line);
   return {
     talosctl: talosctl({
       path: binary.path,
@@ -85,13 +85,15 @@ async function portsOn(
     backupStores: backupStores({ files: systemFiles, clock: systemClock }),
     files: systemFiles,
     clock: systemClock,
-    reporter: { status: say, info: say, warn: say },
+    reporter: { status: log, info: log, warn: log },
   };
 }
 
-async function lookAt(talos: TalosApi): Promise<Omit<BackupOptions, "directory" | "proof">> {
+async function backupOptionsOf(
+  talos: TalosApi,
+): Promise<Omit<BackupOptions, "directory" | "proof">> {
   const kubernetes = kubernetesApi(await talos.kubeconfig(), { clock: systemClock });
-  const programs = {
+  const binaries = {
     PULUMI_TALOS_UPGRADE_ETCD: await findEtcd(),
     PULUMI_TALOS_UPGRADE_ETCDUTL: await findEtcdutl(),
   };
@@ -106,7 +108,7 @@ async function lookAt(talos: TalosApi): Promise<Omit<BackupOptions, "directory" 
     countObjects: () => kubernetes.objectCounts(),
     restorations: openRestorations({
       clock: systemClock,
-      environment: () => readEnvironment(programs),
+      environment: () => readEnvironment(binaries),
     }),
   };
 }

@@ -54,7 +54,7 @@ function resources(cluster: () => WireCluster, inspection: () => OpenTalosInspec
     assert.match(stdout, /vda1 .*partition +\S+ \wB +vfat +EFI/);
   });
 
-  it("get manifests, the same objects as the adapter but for what a Secret holds", async () => {
+  it("get manifests, the same objects as the adapter except for Secret data", async () => {
     const { address } = nodeAt(cluster().controlPlanes, 0);
     const printed = await cluster().get<readonly Fields[]>("manifests", address);
     const objects = (await inspection().manifests()).map(({ object }) => object);
@@ -67,7 +67,7 @@ function resources(cluster: () => WireCluster, inspection: () => OpenTalosInspec
 }
 
 function defects(pair: WirePair, cluster: () => WireCluster): void {
-  const whilePlanted = async (defect: Defect, test: () => Promise<void>): Promise<void> => {
+  const withDefect = async (defect: Defect, test: () => Promise<void>): Promise<void> => {
     const clear = plantDefect(cluster().simulator.sim, defect);
     try {
       await test();
@@ -83,11 +83,11 @@ function defects(pair: WirePair, cluster: () => WireCluster): void {
     return ["--config", path, "--mode", "metal"];
   };
 
-  it("validates the machine configuration of a healthy node, and refuses what it does not know", async () => {
+  it("validates the machine configuration of a healthy node, and rejects unknown fields and documents", async () => {
     const { name, address } = nodeAt(cluster().workers, 0);
     await cluster().succeeds("validate", ...(await configurationOf(address)));
     for (const part of ["field", "document"] as const) {
-      await whilePlanted({ kind: "rejected-configuration", node: name, part }, async () => {
+      await withDefect({ kind: "rejected-configuration", node: name, part }, async () => {
         const stderr = await cluster().fails("validate", ...(await configurationOf(address)));
         assert.match(stderr, part === "field" ? /retiredFeature/ : /RetiredConfig/);
       });
@@ -95,7 +95,7 @@ function defects(pair: WirePair, cluster: () => WireCluster): void {
   });
 
   it("validates the documents of Omni", async () => {
-    await whilePlanted({ kind: "managed-elsewhere", by: "omni" }, async () => {
+    await withDefect({ kind: "managed-elsewhere", by: "omni" }, async () => {
       const { address } = nodeAt(cluster().workers, 0);
       await cluster().succeeds("validate", ...(await configurationOf(address)));
     });
@@ -104,7 +104,7 @@ function defects(pair: WirePair, cluster: () => WireCluster): void {
   const removed = removedBefore(pair.kubernetes.to);
   if (removed !== undefined) {
     it(`refuses upgrade-k8s while there is a resource that is gone in ${pair.kubernetes.to}`, async function () {
-      await whilePlanted(removed, async () => {
+      await withDefect(removed, async () => {
         const { address } = nodeAt(cluster().controlPlanes, 0);
         const { exitCode, stdout, stderr } = await cluster().talosctl(
           ...["upgrade-k8s", "--to", pair.kubernetes.to, "--dry-run", "-n", address],
@@ -116,8 +116,8 @@ function defects(pair: WirePair, cluster: () => WireCluster): void {
   }
 
   if (semver.gte(pair.client, "1.13.0") && semver.gte(pair.talos, "1.13.0")) {
-    it("would prune what the inventory lists and no manifest wants", async function () {
-      await whilePlanted({ kind: "stale-inventory-object", name: "old-settings" }, async () => {
+    it("would prune an inventory object that no manifest contains", async function () {
+      await withDefect({ kind: "stale-inventory-object", name: "old-settings" }, async () => {
         const { address } = nodeAt(cluster().controlPlanes, 0);
         const { stdout } = await cluster().succeeds(
           `upgrade-k8s --to ${pair.kubernetes.to} --dry-run -n ${address}`,
@@ -127,10 +127,10 @@ function defects(pair: WirePair, cluster: () => WireCluster): void {
     });
   }
 
-  it("prints the configuration of a node whose kubelet is another's", async () => {
+  it("prints the configuration of a node with a custom kubelet image", async () => {
     const { name, address } = nodeAt(cluster().workers, 0);
     const repository = "registry.example.org/kubelet";
-    await whilePlanted({ kind: "overridden-kubelet-image", node: name, repository }, async () => {
+    await withDefect({ kind: "overridden-kubelet-image", node: name, repository }, async () => {
       const [printed] = await cluster().get<string>("machineconfig v1alpha1", address);
       const { machine } = parse(String(printed?.spec)) as {
         machine: { kubelet: { image: string } };

@@ -28,8 +28,8 @@ export function readingSuite(pair: WirePair): void {
         readonly version: { readonly tag: string };
         readonly platform: { readonly name: string };
       }
-      const [told] = jsonObjects<Version>(await read("version --json"));
-      assert.deepEqual([told?.version.tag, told?.platform.name], [`v${pair.talos}`, "metal"]);
+      const [printed] = jsonObjects<Version>(await read("version --json"));
+      assert.deepEqual([printed?.version.tag, printed?.platform.name], [`v${pair.talos}`, "metal"]);
     });
 
     it("get members", async () => {
@@ -45,7 +45,7 @@ export function readingSuite(pair: WirePair): void {
       );
     });
 
-    it("get machineconfig as a whole document", async () => {
+    it("get machineconfig as a complete document", async () => {
       const [config] = await cluster().get("machineconfig v1alpha1", address());
       // Always a text here, although only nodes from 1.12 on send it as one (run: talosctl 1.9.5 to 1.13.0).
       const { machine } = parse(String(config?.spec)) as {
@@ -71,7 +71,7 @@ export function readingSuite(pair: WirePair): void {
       assert.deepEqual(etcd?.spec, { running: true, healthy: true, unknown: false });
     });
 
-    // Up to 1.10 the client asks for mounts, which the sandbox does not serve (v1.10.0 pkg/cluster/check/nodes.go).
+    // Up to 1.10 the client requests mounts, which the simulator does not serve (v1.10.0 pkg/cluster/check/nodes.go).
     for (const isServer of semver.gte(pair.client, "1.11.0") ? [true, false] : [true])
       it(`health with --server=${isServer}`, async () => {
         const command = `health --server=${isServer} --wait-timeout 200s -n ${address()}`;
@@ -89,7 +89,7 @@ export function readingSuite(pair: WirePair): void {
       assert.equal(await read("etcd alarm list"), "");
     });
 
-    it("an etcd snapshot that proves itself", async () => {
+    it("an etcd snapshot with a valid checksum", async () => {
       const path = join(cluster().scratch, "etcd.db");
       const stdout = await read("etcd snapshot", path);
       assert.match(stdout, /snapshot info: hash [0-9a-f]{8}, revision \d+, total keys \d+/);

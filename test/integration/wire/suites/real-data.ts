@@ -42,30 +42,30 @@ export function realDataSuite(pairs: readonly WirePair[]): void {
       data = await takeRealData();
     });
 
-    it("is of an etcd with deletions, leases and compactions", () => {
+    it("comes from an etcd with deletions, leases and compactions", () => {
       const { keys, status } = dataOf().live;
       assert.ok(keys > 150_000 && keys < 200_000, String(keys));
       assert.ok(status.revision > 1_000);
     });
 
     for (const level of proofLevels) {
-      it(`is proven as it is, to the level ${level}`, async () => {
-        await withFolder(async (folder) => {
-          const path = join(folder, "whole.snapshot");
+      it(`is verified directly at level ${level}`, async () => {
+        await withTempDirectory(async (dir) => {
+          const path = join(dir, "etcd.snapshot");
           await writeFile(path, dataOf().file, { mode: 0o600 });
-          assertProven(await prove(path, level, dataOf().live), level, dataOf());
+          assertVerified(await verify(path, level, dataOf().live), level, dataOf());
         });
       });
     }
 
-    it("is refused where the live etcd tells one object more", async () => {
+    it("is rejected if the live etcd reports one more object", async () => {
       const { file, live } = dataOf();
-      await withFolder(async (folder) => {
-        const path = join(folder, "whole.snapshot");
+      await withTempDirectory(async (dir) => {
+        const path = join(dir, "etcd.snapshot");
         await writeFile(path, file, { mode: 0o600 });
         const other = { ...live, counts: { ...live.counts, secrets: live.counts.secrets + 1 } };
-        const problem = `it holds ${live.counts.secrets} secrets, and the cluster has ${live.counts.secrets + 1}`;
-        assert.deepEqual(await prove(path, "read", other), { kind: "unproven", problem });
+        const problem = `it contains ${live.counts.secrets} secrets, but the cluster has ${live.counts.secrets + 1}`;
+        assert.deepEqual(await verify(path, "read", other), { kind: "unproven", problem });
       });
     });
 
@@ -77,7 +77,7 @@ function describePair(pair: WirePair, dataOf: () => RealData): void {
   describe(`with ${titleOf(pair)}`, () => {
     const cluster = useWireCluster(pair, { etcdSnapshot: () => dataOf().file });
 
-    it("comes whole, and is proven to every level", async () => {
+    it("is downloaded intact and verified at every level", async () => {
       const { scratch, simulator, controlPlanes } = cluster();
       const binary = await talosctlBinary(pair.client);
       assert.ok("path" in binary);
@@ -87,26 +87,26 @@ function describePair(pair: WirePair, dataOf: () => RealData): void {
         context: undefined,
         environment: readEnvironment().variables,
       });
-      const path = join(scratch, "brought.snapshot");
+      const path = join(scratch, "downloaded.snapshot");
       const address = controlPlanes[0]?.address ?? assert.fail();
       const result = await client.etcdSnapshot(address, path, { deadlineMs: 280_000 });
       assert.equal(result.exitCode, 0, result.stderr);
       for (const level of proofLevels) {
-        assertProven(await prove(path, level, dataOf().live), level, dataOf());
+        assertVerified(await verify(path, level, dataOf().live), level, dataOf());
       }
     });
   });
 }
 
 async function takeRealData(): Promise<RealData> {
-  return withFolder(async (directory) => {
+  return withTempDirectory(async (directory) => {
     const clock = scaledClock(1);
     const program = await findEtcd();
     const etcd = await startRealEtcd({ program, directory, names: ["filled"], clock });
     try {
       const member = etcd.members.get("filled") ?? assert.fail();
       await fillEtcd(member);
-      return { live: await askLiveEtcd(member), file: await member.gateway.snapshot() };
+      return { live: await readLiveEtcd(member), file: await member.gateway.snapshot() };
     } finally {
       await etcd.stop();
       clock.close();
@@ -114,26 +114,26 @@ async function takeRealData(): Promise<RealData> {
   });
 }
 
-async function prove(path: string, level: ProofLevel, live: LiveEtcd): Promise<SnapshotProof> {
-  const programs = {
+async function verify(path: string, level: ProofLevel, live: LiveEtcd): Promise<SnapshotProof> {
+  const binaries = {
     PULUMI_TALOS_UPGRADE_ETCD: await findEtcd(),
     PULUMI_TALOS_UPGRADE_ETCDUTL: await findEtcdutl(),
   };
   const restorations = openRestorations({
     clock: systemClock,
-    environment: () => readEnvironment(programs),
+    environment: () => readEnvironment(binaries),
   });
-  const told = countedResources.map((resource): ObjectCount => {
+  const counts = countedResources.map((resource): ObjectCount => {
     return { resource, count: live.counts[resource], revision: live.status.revision };
   });
   return proveSnapshot(systemFiles, path, {
     level,
-    around: { before: told, after: told, memberIds: live.memberIds },
+    around: { before: counts, after: counts, memberIds: live.memberIds },
     restore: (task) => restorations.restore({ ...task, path, deadlineMs: 280_000 }),
   });
 }
 
-function assertProven(proof: SnapshotProof, level: ProofLevel, { live, file }: RealData): void {
+function assertVerified(proof: SnapshotProof, level: ProofLevel, { live, file }: RealData): void {
   assert.ok(proof.kind === "proven", JSON.stringify(proof));
   assert.equal(proof.size, file.length);
   assert.equal(proof.etcdRevision, live.status.revision);
@@ -141,12 +141,12 @@ function assertProven(proof: SnapshotProof, level: ProofLevel, { live, file }: R
   assert.equal(proof.restoreMs === undefined, level !== "restore");
 }
 
-async function withFolder<T>(body: (folder: string) => Promise<T>): Promise<T> {
-  const folder = await mkdtemp(join(tmpdir(), "talos-upgrade-data-"));
+async function withTempDirectory<T>(body: (dir: string) => Promise<T>): Promise<T> {
+  const dir = await mkdtemp(join(tmpdir(), "talos-upgrade-data-"));
   try {
-    return await body(folder);
+    return await body(dir);
   } finally {
-    await rm(folder, { recursive: true, force: true, maxRetries: 5 });
+    await rm(dir, { recursive: true, force: true, maxRetries: 5 });
   }
 }
 
@@ -170,7 +170,7 @@ const furtherPrefixes = ["/registry/events/", "/registry/leases/", "/registry/re
 
 const keyCount = 200_000;
 /** The most operations of one transaction (etcd v3.6 server/embed/config.go, DefaultMaxTxnOps). */
-const mostOperations = 128;
+const maxOperations = 128;
 const revokedKeys = 2_500;
 
 /** What a live etcd reports. */
@@ -190,8 +190,8 @@ type Operation = Readonly<Record<string, unknown>>;
 async function fillEtcd({ clientUrl, gateway }: RealMember): Promise<void> {
   const call = (path: string, body: object) => post(`${clientUrl}/v3/${path}`, body);
   const write = async (operations: readonly Operation[]) => {
-    for (let index = 0; index < operations.length; index += mostOperations) {
-      await call("kv/txn", { success: operations.slice(index, index + mostOperations) });
+    for (let index = 0; index < operations.length; index += maxOperations) {
+      await call("kv/txn", { success: operations.slice(index, index + maxOperations) });
     }
   };
   const lease = async () => ((await call("lease/grant", { TTL: "86400" })) as { ID: string }).ID;
@@ -216,10 +216,10 @@ async function fillEtcd({ clientUrl, gateway }: RealMember): Promise<void> {
 }
 
 /** Reads the current state. */
-async function askLiveEtcd({ clientUrl, gateway }: RealMember): Promise<LiveEtcd> {
+async function readLiveEtcd({ clientUrl, gateway }: RealMember): Promise<LiveEtcd> {
   const count = async (range: object): Promise<number> => {
-    const answer = await post(`${clientUrl}/v3/kv/range`, { ...range, count_only: true });
-    return Number((answer as { count?: string }).count ?? "0");
+    const response = await post(`${clientUrl}/v3/kv/range`, { ...range, count_only: true });
+    return Number((response as { count?: string }).count ?? "0");
   };
   const counts = await Promise.all(
     countedResources.map(async (kind) => [kind, await count(rangeOf(prefixes[kind]))] as const),

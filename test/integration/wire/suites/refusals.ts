@@ -31,7 +31,7 @@ export function refusalSuite(pair: WirePair): void {
         assert.match(stderr, /code = Unavailable/);
       });
 
-    it("as os:reader what only os:admin may", async () => {
+    it("as os:reader for commands that need os:admin", async () => {
       const reader = await by({ roles: ["os:reader"] });
       await cluster().succeeds("version", ...reader);
       const denied = /code = PermissionDenied desc = not authorized/;
@@ -39,7 +39,7 @@ export function refusalSuite(pair: WirePair): void {
       assert.match(await cluster().fails("rollback", ...reader), /not authorized/);
     });
 
-    it("for a node that does not exist, while the others answer", async () => {
+    it("for a node that does not exist, while the others respond", async () => {
       assert.match(await cluster().fails("version -n 10.5.0.99"), /code = Unavailable/);
       // Up to 1.13 a failure of some nodes is a warning (v1.13.9 cmd/talosctl/cmd/talos/version.go).
       const both = await cluster().succeeds(`version -n ${address()},10.5.0.99`);
@@ -47,7 +47,7 @@ export function refusalSuite(pair: WirePair): void {
       assert.match(both.stderr, /\* 10\.5\.0\.99: rpc error: code = Unavailable/);
     });
 
-    it("etcd on a worker", async () => {
+    it("for etcd commands on a worker", async () => {
       const worker = nodeAt(cluster().workers, 0).address;
       assert.match(
         await cluster().fails(`etcd status -n ${worker}`),

@@ -28,15 +28,15 @@ export function restartSuite(pair: WirePair): void {
       assert.ok(mutations(cluster().simulator.sim).includes("service-restart"));
     });
 
-    it("and tells it in the events", async () => {
+    it("and reports it in the events", async () => {
       const node = nodeAt(cluster().workers, 1);
       const events = ["events", "--tail", "-1", "-n", node.address];
-      let told = "";
+      let output = "";
       // The command never ends by itself, and may need time to start.
-      for (let ms = 1_500; ms < 60_000 && !told.includes("kubelet"); ms *= 2) {
-        told = (await cluster().talosctlFor(ms, ...events)).stdout;
+      for (let ms = 1_500; ms < 60_000 && !output.includes("kubelet"); ms *= 2) {
+        output = (await cluster().talosctlFor(ms, ...events)).stdout;
       }
-      assert.match(told, /kubelet/);
+      assert.match(output, /kubelet/);
     });
 
     it("an endpoint, which refuses connections meanwhile and comes back on its port", async function () {

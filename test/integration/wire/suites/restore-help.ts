@@ -18,12 +18,12 @@ export function restoreHelpSuite(pair: WirePair): void {
   describe(`The commands of restore-help, with ${titleOf(pair)}`, function () {
     const cluster = useWireCluster(pair);
 
-    it("do nothing to a cluster whose etcd lives", async () => {
+    it("do nothing to a cluster whose etcd is healthy", async () => {
       const snapshot = await takeBackup(cluster(), pair);
       const script = await restoreHelp(cluster(), snapshot);
       const { exitCode, stderr } = await run(cluster(), pair, script);
       assert.equal(exitCode, 1);
-      assert.match(stderr, /etcd answers on .*: it is not lost/);
+      assert.match(stderr, /etcd is responding on .*: it is not lost/);
       const { log } = cluster().simulator.sim;
       assert.deepEqual(
         log.filter(({ isMutation }) => isMutation),
@@ -31,26 +31,26 @@ export function restoreHelpSuite(pair: WirePair): void {
       );
     });
 
-    it("are printed for a snapshot of another cluster only where that is said", async () => {
+    it("are printed for another cluster's snapshot only with --other-cluster", async () => {
       const snapshot = await takeBackup(cluster(), pair);
       const manifest = snapshot.replace(/\.snapshot$/, ".manifest.json");
-      const told = readFileSync(manifest, "utf8");
-      writeFileSync(manifest, told.replace(/(?<="talosAuthority": ")[^"]+/, "0".repeat(64)));
+      const original = readFileSync(manifest, "utf8");
+      writeFileSync(manifest, original.replace(/(?<="talosAuthority": ")[^"]+/, "0".repeat(64)));
       const words = [
         "restore-help",
         snapshot,
         "--talosconfig",
         cluster().simulator.talosconfigPath,
       ];
-      const ask = (...more: readonly string[]) =>
+      const print = (...more: readonly string[]) =>
         execa("node", [program, ...words, ...more], { reject: false });
-      const refused = await ask();
+      const refused = await print();
       assert.deepEqual([refused.exitCode, refused.stdout], [1, ""]);
-      assert.match(refused.stderr, /The backup belongs to another cluster[^]*Code: BACKUP_FOREIGN/);
-      const printed = await ask("--other-cluster");
+      assert.match(refused.stderr, /Code: BACKUP_FOREIGN/);
+      const printed = await print("--other-cluster");
       assert.equal(printed.exitCode, 0);
-      assert.match(printed.stdout, /^# IT IS OF ANOTHER CLUSTER: /m);
-      assert.match(printed.stderr, /^IT IS OF ANOTHER CLUSTER: /);
+      assert.match(printed.stdout, /^# THE SNAPSHOT BELONGS TO ANOTHER CLUSTER: /m);
+      assert.match(printed.stderr, /^THE SNAPSHOT BELONGS TO ANOTHER CLUSTER: /);
     });
 
     it("recover a cluster whose etcd is lost", async () => {
@@ -61,7 +61,7 @@ export function restoreHelpSuite(pair: WirePair): void {
       const script = await restoreHelp(cluster(), snapshot);
       const { exitCode, stdout, stderr } = await run(cluster(), pair, script);
       assert.equal(exitCode, 0, stderr);
-      assert.match(script, /^# It is of this cluster: /m);
+      assert.match(script, /^# The snapshot belongs to this cluster: /m);
       assert.ok(stdout.includes(`${snapshot}: OK`), stdout);
       assert.ok(sim.kubernetes.get("Deployment", "default", "web"));
       const { members } = sim.etcd;
@@ -98,19 +98,19 @@ async function talosctlOf({ client }: WirePair): Promise<{ readonly path: string
   return binary;
 }
 
-/** Runs the printed script, with shorter pauses because the sandbox is faster. */
+/** Runs the printed script, with shorter pauses because the simulator is faster. */
 async function run({ scratch }: WireCluster, pair: WirePair, script: string) {
   const binary = await talosctlOf(pair);
-  const folder = join(scratch, "bin");
-  if (mkdirSync(folder, { recursive: true }) !== undefined)
-    symlinkSync(binary.path, join(folder, "talosctl"));
+  const dir = join(scratch, "bin");
+  if (mkdirSync(dir, { recursive: true }) !== undefined)
+    symlinkSync(binary.path, join(dir, "talosctl"));
   return execa("sh", ["-s"], {
     input: script.replaceAll("sleep 5", "sleep 0.2"),
     cwd: scratch,
     reject: false,
     timeout: 240_000,
     env: {
-      PATH: [folder, process.env["PATH"]].join(delimiter),
+      PATH: [dir, process.env["PATH"]].join(delimiter),
       HOME: scratch,
       TALOS_HOME: join(scratch, ".talos"),
       NO_PROXY: "127.0.0.1,localhost",

@@ -13,18 +13,18 @@ import { useRealS3 } from "../../../unit/provider/backup/stores/real-bucket";
 import { layOutPod, nightlyInto, runPod } from "../scheduled-pod";
 import { titleOf, useWireCluster, type WirePair } from "../wire-cluster";
 
-/** Runs the job of an EtcdBackupSchedule as its pod does, in a folder instead of the container. */
+/** Runs the job of an EtcdBackupSchedule as its pod does, in a directory instead of the container. */
 export function scheduledBackupSuite(pair: WirePair): void {
   describe(`A backup on a schedule, with ${titleOf(pair)}`, function () {
     const cluster = useWireCluster(pair);
     const s3 = useRealS3();
 
     for (const proof of ["checksum", "read"] as const) {
-      it(`is proven to ${proof}, kept in a bucket and retained, with no more than the role that it declares`, async () => {
+      it(`is verified at level ${proof}, stored in a bucket and pruned, with only its declared role`, async () => {
         const setting = await s3.server().newBucket();
         const objects = scheduleObjects("nightly", nightlyInto(setting, proof));
-        const folder = join(cluster().scratch, proof);
-        const config = await layOut(folder, objects);
+        const dir = join(cluster().scratch, proof);
+        const config = await layOut(dir, objects);
         for (let night = 1; night <= 2; night += 1) {
           const { exitCode, stderr } = await run(config);
           assert.equal(exitCode, 0, stderr);
@@ -37,30 +37,30 @@ export function scheduledBackupSuite(pair: WirePair): void {
         const store = await s3.open(setting);
         const [backup, ...others] = await readBackups(store, undefined);
         assert.deepEqual(others, []);
-        assert.equal(backup?.isWhole, true);
+        assert.equal(backup?.isComplete, true);
         const { manifest } = backup;
         assert.equal(manifest.cluster.name, "production");
         assert.equal(manifest.proof, proof);
         assert.equal(manifest.encryption, "age");
         assert.equal(manifest.versions.talos, pair.talos);
         assert.equal(manifest.members.length, 3);
-        assert.deepEqual(readdirSync(join(folder, "work", "backups")), [".gitignore"]);
+        assert.deepEqual(readdirSync(join(dir, "work", "backups")), [".gitignore"]);
         await store.close();
       });
     }
 
-    it("says what it may not do, and removes nothing then", async () => {
+    it("reports missing permissions and removes nothing", async () => {
       const setting = await s3.server().newBucket();
       const objects = scheduleObjects("nightly", nightlyInto(setting, "checksum"));
-      const folder = join(cluster().scratch, "refused");
-      const config = await layOut(folder, objects, ["os:reader"]);
+      const dir = join(cluster().scratch, "refused");
+      const config = await layOut(dir, objects, ["os:reader"]);
       const { exitCode, stderr } = await run(config);
       assert.equal(exitCode, 1);
       assert.match(stderr, /not authorized[^]*Changed so far: nothing[^]*Code: BACKUP_FAILED/);
       assert.deepEqual(await s3.keysIn(setting), []);
     });
 
-    /** Makes the only backup in a bucket a day older, because retention keeps young ones. */
+    /** Makes the only backup in a bucket a day older, because retention keeps recent ones. */
     async function ageBackup(setting: Parameters<typeof s3.open>[0]): Promise<void> {
       const store = await s3.open(setting);
       const [backup] = await readBackups(store, undefined);
@@ -74,13 +74,13 @@ export function scheduledBackupSuite(pair: WirePair): void {
 
     /** Writes the files that Talos gives to the pod, with the roles that the schedule declares. */
     async function layOut(
-      folder: string,
+      dir: string,
       objects: ScheduleObjects,
       roles: readonly string[] = objects.talosServiceAccount.spec.roles,
     ): Promise<string> {
       const { simulator } = cluster();
       const talosconfig = await simulator.signServiceAccount(roles);
-      return layOutPod(folder, objects, { talosconfig, kubeconfig: simulator.kubeconfig });
+      return layOutPod(dir, objects, { talosconfig, kubeconfig: simulator.kubeconfig });
     }
 
     const run = (config: string) =>

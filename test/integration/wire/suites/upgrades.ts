@@ -7,9 +7,9 @@ import { waitUntil } from "../wait-until";
 /** Upgrades and rollbacks of single nodes, with the API that client and node agree on. */
 export function upgradeSuite(pair: WirePair & { readonly target: string }): void {
   const isLifecycle = semver.gte(pair.client, "1.13.0") && semver.gte(pair.talos, "1.13.0");
-  const way = isLifecycle ? "the lifecycle API" : "the legacy API";
+  const api = isLifecycle ? "the lifecycle API" : "the legacy API";
 
-  describe(`${titleOf(pair)} upgrades to ${pair.target} by ${way}`, () => {
+  describe(`${titleOf(pair)} upgrades to ${pair.target} by ${api}`, () => {
     const cluster = useWireCluster(pair);
     const image = (node: SimulatedNode): string =>
       node.running.image.replace(/:[^:]*$/, `:v${pair.target}`);
@@ -67,7 +67,7 @@ export function upgradeSuite(pair: WirePair & { readonly target: string }): void
       assert.equal(node.running.talosVersion, pair.talos);
     });
 
-    it("not to an image that is none", async function () {
+    it("not to an image that does not exist", async function () {
       const node = nodeAt(cluster().workers, 1);
       const { bootId } = node;
       const wrong = "ghcr.io/siderolabs/no-such-installer:v1.0.0";

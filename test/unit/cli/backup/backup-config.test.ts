@@ -23,7 +23,7 @@ async function validationErrorsOf(text: string | undefined): Promise<readonly st
 }
 
 describe("readBackupConfig", () => {
-  it("reads where the cluster is and how its backup is kept; paths count from the file", async () => {
+  it("reads cluster access and backup settings, and resolves paths against the file", async () => {
     const config = await read(stringify(good));
     assert.equal(config.kind, "request", JSON.stringify(config));
     const { talosconfig, kubeconfig, backupDirectory, backupProof, backupKeeping } = config.request;
@@ -34,58 +34,56 @@ describe("readBackupConfig", () => {
     assert.equal(backupKeeping.retention?.newest, 3);
   });
 
-  it("reads the cluster's name, which no talosconfig of a service account tells", async () => {
+  it("reads the optional cluster name", async () => {
     const named = await read(stringify({ ...good, clusterName: "production" }));
     assert.equal(named.kind === "request" && named.clusterName, "production");
     const nameless = await read(stringify(good));
     assert.equal(nameless.kind === "request" && nameless.clusterName, undefined);
     const validationErrors = await validationErrorsOf(stringify({ ...good, clusterName: "" }));
     assert.deepEqual(validationErrors, [
-      "job/backup.yaml: clusterName must be text of 1 to 100 characters",
+      "job/backup.yaml: clusterName must be a string of 1 to 100 characters",
     ]);
   });
 
-  it("tells every mistake at once, by its property in the file", async () => {
+  it("reports all validation errors at once, by property", async () => {
     const wrong = { ...good, talosVersion: "1.13.0", inCluster: "yes", backup: { prof: "read" } };
     const validationErrors = await validationErrorsOf(stringify(wrong));
-    assert.ok(
-      validationErrors.includes("job/backup.yaml: talosVersion is not a setting of this file"),
-    );
+    assert.ok(validationErrors.includes("job/backup.yaml: talosVersion is not a known setting"));
     assert.ok(validationErrors.includes("job/backup.yaml: inCluster must be true or false"));
     assert.ok(validationErrors.some((each) => each.startsWith("job/backup.yaml: backup.prof ")));
     assert.equal(validationErrors.length, 3, validationErrors.join("\n"));
   });
 
-  it("wants to be told how Kubernetes is reached, once", async () => {
+  it("requires exactly one of inCluster and kubeconfigPath", async () => {
     const { kubeconfigPath: _none, ...neither } = good;
     assert.match(
       (await validationErrorsOf(stringify(neither))).join(),
-      /inCluster must be true, or kube/,
+      /inCluster must be true unless kube/,
     );
     const both = await validationErrorsOf(stringify({ ...good, inCluster: true }));
-    assert.match(both.join(), /kubeconfigPath is not needed where inCluster is true/);
+    assert.match(both.join(), /kubeconfigPath cannot be set when inCluster is true/);
   });
 
-  it("says in a cluster what of its pod is missing", async () => {
+  it("reports a missing in-cluster environment", async () => {
     const { kubeconfigPath: _none, ...neither } = good;
     const text = stringify({ ...neither, inCluster: true });
     await assert.rejects(read(text), /KUBERNETES_SERVICE_HOST is not set/);
   });
 
-  it("remembers the secrets of the file", async () => {
+  it("registers the file's secrets for redaction", async () => {
     const stores = [{ kind: "module", module: "./store.js", options: { token: "of-the-store" } }];
     assert.equal((await read(stringify({ ...good, backup: { stores } }))).kind, "request");
     assert.equal(redact("of-the-store"), "[redacted]");
   });
 
-  it("says what is wrong with a file that holds no settings, and quotes nothing of it", async () => {
+  it("reports an unusable file without quoting its content", async () => {
     assert.deepEqual(await validationErrorsOf(undefined), [
-      "--config job/backup.yaml: there is no such file",
+      "--config job/backup.yaml: the file does not exist",
     ]);
     assert.match(
       (await validationErrorsOf("secret: [")).join(),
       /: it is not readable YAML: line 1, column 10 \(bad indent\)$/,
     );
-    assert.match((await validationErrorsOf("just text")).join(), /: it holds no settings$/);
+    assert.match((await validationErrorsOf("just text")).join(), /: it contains no settings$/);
   });
 });

@@ -23,39 +23,39 @@ describe("list-backups", () => {
     stored.remove();
   });
 
-  const ask = (...words: readonly string[]) =>
+  const run = (...words: readonly string[]) =>
     answerTo(
       ["list-backups", ...words],
       { commands: [listBackupsCommand], version: "1.2.3" },
       plainTerminal(stored.folder),
     );
 
-  it("needs a store, or a stack that has some", async () => {
-    assert.match((await ask()).stderr, /the store is missing/);
-    assert.match((await ask("https://host/a")).stderr, /the store is not a place for backups/);
-    assert.match((await ask("--stack-file", "nowhere.yaml")).stderr, /Code: STACK_FILE_UNUSABLE/);
+  it("requires a store or a stack", async () => {
+    assert.match((await run()).stderr, /the store is missing/);
+    assert.match((await run("https://host/a")).stderr, /the store is not a backup location/);
+    assert.match((await run("--stack-file", "nowhere.yaml")).stderr, /Code: STACK_FILE_UNUSABLE/);
   });
 
-  it("lists a folder", async () => {
-    const { exitCode, stdout, stderr } = await ask(".");
+  it("lists a directory", async () => {
+    const { exitCode, stdout, stderr } = await run(".");
     assert.deepEqual([exitCode, stderr], [0, ""]);
     assert.match(stdout, /: 1 backup\n {2}2026-01-02T03:04:05Z demo, .*demo-1\.snapshot\n$/);
-    const json = JSON.parse((await ask(".", "--json")).stdout) as { backups: unknown[] };
+    const json = JSON.parse((await run(".", "--json")).stdout) as { backups: unknown[] };
     assert.equal(json.backups.length, 1);
   });
 
-  it("shows mixed versions, and when in an upgrade a backup was taken", () => {
+  it("shows mixed versions and the upgrade phase of a backup", () => {
     const highestVersions = { ...exampleManifest.versions, talos: "1.99.0" };
     const manifest = { ...exampleManifest, highestVersions, upgrade: "resumed" } as const;
-    const backups = [{ base: "b", manifest, size: 1, isWhole: true, snapshotPlace: "/b" }];
+    const backups = [{ base: "b", manifest, size: 1, isComplete: true, snapshotPlace: "/b" }];
     const listed = [{ kind: "listed", place: "/", backups }] as const;
     assert.match(describeListings(listed), /to 1\.99\.0 \(mixed\), Kubernetes [\d.]+, .*resumed/);
     const [json] = listingsAsJson(listed).backups;
     assert.deepEqual([json?.highestVersions, json?.upgrade], [highestVersions, "resumed"]);
   });
 
-  it("lists nothing where there is nothing", async () => {
-    const { exitCode, stdout } = await ask("nowhere");
+  it("lists no backups for a missing directory", async () => {
+    const { exitCode, stdout } = await run("nowhere");
     assert.equal(exitCode, 0);
     assert.match(stdout, /nowhere: 0 backups/);
   });
@@ -70,14 +70,14 @@ const listings: readonly Listing[] = [
         base: "demo-4193",
         manifest: exampleManifest,
         size: 9_100,
-        isWhole: true,
+        isComplete: true,
         snapshotPlace: "/backups/demo-4193.snapshot.age",
       },
       {
         base: "demo-4100",
         manifest: { ...exampleManifest, takenAt: exampleManifest.takenAt - 1_000 },
         size: 100,
-        isWhole: false,
+        isComplete: false,
         snapshotPlace: "/backups/demo-4100.snapshot.age",
       },
     ],
@@ -85,13 +85,13 @@ const listings: readonly Listing[] = [
   { kind: "failed", place: "s3://b", reason: "s3://b: access denied. Ask for it." },
 ];
 
-describe("a listing", () => {
-  it("reads store by store", () => {
+describe("listing output", () => {
+  it("groups backups by store", () => {
     assert.equal(
       describeListings(listings),
       `/backups: 2 backups
-  2026-01-02T03:04:05Z demo, Talos 1.12.0, Kubernetes 1.34.1, revision 4193, proven to read, encrypted, 9100 bytes: /backups/demo-4193.snapshot.age
-  2026-01-02T03:04:04Z demo, Talos 1.12.0, Kubernetes 1.34.1, revision 4193, proven to read, encrypted, 100 bytes, NOT WHOLE: files are missing or cut off: /backups/demo-4100.snapshot.age
+  2026-01-02T03:04:05Z demo, Talos 1.12.0, Kubernetes 1.34.1, revision 4193, verification level read, encrypted, 9100 bytes: /backups/demo-4193.snapshot.age
+  2026-01-02T03:04:04Z demo, Talos 1.12.0, Kubernetes 1.34.1, revision 4193, verification level read, encrypted, 100 bytes, INCOMPLETE: files are missing or truncated: /backups/demo-4100.snapshot.age
 `,
     );
     const nothing: Listing = { kind: "listed", place: "/empty", backups: [] };
@@ -99,7 +99,7 @@ describe("a listing", () => {
     assert.equal(describeFailures(listings), "s3://b cannot be read: access denied. Ask for it.\n");
   });
 
-  it("tells clusters apart that are called alike", () => {
+  it("shows the UID of clusters with the same name", () => {
     const { cluster } = exampleManifest;
     const others = listings.map((listing) =>
       listing.kind === "failed"
@@ -117,7 +117,7 @@ describe("a listing", () => {
     assert.match(lines, /Z demo \(2222\), Talos/);
   });
 
-  it("has one shape for programs", () => {
+  it("has the same JSON shape for results and failures", () => {
     const { backups, failures } = listingsAsJson(listings);
     assert.deepEqual(
       backups.map(({ takenAt, revision, keys, size, whole }) => [

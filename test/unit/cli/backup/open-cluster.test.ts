@@ -11,17 +11,17 @@ import { patientClock } from "../../provider/lifecycle/support/patient-clock";
 const ports = { clock: patientClock, files: systemFiles };
 
 describe("openForBackup", () => {
-  let folder: string;
+  let dir: string;
   let simulator: Simulator;
 
   before(async () => {
-    folder = mkdtempSync(join(tmpdir(), "open-for-backup-"));
+    dir = mkdtempSync(join(tmpdir(), "open-for-backup-"));
     const sim = { controlPlanes: 3, workers: 1, workloads: [], talosVersion: "1.12.0" };
-    simulator = await startSimulator({ sim, directory: folder });
+    simulator = await startSimulator({ sim, directory: dir });
   });
   after(() => {
     simulator.stop();
-    rmSync(folder, { recursive: true });
+    rmSync(dir, { recursive: true });
   });
 
   const request = async () => ({
@@ -34,7 +34,7 @@ describe("openForBackup", () => {
     kubeconfig: { kind: "path", path: simulator.kubeconfigPath } as const,
   });
 
-  it("sees etcd's members and their nodes with the role os:etcd:backup alone", async () => {
+  it("observes etcd members and nodes with only the os:etcd:backup role", async () => {
     const cluster = await openForBackup(await request(), ports);
     assert.equal(cluster.name, "production");
     const { nodes, etcd, versions } = await cluster.subject();
@@ -49,29 +49,29 @@ describe("openForBackup", () => {
     cluster.close();
   });
 
-  it("takes the context of the talosconfig for the cluster's name where none is said", async () => {
+  it("defaults the cluster name to the talosconfig context", async () => {
     const cluster = await openForBackup({ ...(await request()), clusterName: undefined }, ports);
     assert.equal(cluster.name, "default");
     cluster.close();
   });
 
-  it("wants a kubeconfig, which Talos gives to no such role", async () => {
+  it("requires a kubeconfig", async () => {
     const without = { ...(await request()), kubeconfig: undefined };
     await assert.rejects(openForBackup(without, ports), /Code: KUBECONFIG_UNREADABLE$/);
   });
 });
 
 describe("openTalos", () => {
-  const folder = mkdtempSync(join(tmpdir(), "open-talos-"));
+  const dir = mkdtempSync(join(tmpdir(), "open-talos-"));
   const ports = { files: systemFiles, clock: patientClock };
 
   after(() => {
-    rmSync(folder, { recursive: true });
+    rmSync(dir, { recursive: true });
   });
 
   it("reads a cluster whose etcd is lost", async () => {
     const simulator = await startSimulator({
-      directory: folder,
+      directory: dir,
       sim: { controlPlanes: 1, workers: 0, workloads: [] },
     });
     const talosconfig = { kind: "path", path: simulator.talosconfigPath } as const;
@@ -90,7 +90,7 @@ describe("openTalos", () => {
     }
   });
 
-  it("refuses a talosconfig that is none", async () => {
+  it("rejects an invalid talosconfig", async () => {
     const talosconfig = { kind: "content", content: "contexts: {}" } as const;
     await assert.rejects(openTalos({ talosconfig, context: undefined }, ports), {
       code: "TALOSCONFIG_UNUSABLE",

@@ -13,13 +13,13 @@ import { buildRequest } from "../../../support/request-builder";
 import { buildCommandResult } from "../../../support/command-result-builder";
 import { buildRecord, freeLease } from "../../provider/lease/build-record";
 
-/** A cluster in memory, and what a command takes a backup of it with. */
-function stage(request: Request) {
+/** An in-memory cluster and the dependencies of the backup command. */
+function setUp(request: Request) {
   const virtual = virtualClock();
   const sim = createCluster({}, virtual);
   const ports = inProcessPorts(sim, { talosctlVersion: "1.12.0" });
   const seen: unknown[] = [];
-  const heard: string[] = [];
+  const statuses: string[] = [];
   const warnings: string[] = [];
   const { clock, files, backupStores, restorations, leases, journals } = ports;
   const dependencies: BackupDependencies = {
@@ -35,68 +35,68 @@ function stage(request: Request) {
       }),
     progress: {
       line: (text) => void warnings.push(text),
-      status: (text) => void heard.push(text),
+      status: (text) => void statuses.push(text),
     },
-    withTalosctl: (loan, work) => {
-      seen.push(loan.request.talosVersion);
+    withTalosctl: (options, work) => {
+      seen.push(options.request.talosVersion);
       return work(ports.talosctl);
     },
   };
-  const play = <T>(taking: Promise<T>) => runInVirtualTime({ clock: virtual }, taking);
+  const run = <T>(taking: Promise<T>) => runInVirtualTime({ clock: virtual }, taking);
   const { kubernetes } = ports;
-  return { sim, files, leases, kubernetes, dependencies, seen, heard, warnings, play };
+  return { sim, files, leases, kubernetes, dependencies, seen, statuses, warnings, run };
 }
 
 describe("takeOne", () => {
-  it("takes a backup with a talosctl that fits what runs, and closes the cluster", async () => {
+  it("takes a backup with a talosctl for the running version, and closes the cluster", async () => {
     const request = buildRequest();
-    const { sim, files, dependencies, seen, heard, warnings, play } = stage(request);
-    const { backup, told } = await play(takeOne(request, dependencies));
+    const { sim, files, dependencies, seen, statuses, warnings, run } = setUp(request);
+    const { backup, messages } = await run(takeOne(request, dependencies));
     assert.deepEqual(seen, [undefined, "closed"]);
     assert.equal(backup.etcdRevision, sim.etcd.revision);
     assert.ok((await files.size(backup.path)) !== undefined);
-    assert.match(told.join("\n"), /^etcd backup at /);
+    assert.match(messages.join("\n"), /^etcd backup at /);
     assert.deepEqual(warnings, []);
-    assert.match(heard.join("\n"), /^taking an etcd snapshot from /m);
+    assert.match(statuses.join("\n"), /^taking an etcd snapshot from /m);
   });
 
-  it("has told every warning also where no backup comes of it", async () => {
+  it("prints warnings even if the backup fails", async () => {
     const request = buildRequest();
-    const { dependencies, warnings, play } = stage(request);
-    const withTalosctl: BackupDependencies["withTalosctl"] = (loan, work) =>
-      dependencies.withTalosctl(loan, (talosctl) =>
+    const { dependencies, warnings, run } = setUp(request);
+    const withTalosctl: BackupDependencies["withTalosctl"] = (options, work) =>
+      dependencies.withTalosctl(options, (talosctl) =>
         work({
           ...talosctl,
           etcdSnapshot: () =>
             Promise.resolve(buildCommandResult({ exitCode: 1, stderr: "no answer" })),
         }),
       );
-    await assert.rejects(play(takeOne(request, { ...dependencies, withTalosctl })), {
+    await assert.rejects(run(takeOne(request, { ...dependencies, withTalosctl })), {
       code: "BACKUP_FAILED",
     });
     assert.equal(warnings.length, 3);
     assert.match(warnings[0] ?? "", /^no etcd snapshot from demo-control-plane-\d: /);
   });
 
-  it("takes one while etcd has no space, and names the alarm", async () => {
+  it("takes a backup during a NOSPACE alarm, with a warning", async () => {
     const request = buildRequest();
-    const { sim, dependencies, warnings, play } = stage(request);
+    const { sim, dependencies, warnings, run } = setUp(request);
     armFault(sim, { kind: "etcd-alarm", node: "demo-control-plane-2" });
-    const { backup } = await play(takeOne(request, dependencies));
+    const { backup } = await run(takeOne(request, dependencies));
     assert.equal(backup.etcdRevision, sim.etcd.revision);
     assert.equal(warnings.length, 1);
-    assert.match(warnings[0] ?? "", /^etcd raises the alarm NOSPACE/);
+    assert.match(warnings[0] ?? "", /^etcd has raised the alarm NOSPACE/);
   });
 
-  it("names the node that is down, whose machine configuration it cannot save", async () => {
+  it("warns about a node whose machine configuration cannot be saved", async () => {
     const request = buildRequest();
-    const { sim, files, dependencies, warnings, play } = stage(request);
+    const { sim, files, dependencies, warnings, run } = setUp(request);
     const node = sim.nodes.get("demo-control-plane-3");
     const member = sim.etcd.members.find((each) => each.node === node?.name);
     assert.ok(node && member);
     node.isUp = false;
     member.isStarted = false;
-    const { backup } = await play(takeOne(request, dependencies));
+    const { backup } = await run(takeOne(request, dependencies));
     assert.match(
       warnings.join("\n"),
       /Cannot save the machine configuration of demo-control-plane-3 with/,
@@ -106,27 +106,27 @@ describe("takeOne", () => {
     assert.equal(members.length, 3);
   });
 
-  it("takes none while members hold different data, and names the alarm", async () => {
+  it("fails during a CORRUPT alarm", async () => {
     const request = buildRequest();
-    const { sim, dependencies, play } = stage(request);
+    const { sim, dependencies, run } = setUp(request);
     armFault(sim, { kind: "etcd-corrupt", node: "demo-control-plane-2" });
     await assert.rejects(
-      play(takeOne(request, dependencies)),
+      run(takeOne(request, dependencies)),
       /the alarm CORRUPT[^]*Code: BACKUP_FAILED/,
     );
   });
 });
 
-describe("what failed its proof", () => {
-  it("goes but for the newest before another backup is taken", async () => {
+describe("snapshots that failed verification", () => {
+  it("are removed before the next backup, except the newest", async () => {
     const request = buildRequest();
-    const { files, dependencies, play, kubernetes } = stage(request);
-    const uid = await play(kubernetes.clusterUid());
+    const { files, dependencies, run, kubernetes } = setUp(request);
+    const uid = await run(kubernetes.clusterUid());
     const paths = [21, 22, 23].map(
       (day) => `${request.backupDirectory}/demo.${uid}-202611${String(day)}T013000Z.bad`,
     );
     for (const path of paths) files.writeBytes(path, Buffer.from("bad"));
-    await play(takeOne(request, dependencies));
+    await run(takeOne(request, dependencies));
     assert.deepEqual(
       paths.map((path) => files.contents.has(path)),
       [false, false, true],
@@ -139,16 +139,16 @@ describe("takeAndRetain", () => {
   const { backupKeeping, ...others } = buildRequest();
   const request = { ...others, backupKeeping: { ...backupKeeping, retention } };
 
-  /** Takes three backups and tells which snapshots are left. `afterFirst` runs after the first one. */
+  /** Takes three backups and returns which snapshots remain. `afterFirst` runs after the first. */
   async function threeNights(
-    staged: ReturnType<typeof stage>,
+    fixture: ReturnType<typeof setUp>,
     afterFirst: (path: string) => Promise<void>,
   ) {
-    const { files, dependencies, warnings, play } = staged;
+    const { files, dependencies, warnings, run } = fixture;
     const taken: string[] = [];
     for (let night = 0; night < 3; night += 1) {
-      await play(dependencies.clock.sleep(86_400_000));
-      const { backup } = await play(takeAndRetain(request, dependencies));
+      await run(dependencies.clock.sleep(86_400_000));
+      const { backup } = await run(takeAndRetain(request, dependencies));
       taken.push(backup.path);
       if (night === 0) await afterFirst(backup.path);
     }
@@ -156,45 +156,45 @@ describe("takeAndRetain", () => {
     return { left, warnings };
   }
 
-  it("removes what the retention does not keep", async () => {
-    const { left, warnings } = await threeNights(stage(request), () => Promise.resolve());
+  it("applies the retention policy", async () => {
+    const { left, warnings } = await threeNights(setUp(request), () => Promise.resolve());
     assert.deepEqual(left, [false, false, true]);
     assert.deepEqual(warnings, []);
   });
 
-  it("keeps the one that an unfinished upgrade may need", async () => {
-    const staged = stage(request);
-    const clusterUid = await staged.play(staged.kubernetes.clusterUid());
-    const { left } = await threeNights(staged, async (backup) => {
-      await staged.play(staged.leases.create(freeLease(buildRecord({ clusterUid, backup }))));
+  it("keeps the backup that an unfinished upgrade may need", async () => {
+    const fixture = setUp(request);
+    const clusterUid = await fixture.run(fixture.kubernetes.clusterUid());
+    const { left } = await threeNights(fixture, async (backup) => {
+      await fixture.run(fixture.leases.create(freeLease(buildRecord({ clusterUid, backup }))));
     });
     assert.deepEqual(left, [true, false, true]);
   });
 
-  it("keeps the one that it took, also where another machine's clock runs ahead", async () => {
-    const staged = stage(request);
-    const { files, dependencies, play } = staged;
+  it("keeps the new backup even if another machine's clock is ahead", async () => {
+    const fixture = setUp(request);
+    const { files, dependencies, run } = fixture;
     const clock = { ...dependencies.clock, now: () => dependencies.clock.now() + 3_600_000 };
-    await play(takeAndRetain(request, { ...dependencies, clock }));
-    const { backup } = await play(takeAndRetain(request, dependencies));
+    await run(takeAndRetain(request, { ...dependencies, clock }));
+    const { backup } = await run(takeAndRetain(request, dependencies));
     assert.ok(files.contents.has(backup.path));
   });
 
-  it("removes nothing where the lease cannot be read", async () => {
-    const staged = stage(request);
-    const deaf = new PortError({ kind: "not-permitted", message: "leases is forbidden" });
-    const { open } = staged.dependencies;
+  it("removes nothing if the Lease cannot be read", async () => {
+    const fixture = setUp(request);
+    const forbidden = new PortError({ kind: "not-permitted", message: "leases is forbidden" });
+    const { open } = fixture.dependencies;
     const dependencies: BackupDependencies = {
-      ...staged.dependencies,
+      ...fixture.dependencies,
       open: async (request) => {
         const cluster = await open(request);
-        return { ...cluster, leases: { ...cluster.leases, read: () => Promise.reject(deaf) } };
+        return { ...cluster, leases: { ...cluster.leases, read: () => Promise.reject(forbidden) } };
       },
     };
-    const { left, warnings } = await threeNights({ ...staged, dependencies }, () =>
+    const { left, warnings } = await threeNights({ ...fixture, dependencies }, () =>
       Promise.resolve(),
     );
     assert.deepEqual(left, [true, true, true]);
-    assert.match(warnings[0] ?? "", /^Older backups stay in .*leases is forbidden$/);
+    assert.match(warnings[0] ?? "", /^Cannot remove older backups from .*leases is forbidden$/);
   });
 });

@@ -23,46 +23,55 @@ describe("verify-backup", () => {
     stored.remove();
   });
 
-  const ask = (...words: readonly string[]) =>
+  const run = (...words: readonly string[]) =>
     answerTo(
       ["verify-backup", ...words],
       { commands: [verifyBackupCommand], version: "1.2.3" },
       plainTerminal(stored.folder),
     );
 
-  it("tells everything that is wrong with the command line at once", async () => {
-    const { exitCode, stderr } = await ask("--level", "deep", "--identiy", "x");
+  it("reports all invalid flags at once", async () => {
+    const { exitCode, stderr } = await run("--level", "deep", "--identiy", "x");
     assert.equal(exitCode, 1);
     assert.match(stderr, /the snapshot is missing/);
-    assert.match(stderr, /--level "deep" is not a level of proof: write checksum, read, restore/);
+    assert.match(
+      stderr,
+      /--level "deep" is not a verification level: use one of checksum, read, restore/,
+    );
     assert.match(stderr, /did you mean --identity\?/);
   });
 
-  it("proves a good one, and ends with 1 at a bad one", async () => {
-    const good = await ask("demo-1.snapshot");
+  it("exits with 0 for a valid snapshot and 1 for a corrupt one", async () => {
+    const good = await run("demo-1.snapshot");
     assert.deepEqual([good.exitCode, good.stderr], [0, ""]);
-    assert.match(good.stdout, /is good \(proof level read\): .*\n.*\nIt matches its manifest/);
-    const json = await ask("demo-1.snapshot", "--level", "checksum", "--json");
-    const told = JSON.parse(json.stdout) as Record<string, unknown>;
-    assert.deepEqual([told["verdict"], told["level"], told["keys"]], ["proven", "checksum", null]);
+    assert.match(
+      good.stdout,
+      /is valid \(verification level read\): .*\n.*\nIt matches its manifest/,
+    );
+    const json = await run("demo-1.snapshot", "--level", "checksum", "--json");
+    const output = JSON.parse(json.stdout) as Record<string, unknown>;
+    assert.deepEqual(
+      [output["verdict"], output["level"], output["keys"]],
+      ["proven", "checksum", null],
+    );
 
     truncateSync(stored.path, 4_096);
-    const bad = await ask("demo-1.snapshot");
+    const bad = await run("demo-1.snapshot");
     assert.deepEqual([bad.exitCode, bad.stdout], [1, ""]);
     assert.match(bad.stderr, /Code: BACKUP_BAD/);
-    const badJson = await ask("demo-1.snapshot", "--json");
+    const badJson = await run("demo-1.snapshot", "--json");
     assert.equal(badJson.exitCode, 1);
     assert.match(badJson.stdout, /"verdict":"bad"/);
   });
 
-  it("gives programs the same shape where it fails", async () => {
-    const { exitCode, stdout } = await ask("nowhere.snapshot", "--json");
+  it("prints a failure in the same JSON shape", async () => {
+    const { exitCode, stdout } = await run("nowhere.snapshot", "--json");
     assert.equal(exitCode, 1);
-    assert.match(stdout, /"verdict":"failed".*it is not there/);
+    assert.match(stdout, /"verdict":"failed".*it does not exist/);
   });
 });
 
-const proven: Verification = {
+const verified: Verification = {
   place: "/backups/a.snapshot",
   level: "restore",
   manifest: "same",
@@ -70,22 +79,22 @@ const proven: Verification = {
   found: { size: 8_224, sha256: "b".repeat(64), revision: 4193, keys: 1287, restoreMs: 1_234 },
 };
 
-describe("a verification", () => {
-  it("reads as sentences", () => {
+describe("verification output", () => {
+  it("describes a valid snapshot", () => {
     assert.equal(
-      describeVerification(proven),
-      `/backups/a.snapshot is good (proof level restore): 8224 bytes, revision 4193, 1287 keys, restored in 1.2 s.
+      describeVerification(verified),
+      `/backups/a.snapshot is valid (verification level restore): 8224 bytes, revision 4193, 1287 keys, restored in 1.2 s.
 SHA-256 ${"b".repeat(64)}.
 It matches its manifest.
 `,
     );
-    assert.match(describeVerification({ ...proven, manifest: "absent" }), /no readable manifest/);
+    assert.match(describeVerification({ ...verified, manifest: "absent" }), /no readable manifest/);
   });
 
-  it("has one shape for programs", () => {
-    const bad = { ...proven, problems: ["it is short"], found: undefined };
+  it("has the same JSON shape for every verdict", () => {
+    const bad = { ...verified, problems: ["it is short"], found: undefined };
     const shapes = [
-      verificationAsJson(proven),
+      verificationAsJson(verified),
       verificationAsJson(bad),
       verifyFailureAsJson({ code: "BACKUP_UNREADABLE", message: "It is not there." }),
     ];
@@ -105,7 +114,7 @@ const texts: Readonly<Record<string, string>> = {
   "/srv/key.txt": "AGE-SECRET-KEY-1ABC\n",
   "/srv/phrase": "one two\nthree\n",
 };
-const place = {
+const environment = {
   directory: "/srv",
   files: { readText: (path: string) => Promise.resolve(texts[path]) },
 };
@@ -117,24 +126,30 @@ const given = (flags: Readonly<Record<string, string>>) => ({
 });
 
 describe("readIdentities", () => {
-  it("reads the files that are named", async () => {
-    assert.equal(await readIdentities(given({}), place), undefined);
+  it("reads the files given by the flags", async () => {
+    assert.equal(await readIdentities(given({}), environment), undefined);
     assert.deepEqual(
-      await readIdentities(given({ identity: "key.txt", "passphrase-file": "phrase" }), place),
+      await readIdentities(
+        given({ identity: "key.txt", "passphrase-file": "phrase" }),
+        environment,
+      ),
       { identities: "AGE-SECRET-KEY-1ABC\n", passphrase: "one two" },
     );
-    assert.deepEqual(await readIdentities(given({ "passphrase-file": "/srv/phrase" }), place), {
-      identities: "",
-      passphrase: "one two",
-    });
+    assert.deepEqual(
+      await readIdentities(given({ "passphrase-file": "/srv/phrase" }), environment),
+      {
+        identities: "",
+        passphrase: "one two",
+      },
+    );
   });
 
-  it("tells of a file that cannot be read by its flag: the path may be the passphrase itself", async () => {
+  it("reports an unreadable file by its flag, because the path may be the passphrase itself", async () => {
     const files = { readText: (path: string) => Promise.reject(new Error(`cannot read ${path}`)) };
     const flags = given({ "passphrase-file": "correct horse" });
     for (const [unread, reason] of [
-      [readIdentities(flags, place), "it is not there"],
-      [readIdentities(flags, { ...place, files }), "cannot read it"],
+      [readIdentities(flags, environment), "it does not exist"],
+      [readIdentities(flags, { ...environment, files }), "cannot read it"],
     ] as const)
       await assert.rejects(unread, {
         code: "BACKUP_UNREADABLE",

@@ -14,20 +14,20 @@ function validationErrorsIn(given: unknown): string[] {
 }
 
 const table: readonly (readonly [unknown, RegExp])[] = [
-  [{ stores: [] }, /^stores: has no store/],
+  [{ stores: [] }, /^stores: is empty/],
   [{ stores: "s3" }, /^stores: must be a list of stores/],
   [{ stores: [{ kind: "ftp" }] }, /^stores\[0\]\.?(kind)?: must be .*"folder", "s3" or "module"/],
   [{ stores: [{ ...s3, bucket: "a" }] }, /^stores\[0\]\.bucket: is not a bucket name/],
   [{ stores: [{ ...s3, bucket: "s3://a" }] }, /^stores\[0\]\.bucket/],
-  [{ stores: [{ ...s3, bukket: "a" }] }, /^stores\[0\]\.bukket: is no argument$/],
+  [{ stores: [{ ...s3, bukket: "a" }] }, /^stores\[0\]\.bukket: is not an argument$/],
   [{ stores: [{ ...s3, endpoint: "minio:9000" }] }, /endpoint: must be a URL/],
-  [{ stores: [{ ...s3, endpoint: "https://me:secret@s3" }] }, /endpoint: has credentials/],
-  [{ stores: [{ ...s3, endpoint: "https://s3/?sig=secret" }] }, /endpoint: has credentials/],
-  [{ stores: [{ ...s3, prefix: "a b" }] }, /prefix: may have/],
+  [{ stores: [{ ...s3, endpoint: "https://me:secret@s3" }] }, /endpoint: contains credentials/],
+  [{ stores: [{ ...s3, endpoint: "https://s3/?sig=secret" }] }, /endpoint: contains credentials/],
+  [{ stores: [{ ...s3, prefix: "a b" }] }, /prefix: may contain/],
   [{ stores: [{ ...s3, kmsKeyId: "k" }] }, /kmsKeyId needs serverSideEncryption/],
   [{ stores: [{ ...s3, pathStyle: "yes" }] }, /pathStyle: must be true or false/],
   [{ stores: [{ kind: "folder" }] }, /^stores\[0\]\.directory: must be text/],
-  [{ stores: [s3], storesRequired: 2 }, /^storesRequired: is 2, and there is 1 store$/],
+  [{ stores: [s3], storesRequired: 2 }, /^storesRequired: is 2, but there is only 1 store$/],
   [{ storesRequired: 0 }, /^storesRequired: must be a whole number from 1/],
   [{ encryption: {} }, /^encryption: needs either recipients or passphrasePath/],
   [{ encryption: { recipients: [recipient], passphrasePath: "p" } }, /^encryption: needs either/],
@@ -35,7 +35,7 @@ const table: readonly (readonly [unknown, RegExp])[] = [
     { encryption: { recipients: ["AGE-SECRET-KEY-1QQQ"] } },
     /recipients\[0\]: is not an age recipient: .*never the secret key$/,
   ],
-  [{ encryption: { recipient: [] } }, /^encryption\.recipient: is no argument/],
+  [{ encryption: { recipient: [] } }, /^encryption\.recipient: is not an argument/],
   [{ maxAgeSeconds: 0 }, /^maxAgeSeconds: must be a number of seconds above 0/],
   [{ retention: {} }, /^retention: needs newest or days/],
   [{ retention: { perVersionPair: true } }, /^retention: needs newest or days/],
@@ -45,7 +45,7 @@ const table: readonly (readonly [unknown, RegExp])[] = [
 
 describe("backupArguments", () => {
   for (const [given, wanted] of table) {
-    it(`refuses ${JSON.stringify(given)}`, () => {
+    it(`rejects ${JSON.stringify(given)}`, () => {
       const validationErrors = validationErrorsIn(given);
       assert.ok(
         validationErrors.some((invalid) => wanted.test(invalid)),
@@ -55,7 +55,7 @@ describe("backupArguments", () => {
     });
   }
 
-  it("tells all mistakes at once", () => {
+  it("reports all validation errors at once", () => {
     const given = {
       stores: [{ ...s3, bucket: "" }],
       maxAgeSeconds: -1,
@@ -68,12 +68,12 @@ describe("backupArguments", () => {
 const keepingOf = (given: unknown) => backupKeeping(backupArguments.parse(given), inputContext);
 
 describe("backupKeeping", () => {
-  it("keeps in the backup folder alone by default", () => {
+  it("defaults to the backup directory", () => {
     assert.deepEqual(backupKeeping(undefined, inputContext), defaultBackupKeeping);
     assert.deepEqual(keepingOf({ proof: "read" }), defaultBackupKeeping);
   });
 
-  it("fills in what a store leaves out, and counts paths from the program's folder", () => {
+  it("applies store defaults and resolves paths against the program's directory", () => {
     const stores = [
       { kind: "folder", directory: "../kept" },
       { kind: "s3", bucket: "backups", prefix: "/prod/" },
@@ -98,7 +98,7 @@ describe("backupKeeping", () => {
     });
   });
 
-  it("reads the rest", () => {
+  it("reads the remaining settings", () => {
     const keeping = keepingOf({
       stores: [
         { kind: "folder", directory: "/a" },

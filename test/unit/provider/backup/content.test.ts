@@ -4,36 +4,36 @@ import { setImmediate } from "node:timers/promises";
 import fc from "fast-check";
 import {
   once,
-  tallied,
+  withDigest,
   tallyOf,
-  tallyOfBytes,
-  tellGrowing,
-  tellPassing,
+  digestOfBytes,
+  withFileProgress,
+  withProgress,
 } from "../../../../provider/backup/content";
 import type { Reporter } from "../../../../provider/ports";
 import { simulate } from "../../../simulation/simulate";
-import { gathered } from "./support";
+import { collect } from "./support";
 
 async function* iterate(pieces: readonly Uint8Array[]): AsyncGenerator<Uint8Array> {
-  for (const piece of pieces) yield await Promise.resolve(piece);
+  for (const chunk of pieces) yield await Promise.resolve(chunk);
 }
 
-describe("tallied", () => {
-  it("hands everything on and tells its size and checksum, whatever the pieces", async () => {
+describe("withDigest", () => {
+  it("passes content through and computes its size and checksum, for any chunking", async () => {
     await fc.assert(
       fc.asyncProperty(fc.array(fc.uint8Array({ maxLength: 50 })), async (pieces) => {
-        const whole = Buffer.concat(pieces);
-        const wanted = {
-          size: whole.length,
-          sha256: createHash("sha256").update(whole).digest("hex"),
+        const bytes = Buffer.concat(pieces);
+        const expected = {
+          size: bytes.length,
+          sha256: createHash("sha256").update(bytes).digest("hex"),
         };
-        const { content, tally } = tallied(iterate(pieces));
+        const { content, digest } = withDigest(iterate(pieces));
         const passed: Uint8Array[] = [];
-        for await (const piece of content) passed.push(piece);
-        assert.deepEqual(Buffer.concat(passed), whole);
-        assert.deepEqual(tally(), wanted);
-        assert.deepEqual(await tallyOf(iterate(pieces)), wanted);
-        assert.deepEqual(tallyOfBytes(whole), wanted);
+        for await (const chunk of content) passed.push(chunk);
+        assert.deepEqual(Buffer.concat(passed), bytes);
+        assert.deepEqual(digest(), expected);
+        assert.deepEqual(await tallyOf(iterate(pieces)), expected);
+        assert.deepEqual(digestOfBytes(bytes), expected);
       }),
     );
   });
@@ -41,8 +41,8 @@ describe("tallied", () => {
 
 const mebibyte = 1_048_576;
 
-/** Time that passes as it is told to, and all that is said. */
-function stage() {
+/** A reporter that records status lines and fails on anything else. */
+function recorder() {
   const lines: string[] = [];
   const unwanted = (line: string): never => assert.fail(line);
   const reporter: Reporter = {
@@ -53,37 +53,37 @@ function stage() {
   return { lines, reporter };
 }
 
-describe("tellPassing", () => {
-  /** So many pieces of a MiB, each so many milliseconds after the other. */
+describe("withProgress", () => {
+  /** Streams 1 MiB chunks at a fixed interval. */
   async function pass(pieces: number, everyMs: number, total?: number) {
-    const { lines, reporter } = stage();
+    const { lines, reporter } = recorder();
     let time = 1_000;
     const clock = { now: () => time, sleep: () => Promise.reject(new Error("nobody waits")) };
     const content = (async function* () {
-      for (let piece = 0; piece < pieces; piece += 1) {
+      for (let chunk = 0; chunk < pieces; chunk += 1) {
         time += everyMs;
-        yield await Promise.resolve(new Uint8Array(mebibyte).fill(piece));
+        yield await Promise.resolve(new Uint8Array(mebibyte).fill(chunk));
       }
     })();
-    const told = { what: "storing the backup in s3://backups", total };
-    const passed = await gathered(tellPassing({ clock, reporter }, content, told));
+    const transfer = { what: "storing the backup in s3://backups", total };
+    const passed = await collect(withProgress({ clock, reporter }, content, transfer));
     return { lines, passed };
   }
 
-  it("leaves the content as it is", async () => {
+  it("passes the content through unchanged", async () => {
     const { passed } = await pass(3, 20_000);
     assert.equal(passed.length, 3 * mebibyte);
     assert.deepEqual(
-      [0, 1, 2].map((piece) => passed[piece * mebibyte]),
+      [0, 1, 2].map((chunk) => passed[chunk * mebibyte]),
       [0, 1, 2],
     );
   });
 
-  it("says nothing of what is over within ten seconds", async () => {
+  it("reports nothing in the first ten seconds", async () => {
     assert.deepEqual((await pass(9, 1_100)).lines, []);
   });
 
-  it("says every ten seconds how much has passed, of how much, and how fast it passes now", async () => {
+  it("reports progress, total and current rate every ten seconds", async () => {
     const { lines } = await pass(50, 500, 50 * mebibyte);
     assert.deepEqual(lines, [
       "storing the backup in s3://backups: 20 of 50 MiB, 2.0 MiB/s",
@@ -91,49 +91,49 @@ describe("tellPassing", () => {
     ]);
   });
 
-  it("says no total that nobody knows", async () => {
+  it("omits an unknown total", async () => {
     assert.deepEqual((await pass(1, 10_000)).lines, [
       "storing the backup in s3://backups: 1.0 MiB, 0.1 MiB/s",
     ]);
   });
 
-  it("fails as the content fails", async () => {
-    const { reporter } = stage();
+  it("propagates errors of the content", async () => {
+    const { reporter } = recorder();
     const clock = { now: () => 0, sleep: () => Promise.resolve() };
     const content = (async function* () {
       yield await Promise.resolve(new Uint8Array(1));
       throw new Error("the disk is gone");
     })();
-    const passing = tellPassing({ clock, reporter }, content, { what: "reading" });
-    await assert.rejects(gathered(passing), /the disk is gone/);
+    const passing = withProgress({ clock, reporter }, content, { what: "reading" });
+    await assert.rejects(collect(passing), /the disk is gone/);
   });
 });
 
-describe("tellGrowing", () => {
-  /** A file that grows by so much a second, and work that ends at a time. */
+describe("withFileProgress", () => {
+  /** Simulates a file that grows at a fixed rate until the work ends. */
   async function grow(endsAfterMs: number, perSecond: number, work: () => string) {
-    const { lines, reporter } = stage();
+    const { lines, reporter } = recorder();
     const { settle, start } = simulate();
     const { clock } = start().ports;
     const from = clock.now();
     const size = () => Promise.resolve(((clock.now() - from) / 1_000) * perSecond);
     const working = clock.sleep(endsAfterMs).then(work);
     const ports = { clock, reporter, files: { size } };
-    const told = { what: "taking an etcd snapshot from cp-1", path: "/backups/a.part" };
+    const transfer = { what: "taking an etcd snapshot from cp-1", path: "/backups/a.part" };
     const outcome = await settle(
-      tellGrowing(ports, told, working).catch((error: unknown) => error),
+      withFileProgress(ports, transfer, working).catch((error: unknown) => error),
     );
     return { lines, outcome, tookMs: clock.now() - from };
   }
 
-  it("gives what the work gives, as soon as that ends", async () => {
+  it("returns the result as soon as the work ends", async () => {
     const { outcome, lines, tookMs } = await grow(3_000, mebibyte, () => "saved");
     assert.equal(outcome, "saved");
     assert.equal(tookMs, 3_000);
     assert.deepEqual(lines, []);
   });
 
-  it("tells every ten seconds how much is there", async () => {
+  it("reports the file size every ten seconds", async () => {
     const { lines } = await grow(25_000, 55 * mebibyte, () => "saved");
     assert.deepEqual(lines, [
       "taking an etcd snapshot from cp-1: 550 MiB, 55 MiB/s",
@@ -141,24 +141,24 @@ describe("tellGrowing", () => {
     ]);
   });
 
-  it("fails as the work fails, and not as its file does", async () => {
+  it("propagates errors of the work, and ignores errors from polling the file", async () => {
     const { outcome } = await grow(13_000, Number.NaN, () => {
       throw new Error("talosctl is not there");
     });
     assert.match(String(outcome), /talosctl is not there/);
-    const { reporter } = stage();
+    const { reporter } = recorder();
     const size = () => Promise.reject(new Error("not permitted"));
     const clock = { now: () => 0, sleep: () => setImmediate() };
     const later = setImmediate().then(() => setImmediate("saved"));
     const ports = { clock, reporter, files: { size } };
-    assert.equal(await tellGrowing(ports, { what: "taking", path: "/a" }, later), "saved");
+    assert.equal(await withFileProgress(ports, { what: "taking", path: "/a" }, later), "saved");
   });
 });
 
 describe("once", () => {
-  it("gives all of it in one piece", async () => {
+  it("yields a single chunk", async () => {
     const given: Uint8Array[] = [];
-    for await (const piece of once(Buffer.from("etcd"))) given.push(piece);
+    for await (const chunk of once(Buffer.from("etcd"))) given.push(chunk);
     assert.deepEqual(given, [Buffer.from("etcd")]);
   });
 });

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { backupSubjectOf } from "../../../../provider/backup/subject";
 import type { StoreSetting } from "../../../../provider/backup/settings";
 import type { BackupPorts, Talosctl } from "../../../../provider/ports";
-import { ensureBackup, type GateOptions } from "../../../../provider/backup/ensure-backup";
+import { ensureBackup, type EnsureBackupOptions } from "../../../../provider/backup/ensure-backup";
 import { readBackups } from "../../../../provider/backup/archive/read-backups";
 import { UpgradeError } from "../../../../provider/errors/upgrade-error";
 import { backupStores } from "../../../../provider/backup/stores/open-stores";
@@ -20,10 +20,10 @@ import { unheard, withFolder } from "./support";
 const dayMs = 86_400_000;
 const snapshot = buildSnapshot({ controlPlaneNodes: 1, workers: 1 });
 const good = withChecksum(buildEtcdDatabase(77));
-const unasked = () => Promise.reject(new Error("nothing is restored"));
+const unexpected = () => Promise.reject(new Error("nothing is restored"));
 
-/** Where backups are kept in one row of the table. */
-interface Keeping {
+/** The storage settings of a test case. */
+interface Storage {
   readonly stores: readonly StoreSetting[];
   readonly recipients: readonly string[];
 }
@@ -31,14 +31,14 @@ interface Keeping {
 interface Run {
   readonly at: number;
   readonly opened: BackupStores;
-  /** What etcd gives. */
+  /** The snapshot that etcd returns. */
   readonly taken?: Uint8Array;
 }
 
-/** The gate of one run. Like the real one, this talosctl writes into a partial file first. */
-function gate(
+/** The inputs of one run's backup. Like the real talosctl, this one writes to a partial file first. */
+function backupInputs(
   directory: string,
-  { stores, recipients }: Keeping,
+  { stores, recipients }: Storage,
   { opened, at, taken = good }: Run,
 ) {
   const talosctl: Pick<Talosctl, "etcdSnapshot"> = {
@@ -57,7 +57,7 @@ function gate(
     talos: { machineConfiguration: (node) => Promise.resolve(`machine of ${node}\n`) },
     backupStores: opened,
   };
-  const options: GateOptions = {
+  const options: EnsureBackupOptions = {
     subject: backupSubjectOf(snapshot),
     directory,
     clusterName: "demo",
@@ -72,90 +72,95 @@ function gate(
     },
     tool: "1.2.3",
     needed: () => Promise.resolve([]),
-    restorations: { assertReady: unasked, restore: unasked },
-    countObjects: unasked,
+    restorations: { assertReady: unexpected, restore: unexpected },
+    countObjects: unexpected,
   };
   return { ports, options };
 }
 
 /**
- * How many whole backups each store holds at least. Fails where one is incomplete, except while retention removes it,
- * and where a file is in clear text that should be encrypted.
+ * Returns the lowest number of complete backups in any store. Fails on an incomplete backup, unless retention was
+ * removing it, and on an unexpected plaintext file.
  */
-async function requireWhole(
-  keeping: Keeping,
+async function assertComplete(
+  keeping: Storage,
   opened: BackupStores,
-  { at, isInClear }: { readonly at: string; readonly isInClear: (name: string) => boolean },
+  {
+    at,
+    mayBePlaintext,
+  }: { readonly at: string; readonly mayBePlaintext: (name: string) => boolean },
 ): Promise<number> {
   let fewest = Infinity;
   for (const setting of keeping.stores) {
     const store = await opened.open(setting);
     const backups = await readBackups(store, { uid: snapshot.clusterUid });
-    const whole = backups.filter(({ isWhole }) => isWhole);
-    const halves = backups.length - whole.length;
-    // One that retention was taking away may have lost files; its manifest is there until all of them are.
-    assert.ok(halves <= (whole.length > 0 ? 1 : 0), `${at}: ${String(halves)} halves`);
+    const complete = backups.filter(({ isComplete }) => isComplete);
+    const incomplete = backups.length - complete.length;
+    // A backup that retention was removing may have lost files. Its manifest is removed last.
+    assert.ok(incomplete <= (complete.length > 0 ? 1 : 0), `${at}: ${String(incomplete)} halves`);
     for (const { name } of await store.list()) {
-      const isSealed = name.endsWith(".age") || name.endsWith(".manifest.json");
-      const mayBeRead = isInClear(name) || keeping.recipients.length === 0;
-      assert.ok(isSealed || mayBeRead, `${at}: ${name} in clear text`);
+      const isEncrypted = name.endsWith(".age") || name.endsWith(".manifest.json");
+      const mayBeRead = mayBePlaintext(name) || keeping.recipients.length === 0;
+      assert.ok(isEncrypted || mayBeRead, `${at}: ${name} in plaintext`);
     }
     await store.close();
-    fewest = Math.min(fewest, whole.length);
+    fewest = Math.min(fewest, complete.length);
   }
   return fewest;
 }
 
-/**
- * Fails where the killed run left a working file, or a snapshot or configuration that no manifest lists and no line
- * names.
- */
-function requireNoRemains(root: string, later: number, at: string, told: readonly string[]): void {
+/** Fails if the killed run left a working file, or a backup file that is in neither a manifest nor the log. */
+function assertNoLeftovers(
+  root: string,
+  later: number,
+  at: string,
+  lines: readonly string[],
+): void {
   const newest = new Date(later).toISOString().replace(/[-:]|\.\d+/g, "");
   const stays = readdirSync(root, { recursive: true, encoding: "utf8" })
     .filter((name) => !/(^|\/)(\.gitignore|\.users-store\.js|work|near|far|mine)$/.test(name))
     .filter((name) => !name.includes(newest));
   for (const path of stays) {
-    const [, folder = "", base = "", ending = ""] =
+    const [, dir = "", base = "", ending = ""] =
       /^(\w+)\/(demo-77-[0-9TZ]+)\.(.*)$/.exec(path) ?? assert.fail(`${at}: ${path}`);
     assert.match(
       ending,
       /^(snapshot|\S+\.machine-configuration\.yaml)(\.age)?$|^manifest\.json$/,
       at,
     );
-    const isOfBackup = stays.includes(`${folder}/${base}.manifest.json`);
-    const isTold = told.some((line) => line.includes(`${base}.${ending}`));
-    assert.ok(isOfBackup || isTold, `${at}: no line names ${path}`);
+    const isOfBackup = stays.includes(`${dir}/${base}.manifest.json`);
+    const isLogged = lines.some((line) => line.includes(`${base}.${ending}`));
+    assert.ok(isOfBackup || isLogged, `${at}: no line names ${path}`);
   }
 }
 
-/** What one row of the table is about. */
+/** A test case. */
 export interface Row {
-  /** In a folder of the round's own. */
-  readonly keepingIn: (directory: string, round: number) => Promise<Keeping>;
+  /** Called with a fresh directory for each round. */
+  readonly storageIn: (directory: string, round: number) => Promise<Storage>;
   readonly opened: (now: number) => BackupStores;
   readonly snapshot?: Uint8Array;
-  /** Default: at a call of the gate's own. */
-  readonly dying?: (ports: BackupPorts, killAt: number) => Promise<Killable>;
-  /** Whether the run that was ended may leave a file of this name in clear text; default: none. */
-  readonly isInClear?: (name: string) => boolean;
-  /** Looks at what is left when the next run has ended. */
-  readonly requireClear?: (keeping: Keeping, at: string) => Promise<void>;
-  /** From one point to the next that is tried; default: 1. */
+  /** Defaults to killing the process at one of its port calls. */
+  readonly victim?: (ports: BackupPorts, killAt: number) => Promise<Killable>;
+  /** Whether the interrupted run may leave this file in plaintext. Defaults to none. */
+  readonly mayBePlaintext?: (name: string) => boolean;
+  /** Checks what is left after the next run. */
+  readonly assertClean?: (keeping: Storage, at: string) => Promise<void>;
+  /** Distance between the tested points. Defaults to 1. */
   readonly stride?: number;
 }
 
 /**
- * Ends a backup at each point in turn, every time in a new folder, and lets a run two days later find what was left.
- * Returns the points.
+ * Interrupts a backup at each point in turn, each time in a new directory, and runs another backup two days later on
+ * what was left. Returns the points.
  */
-export async function endEverywhere({
-  keepingIn,
+export async function interruptAtEveryCall({
+  storageIn,
   opened,
   snapshot: taken = good,
-  dying: dyingAt = (ports, killAt) => Promise.resolve(killable(ports, killAt)),
-  isInClear = () => false,
-  requireClear = () => Promise.resolve(),
+  victim: victimAt = (ports, killAt) => Promise.resolve(killable(ports, killAt)),
+  mayBePlaintext = () => false,
+  assertClean = () => Promise.resolve(),
   stride = 1,
 }: Row): Promise<readonly string[]> {
   const now = Math.floor(Date.now() / 1_000) * 1_000;
@@ -164,59 +169,59 @@ export async function endEverywhere({
     let survivedAt: readonly string[] | undefined;
     await withFolder(async (root) => {
       const directory = join(root, "work");
-      const keeping = await keepingIn(root, killAt);
-      const before = gate(directory, keeping, runAt(now - 2 * dayMs));
+      const keeping = await storageIn(root, killAt);
+      const before = backupInputs(directory, keeping, runAt(now - 2 * dayMs));
       await ensureBackup(before.ports, before.options);
-      const first = gate(directory, keeping, { ...runAt(now), taken });
-      const dying = await dyingAt(first.ports, killAt);
-      const running = ensureBackup(dying.ports, { ...first.options, signal: dying.signal });
+      const first = backupInputs(directory, keeping, { ...runAt(now), taken });
+      const victim = await victimAt(first.ports, killAt);
+      const running = ensureBackup(victim.ports, { ...first.options, signal: victim.signal });
       const ended = running.catch((error: unknown) => {
         assert.ok(error instanceof UpgradeError, String(error));
       });
-      await Promise.race([ended, dying.killed]);
-      const at = `ended at ${String(killAt)}, ${dying.points[killAt] ?? ""}`;
-      if (dying.points.length <= killAt) {
+      await Promise.race([ended, victim.killed]);
+      const at = `ended at ${String(killAt)}, ${victim.points[killAt] ?? ""}`;
+      if (victim.points.length <= killAt) {
         await running;
-        survivedAt = dying.points;
-        await dying.bury();
+        survivedAt = victim.points;
+        await victim.dispose();
         return;
       }
-      assert.ok((await requireWhole(keeping, opened(now), { at, isInClear })) >= 1, at);
+      assert.ok((await assertComplete(keeping, opened(now), { at, mayBePlaintext })) >= 1, at);
 
       const later = now + 2 * dayMs;
-      const second = gate(directory, keeping, runAt(later));
-      const told: string[] = [];
-      const reporter = { ...unheard.reporter, info: (line: string) => void told.push(line) };
+      const second = backupInputs(directory, keeping, runAt(later));
+      const lines: string[] = [];
+      const reporter = { ...unheard.reporter, info: (line: string) => void lines.push(line) };
       const backup = await ensureBackup({ ...second.ports, reporter }, second.options);
       assert.equal(backup.etcdRevision, 77);
-      const again = { at: `${at}, and again`, isInClear: () => false };
-      assert.equal(await requireWhole(keeping, opened(later), again), 1, at);
-      requireNoRemains(root, later, at, told);
-      await requireClear(keeping, at);
-      await dying.bury();
+      const again = { at: `${at}, and again`, mayBePlaintext: () => false };
+      assert.equal(await assertComplete(keeping, opened(later), again), 1, at);
+      assertNoLeftovers(root, later, at, lines);
+      await assertClean(keeping, at);
+      await victim.dispose();
       await running.catch(() => undefined);
     });
     if (survivedAt !== undefined) return survivedAt;
   }
 }
 
-/** Encrypted backups in these folders of the round. */
-export async function inFolders(
-  ...folders: readonly string[]
-): Promise<Pick<Row, "keepingIn" | "opened">> {
+/** Encrypted backups in these subdirectories. */
+export async function inDirectories(
+  ...names: readonly string[]
+): Promise<Pick<Row, "storageIn" | "opened">> {
   const recipients = [(await keyPair()).recipient];
   return {
-    keepingIn: (root) => {
-      const stores = folders.map(
+    storageIn: (root) => {
+      const stores = names.map(
         (name) => ({ kind: "folder", directory: join(root, name) }) as const,
       );
       return Promise.resolve({ stores, recipients });
     },
-    opened: storesHere,
+    opened: localStores,
   };
 }
 
-export function storesHere(now: number): BackupStores {
+export function localStores(now: number): BackupStores {
   return backupStores({
     files: systemFiles,
     clock: { ...systemClock, now: () => now, timeOfDay: () => now },

@@ -5,20 +5,20 @@ import { systemFiles } from "../../../../provider/adapters/system/files";
 import { buildEtcdDatabase, withChecksum } from "../../../support/bbolt-builder";
 import { keyPair } from "./encryption/scenarios";
 import { useRealS3 } from "./stores/real-bucket";
-import { endEverywhere, inFolders, type Row, storesHere } from "./end-everywhere";
+import { interruptAtEveryCall, inDirectories, type Row, localStores } from "./end-everywhere";
 import { killableAtRequest } from "./kill-at-request";
 import { cancellable } from "./kill-points";
 
-/** With pages that the database has not taken into use: S3 gets it in two parts. */
+/** Padded with unused pages, so that it is uploaded in two parts. */
 const inSeveralParts = withChecksum(
   Buffer.concat([buildEtcdDatabase(77), Buffer.alloc(5_242_880, 1)]),
 );
 
-/** A store as a user writes one for a service that takes a file whole or not at all. */
+/** A custom store for a service with atomic writes. */
 const usersStore = `
 const { mkdirSync, readdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } = require("node:fs");
-exports.openStore = ({ folder }) => {
-  mkdirSync(folder, { recursive: true });
+exports.openStore = ({ directory }) => {
+  mkdirSync(directory, { recursive: true });
   return {
     place: "mine://backups",
     isRemote: true,
@@ -27,83 +27,83 @@ exports.openStore = ({ folder }) => {
     write: async (name, content) => {
       const pieces = [];
       for await (const piece of content) pieces.push(Buffer.from(piece));
-      writeFileSync(folder + "/" + name, Buffer.concat(pieces), { flag: "wx" });
+      writeFileSync(directory + "/" + name, Buffer.concat(pieces), { flag: "wx" });
     },
-    read: async function* (name) { yield readFileSync(folder + "/" + name); },
-    list: async () => readdirSync(folder).map((name) => {
-      const { size, mtimeMs } = statSync(folder + "/" + name);
+    read: async function* (name) { yield readFileSync(directory + "/" + name); },
+    list: async () => readdirSync(directory).map((name) => {
+      const { size, mtimeMs } = statSync(directory + "/" + name);
       return { name, size, modified: mtimeMs };
     }),
-    remove: async (name) => (rmSync(folder + "/" + name, { force: true }), { kind: "removed" }),
+    remove: async (name) => (rmSync(directory + "/" + name, { force: true }), { kind: "removed" }),
     close: async () => {},
   };
 };`;
 
-/** Folders that are killed are looked at after each call; what differs elsewhere shows at every fifth. */
+/** Kills with directory stores are tested at every call. Every fifth is enough for the variations. */
 const stride = 5;
 
-describe("a backup that is ended at any of its calls", () => {
-  it("leaves no half of one in folders where it is killed, and nothing that the next run does not clear", async () => {
-    const points = await endEverywhere(await inFolders("near", "far"));
+describe("a backup that is interrupted at any call", () => {
+  it("leaves no partial backup in directories when killed, and nothing that the next run does not clean up", async () => {
+    const points = await interruptAtEveryCall(await inDirectories("near", "far"));
     assert.ok(points.length > 40, String(points.length));
   });
 
-  it("leaves no more where it is cancelled", async () => {
-    const points = await endEverywhere({
+  it("leaves no partial backup when cancelled", async () => {
+    const points = await interruptAtEveryCall({
       stride,
-      ...(await inFolders("near", "far")),
-      dying: (ports, cancelAt) => Promise.resolve(cancellable(ports, cancelAt)),
+      ...(await inDirectories("near", "far")),
+      victim: (ports, cancelAt) => Promise.resolve(cancellable(ports, cancelAt)),
     });
     assert.ok(points.length > 40, String(points.length));
   });
 
-  it("leaves in the backup folder itself no more in clear text than what was still to be proven where it is killed", async () => {
-    const points = await endEverywhere({
+  it("leaves only the unverified snapshot in plaintext in the backup directory when killed", async () => {
+    const points = await interruptAtEveryCall({
       stride,
-      ...(await inFolders("work")),
-      isInClear: (name) => /^demo\.[0-9a-f-]+-[0-9TZ]+\.unproven(\.part)?$/.test(name),
+      ...(await inDirectories("work")),
+      mayBePlaintext: (name) => /^demo\.[0-9a-f-]+-[0-9TZ]+\.unproven(\.part)?$/.test(name),
     });
     assert.ok(points.length > 15, String(points.length));
   });
 
-  it("leaves nothing in clear text there where it is cancelled", async () => {
-    const points = await endEverywhere({
+  it("leaves no plaintext in the backup directory when cancelled", async () => {
+    const points = await interruptAtEveryCall({
       stride,
-      ...(await inFolders("work")),
-      dying: (ports, cancelAt) => Promise.resolve(cancellable(ports, cancelAt)),
+      ...(await inDirectories("work")),
+      victim: (ports, cancelAt) => Promise.resolve(cancellable(ports, cancelAt)),
     });
     assert.ok(points.length > 15, String(points.length));
   });
 
-  it("leaves no half of one in a store that a user wrote where it is killed", async () => {
+  it("leaves no partial backup in a custom store when killed", async () => {
     const recipients = [(await keyPair()).recipient];
-    const points = await endEverywhere({
+    const points = await interruptAtEveryCall({
       stride,
-      keepingIn: async (root) => {
+      storageIn: async (root) => {
         const module = join(root, ".users-store.js");
         await systemFiles.writeText(module, usersStore, 0o600);
-        const options = { folder: join(root, "mine") };
+        const options = { directory: join(root, "mine") };
         return { stores: [{ kind: "module", module, options }], recipients };
       },
-      opened: storesHere,
+      opened: localStores,
     });
     assert.ok(points.length > 20, String(points.length));
   });
 });
 
-describe("a backup into a bucket whose process is killed", () => {
+describe("a backup to a bucket whose process is killed", () => {
   const s3 = useRealS3();
 
-  const inBucket = async (): Promise<Pick<Row, "keepingIn" | "opened">> => {
+  const inBucket = async (): Promise<Pick<Row, "storageIn" | "opened">> => {
     const recipients = [(await keyPair()).recipient];
     const bucket = await s3.server().newBucket();
     return {
-      keepingIn: (_root, round) => {
+      storageIn: (_root, round) => {
         const stores = [{ ...bucket, prefix: `round-${String(round)}` }];
         return Promise.resolve({ stores, recipients });
       },
       opened: (now) => {
-        const here = storesHere(now);
+        const here = localStores(now);
         const open: BackupStores["open"] = (setting) =>
           setting.kind === "s3" ? s3.open(setting, now) : here.open(setting);
         return { ...here, open };
@@ -111,18 +111,18 @@ describe("a backup into a bucket whose process is killed", () => {
     };
   };
 
-  it("leaves no half of one, at whichever of its calls", async () => {
-    const points = await endEverywhere({ ...(await inBucket()), stride });
+  it("leaves no partial backup, at any call", async () => {
+    const points = await interruptAtEveryCall({ ...(await inBucket()), stride });
     assert.ok(points.length > 20, String(points.length));
   });
 
-  it("leaves no half of one and no part of an upload, at whichever request to S3", async () => {
-    const points = await endEverywhere({
+  it("leaves no partial backup or multipart upload, at any S3 request", async () => {
+    const points = await interruptAtEveryCall({
       stride,
       ...(await inBucket()),
       snapshot: inSeveralParts,
-      dying: (ports, killAt) => killableAtRequest(ports, killAt, s3.server()),
-      requireClear: async ({ stores: [bucket] }, at) => {
+      victim: (ports, killAt) => killableAtRequest(ports, killAt, s3.server()),
+      assertClean: async ({ stores: [bucket] }, at) => {
         assert.ok(bucket?.kind === "s3");
         assert.deepEqual(await s3.uploadsIn(bucket), [], at);
         const keys = await s3.keysIn(bucket);

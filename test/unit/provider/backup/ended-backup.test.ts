@@ -1,20 +1,20 @@
 import assert from "node:assert/strict";
-import { endEverywhere, inFolders } from "./end-everywhere";
+import { interruptAtEveryCall, inDirectories } from "./end-everywhere";
 import { cancellable } from "./kill-points";
 
-// Every point of them, and other stores: ended-backup.slow.test.ts.
+// ended-backup.slow.test.ts covers every point, and other stores.
 const stride = 9;
 
-describe("a backup that is ended at some of its calls", () => {
-  it("leaves no half of one where it is killed, and nothing that the next run does not clear", async () => {
-    const points = await endEverywhere({ ...(await inFolders("near", "far")), stride });
+describe("a backup that is interrupted at selected calls", () => {
+  it("leaves no partial backup when killed, and nothing that the next run does not clean up", async () => {
+    const points = await interruptAtEveryCall({ ...(await inDirectories("near", "far")), stride });
     assert.ok(points.length > 40, String(points.length));
   });
 
-  it("leaves no more where it is cancelled", async () => {
-    const points = await endEverywhere({
-      ...(await inFolders("near", "far")),
-      dying: (ports, cancelAt) => Promise.resolve(cancellable(ports, cancelAt)),
+  it("leaves no partial backup when cancelled", async () => {
+    const points = await interruptAtEveryCall({
+      ...(await inDirectories("near", "far")),
+      victim: (ports, cancelAt) => Promise.resolve(cancellable(ports, cancelAt)),
       stride,
     });
     assert.ok(points.length > 40, String(points.length));

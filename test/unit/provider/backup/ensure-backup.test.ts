@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import {
   ensureBackup,
   findYoung,
-  type GateOptions,
+  type EnsureBackupOptions,
 } from "../../../../provider/backup/ensure-backup";
 import { type BackupStore, StoreError } from "../../../../provider/backup/ports";
 import { sealedTo } from "../../../../provider/backup/encryption/encrypt";
@@ -30,7 +30,7 @@ const ofThis: Parameters<typeof put>[2] = {
   takenAt: now - 1_000,
 };
 
-/** Ports onto a disk whose stores are changed in some way. */
+/** In-memory ports whose stores have some methods overridden. */
 function diskWith(change: (store: BackupStore) => Partial<BackupStore>, at = now) {
   const ports = disk(at);
   const open: typeof ports.backupStores.open = async (setting) => {
@@ -43,19 +43,19 @@ function diskWith(change: (store: BackupStore) => Partial<BackupStore>, at = now
 interface Given {
   readonly maxAgeMs?: number;
   readonly at?: number;
-  readonly needed?: GateOptions["needed"];
-  /** What happened to the young backup since it was listed. */
-  readonly spoilt?: "altered" | "gone";
+  readonly needed?: EnsureBackupOptions["needed"];
+  /** What happened to the recent backup after it was listed. */
+  readonly damage?: "altered" | "gone";
 }
 
-/** Beside an old and a young backup, and two snapshots that failed their proof. */
-async function ensure({ maxAgeMs, at, needed = () => Promise.resolve([]), spoilt }: Given) {
+/** Starts with an old backup, a recent one, and two snapshots that failed verification. */
+async function ensure({ maxAgeMs, at, needed = () => Promise.resolve([]), damage }: Given) {
   const { signal } = new AbortController();
   const ports = diskWith(
     ({ read }) => ({
       read: (name, options) => {
         if (name.endsWith(".snapshot")) assert.equal(options?.signal, signal);
-        if (spoilt === "gone" && name.endsWith(".snapshot")) throw new StoreError("it is gone");
+        if (damage === "gone" && name.endsWith(".snapshot")) throw new StoreError("it is gone");
         return read(name, options);
       },
     }),
@@ -64,7 +64,7 @@ async function ensure({ maxAgeMs, at, needed = () => Promise.resolve([]), spoilt
   const { files } = ports;
   await put(files, "demo-5-old", { ...ofThis, proof: "checksum", takenAt: now - 12 * hour });
   await put(files, "demo-6-young", { ...ofThis, proof: "checksum" });
-  if (spoilt === "altered")
+  if (damage === "altered")
     await files.writeText(`${folder}/demo-6-young.snapshot`, "etcd of demo-6-yuong", 0o600);
   for (const day of ["20", "21"])
     files.writeBytes(`${folder}/demo.${cluster.uid}-202611${day}T013000Z.bad`, Buffer.from("bad"));
@@ -74,7 +74,7 @@ async function ensure({ maxAgeMs, at, needed = () => Promise.resolve([]), spoilt
       return Promise.resolve(buildCommandResult());
     },
   };
-  const unasked = () => Promise.reject(new Error("nothing is restored"));
+  const unexpected = () => Promise.reject(new Error("nothing is restored"));
   const backup = await ensureBackup(
     {
       ...ports,
@@ -96,8 +96,8 @@ async function ensure({ maxAgeMs, at, needed = () => Promise.resolve([]), spoilt
       },
       tool: "1.2.3",
       needed,
-      restorations: { assertReady: unasked, restore: unasked },
-      countObjects: unasked,
+      restorations: { assertReady: unexpected, restore: unexpected },
+      countObjects: unexpected,
       signal,
     },
   );
@@ -111,69 +111,69 @@ async function ensure({ maxAgeMs, at, needed = () => Promise.resolve([]), spoilt
 describe("ensureBackup", () => {
   const taken = "77-20261123T013000Z.snapshot";
   const [bad, lastBad] = ["20261120T013000Z.bad", "20261121T013000Z.bad"];
-  const [old, young] = ["5-old.snapshot", "6-young.snapshot"];
+  const [old, recent] = ["5-old.snapshot", "6-young.snapshot"];
   const maxAgeMs = 60_000;
   const needed = () => Promise.reject(new Error("forbidden"));
-  // The backup that counts, what is told, and all snapshots that are left.
+  // Title, settings, the resulting backup, the expected log, and the remaining snapshots.
   const cases: readonly [string, Given, string, RegExp, readonly string[]][] = [
-    ["takes a new one, and removes what need not stay", {}, taken, /./, [lastBad, young, taken]],
+    ["takes a new backup and removes expired ones", {}, taken, /./, [lastBad, recent, taken]],
     [
-      "keeps the new one where the clocks of other machines run ahead",
+      "keeps the new backup if other machines' clocks are ahead",
       { at: now - 10_000 },
       "77-20261123T012950Z.snapshot",
       /./,
-      [lastBad, young, "77-20261123T012950Z.snapshot"],
+      [lastBad, recent, "77-20261123T012950Z.snapshot"],
     ],
     [
-      "removes nothing where it cannot be read what an unfinished run needs",
+      "removes nothing if the needed backups cannot be determined",
       { needed },
       taken,
       /forbidden/,
-      [bad, lastBad, old, young, taken],
+      [bad, lastBad, old, recent, taken],
     ],
     [
-      "uses a young one again where that is wanted",
+      "reuses a recent backup if maxAgeMs is set",
       { maxAgeMs },
-      young,
-      /is recent enough. This run uses it again: revision 4711/,
-      [lastBad, old, young],
+      recent,
+      /Reusing the recent etcd backup .*: revision 4711/,
+      [lastBad, old, recent],
     ],
     [
-      "takes a new one where the young one was altered",
-      { maxAgeMs, spoilt: "altered" },
+      "takes a new backup if the recent one was modified",
+      { maxAgeMs, damage: "altered" },
       taken,
       /6-young\.snapshot does not match its manifest/,
-      [lastBad, young, taken],
+      [lastBad, recent, taken],
     ],
     [
-      "takes a new one where the young one cannot be read",
-      { maxAgeMs, spoilt: "gone" },
+      "takes a new backup if the recent one is unreadable",
+      { maxAgeMs, damage: "gone" },
       taken,
       /6-young\.snapshot .*cannot be read: it is gone/,
-      [lastBad, young, taken],
+      [lastBad, recent, taken],
     ],
   ];
-  for (const [title, given, name, told, left] of cases) {
+  for (const [title, given, name, logged, left] of cases) {
     it(title, async () => {
       const { backup, ...found } = await ensure(given);
-      const isReused = name === young;
+      const isReused = name === recent;
       assert.equal(backup.path, `${folder}/demo-${name}`);
       assert.equal(backup.reused, isReused ? true : undefined);
       assert.equal(backup.etcdRevision, isReused ? 4_711 : 77);
-      assert.match(found.lines, told);
+      assert.match(found.lines, logged);
       assert.equal(found.left, left.join(" "));
     });
   }
 });
 
-interface Wanted {
+interface Settings {
   readonly maxAgeMs?: number | undefined;
   readonly encryption?: BackupEncryption;
   readonly stores?: readonly string[];
   readonly unread?: BackupSubject["unread"];
 }
 
-function request({ encryption, stores = [], unread = [], ...given }: Wanted = {}) {
+function request({ encryption, stores = [], unread = [], ...given }: Settings = {}) {
   return {
     subject: { ...subject, unread },
     talosAuthority: "a".repeat(64),
@@ -195,31 +195,35 @@ describe("findYoung", () => {
   });
   const encryption = encryptedTo("age1new");
   const encrypted = { encryption: "age", sealedTo: sealedTo(encryption) } as const;
-  const silent = (role: "controlplane" | "worker") => ({
+  const unreadable = (role: "controlplane" | "worker") => ({
     unread: [{ name: "silent", role, reason: "connection refused" }],
   });
-  type Case = readonly [string, typeof ofThis, (Wanted & { readonly isRemote?: boolean })?];
+  type Case = readonly [string, typeof ofThis, (Settings & { readonly isRemote?: boolean })?];
   const fit: readonly Case[] = [
-    ["of this very moment", { takenAt: now }],
-    ["that is too old in the next moment", { takenAt: now - hour + 1 }],
+    ["taken just now", { takenAt: now }],
+    ["just within the maximum age", { takenAt: now - hour + 1 }],
     ["encrypted to the same recipients", encrypted, { encryption }],
-    ["where a worker cannot be read now", {}, silent("worker")],
-    ["in clear text elsewhere, without configurations", { configured: [] }, { isRemote: true }],
+    ["if only a worker is unreadable now", {}, unreadable("worker")],
+    [
+      "unencrypted and remote, without machine configurations",
+      { configured: [] },
+      { isRemote: true },
+    ],
   ];
   const unfit: readonly Case[] = [
-    ["unless it is asked for", {}, { maxAgeMs: undefined }],
+    ["unless maxAgeMs is set", {}, { maxAgeMs: undefined }],
     ["too old", { takenAt: now - hour }],
-    ["of tomorrow", { takenAt: now + 1 }],
+    ["from the future", { takenAt: now + 1 }],
     ["of other versions", { versions: { talos: "1.11.0", kubernetes: "1.34.0" } }],
     ["of another cluster", { cluster: { name: "demo", uid: "another" } }],
     [
       "of a cluster restored from a snapshot of this one",
       { cluster: { ...cluster, talosAuthority: "b".repeat(64) } },
     ],
-    ["proven less", { proof: "checksum" }],
-    ["encrypted where that is not wanted", { encryption: "age" }],
-    ["of which the recipients should not be", { sealedTo: "ab".repeat(32) }],
-    ["in clear text where it should be encrypted", {}, { encryption }],
+    ["with a lower verification level", { proof: "checksum" }],
+    ["encrypted if encryption is off", { encryption: "age" }],
+    ["with unexpected recipients", { sealedTo: "ab".repeat(32) }],
+    ["unencrypted if encryption is on", {}, { encryption }],
     [
       "encrypted to earlier recipients",
       { ...encrypted, sealedTo: sealedTo(encryptedTo("age1old")) },
@@ -227,26 +231,26 @@ describe("findYoung", () => {
     ],
     ["without machine configurations", { configured: [] }],
     [
-      "encrypted elsewhere, without machine configurations",
+      "encrypted and remote, without machine configurations",
       { ...encrypted, configured: [] },
       { encryption, isRemote: true },
     ],
-    ["without that of a node that cannot be read now", {}, silent("controlplane")],
+    ["without the configuration of a node that is unreadable now", {}, unreadable("controlplane")],
   ];
   for (const [cases, expected] of [
     [fit, "young"],
     [unfit, undefined],
   ] as const) {
-    for (const [title, change, { isRemote = false, ...wanted } = {}] of cases) {
+    for (const [title, change, { isRemote = false, ...settings } = {}] of cases) {
       it(`finds ${expected === undefined ? "none" : "one"} ${title}`, async () => {
         const ports = diskWith(() => ({ isRemote }));
         await put(ports.files, "young", { ...ofThis, ...change });
-        assert.equal((await findYoung(ports, request(wanted)))?.base, expected);
+        assert.equal((await findYoung(ports, request(settings)))?.base, expected);
       });
     }
   }
 
-  it("finds the newest, but none of which a file is gone", async () => {
+  it("finds the newest complete backup", async () => {
     const ports = disk(now);
     await put(ports.files, "older", { ...ofThis, takenAt: now - 2_000 });
     await put(ports.files, "newer", ofThis);
@@ -256,12 +260,12 @@ describe("findYoung", () => {
     assert.equal((await findYoung(ports, request()))?.base, "older");
   });
 
-  it("wants it in as many stores as are required", async () => {
+  it("requires it in enough stores", async () => {
     const ports = disk(now);
-    const wanted = request({ stores: ["/one", "/two"] });
+    const settings = request({ stores: ["/one", "/two"] });
     await put(ports.files, "half", { ...ofThis, at: "/one" });
-    assert.equal(await findYoung(ports, wanted), undefined);
+    assert.equal(await findYoung(ports, settings), undefined);
     await put(ports.files, "half", { ...ofThis, at: "/two" });
-    assert.equal((await findYoung(ports, wanted))?.stores.length, 2);
+    assert.equal((await findYoung(ports, settings))?.stores.length, 2);
   });
 });

@@ -7,8 +7,8 @@ import {
   baseOfSnapshot,
   isBackupFile,
   isStoredName,
-  manifestBeside,
-  withoutSeal,
+  manifestNameFor,
+  withoutEncryptedSuffix,
   workName,
 } from "../../../../provider/backup/file-names";
 import { StoreError } from "../../../../provider/backup/ports";
@@ -21,21 +21,21 @@ function table<Value>(
   read: (text: string) => Value,
   cases: readonly (readonly [Value, readonly string[]])[],
 ): void {
-  for (const [wanted, texts] of cases)
+  for (const [expected, texts] of cases)
     for (const text of texts)
-      it(`gives ${String(wanted)} for ${JSON.stringify(text).slice(0, 60)}`, () => {
-        assert.equal(read(text), wanted);
+      it(`returns ${String(expected)} for ${JSON.stringify(text).slice(0, 60)}`, () => {
+        assert.equal(read(text), expected);
       });
 }
 
 describe("workName", () => {
-  it("names cluster and time, and sorts by time", () => {
+  it("contains the cluster and time, and sorts by time", () => {
     const cluster = { clusterName: "admin@demo", clusterUid: "5f0c" };
     assert.equal(workName(cluster, noon), "admin@demo.5f0c-20261123T120005Z");
     assert.ok(workName(cluster, noon) < workName(cluster, noon + 1000));
   });
 
-  it("is one harmless file name, whatever the cluster is called", () => {
+  it("is a safe file name for any cluster name", () => {
     const names = fc.oneof(
       fc.string(),
       fc.constantFrom("../../x", "..", "a/b", "-rf", "_a", "@a", ""),
@@ -52,7 +52,7 @@ describe("workName", () => {
 });
 
 describe("backupName", () => {
-  it("names cluster, revision and time", () => {
+  it("contains the cluster, revision and time", () => {
     const name = backupName({ clusterName: "admin@demo", revision: 4711, takenAt: noon });
     assert.equal(name, "admin@demo-4711-20261123T120005Z");
   });
@@ -68,7 +68,7 @@ describe("baseOfPlace", () => {
 
 describe("baseOfSnapshot, manifestBeside and withoutSeal", () => {
   table(
-    (name) => [baseOfSnapshot(name), manifestBeside(name), withoutSeal(name)].join(),
+    (name) => [baseOfSnapshot(name), manifestNameFor(name), withoutEncryptedSuffix(name)].join(),
     [
       ["demo-1,demo-1.manifest.json,demo-1.snapshot", ["demo-1.snapshot", "demo-1.snapshot.age"]],
       [",,db", ["db", "db.age"]],
@@ -84,10 +84,10 @@ describe("isStoredName", () => {
 });
 
 describe("assertStoredName", () => {
-  it("says which name it is, and where", () => {
+  it("reports the name and the location", () => {
     assert.throws(() => {
       assertStoredName("/srv/backups", "../etc");
-    }, new StoreError('/srv/backups: no file there can be called "../etc": a name holds letters, digits and ._@- only.'));
+    }, new StoreError('/srv/backups: invalid file name "../etc": only letters, digits and ._@- are allowed.'));
     assertStoredName("/srv/backups", "etc");
   });
 });

@@ -3,13 +3,13 @@ import type { S3Setting } from "../../../../provider/backup/settings";
 import { systemClock } from "../../../../provider/adapters/system/clock";
 import { openS3Store } from "../../../../provider/backup/stores/s3-store";
 import { s3Limits } from "../../../../provider/backup/stores/open-bucket";
-import { type Degradation, startHostileProxy } from "./stores/hostile-proxy";
+import { type ProxyFault, startFaultProxy } from "./stores/hostile-proxy";
 import type { S3Server } from "./stores/s3-server";
 import { killable, type Killable } from "./kill-points";
 
 /**
- * The same ports, whose process ends at one of its requests to S3: at an even number before the request arrives, at an
- * odd one before its answer does. Nothing that it sends afterwards arrives.
+ * Wraps the ports so that the process dies at one of its S3 requests: for an even `killAt` before the request arrives,
+ * for an odd one before the response does. No later request arrives.
  */
 export async function killableAtRequest(
   ports: BackupPorts,
@@ -17,13 +17,13 @@ export async function killableAtRequest(
   server: S3Server,
 ): Promise<Killable> {
   const points: string[] = [];
-  const dying = killable(ports, Number.POSITIVE_INFINITY);
-  const proxy = await startHostileProxy(server, ({ method, url }): Degradation | undefined => {
+  const victim = killable(ports, Number.POSITIVE_INFINITY);
+  const proxy = await startFaultProxy(server, ({ method, url }): ProxyFault | undefined => {
     if (points.length > killAt) return { kind: "silence" };
     const what = `${method} ${url.replace(/^[^?]*\//, "").slice(0, 60)}`;
     points.push(`before ${what}`, `after ${what}`);
     if (points.length <= killAt) return undefined;
-    dying.kill();
+    victim.kill();
     return { kind: killAt % 2 === 0 ? "silence" : "lost" };
   });
   const open = (setting: S3Setting) =>
@@ -31,16 +31,16 @@ export async function killableAtRequest(
       { ...setting, endpoint: proxy.endpoint },
       { credentials: server.credentials, clock: systemClock, limits: { ...s3Limits, attempts: 1 } },
     );
-  const { backupStores } = dying.ports;
+  const { backupStores } = victim.ports;
   return {
-    ...dying,
+    ...victim,
     points,
-    bury: async () => {
+    dispose: async () => {
       await proxy.close();
-      await dying.bury();
+      await victim.dispose();
     },
     ports: {
-      ...dying.ports,
+      ...victim.ports,
       backupStores: {
         ...backupStores,
         open: (setting) => (setting.kind === "s3" ? open(setting) : backupStores.open(setting)),

@@ -3,62 +3,62 @@ import { writeFileSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import type { BackupPorts, Files } from "../../../../provider/ports";
 import type { BackupStore } from "../../../../provider/backup/ports";
-import { gathered } from "./support";
+import { collect } from "./support";
 
-/** A process that is killed at one of its calls. Not even its `catch` and `finally` run. */
+/** Simulates a process that is killed at one of its calls. Its `catch` and `finally` blocks do not run. */
 export interface Killable {
   readonly ports: BackupPorts;
-  /** Where it was called so far, in words. */
+  /** Descriptions of the calls so far. */
   readonly points: readonly string[];
   /** Settles when it has been killed. */
   readonly killed: Promise<void>;
-  /** Kills it from outside: it ends at its next call. */
+  /** Kills it at its next call. */
   readonly kill: () => void;
-  /** For when nothing of it is looked at any more: what it still held open is closed. */
-  readonly bury: () => Promise<void>;
-  /** For the gate, where it is to end by itself. */
+  /** Releases what it still holds open. Call it after the last assertion. */
+  readonly dispose: () => Promise<void>;
+  /** Set if the process is cancelled rather than killed. */
   readonly signal?: AbortSignal;
 }
 
-/** Passed at every point of a process; never settles where the process ends. */
+/** Called at every interruption point. Never settles once the process is killed. */
 type Point = (name: string) => Promise<void>;
 
-/** The same ports, whose process ends at the point of this number, counted from 0. */
+/** Wraps the ports so that the process dies at this zero-based point. */
 export function killable(ports: BackupPorts, killAt: number): Killable {
   const points: string[] = [];
-  let tellKilled: () => void = () => undefined;
+  let onKilled: () => void = () => undefined;
   let isKilled = false;
-  let bury: () => void = () => undefined;
-  const buried = new Promise<never>((_resolve, reject) => {
-    bury = () => {
+  let dispose: () => void = () => undefined;
+  const disposed = new Promise<never>((_resolve, reject) => {
+    dispose = () => {
       reject(new Error("It was killed."));
     };
   });
-  buried.catch(() => undefined);
+  disposed.catch(() => undefined);
   const killed = new Promise<void>((resolve) => {
-    tellKilled = resolve;
+    onKilled = resolve;
   });
   const kill = () => {
     isKilled = true;
-    tellKilled();
+    onKilled();
   };
   const point: Point = (name) => {
     if (points.push(name) - 1 === killAt) kill();
-    return isKilled ? buried : Promise.resolve();
+    return isKilled ? disposed : Promise.resolve();
   };
   return {
     points,
     killed,
     kill,
-    bury: () => {
-      bury();
+    dispose: () => {
+      dispose();
       return Promise.resolve();
     },
     ports: portsThrough(ports, point),
   };
 }
 
-/** The same ports, with a signal that is aborted at this point, as by Ctrl-C: the process ends by itself. */
+/** Wraps the ports with a signal that is aborted at this point, as by Ctrl-C. */
 export function cancellable(ports: BackupPorts, cancelAt: number): Killable {
   const points: string[] = [];
   const cancelling = new AbortController();
@@ -73,7 +73,7 @@ export function cancellable(ports: BackupPorts, cancelAt: number): Killable {
     points,
     killed: new Promise(() => undefined),
     kill: cancel,
-    bury: () => Promise.resolve(),
+    dispose: () => Promise.resolve(),
     signal: cancelling.signal,
     ports: portsThrough(ports, point),
   };
@@ -115,19 +115,22 @@ function filesThrough(files: Files, point: Point): Files {
     },
     writeStream: async (path, content, mode) => {
       await point(`write ${basename(path)}`);
-      // As a killed writer leaves it, under a temporary name.
-      const half = join(dirname(path), `.${basename(path)}.${randomBytes(6).toString("hex")}.part`);
+      // The partial file that a killed writer leaves.
+      const partial = join(
+        dirname(path),
+        `.${basename(path)}.${randomBytes(6).toString("hex")}.part`,
+      );
       const pieces: Uint8Array[] = [];
-      for await (const piece of content) {
-        pieces.push(piece.slice());
-        writeFileSync(half, Buffer.concat(pieces), { mode: 0o600 });
+      for await (const chunk of content) {
+        pieces.push(chunk.slice());
+        writeFileSync(partial, Buffer.concat(pieces), { mode: 0o600 });
         await point(`half of ${basename(path)}`);
       }
-      await files.remove(half);
+      await files.remove(partial);
       await files.writeStream(path, eachOf(pieces), mode);
     },
-    // Read whole before any of it is given: a kill in the middle would leave a file open in this process.
-    stream: (path) => wholeOf(files.stream(path)),
+    // Buffered, because a kill in mid-read would leak a file descriptor in the test process.
+    stream: (path) => buffered(files.stream(path)),
     rename: async (from, to) => {
       await point(`rename ${basename(from)}`);
       await files.rename(from, to);
@@ -150,15 +153,15 @@ function storeThrough(store: BackupStore, point: Point): BackupStore {
     write: async (name, content, options) => {
       await at(`write ${name}`);
       const passing = async function* () {
-        for await (const piece of content) {
-          yield piece;
+        for await (const chunk of content) {
+          yield chunk;
           await at(`half of ${name}`);
         }
       };
       await store.write(name, passing(), options);
       await at(`written ${name}`);
     },
-    read: (name, options) => wholeOf(store.read(name, options)),
+    read: (name, options) => buffered(store.read(name, options)),
     remove: async (name) => {
       await at(`remove ${name}`);
       return store.remove(name);
@@ -166,10 +169,10 @@ function storeThrough(store: BackupStore, point: Point): BackupStore {
   };
 }
 
-async function* wholeOf(content: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
-  yield await gathered(content);
+async function* buffered(content: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+  yield await collect(content);
 }
 
 async function* eachOf(pieces: readonly Uint8Array[]): AsyncGenerator<Uint8Array> {
-  for (const piece of pieces) yield await Promise.resolve(piece);
+  for (const chunk of pieces) yield await Promise.resolve(chunk);
 }

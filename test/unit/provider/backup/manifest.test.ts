@@ -9,22 +9,22 @@ describe("parseManifest", () => {
     assert.deepEqual(parseManifest(manifestText(manifest)), manifest);
     const uncounted = buildManifest({ etcd: { revision: 5, keys: undefined }, encryption: "age" });
     assert.deepEqual(parseManifest(manifestText(uncounted)), uncounted);
-    const sealed = buildManifest({ encryption: "age", sealedTo: "ab".repeat(32) });
-    assert.deepEqual(parseManifest(manifestText(sealed)), sealed);
+    const encrypted = buildManifest({ encryption: "age", sealedTo: "ab".repeat(32) });
+    assert.deepEqual(parseManifest(manifestText(encrypted)), encrypted);
     const highestVersions = { talos: "1.13.0", kubernetes: "1.35.1" };
     const mixed = buildManifest({ highestVersions, upgrade: "resumed" });
     assert.deepEqual(parseManifest(manifestText(mixed)), mixed);
   });
 
-  it("ignores a label of a later release", () => {
+  it("ignores an unknown label from a later release", () => {
     const text = manifestText(buildManifest({ upgrade: "before" })).replace('"before"', '"after"');
     assert.deepEqual(parseManifest(text), buildManifest());
   });
 
-  it("takes nothing else for a manifest", () => {
+  it("rejects anything else", () => {
     const text = manifestText(buildManifest());
-    const told = JSON.parse(text) as Record<string, unknown>;
-    const changed = (change: object): string => JSON.stringify({ ...told, ...change });
+    const json = JSON.parse(text) as Record<string, unknown>;
+    const changed = (change: object): string => JSON.stringify({ ...json, ...change });
     const others = [
       "",
       "null",
@@ -42,10 +42,10 @@ describe("parseManifest", () => {
     for (const other of others) assert.equal(parseManifest(other), undefined, other.slice(0, 80));
   });
 
-  it("names no file outside the store, whatever it says", () => {
-    const told = JSON.parse(manifestText(buildManifest())) as { snapshot: object };
+  it("rejects file names outside the store", () => {
+    const json = JSON.parse(manifestText(buildManifest())) as { snapshot: object };
     for (const name of ["../etc/passwd", "/etc/passwd", "a/b", "..", ".hidden", "a\nb", ""]) {
-      const text = JSON.stringify({ ...told, snapshot: { ...told.snapshot, name } });
+      const text = JSON.stringify({ ...json, snapshot: { ...json.snapshot, name } });
       assert.equal(parseManifest(text), undefined, name);
     }
   });

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { SealingError, StoreError } from "../../../../provider/backup/ports";
 
 describe("StoreError", () => {
-  it("is known by its name and keeps what caused it", () => {
+  it("has its name and keeps its cause", () => {
     const cause = new Error("socket hang up");
     const error = new StoreError("the bucket does not answer", { cause });
     assert.equal(String(error), "StoreError: the bucket does not answer");
@@ -11,9 +11,9 @@ describe("StoreError", () => {
 });
 
 describe("SealingError", () => {
-  it("is told by its name, also where it was loaded twice", () => {
+  it("is identified by its name, even if the module was loaded twice", () => {
     const error = new SealingError("it is cut off");
-    assert.equal(String(error), "SealingError: it is cut off");
+    assert.equal(String(error), "EncryptionError: it is cut off");
     assert.ok(error instanceof Error);
   });
 });

@@ -2,13 +2,13 @@ import assert from "node:assert/strict";
 import { nameOf, proofLevels, storesOf } from "../../../../provider/backup/settings";
 
 describe("proofLevels", () => {
-  it("go from the least to the most", () => {
+  it("are ordered from weakest to strongest", () => {
     assert.deepEqual(proofLevels, ["checksum", "read", "restore"]);
   });
 });
 
 describe("storesOf", () => {
-  it("is the backup folder where no store is named", () => {
+  it("defaults to the backup directory", () => {
     const here = { kind: "folder", directory: "/srv/backups" } as const;
     assert.deepEqual(storesOf({ directory: "/srv/backups", keeping: { stores: [] } }), [here]);
     const there = [{ kind: "folder", directory: "/mnt" } as const];
@@ -17,7 +17,7 @@ describe("storesOf", () => {
 });
 
 describe("nameOf", () => {
-  it("writes each kind of store as people do", () => {
+  it("formats each kind of store", () => {
     const s3 = { kind: "s3", bucket: "b", region: undefined, endpoint: undefined } as const;
     const rest = { pathStyle: false, serverSideEncryption: { kind: "none" } } as const;
     assert.equal(nameOf({ ...s3, ...rest, prefix: "" }), "s3://b");

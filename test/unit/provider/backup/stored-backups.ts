@@ -12,17 +12,17 @@ import { buildManifest } from "../../../support/manifest-builder";
 
 export const folder = "/srv/backups";
 
-/** A disk with the backups of a test in memory, and the ports onto it. */
+/** An in-memory disk and ports that use it. */
 export function disk(now: number) {
   const files = memoryFiles();
   const lines: string[] = [];
-  const say = (line: string): void => void lines.push(line);
+  const log = (line: string): void => void lines.push(line);
   return {
     files,
     lines,
     backupStores: backupStoresPort(files),
     clock: { now: () => now, sleep: () => Promise.resolve() },
-    reporter: { status: () => undefined, info: say, warn: say },
+    reporter: { status: () => undefined, info: log, warn: log },
   };
 }
 
@@ -31,7 +31,7 @@ export function controlPlaneIn({ nodes }: Pick<BackupSubject, "nodes">): readonl
   return nodes.filter(({ role }) => role === "controlplane").map(({ name }) => name);
 }
 
-/** Puts a backup with its manifest into a folder, and with the machine configurations of these nodes. */
+/** Writes a backup and its manifest, with the machine configurations of the `configured` nodes. */
 export async function put(
   files: MemoryFiles,
   base: string,
@@ -66,5 +66,5 @@ export async function put(
 
 /** A backup as it is read from a store. */
 export function stored(base: string, change: Partial<BackupManifest> = {}): StoredBackup {
-  return { base, manifest: buildManifest(change), size: 1, isWhole: true };
+  return { base, manifest: buildManifest(change), size: 1, isComplete: true };
 }

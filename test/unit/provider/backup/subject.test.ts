@@ -3,7 +3,7 @@ import { backupSubjectOf, factsOfCluster } from "../../../../provider/backup/sub
 import { buildSnapshot } from "../../../support/snapshot-builder";
 
 describe("backupSubjectOf", () => {
-  it("keeps members and nodes, and tells the lowest versions that run", () => {
+  it("keeps members and nodes, and returns the version range", () => {
     const snapshot = buildSnapshot();
     const [first, ...others] = snapshot.nodes;
     assert.ok(first !== undefined);
@@ -19,7 +19,7 @@ describe("backupSubjectOf", () => {
 });
 
 describe("factsOfCluster", () => {
-  it("tells the members and the lowest versions that run", () => {
+  it("returns the members and the lowest running versions", () => {
     const snapshot = buildSnapshot();
     const [first, ...others] = snapshot.nodes;
     assert.ok(first !== undefined);
@@ -32,7 +32,7 @@ describe("factsOfCluster", () => {
     );
   });
 
-  it("tells of a member that does not answer, and of none that never started", () => {
+  it("includes an unresponsive member, but not one that never started", () => {
     const snapshot = buildSnapshot();
     const [first, second, third] = snapshot.etcd;
     assert.ok(first && second && third);
@@ -43,7 +43,7 @@ describe("factsOfCluster", () => {
     assert.deepEqual(members[2], { name: third.node, memberId: third.memberId });
   });
 
-  it("calls a member that does not answer as its node, which may have a domain in its name", () => {
+  it("names an unresponsive member after its node, which may include a domain", () => {
     const snapshot = buildSnapshot();
     const [first, , third] = snapshot.etcd;
     assert.ok(first && third);

@@ -5,15 +5,15 @@ import { createHash } from "node:crypto";
 import { systemFiles } from "../../../../provider/adapters/system/files";
 import { systemClock } from "../../../../provider/adapters/system/clock";
 import type { Reporter } from "../../../../provider/ports";
-import type { Seal } from "../../../../provider/backup/encryption/encrypt";
+import type { Encrypt } from "../../../../provider/backup/encryption/encrypt";
 
-/** Runs the test with a folder of its own. */
-export async function withFolder(test: (folder: string) => Promise<void>): Promise<void> {
-  const folder = mkdtempSync(join(tmpdir(), "talos-upgrade-backup-"));
+/** Runs the test in a temporary directory. */
+export async function withFolder(test: (dir: string) => Promise<void>): Promise<void> {
+  const dir = mkdtempSync(join(tmpdir(), "talos-upgrade-backup-"));
   try {
-    await test(folder);
+    await test(dir);
   } finally {
-    rmSync(folder, { recursive: true, force: true });
+    rmSync(dir, { recursive: true, force: true });
   }
 }
 
@@ -22,8 +22,8 @@ export async function withFile(
   bytes: Uint8Array,
   test: (path: string) => Promise<void>,
 ): Promise<void> {
-  await withFolder(async (folder) => {
-    const path = join(folder, "snapshot");
+  await withFolder(async (dir) => {
+    const path = join(dir, "snapshot");
     writeFileSync(path, bytes);
     await test(path);
   });
@@ -31,49 +31,50 @@ export async function withFile(
 
 const nothing = (): undefined => undefined;
 
-/** The files and the clock of this machine, and a silent reporter. */
+/** The real file system and clock, and a silent reporter. */
 export const unheard = {
   files: systemFiles,
   clock: systemClock,
   reporter: { status: nothing, info: nothing, warn: nothing } satisfies Reporter,
 };
 
-/** Inverts every byte: enough to tell encrypted content from clear text. */
-export const turned: Seal = ({ size, pieces }) => Promise.resolve({ size, pieces: turn(pieces) });
+/** Fake encryption that inverts every byte. */
+export const turned: Encrypt = ({ size, pieces }) =>
+  Promise.resolve({ size, pieces: invert(pieces) });
 
-async function* turn(content: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
-  for await (const piece of content) yield piece.map((byte) => byte ^ 255);
+async function* invert(content: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+  for await (const chunk of content) yield chunk.map((byte) => byte ^ 255);
 }
 
-/** Content in pieces of a length. */
+/** Splits content into chunks of a fixed size. */
 export async function* pieces(
   content: Uint8Array,
-  pieceBytes = 1_048_576,
+  chunkSize = 1_048_576,
 ): AsyncGenerator<Uint8Array> {
-  for (let offset = 0; offset < content.length; offset += pieceBytes) {
-    yield await Promise.resolve(content.subarray(offset, offset + pieceBytes));
+  for (let offset = 0; offset < content.length; offset += chunkSize) {
+    yield await Promise.resolve(content.subarray(offset, offset + chunkSize));
   }
 }
 
-export async function gathered(content: AsyncIterable<Uint8Array>): Promise<Buffer> {
+export async function collect(content: AsyncIterable<Uint8Array>): Promise<Buffer> {
   const parts: Uint8Array[] = [];
   for await (const part of content) parts.push(part);
   return Buffer.concat(parts);
 }
 
-/** Bytes without repetition, the same for each seed, in pieces of 256 KiB. */
+/** Pseudorandom bytes determined by the seed, in 256 KiB chunks. */
 export async function* contentOf(size: number, seed = "a"): AsyncGenerator<Uint8Array> {
-  const pieceBytes = 262_144;
-  for (let offset = 0; offset < size; offset += pieceBytes) {
-    const length = Math.min(pieceBytes, size - offset);
-    yield await Promise.resolve(pieceAt(`${seed} ${offset.toString()}`, length));
+  const chunkSize = 262_144;
+  for (let offset = 0; offset < size; offset += chunkSize) {
+    const length = Math.min(chunkSize, size - offset);
+    yield await Promise.resolve(chunkAt(`${seed} ${offset.toString()}`, length));
   }
 }
 
 export async function textOf(content: AsyncIterable<Uint8Array>): Promise<string> {
-  return (await gathered(content)).toString();
+  return (await collect(content)).toString();
 }
 
-function pieceAt(name: string, length: number): Uint8Array {
+function chunkAt(name: string, length: number): Uint8Array {
   return createHash("shake256", { outputLength: length }).update(name).digest();
 }

@@ -26,7 +26,7 @@ export const exampleManifest: BackupManifest = {
   ],
 };
 
-/** Two control-plane nodes, of which the second does not answer; an encrypted snapshot on this machine. */
+/** Two control-plane nodes, the second unreachable, and an encrypted local snapshot. */
 export const exampleRecovery: Recovery = {
   cluster: "demo",
   location: { kind: "file", path: "/backups/demo-4193.snapshot.age" },
@@ -49,7 +49,7 @@ export const exampleRecovery: Recovery = {
   ],
 };
 
-/** Nothing but the snapshot is known, and one endpoint. */
+/** A snapshot without a manifest, and one endpoint. */
 export const bareRecovery: Recovery = {
   ...exampleRecovery,
   location: { kind: "file", path: "/backups/db" },

@@ -18,7 +18,7 @@ function read(text: string) {
 }
 
 describe("parseLocation", () => {
-  it("reads paths from the folder", () => {
+  it("resolves relative paths", () => {
     assert.deepEqual(read("a/b.snapshot"), {
       kind: "file",
       path: "/srv/a/b.snapshot",
@@ -28,7 +28,7 @@ describe("parseLocation", () => {
     assert.equal(read("/b")?.text, "/b");
   });
 
-  it("reads buckets and web addresses, and tells no signature of these", () => {
+  it("parses S3 and web URLs, and omits signatures from their text", () => {
     assert.deepEqual(read("s3://bucket/a/b.snapshot"), {
       kind: "s3",
       bucket: "bucket",
@@ -40,7 +40,7 @@ describe("parseLocation", () => {
     assert.deepEqual([web?.text, web?.name], ["https://host/a/b.snapshot", "b.snapshot"]);
   });
 
-  it("refuses what leads to no file, and passwords", () => {
+  it("rejects URLs without a file name or with credentials", () => {
     const wrong = ["s3://bucket", "s3://bucket/", "s3://b/a/", "ftp://host/a", "https://host/"];
     for (const text of [...wrong, "https://me:secret@host/a", "https://"])
       assert.equal(read(text), undefined, text);
@@ -54,7 +54,7 @@ describe("storeAround", () => {
     return storeAround(location, access);
   };
 
-  it("is the folder, or the bucket with the prefix", () => {
+  it("returns the directory, or the bucket and prefix", () => {
     assert.deepEqual(around("a/b"), { kind: "folder", directory: "/srv/a" });
     const s3 = { kind: "s3", bucket: "b", ...access, serverSideEncryption: { kind: "none" } };
     assert.deepEqual(around("s3://b/x/y/z"), { ...s3, prefix: "x/y" });
@@ -65,7 +65,7 @@ describe("storeAround", () => {
 describe("parseStore", () => {
   const parse = (text: string) => parseStore(text, { directory: "/srv", ...access });
 
-  it("reads folders and buckets", () => {
+  it("parses directories and buckets", () => {
     assert.deepEqual(parse("a"), { kind: "folder", directory: "/srv/a" });
     const s3 = { kind: "s3", bucket: "b", ...access, serverSideEncryption: { kind: "none" } };
     for (const [text, prefix] of [
@@ -76,7 +76,7 @@ describe("parseStore", () => {
       assert.deepEqual(parse(text), { ...s3, prefix });
   });
 
-  it("refuses what is neither", () => {
+  it("rejects other URLs", () => {
     for (const text of ["https://host/a", "s3://", "s3://b?x"])
       assert.equal(parse(text), undefined, text);
   });
@@ -90,7 +90,7 @@ const given: Given = {
 };
 
 describe("readLocation", () => {
-  it("asks for what is missing, and for something that leads to a file", () => {
+  it("requires an argument that identifies a file", () => {
     for (const [text, reason] of [
       [undefined, /is missing/],
       ["s3://bucket", /is not a file/],
@@ -104,7 +104,7 @@ describe("readLocation", () => {
 });
 
 describe("bucketAccess", () => {
-  it("is what the flags say", () => {
+  it("reads the bucket flags", () => {
     assert.deepEqual(bucketAccess(given), {
       endpoint: "http://127.0.0.1:9000",
       region: undefined,

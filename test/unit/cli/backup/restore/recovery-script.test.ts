@@ -3,75 +3,75 @@ import { execa } from "execa";
 import { type Recovery, recoveryScript } from "../../../../../cli/backup/restore/recovery-script";
 import { bareRecovery, exampleRecovery } from "./example-recovery";
 
-/** Without comments and empty lines: what would be run. */
+/** The script without comments and empty lines. */
 function commandsOf(recovery: Recovery): string[] {
   return recoveryScript(recovery)
     .split("\n")
     .filter((line) => line !== "" && !line.startsWith("#"));
 }
 
-/** What the numbered steps would run. */
+/** The commands of the numbered steps. */
 function stepsOf(recovery: Recovery): string[] {
   const commands = commandsOf(recovery);
   return commands.slice(commands.lastIndexOf("}") + 1);
 }
 
-/** Runs the shortest recovery with another talosctl, without pauses and with few tries. */
+/** Runs a minimal recovery with a fake talosctl, no delays and few retries. */
 function runWith(
   talosctl: string,
   env: Readonly<Record<string, string>> = {},
   known: Partial<Recovery> = {},
 ) {
-  const spoken = `exec 3>&2\nsleep() { :; }\ntalosctl() { echo "$@" >&3; ${talosctl}; }`;
+  const stubs = `exec 3>&2\nsleep() { :; }\ntalosctl() { echo "$@" >&3; ${talosctl}; }`;
   const location = { kind: "file", path: __filename } as const;
   const input = recoveryScript({ ...bareRecovery, location, ...known })
-    .replace("set -eu", `set -eu\n${spoken}`)
+    .replace("set -eu", `set -eu\n${stubs}`)
     .replaceAll("240", "12");
   return execa("sh", ["-s"], { reject: false, env, input });
 }
 
 describe("recoveryScript", () => {
-  it("decrypts, compares, looks whether etcd is lost, wipes and recovers, in this order", () => {
+  it("decrypts, verifies the checksum, checks that etcd is lost, wipes and recovers, in this order", () => {
     assert.deepEqual(stepsOf(exampleRecovery), [
       "age --decrypt --identity key.txt --output ./demo-4193.snapshot /backups/demo-4193.snapshot.age",
       "[ -s ./demo-4193.snapshot ] || stop 'There is no snapshot at ./demo-4193.snapshot. Nothing was wiped.'",
       `printf '%s\\n' '${"b".repeat(64)}  ./demo-4193.snapshot' | sha256sum -c`,
-      `[ "\${ABSENT_ARE_GONE:-}" = yes ] || stop 'demo-cp-2 did not answer when these commands were printed. Nothing was wiped.' 'If it can be started, start it and print them again: with it etcd may live on.' 'If it is gone for good: ABSENT_ARE_GONE=yes sh <this file>'`,
-      "is_lost 10.5.0.2 || stop '10.5.0.2 cannot be reached, or its etcd is healthy after all. Nothing was wiped. Run this again once it can be reached.'",
-      "patiently wipe 10.5.0.2 # demo-cp-1",
-      "patiently waits 10.5.0.2",
+      `[ "\${ABSENT_ARE_GONE:-}" = yes ] || stop 'demo-cp-2 could not be reached when this script was generated. Nothing was wiped.' 'If it can be started, start it and generate the script again: etcd may regain quorum.' 'If it is permanently lost: ABSENT_ARE_GONE=yes sh <this file>'`,
+      "is_lost 10.5.0.2 || stop '10.5.0.2 is unreachable, or its etcd is healthy. Nothing was wiped. Run this script again when it is reachable.'",
+      "retry wipe 10.5.0.2 # demo-cp-1",
+      "retry is_waiting 10.5.0.2",
       "talosctl --nodes 10.5.0.2 bootstrap --recover-from=./demo-4193.snapshot",
-      "patiently answers 10.5.0.2",
+      "retry is_serving 10.5.0.2",
       "talosctl --nodes 10.5.0.2 health --wait-timeout=20m",
     ]);
   });
 
-  it("tells how a new machine gets its configuration and an old one is wiped, and runs nothing of that", () => {
+  it("prints the commands for replacing an unreachable machine as comments", () => {
     const script = recoveryScript(exampleRecovery);
     assert.match(
       script,
-      /^# \d\. demo-cp-2 did not answer .*\n(# .*\n)*# {4}age --decrypt .*cp-2/m,
+      /^# \d\. demo-cp-2 was unreachable .*\n(# .*\n)*# {4}age --decrypt .*cp-2/m,
     );
     assert.match(script, /^# {4}talosctl apply-config --insecure .* --nodes 10\.5\.0\.3$/m);
     assert.match(script, /^# {4}talosctl --nodes 10\.5\.0\.3 reset --graceful=false .*EPHEMERAL$/m);
     assert.doesNotMatch(commandsOf(exampleRecovery).join("\n"), /apply-config|10\.5\.0\.3/);
   });
 
-  it("is for every node that is known where none answers", () => {
+  it("targets all known nodes if none is reachable", () => {
     const nodes = exampleRecovery.nodes.map((node) => ({ ...node, answers: false }));
     const commands = commandsOf({ ...exampleRecovery, nodes }).join("\n");
     assert.match(commands, /wipe 10\.5\.0\.2/);
     assert.match(commands, /wipe 10\.5\.0\.3/);
   });
 
-  it("needs neither manifest nor encryption, and skips a hash that is not there", () => {
+  it("works without a manifest or encryption, and skips the hash check for a database copy", () => {
     const commands = commandsOf(bareRecovery).join("\n");
-    assert.doesNotMatch(commands, /age|sha256sum|skip-hash/);
+    assert.doesNotMatch(commands, /\bage\b|sha256sum|skip-hash/);
     const copied = commandsOf({ ...bareRecovery, hasChecksum: false }).join("\n");
     assert.match(copied, /bootstrap --recover-from=\/backups\/db --recover-skip-hash-check$/m);
   });
 
-  it("names context and passphrase", () => {
+  it("supports a context and a passphrase", () => {
     const commands = commandsOf({
       ...exampleRecovery,
       context: "prod",
@@ -81,7 +81,7 @@ describe("recoveryScript", () => {
     assert.match(commands, /talosctl --context prod --nodes 10\.5\.0\.2 bootstrap/);
   });
 
-  it("fetches what lies elsewhere, and prints no signature of a URL", () => {
+  it("downloads remote snapshots without printing a URL's signature", () => {
     const s3 = { kind: "s3", bucket: "b", key: "talos/demo-4193.snapshot" } as const;
     const fetched = {
       ...bareRecovery,
@@ -112,8 +112,8 @@ describe("recoveryScript", () => {
     assert.ok(signed.includes(`${curl} "\${SNAPSHOT_URL:?`));
   });
 
-  it("wipes nothing of a cluster that lives behind a network which fails and comes back", async () => {
-    // Every call fails until the third; then Talos and etcd answer again.
+  it("wipes nothing if a healthy cluster is temporarily unreachable", async () => {
+    // The first three calls fail. Then Talos and etcd respond again.
     const { exitCode, stderr } = await runWith(
       `calls=$((\${calls:-0} + 1)); [ "$calls" -gt 3 ] || return 1; case "$*" in *service*) echo "HEALTH OK";; esac`,
     );
@@ -122,7 +122,7 @@ describe("recoveryScript", () => {
     assert.doesNotMatch(stderr, / reset /);
   });
 
-  it("wipes nothing where there is no snapshot to recover from", async () => {
+  it("wipes nothing if the snapshot is missing", async () => {
     const lost = `case "$*" in *service*) echo "HEALTH Fail";; *members*) false;; esac`;
     const { exitCode, stderr } = await runWith(
       lost,
@@ -133,7 +133,7 @@ describe("recoveryScript", () => {
     assert.match(stderr, /^There is no snapshot at \/nowhere\/db\. Nothing was wiped\.$/);
   });
 
-  it("wipes nothing while a node is away that may hold the old etcd, until it is told to be gone", async () => {
+  it("wipes nothing while a node is unreachable, unless ABSENT_ARE_GONE is set", async () => {
     const lost = `case "$*" in *reset*) wiped=yes;; *service*) printf 'HEALTH ?\\nSTATE %s\\n' "\${wiped:+Preparing}";; *members*) [ "\${wiped:-}" ];; esac`;
     const [node] = bareRecovery.nodes;
     assert.ok(node);
@@ -143,22 +143,22 @@ describe("recoveryScript", () => {
     ];
     const refused = await runWith(lost, {}, { nodes });
     assert.equal(refused.exitCode, 1);
-    assert.match(refused.stderr, /^cp-2 did not answer .* Nothing was wiped\./);
-    const told = await runWith(lost, { ABSENT_ARE_GONE: "yes" }, { nodes });
-    assert.equal(told.exitCode, 0, told.stderr);
-    assert.match(told.stderr, / reset [^]* bootstrap /);
+    assert.match(refused.stderr, /^cp-2 could not be reached .* Nothing was wiped\./);
+    const result = await runWith(lost, { ABSENT_ARE_GONE: "yes" }, { nodes });
+    assert.equal(result.exitCode, 0, result.stderr);
+    assert.match(result.stderr, / reset [^]* bootstrap /);
   });
 
-  it("looks again before each reset, and stops where etcd has come back", async () => {
+  it("checks again before each reset, and stops if etcd has recovered", async () => {
     const { exitCode, stderr } = await runWith(
-      `case "$*" in *service*) echo "HEALTH Fail";; *members*) looks=$((\${looks:-0} + 1)); [ "$looks" -gt 2 ];; *reset*) false;; esac`,
+      `case "$*" in *service*) echo "HEALTH Fail";; *members*) checks=$((\${checks:-0} + 1)); [ "$checks" -gt 2 ];; *reset*) false;; esac`,
     );
     assert.equal(exitCode, 1);
     assert.equal(stderr.match(/ reset /g)?.length, 1);
-    assert.match(stderr, /etcd answers on 10\.5\.0\.2/);
+    assert.match(stderr, /etcd is responding on 10\.5\.0\.2/);
   });
 
-  it("wipes the volume of etcd, too, where it has one of its own", async () => {
+  it("also wipes a dedicated etcd volume", async () => {
     const wipedWith = async (volume: string): Promise<string | undefined> => {
       const { stderr } = await runWith(
         `case "$*" in *volumestatus*) printf 'spec:\n    ${volume}\n';; *reset*) wiped=yes;; *service*) printf 'HEALTH Fail\nSTATE %s\n' "\${wiped:+Preparing}";; *members*) [ "\${wiped:-}" ];; esac`,
@@ -169,43 +169,46 @@ describe("recoveryScript", () => {
     assert.equal(await wipedWith("type: directory"), "EPHEMERAL");
   });
 
-  it("goes back to the snapshot of a cluster that lives where it is told to", async () => {
-    const living = `case "$*" in *reset*) wiped=yes;; *service*) echo "\${wiped:+STATE Preparing}";; esac`;
-    assert.doesNotMatch((await runWith(living)).stderr, / reset /);
-    const told = await runWith(living, { ROLL_BACK: "yes" });
-    assert.equal(told.exitCode, 0, told.stderr);
-    assert.match(told.stderr, / reset [^]* bootstrap /);
+  it("rolls back a healthy cluster only if ROLL_BACK is set", async () => {
+    const healthy = `case "$*" in *reset*) wiped=yes;; *service*) echo "\${wiped:+STATE Preparing}";; esac`;
+    assert.doesNotMatch((await runWith(healthy)).stderr, / reset /);
+    const result = await runWith(healthy, { ROLL_BACK: "yes" });
+    assert.equal(result.exitCode, 0, result.stderr);
+    assert.match(result.stderr, / reset [^]* bootstrap /);
   });
 
-  it("goes on when what it waits for comes, and gives up on what never comes with what tells why", async () => {
-    // The state that is waited for is there; etcd does not answer until it was told to recover.
-    const well = await runWith(
+  it("waits for each state, and gives up with troubleshooting commands", async () => {
+    // The node is already waiting. etcd responds only after the bootstrap.
+    const recovered = await runWith(
       `case "$*" in *service*) printf 'STATE Preparing\\nHEALTH ?\\n';; *members*) [ "\${recovers:-}" ];; *bootstrap*) recovers=yes;; esac`,
     );
-    assert.equal(well.exitCode, 0, well.stderr);
-    assert.match(well.stderr, /bootstrap[^]*etcd members[^]*health/);
+    assert.equal(recovered.exitCode, 0, recovered.stderr);
+    assert.match(recovered.stderr, /bootstrap[^]*etcd members[^]*health/);
     const never = await runWith(`case "$*" in *service*) echo "HEALTH Fail";; *) false;; esac`);
     assert.equal(never.exitCode, 1);
     assert.equal(never.stderr.match(/ reset /g)?.length, 12);
-    assert.match(never.stderr, /Given up after 12 tries[^]*talosctl .*service etcd/);
+    assert.match(never.stderr, /Gave up after 12 attempts[^]*talosctl .*service etcd/);
     assert.doesNotMatch(never.stderr, /bootstrap/);
   });
 
-  it("is a script that a shell reads, whatever names are in it", async () => {
-    const wild = "a'b\n$(touch x) `id` \"";
-    const nodes = exampleRecovery.nodes.map((node) => ({ ...node, name: `${node.name}${wild}` }));
-    const path = `/backups/${wild}/demo.snapshot.age`;
+  it("quotes arbitrary names safely", async () => {
+    const hostile = "a'b\n$(touch x) `id` \"";
+    const nodes = exampleRecovery.nodes.map((node) => ({
+      ...node,
+      name: `${node.name}${hostile}`,
+    }));
+    const path = `/backups/${hostile}/demo.snapshot.age`;
     const script = recoveryScript({
       ...exampleRecovery,
-      cluster: wild,
-      context: wild,
+      cluster: hostile,
+      context: hostile,
       location: { kind: "file", path },
       nodes,
     });
     await execa("sh", ["-n"], { input: script });
-    const told = await execa("sh", ["-s"], {
+    const result = await execa("sh", ["-s"], {
       input: script.replace("set -eu", `set -eu\nage() { printf '%s\\n' "$@"; exit; }`),
     });
-    assert.ok(told.stdout.endsWith(path));
+    assert.ok(result.stdout.endsWith(path));
   });
 });

@@ -8,16 +8,16 @@ import {
   shellWord,
 } from "../../../../../cli/backup/restore/recovery-shell";
 
-/** Calls one of them, with a talosctl that says something of etcd. */
-function call(words: string, says: string, context?: string) {
-  const talosctl = `talosctl() { ${says}; }`;
+/** Calls one of the functions with a fake talosctl. */
+function call(words: string, fake: string, context?: string) {
+  const talosctl = `talosctl() { ${fake}; }`;
   const input = [talosctl, "sleep() { :; }", ...shellFunctions(context), words].join("\n");
   return execa("sh", ["-s"], { reject: false, input });
 }
 
-// Whole recoveries are told in recovery-script.test.ts.
+// Complete recoveries are tested in recovery-script.test.ts.
 describe("shellFunctions", () => {
-  it("take etcd for lost only where its node says so", async () => {
+  it("treat etcd as lost only if its node reports it unhealthy", async () => {
     const state = (health: string) =>
       `case "$*" in *service*) printf 'STATE Running\\nHEALTH ${health}\\n';; *) false;; esac`;
     assert.equal((await call("is_lost cp-1", state("Fail"))).exitCode, 0);
@@ -26,7 +26,7 @@ describe("shellFunctions", () => {
     assert.equal((await call("is_lost cp-1", "false")).exitCode, 1);
   });
 
-  it("name the context in each call, and in what is to be typed", async () => {
+  it("pass the context to each call and to suggested commands", async () => {
     const context = "a'b $(id)";
     const { stderr } = await call("is_lost cp-1", `[ "$2" = "a'b \\$(id)" ]`, context);
     assert.match(stderr, /talosctl --context 'a'\\''b \$\(id\)' --nodes cp-1 health/);
@@ -34,7 +34,7 @@ describe("shellFunctions", () => {
 });
 
 describe("shellWord", () => {
-  it("is one word for a shell, whatever is in it", async () => {
+  it("quotes any string as a single word", async () => {
     const texts = fc.array(fc.string({ unit: "binary-ascii" }), { minLength: 1, maxLength: 40 });
     await fc.assert(
       fc.asyncProperty(texts, async (words) => {
@@ -49,13 +49,13 @@ describe("shellWord", () => {
     );
   });
 
-  it("quotes nothing that needs no quotes", () => {
+  it("leaves safe strings unquoted", () => {
     assert.equal(shellWord("s3://bucket/a-b_c.snapshot"), "s3://bucket/a-b_c.snapshot");
   });
 });
 
 describe("inComment", () => {
-  it("keeps a text on its line", () => {
+  it("replaces line breaks and control characters", () => {
     assert.equal(inComment("a\nb\r\u0085c"), "a b c");
   });
 });

@@ -26,27 +26,27 @@ const withAuthority = (talosAuthority: string) => ({
 
 describe("originOf", () => {
   const called = (name: string) => ({ ...here, nodes: [{ name, address: "10.5.0.2" }] });
-  // Names decide only where the manifest knows no authority, and say nothing where they are equal or addresses.
+  // Node names are compared only if the manifest has no CA. Matching names and bare addresses are inconclusive.
   const cases: readonly [string, Parameters<typeof originOf>, string, RegExp?][] = [
-    ["its authority", [withAuthority("a".repeat(64)), called("other-1")], "same"],
+    ["the same CA", [withAuthority("a".repeat(64)), called("other-1")], "same"],
     [
-      "another authority",
+      "another CA",
       [withAuthority("b".repeat(64)), here],
       "foreign",
-      /^the Talos API of the cluster demo had another certificate/,
+      /^the Talos API certificate authority of the cluster demo differs/,
     ],
     [
       "other nodes",
       [exampleManifest, called("other-1")],
       "foreign",
-      /^it was taken of demo-cp-1, demo-cp-2, and the cluster has other-1$/,
+      /^it was taken from demo-cp-1, demo-cp-2, but the cluster has other-1$/,
     ],
     ["the same nodes", [exampleManifest, here], "unknown"],
     ["nodes without names", [exampleManifest, called("10.5.0.2")], "unknown"],
     ["no manifest", [undefined, here], "unknown"],
   ];
   for (const [title, given, kind, reason = /^$/] of cases) {
-    it(`is ${kind} by ${title}`, () => {
+    it(`returns ${kind} for ${title}`, () => {
       const origin = originOf(...given);
       assert.equal(origin.kind, kind);
       assert.match(origin.kind === "foreign" ? origin.reason : "", reason);
@@ -63,9 +63,9 @@ const first = {
 const second = { name: "demo-cp-2", addresses: ["10.5.0.3"], role: "controlplane" } as const;
 
 interface Cluster {
-  /** What Talos tells by default, and at some endpoints. */
+  /** The members that Talos returns by default, and at specific endpoints. */
   readonly discovered: Readonly<Record<string, readonly DiscoveredMember[]>>;
-  /** Addresses that answer. */
+  /** Reachable addresses. */
   readonly alive: readonly string[];
   readonly endpoints: readonly string[];
   readonly manifest?: BackupManifest;
@@ -76,36 +76,36 @@ describe("findRecoveryNodes", () => {
   const endpoints = ["10.5.0.2", "10.5.0.3"];
   const cases: readonly [string, Cluster, readonly string[]][] = [
     [
-      "finds the control-plane nodes that Talos discovers, and which of them answer",
+      "finds the discovered control-plane nodes and whether they are reachable",
       {
         discovered: { "": [second, first, worker] },
         alive: ["10.5.0.2"],
         endpoints: ["10.5.0.2"],
         manifest,
       },
-      ["demo-cp-1 10.5.0.2 answers", "demo-cp-2 10.5.0.3 configured"],
+      ["demo-cp-1 10.5.0.2 reachable", "demo-cp-2 10.5.0.3 configured"],
     ],
     [
-      "finds those of which only one endpoint has heard, at the address that answers",
+      "finds nodes known to only one endpoint, at their reachable address",
       {
         discovered: { "": [first], "10.5.0.3": [second] },
         alive: ["fd00::2", "10.5.0.3"],
         endpoints: ["10.5.0.3"],
       },
-      ["demo-cp-1 fd00::2 answers", "demo-cp-2 10.5.0.3 answers"],
+      ["demo-cp-1 fd00::2 reachable", "demo-cp-2 10.5.0.3 reachable"],
     ],
     [
-      "adds those that only the manifest names",
+      "adds nodes that only the manifest lists",
       { discovered: { "": [first, worker] }, alive: ["10.5.0.2"], endpoints: [], manifest },
-      ["demo-cp-1 10.5.0.2 answers", "demo-cp-2 - configured"],
+      ["demo-cp-1 10.5.0.2 reachable", "demo-cp-2 - configured"],
     ],
     [
-      "takes the endpoints where nothing is discovered",
+      "falls back to the endpoints without discovery",
       { discovered: {}, alive: ["10.5.0.3"], endpoints, manifest },
-      ["10.5.0.2 10.5.0.2", "10.5.0.3 10.5.0.3 answers"],
+      ["10.5.0.2 10.5.0.2", "10.5.0.3 10.5.0.3 reachable"],
     ],
     [
-      "adds those of the manifest where no endpoint answers",
+      "adds the manifest's nodes if no endpoint is reachable",
       { discovered: {}, alive: [], endpoints, manifest },
       ["10.5.0.2 10.5.0.2", "10.5.0.3 10.5.0.3", "demo-cp-1 -", "demo-cp-2 - configured"],
     ],
@@ -115,8 +115,8 @@ describe("findRecoveryNodes", () => {
       const unreachable = () => Promise.reject(new Error("unreachable"));
       const talos = {
         members: (endpoint = "") => {
-          const heard = discovered[endpoint] ?? discovered[""];
-          return heard === undefined ? unreachable() : Promise.resolve(heard);
+          const members = discovered[endpoint] ?? discovered[""];
+          return members === undefined ? unreachable() : Promise.resolve(members);
         },
         version: (node: string) =>
           alive.includes(node)
@@ -129,7 +129,7 @@ describe("findRecoveryNodes", () => {
           [
             name,
             address,
-            ...(answers ? ["answers"] : []),
+            ...(answers ? ["reachable"] : []),
             ...(configuration ? ["configured"] : []),
           ].join(" "),
         ),
@@ -143,47 +143,47 @@ const bucket = { endpoint: undefined, region: undefined, pathStyle: false };
 const identity = "key.txt";
 
 describe("inspectSnapshot", () => {
-  const folder = mkdtempSync(join(tmpdir(), "inspect-snapshot-"));
+  const dir = mkdtempSync(join(tmpdir(), "inspect-snapshot-"));
   const ports = {
     files: systemFiles,
     backupStores: backupStores({ files: systemFiles, clock: systemClock }),
   };
-  const lookAt = (name: string) =>
+  const inspect = (name: string) =>
     inspectSnapshot(ports, {
-      location: { kind: "file", path: join(folder, name) },
+      location: { kind: "file", path: join(dir, name) },
       bucket,
       identity,
     });
 
   after(() => {
-    rmSync(folder, { recursive: true });
+    rmSync(dir, { recursive: true });
   });
 
-  it("sees a checksum, and that there is none", async () => {
-    writeFileSync(join(folder, "plain.snapshot"), Buffer.alloc(4_096 + 32));
-    writeFileSync(join(folder, "copy.db"), Buffer.alloc(4_096));
+  it("detects whether a snapshot has a checksum", async () => {
+    writeFileSync(join(dir, "plain.snapshot"), Buffer.alloc(4_096 + 32));
+    writeFileSync(join(dir, "copy.db"), Buffer.alloc(4_096));
     const none = { manifest: undefined, encryption: { kind: "none" } };
-    assert.deepEqual(await lookAt("plain.snapshot"), { ...none, hasChecksum: true });
-    assert.deepEqual(await lookAt("copy.db"), { ...none, hasChecksum: false });
-    assert.deepEqual(await lookAt("nowhere.db"), { ...none, hasChecksum: undefined });
+    assert.deepEqual(await inspect("plain.snapshot"), { ...none, hasChecksum: true });
+    assert.deepEqual(await inspect("copy.db"), { ...none, hasChecksum: false });
+    assert.deepEqual(await inspect("nowhere.db"), { ...none, hasChecksum: undefined });
   });
 
-  it("reads the manifest beside it, and who can decrypt it", async () => {
+  it("reads the manifest and detects the kind of encryption", async () => {
     const stanzas = { "demo-1": "-> X25519 abc", "demo-2": "-> scrypt abc 18" };
     for (const [base, stanza] of Object.entries(stanzas)) {
       const head = `age-encryption.org/v1\n${stanza}\n`;
-      writeFileSync(join(folder, `${base}.snapshot.age`), head);
-      writeFileSync(join(folder, `${base}.manifest.json`), manifestText(exampleManifest));
+      writeFileSync(join(dir, `${base}.snapshot.age`), head);
+      writeFileSync(join(dir, `${base}.manifest.json`), manifestText(exampleManifest));
     }
-    const byRecipient = await lookAt("demo-1.snapshot.age");
+    const byRecipient = await inspect("demo-1.snapshot.age");
     assert.deepEqual(byRecipient.encryption, { kind: "identity", path: identity });
     assert.deepEqual(byRecipient.manifest, exampleManifest);
-    assert.deepEqual((await lookAt("demo-2.snapshot.age")).encryption, { kind: "passphrase" });
+    assert.deepEqual((await inspect("demo-2.snapshot.age")).encryption, { kind: "passphrase" });
   });
 
-  it("sees in a bucket, too, that a passphrase decrypts it", async () => {
-    const store = await ports.backupStores.open({ kind: "folder", directory: folder });
-    writeFileSync(join(folder, "far.snapshot.age"), "age-encryption.org/v1\n-> scrypt abc 18\n");
+  it("detects passphrase encryption in a bucket", async () => {
+    const store = await ports.backupStores.open({ kind: "folder", directory: dir });
+    writeFileSync(join(dir, "far.snapshot.age"), "age-encryption.org/v1\n-> scrypt abc 18\n");
     const { encryption } = await inspectSnapshot(
       { files: systemFiles, backupStores: { open: () => Promise.resolve(store) } },
       { location: { kind: "s3", bucket: "b", key: "far.snapshot.age" }, bucket, identity },
@@ -191,14 +191,14 @@ describe("inspectSnapshot", () => {
     assert.deepEqual(encryption, { kind: "passphrase" });
   });
 
-  it("needs no answer of a bucket", async () => {
+  it("tolerates an unreachable bucket", async () => {
     const refusing = { open: () => Promise.reject(new Error("away")) };
     const location = { kind: "s3", bucket: "b", key: "demo-1.snapshot.age" } as const;
-    const looked = await inspectSnapshot(
+    const inspected = await inspectSnapshot(
       { files: systemFiles, backupStores: refusing },
       { location, bucket, identity },
     );
-    assert.deepEqual(looked, {
+    assert.deepEqual(inspected, {
       manifest: undefined,
       encryption: { kind: "identity", path: identity },
       hasChecksum: undefined,
@@ -206,7 +206,7 @@ describe("inspectSnapshot", () => {
   });
 });
 
-const unsaid = { endpoint: undefined, region: undefined, pathStyle: false };
+const noFlags = { endpoint: undefined, region: undefined, pathStyle: false };
 const location = { kind: "s3", bucket: "backups", key: "prod/demo-1.snapshot" } as const;
 const store: S3Setting = {
   kind: "s3",
@@ -220,19 +220,27 @@ const store: S3Setting = {
 const { endpoint, region, pathStyle } = store;
 
 describe("bucketOfStack", () => {
-  const said = { ...unsaid, region: "us-east-1" };
-  const elsewhere = { ...unsaid, endpoint: "https://other.example.org" };
+  const flags = { ...noFlags, region: "us-east-1" };
+  const elsewhere = { ...noFlags, endpoint: "https://other.example.org" };
   const file = { kind: "file", path: "/backups/prod/demo-1.snapshot" } as const;
   const cases: readonly [string, Parameters<typeof bucketOfStack>, object][] = [
-    ["the stack's store", [location, unsaid, [store]], { endpoint, region, pathStyle }],
-    ["a flag before it", [location, said, [store]], { ...said, endpoint, pathStyle }],
-    ["nothing of it at another endpoint", [location, elsewhere, [store]], elsewhere],
-    ["nothing of another bucket", [location, unsaid, [{ ...store, bucket: "others" }]], unsaid],
-    ["nothing of another prefix", [location, unsaid, [{ ...store, prefix: "pro" }]], unsaid],
-    ["nothing for a file", [file, unsaid, [store]], unsaid],
+    ["the stack's store", [location, noFlags, [store]], { endpoint, region, pathStyle }],
+    [
+      "a flag over the store's setting",
+      [location, flags, [store]],
+      { ...flags, endpoint, pathStyle },
+    ],
+    ["no defaults for another endpoint", [location, elsewhere, [store]], elsewhere],
+    [
+      "no defaults for another bucket",
+      [location, noFlags, [{ ...store, bucket: "others" }]],
+      noFlags,
+    ],
+    ["no defaults for another prefix", [location, noFlags, [{ ...store, prefix: "pro" }]], noFlags],
+    ["no defaults for a file", [file, noFlags, [store]], noFlags],
   ];
   for (const [title, given, expected] of cases) {
-    it(`takes ${title}`, () => {
+    it(`uses ${title}`, () => {
       assert.deepEqual(bucketOfStack(...given), expected);
     });
   }

@@ -11,7 +11,7 @@ import { smallSimulated } from "../../../simulator/cluster/fixtures/small-world"
 import { sealed } from "../../../provider/backup/encryption/scenarios";
 import { exampleManifest } from "./example-recovery";
 
-/** Ports of this machine, of which nothing is restored. */
+/** Real ports, except that every restore fails. */
 export const machinePorts = {
   files: systemFiles,
   backupStores: backupStores({ files: systemFiles, clock: systemClock }),
@@ -23,23 +23,22 @@ export const machinePorts = {
 
 export interface StoredSnapshot {
   readonly folder: string;
-  /** Of the snapshot itself. */
+  /** The plaintext snapshot. */
   readonly file: Uint8Array;
   /** Path of the snapshot as it is stored. */
   readonly path: string;
-  /** What its manifest tells. */
   readonly manifest: BackupManifest;
   remove(): void;
 }
 
-/** A snapshot of the sandbox with its manifest, encrypted where a recipient is given. */
+/** Writes a simulated snapshot and its manifest, encrypted if a recipient is given. */
 export async function storeSnapshot(recipient?: string): Promise<StoredSnapshot> {
-  const folder = mkdtempSync(join(tmpdir(), "stored-snapshot-"));
+  const dir = mkdtempSync(join(tmpdir(), "stored-snapshot-"));
   const { sim, controlPlane } = smallSimulated();
   const file = snapshotEtcd(sim, controlPlane(1));
-  const stored = recipient === undefined ? file : await seal(file, recipient);
+  const stored = recipient === undefined ? file : await encrypt(file, recipient);
   const name = `demo-1.snapshot${recipient === undefined ? "" : ".age"}`;
-  const path = join(folder, name);
+  const path = join(dir, name);
   writeFileSync(path, stored, { mode: 0o600 });
   const manifest: BackupManifest = {
     ...exampleManifest,
@@ -48,14 +47,14 @@ export async function storeSnapshot(recipient?: string): Promise<StoredSnapshot>
     snapshot: { name, ...(await tallyOf(once(stored))), plain: await tallyOf(once(file)) },
     machineConfigurations: [],
   };
-  writeFileSync(join(folder, "demo-1.manifest.json"), manifestText(manifest), { mode: 0o600 });
+  writeFileSync(join(dir, "demo-1.manifest.json"), manifestText(manifest), { mode: 0o600 });
   const remove = (): void => {
-    rmSync(folder, { recursive: true });
+    rmSync(dir, { recursive: true });
   };
-  return { folder, file, path, manifest, remove };
+  return { folder: dir, file, path, manifest, remove };
 }
 
-async function seal(file: Uint8Array, recipient: string): Promise<Uint8Array> {
+async function encrypt(file: Uint8Array, recipient: string): Promise<Uint8Array> {
   const to = { recipients: [recipient], passphrase: undefined };
   return sealed(await machinePorts.backupStores.openSealing(), file, to);
 }

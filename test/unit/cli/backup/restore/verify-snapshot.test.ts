@@ -17,18 +17,18 @@ const bucket = { endpoint: undefined, region: undefined, pathStyle: false };
 describe("verifySnapshot", () => {
   const scratch = mkdtempSync(join(tmpdir(), "verify-"));
   let plain: StoredSnapshot;
-  let sealed: StoredSnapshot;
+  let encrypted: StoredSnapshot;
   let identities: Identities;
 
   before(async () => {
     const { identity, recipient } = await keyPair();
     identities = { identities: identity, passphrase: undefined };
     plain = await storeSnapshot();
-    sealed = await storeSnapshot(recipient);
+    encrypted = await storeSnapshot(recipient);
   });
 
   after(() => {
-    for (const stored of [plain, sealed]) stored.remove();
+    for (const stored of [plain, encrypted]) stored.remove();
     rmSync(scratch, { recursive: true });
   });
 
@@ -41,39 +41,39 @@ describe("verifySnapshot", () => {
       scratch,
     });
 
-  it("proves a snapshot and compares it with its manifest", async () => {
+  it("verifies a snapshot and compares it with its manifest", async () => {
     const { manifest, problems, found } = await verify(plain.path);
     assert.deepEqual([manifest, problems], ["same", []]);
     assert.equal(found?.revision, plain.manifest.etcd.revision);
     assert.ok(found.keys !== undefined && found.keys > 0);
   });
 
-  it("decrypts one that is encrypted", async () => {
-    const { manifest, problems, found } = await verify(sealed.path, "checksum", identities);
+  it("decrypts an encrypted snapshot", async () => {
+    const { manifest, problems, found } = await verify(encrypted.path, "checksum", identities);
     assert.deepEqual([manifest, problems], ["same", []]);
-    assert.equal(found?.sha256, sealed.manifest.snapshot.plain.sha256);
+    assert.equal(found?.sha256, encrypted.manifest.snapshot.plain.sha256);
   });
 
-  it("needs the identity for that, and the right one", async () => {
+  it("throws BACKUP_UNREADABLE without the right identity or a readable file", async () => {
     const unreadable = (reason: RegExp) => (error: unknown) => {
       assert.ok(error instanceof Error && "code" in error);
       assert.equal(error.code, "BACKUP_UNREADABLE");
       assert.match(error.message, reason);
       return true;
     };
-    await assert.rejects(verify(sealed.path), unreadable(/neither identity nor passphrase/));
+    await assert.rejects(verify(encrypted.path), unreadable(/no identity or passphrase/));
     const stranger = await keyPair();
     const wrong = { identities: stranger.identity, passphrase: undefined };
-    await assert.rejects(verify(sealed.path, "read", wrong), unreadable(/\.age: /));
-    await assert.rejects(verify("/nowhere/a.snapshot"), unreadable(/it is not there/));
-    await assert.rejects(verify(`${plain.path}/a.snapshot`), unreadable(/not a folder/));
-    await assert.rejects(verify(plain.folder), unreadable(/It has demo-1\.snapshot\./));
+    await assert.rejects(verify(encrypted.path, "read", wrong), unreadable(/\.age: /));
+    await assert.rejects(verify("/nowhere/a.snapshot"), unreadable(/it does not exist/));
+    await assert.rejects(verify(`${plain.path}/a.snapshot`), unreadable(/not a directory/));
+    await assert.rejects(verify(plain.folder), unreadable(/It contains demo-1\.snapshot\./));
   });
 
-  it("proves what a web server gives, and tells no signature", async () => {
+  it("verifies a snapshot on a web server without revealing the signature", async () => {
     const server = createServer(({ url = "" }, response) => {
       const { pathname, searchParams } = new URL(url, "http://host");
-      const path = join(sealed.folder, basename(pathname));
+      const path = join(encrypted.folder, basename(pathname));
       if (searchParams.get("signature") === "secret" && existsSync(path))
         response.end(readFileSync(path));
       else response.writeHead(403).end();
@@ -84,7 +84,7 @@ describe("verifySnapshot", () => {
       verifySnapshot(machinePorts, {
         location: {
           kind: "web",
-          url: `http://127.0.0.1:${String(port)}/b/${basename(sealed.path)}?signature=${query}`,
+          url: `http://127.0.0.1:${String(port)}/b/${basename(encrypted.path)}?signature=${query}`,
         },
         bucket,
         level: "read",
@@ -97,7 +97,7 @@ describe("verifySnapshot", () => {
       assert.doesNotMatch(JSON.stringify(verification), /secret/);
       assert.equal(statSync(join(scratch, "snapshot")).mode & 0o777, 0o600);
       await assert.rejects(verifyWeb("old-one"), (error: Error) => {
-        assert.match(error.message, /answers 403[^]*Code: BACKUP_UNREADABLE$/);
+        assert.match(error.message, /HTTP 403[^]*Code: BACKUP_UNREADABLE$/);
         assert.doesNotMatch(error.message, /old-one/);
         return true;
       });
@@ -106,7 +106,7 @@ describe("verifySnapshot", () => {
     }
   });
 
-  it("tells what is wrong with a snapshot, and with its manifest", async () => {
+  it("reports a corrupt snapshot and a mismatched manifest", async () => {
     const path = join(plain.folder, "damaged.snapshot");
     const damaged = readFileSync(plain.path);
     damaged[5_000] = (damaged[5_000] ?? 0) ^ 1;
@@ -126,7 +126,7 @@ describe("verifySnapshot", () => {
     assert.equal((await verify(join(plain.folder, "db"))).manifest, "absent");
   });
 
-  it("gives no verdict where the restore could not be tried", async () => {
+  it("throws BACKUP_UNTRIED if the restore could not run", async () => {
     const restore = () => Promise.resolve({ kind: "untried", reason: "the disk is full" } as const);
     const restorations = { ...machinePorts.restorations, restore };
     const verifying = verifySnapshot(
@@ -142,7 +142,7 @@ describe("verifySnapshot", () => {
     await assert.rejects(verifying, { code: "BACKUP_UNTRIED", message: /the disk is full/ });
   });
 
-  it("counts a restore that fails as a problem", async () => {
+  it("reports a failed restore as a problem", async () => {
     const { problems } = await verify(plain.path, "restore");
     assert.deepEqual(problems, ["etcd ended with 1"]);
   });
@@ -157,24 +157,24 @@ const same = {
 };
 
 describe("differencesFrom", () => {
-  it("finds none in what the manifest tells of", () => {
+  it("finds none in a matching snapshot", () => {
     assert.deepEqual(differencesFrom(exampleManifest, same), []);
   });
 
-  it("names everything that differs", () => {
+  it("lists every difference", () => {
     const other = { size: 1, sha256: "d".repeat(64) };
     const found = { stored: other, plain: other, revision: 5, keys: 6 };
     assert.deepEqual(differencesFrom(exampleManifest, found), [
-      "its size is 1, and 9000 in its manifest",
-      `its SHA-256 is ${"d".repeat(64)}, and ${"a".repeat(64)} in its manifest`,
-      "its decrypted size is 1, and 8224 in its manifest",
-      `its decrypted SHA-256 is ${"d".repeat(64)}, and ${"b".repeat(64)} in its manifest`,
-      "its revision is 5, and 4193 in its manifest",
-      "its number of keys is 6, and 1287 in its manifest",
+      "its size is 1, but its manifest records 9000",
+      `its SHA-256 is ${"d".repeat(64)}, but its manifest records ${"a".repeat(64)}`,
+      "its decrypted size is 1, but its manifest records 8224",
+      `its decrypted SHA-256 is ${"d".repeat(64)}, but its manifest records ${"b".repeat(64)}`,
+      "its revision is 5, but its manifest records 4193",
+      "its number of keys is 6, but its manifest records 1287",
     ]);
   });
 
-  it("compares no keys where either side did not count them", () => {
+  it("skips the key count if either side lacks it", () => {
     assert.deepEqual(differencesFrom(exampleManifest, { ...same, keys: undefined }), []);
     const uncounted = { ...exampleManifest, etcd: { ...etcd, keys: undefined } };
     assert.deepEqual(differencesFrom(uncounted, { ...same, keys: 3 }), []);

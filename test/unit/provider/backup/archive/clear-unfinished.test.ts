@@ -1,5 +1,8 @@
 import assert from "node:assert/strict";
-import { clearFailed, clearRemains } from "../../../../../provider/backup/archive/clear-unfinished";
+import {
+  removeFailedSnapshots,
+  removeLeftovers,
+} from "../../../../../provider/backup/archive/clear-unfinished";
 import { disk, folder } from "../stored-backups";
 
 const dayMs = 86_400_000;
@@ -9,14 +12,18 @@ const at = (day: number, ending: string, cluster = "demo.5f0c") =>
 interface Case {
   readonly name: string;
   readonly files: readonly string[];
-  readonly stays: readonly string[];
-  /** Of all files. Default: a day. */
+  readonly kept: readonly string[];
+  /** Age of all files. Defaults to one day. */
   readonly ageMs?: number;
-  /** Bases that an unfinished run needs. */
+  /** Base names that an unfinished run needs. */
   readonly needed?: readonly string[];
 }
 
-function itClears(clear: typeof clearFailed, what: string, cases: readonly Case[]): void {
+function itRemoves(
+  clear: typeof removeFailedSnapshots,
+  what: string,
+  cases: readonly Case[],
+): void {
   const run = async (
     files: readonly string[],
     { ageMs = dayMs, needed = () => Promise.resolve<readonly string[]>([]), list = true } = {},
@@ -28,16 +35,16 @@ function itClears(clear: typeof clearFailed, what: string, cases: readonly Case[
       { ...ports, files: { ...ports.files, ...(list ? {} : broken) } },
       { directory: folder, clusterName: "demo", clusterUid: "5f0c", needed },
     );
-    const stays = [...ports.files.contents.keys()].map((path) => path.slice(folder.length + 1));
-    return { stays, lines: ports.lines };
+    const kept = [...ports.files.contents.keys()].map((path) => path.slice(folder.length + 1));
+    return { kept, lines: ports.lines };
   };
 
-  for (const { name, files, stays, ageMs, needed = [] } of cases) {
+  for (const { name, files, kept, ageMs, needed = [] } of cases) {
     it(name, async () => {
-      const asking = { needed: () => Promise.resolve(needed) };
-      const cleared = await run(files, ageMs === undefined ? asking : { ageMs, ...asking });
-      assert.deepEqual(cleared.stays, stays);
-      const gone = files.filter((file) => !stays.includes(file));
+      const options = { needed: () => Promise.resolve(needed) };
+      const cleared = await run(files, ageMs === undefined ? options : { ageMs, ...options });
+      assert.deepEqual(cleared.kept, kept);
+      const gone = files.filter((file) => !kept.includes(file));
       assert.equal(cleared.lines.length, gone.length);
       for (const file of gone)
         assert.ok(
@@ -46,22 +53,22 @@ function itClears(clear: typeof clearFailed, what: string, cases: readonly Case[
     });
   }
 
-  it("asks what is needed only if something would go, and removes nothing without an answer", async () => {
+  it("looks up needed backups only if there is something to remove, and removes nothing if that fails", async () => {
     const needed = () => Promise.reject(new Error("configmaps is forbidden"));
     assert.deepEqual((await run(["demo-7-20261121T013000Z.snapshot"], { needed })).lines, []);
     const files = [21, 22].map((day) => at(day, ".untried"));
-    const { stays, lines } = await run(files, { needed });
-    assert.deepEqual(stays, files);
+    const { kept, lines } = await run(files, { needed });
+    assert.deepEqual(kept, files);
     assert.deepEqual(lines, [`Cannot remove ${what} from ${folder}: configmaps is forbidden`]);
   });
 
-  it("warns if the folder cannot be read", async () => {
+  it("warns if the directory cannot be read", async () => {
     const { lines } = await run([], { list: false });
     assert.deepEqual(lines, [`Cannot remove ${what} from ${folder}: the disk is gone`]);
   });
 }
 
-describe("clearFailed", () => {
+describe("removeFailedSnapshots", () => {
   const untried = [21, 22, 23].map((day) => at(day, ".untried.age"));
   const killed = [21, 22, 23].map((day) => at(day, ".unproven"));
   const bad = [21, 22, 23].map((day) => at(day, ".bad"));
@@ -76,40 +83,40 @@ describe("clearFailed", () => {
     "0.bad",
     at(23, ".bad"),
   ];
-  itClears(clearFailed, "unfinished snapshots", [
+  itRemoves(removeFailedSnapshots, "unfinished snapshots", [
     {
-      name: "leaves the newest of each kind",
+      name: "keeps the newest of each kind",
       files: [...untried, ...killed, ...bad],
-      stays: [untried, killed, bad].flatMap((kind) => kind.slice(2)),
+      kept: [untried, killed, bad].flatMap((kind) => kind.slice(2)),
     },
     {
-      name: "leaves a snapshot that may still be written",
+      name: "keeps a snapshot that may still be in use",
       files: [...untried, ...killed],
-      stays: [...untried.slice(2), ...killed],
+      kept: [...untried.slice(2), ...killed],
       ageMs: dayMs - 1,
     },
     {
-      name: "does not count half of a snapshot as the newest",
+      name: "does not count a partial snapshot as the newest",
       files: [...killed.slice(0, 2), `${killed[2] ?? ""}.part`],
-      stays: [killed[1] ?? "", `${killed[2] ?? ""}.part`],
+      kept: [killed[1] ?? "", `${killed[2] ?? ""}.part`],
     },
     {
-      name: "leaves one that an unfinished run went on with",
+      name: "keeps a snapshot that an unfinished run relies on",
       files: bad,
-      stays: [bad[0] ?? "", bad[2] ?? ""],
+      kept: [bad[0] ?? "", bad[2] ?? ""],
       needed: [at(21, "")],
     },
     {
-      name: "leaves an encrypted one that an unfinished run went on with",
+      name: "keeps an encrypted snapshot that an unfinished run relies on",
       files: untried,
-      stays: [untried[0] ?? "", untried[2] ?? ""],
+      kept: [untried[0] ?? "", untried[2] ?? ""],
       needed: [at(21, "")],
     },
-    { name: "leaves files of other clusters and programs", files: ofOthers, stays: ofOthers },
+    { name: "keeps files of other clusters and other software", files: ofOthers, kept: ofOthers },
   ]);
 });
 
-describe("clearRemains", () => {
+describe("removeLeftovers", () => {
   const snapshots = [".unproven", ".unproven.age", ".untried"].map((ending) => at(23, ending));
   const remains = [
     ...snapshots,
@@ -134,24 +141,24 @@ describe("clearRemains", () => {
     "demo-notes.txt",
     ".gitignore",
   ];
-  itClears(clearRemains, "the leftovers of killed runs", [
-    { name: "removes what killed runs left", files: remains, stays: [] },
+  itRemoves(removeLeftovers, "files left by killed runs", [
+    { name: "removes files left by killed runs", files: remains, kept: [] },
     {
-      name: "leaves what may still be written",
+      name: "keeps files that may still be in use",
       files: remains,
-      stays: remains,
+      kept: remains,
       ageMs: dayMs - 1,
     },
     {
-      name: "leaves the snapshot that an unfinished run went on with",
+      name: "keeps the snapshot that an unfinished run relies on",
       files: remains,
-      stays: snapshots,
+      kept: snapshots,
       needed: [at(23, "")],
     },
     {
-      name: "leaves whole files, failed snapshots, and files of other clusters and programs",
+      name: "keeps complete files, failed snapshots and unrelated files",
       files: others,
-      stays: others,
+      kept: others,
     },
   ]);
 });

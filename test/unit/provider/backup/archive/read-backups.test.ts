@@ -12,7 +12,7 @@ import { buildManifest } from "../../../../support/manifest-builder";
 import { disk, folder, put } from "../stored-backups";
 
 describe("listStored", () => {
-  it("lists the backups of every cluster, newest first, with the places of their snapshots", async () => {
+  it("lists the backups of every cluster, newest first, with their locations", async () => {
     const { files, backupStores } = disk(0);
     await put(files, "demo-1", { takenAt: 1_000 });
     await put(files, "other-2", { takenAt: 2_000, cluster: { name: "other", uid: "elsewhere" } });
@@ -28,7 +28,7 @@ describe("listStored", () => {
     );
   });
 
-  it("tells of a manifest that cannot be read beside the backups that can", async () => {
+  it("reports an unreadable manifest along with the readable backups", async () => {
     const { files, backupStores } = disk(0);
     await put(files, "demo-1");
     await put(files, "demo-2");
@@ -51,7 +51,7 @@ describe("listStored", () => {
     assert.deepEqual(failed, { kind: "failed", place, reason: "it is in an archive" });
   });
 
-  it("tells of a store that fails beside the others", async () => {
+  it("reports a failing store along with the others", async () => {
     const { backupStores } = disk(0);
     const open: typeof backupStores.open = (setting) =>
       setting.kind === "folder" && setting.directory === "/gone"
@@ -71,7 +71,7 @@ describe("listStored", () => {
 const { uid } = buildManifest().cluster;
 
 describe("readBackups", () => {
-  it("finds the cluster's own, newest first, and nothing that has no manifest of ours", async () => {
+  it("returns the cluster's backups, newest first, and skips files without a valid manifest", async () => {
     const { files, backupStores } = disk(0);
     await put(files, "old", { takenAt: 1_000 });
     await put(files, "new", { takenAt: 2_000 });
@@ -93,20 +93,20 @@ describe("readBackups", () => {
     assert.equal(found[0]?.size, (sizes[0] ?? 0) + (sizes[1] ?? 0));
   });
 
-  it("sees of which backups a file is missing or cut off", async () => {
+  it("detects missing and truncated files", async () => {
     const { files, backupStores } = disk(0);
-    await put(files, "whole");
+    await put(files, "complete");
     await put(files, "cut");
     await files.writeText(`${folder}/cut.snapshot`, "etcd", 0o600);
     await put(files, "gone");
     await files.remove(`${folder}/gone.snapshot`);
     const store = await backupStores.open({ kind: "folder", directory: folder });
     const found = await readBackups(store, { uid });
-    const whole = found.filter(({ isWhole }) => isWhole).map(({ base }) => base);
-    assert.deepEqual([found.length, whole], [3, ["whole"]]);
+    const complete = found.filter(({ isComplete }) => isComplete).map(({ base }) => base);
+    assert.deepEqual([found.length, complete], [3, ["complete"]]);
   });
 
-  it("takes a manifest that speaks of another backup's files for none", async () => {
+  it("ignores a manifest that lists another backup's files", async () => {
     const { files, backupStores } = disk(0);
     await put(files, "mine");
     const file = { name: "mine.snapshot", size: 1, sha256: "ab".repeat(32) };
@@ -120,7 +120,7 @@ describe("readBackups", () => {
   });
 });
 
-/** A store that gives this text in two pieces; undefined: it gives nothing. */
+/** A store that returns this text in two chunks, or fails if it is undefined. */
 function storeOf(text: string | undefined) {
   return {
     read: async function* () {
@@ -133,14 +133,14 @@ function storeOf(text: string | undefined) {
 }
 
 describe("readManifest", () => {
-  it("reads what was written, and nothing else", async () => {
+  it("parses only valid manifests", async () => {
     const read = (text: string) => readManifest(storeOf(text), "a.manifest.json");
     assert.deepEqual(await read(manifestText(buildManifest())), buildManifest());
     assert.equal(await read("{}"), undefined);
     assert.equal(await read(" ".repeat(longestManifest + 1)), undefined);
   });
 
-  it("tells a store that fails from one that has none only where it is asked to", async () => {
+  it("rejects on a store error, which manifestIfAny ignores", async () => {
     await assert.rejects(readManifest(storeOf(undefined), "a"), StoreError);
     assert.equal(await manifestIfAny(storeOf(undefined), "a"), undefined);
     assert.equal(await manifestIfAny(storeOf("x"), undefined), undefined);
@@ -156,17 +156,17 @@ describe("readManifest", () => {
 });
 
 describe("warnOfUnread", () => {
-  it("names the first manifest that cannot be read, and counts the others", () => {
+  it("names the first unreadable manifest and counts the others", () => {
     const lines: string[] = [];
     const warn = (line: string): void => void lines.push(line);
-    const tell = warnOfUnread({ warn }, { placeOf: (name) => `s3://b/${name}` });
+    const report = warnOfUnread({ warn }, { placeOf: (name) => `s3://b/${name}` });
     const gone = { name: "a.manifest.json", reason: "the file is not there." };
-    tell([]);
-    tell([gone]);
-    tell([gone, { name: "b.manifest.json", reason: "no" }]);
+    report([]);
+    report([gone]);
+    report([gone, { name: "b.manifest.json", reason: "no" }]);
     assert.deepEqual(lines, [
-      "s3://b/a.manifest.json cannot be read, so the backups that it lists stay: the file is not there.",
-      "s3://b/a.manifest.json and 1 more manifests cannot be read, so the backups that it lists stay: the file is not there.",
+      "s3://b/a.manifest.json cannot be read, so the backups listed there are kept: the file is not there.",
+      "s3://b/a.manifest.json and 1 more manifests cannot be read, so the backups listed there are kept: the file is not there.",
     ]);
   });
 });

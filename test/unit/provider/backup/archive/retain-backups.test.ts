@@ -19,12 +19,12 @@ interface Given {
   readonly stores?: BackupKeeping["stores"];
   readonly needed?: () => Promise<readonly string[]>;
   readonly accepted?: string;
-  /** Files beside the backups `a`, `b` and `c`, of which `c` is the newest. */
+  /** Adds files to the backups `a`, `b` and `c`, of which `c` is the newest. */
   readonly others?: (files: ReturnType<typeof disk>["files"]) => Promise<void>;
   readonly store?: (store: BackupStore) => Partial<BackupStore>;
 }
 
-/** What is told, and whose snapshots stay in the folder and in others. */
+/** Applies retention, and returns the log and the remaining snapshots. */
 async function retain({ stores = [], others, store = () => ({}), ...given }: Given) {
   const ports = disk(43_200_000);
   for (const [index, base] of ["a", "b", "c"].entries())
@@ -63,21 +63,21 @@ const removed = (count: number) =>
 describe("retainBackups", () => {
   const cases: readonly (Given & {
     readonly name: string;
-    readonly stay: readonly string[];
-    /** Default: not looked at. */
-    readonly told?: readonly (string | RegExp)[];
+    readonly kept: readonly string[];
+    /** Not checked if undefined. */
+    readonly logged?: readonly (string | RegExp)[];
   })[] = [
     {
-      name: "keeps all without a rule, and tells how much there is",
+      name: "keeps everything without a policy, and logs the total",
       newest: undefined,
-      stay: ["a", "b", "c"],
-      told: [left(3)],
+      kept: ["a", "b", "c"],
+      logged: [left(3)],
     },
     {
-      name: "removes what no rule keeps, but nothing of another cluster",
+      name: "removes expired backups of this cluster only",
       others: (files) => put(files, "foreign", { cluster: { name: "demo", uid: "another" } }),
-      stay: ["c", "foreign"],
-      told: [removed(2), left(1)],
+      kept: ["c", "foreign"],
+      logged: [removed(2), left(1)],
     },
     {
       name: "keeps the newest with machine configurations",
@@ -85,46 +85,46 @@ describe("retainBackups", () => {
         await put(files, "configured", { configured: ["cp-1"], takenAt: 10 });
         await put(files, "configured-before", { configured: ["cp-1"], takenAt: 0 });
       },
-      stay: ["c", "configured"],
+      kept: ["c", "configured"],
     },
     {
-      name: "keeps those of a cluster restored from a snapshot of this one",
+      name: "keeps the backups of a cluster restored from this one's snapshot",
       others: (files) =>
         put(files, "restored", { cluster: { name: "b", uid, talosAuthority: "b".repeat(64) } }),
-      stay: ["c", "restored"],
+      kept: ["c", "restored"],
     },
     {
-      name: "keeps what the store must keep, with its manifest, and says why",
+      name: "keeps a locked backup and its manifest, and logs why",
       store: ({ remove }) => ({
         remove: (name) => (name.startsWith("a.") ? held("it is locked") : remove(name)),
       }),
-      stay: ["a", "c"],
-      told: [`${folder} keeps a.snapshot: it is locked`, removed(1), left(2)],
+      kept: ["a", "c"],
+      logged: [`${folder} did not delete a.snapshot: it is locked`, removed(1), left(2)],
     },
     {
       name: "keeps what an unfinished run needs",
       needed: () => Promise.resolve(["a"]),
-      stay: ["a", "c"],
+      kept: ["a", "c"],
     },
     {
-      name: "removes nothing if nothing tells what an unfinished run needs",
+      name: "removes nothing if the needed backups cannot be determined",
       needed: () => Promise.reject(new Error("forbidden")),
-      stay: ["a", "b", "c"],
-      told: [`Older backups stay in ${folder}: forbidden`],
+      kept: ["a", "b", "c"],
+      logged: [`Cannot remove older backups from ${folder}: forbidden`],
     },
     {
       name: "keeps the backup of this run, even if others look newer",
       accepted: "s3://bucket/a.snapshot.age",
-      stay: ["a", "c"],
+      kept: ["a", "c"],
     },
     {
-      name: "also removes from the backup folder what too few stores took",
+      name: "also prunes the backup directory if it is not a store",
       stores: [{ kind: "folder", directory: "/mnt/backups" }],
       others: (files) => put(files, "kept", { at: "/mnt/backups" }),
-      stay: ["/mnt/backups/kept", "c"],
+      kept: ["/mnt/backups/kept", "c"],
     },
     {
-      name: "goes on without a manifest that vanished meanwhile, and names it",
+      name: "warns about a manifest that disappeared, and continues",
       store: ({ list, read }) => ({
         list: async () => [
           ...(await list()),
@@ -135,28 +135,28 @@ describe("retainBackups", () => {
           return read(name);
         },
       }),
-      stay: ["c"],
-      told: [/other\.manifest\.json cannot be read/, removed(2), left(1)],
+      kept: ["c"],
+      logged: [/other\.manifest\.json cannot be read/, removed(2), left(1)],
     },
     {
-      name: "warns of a store that does not answer, and goes on with the next",
+      name: "warns about an unreachable store, and continues with the next",
       stores: [
         { kind: "module", module: "gone", options: {} },
         { kind: "folder", directory: folder },
       ],
-      stay: ["c"],
-      told: [/^Older backups stay in gone: /, removed(2), left(1)],
+      kept: ["c"],
+      logged: [/^Cannot remove older backups from gone: /, removed(2), left(1)],
     },
   ];
-  for (const { name, stay, told, ...given } of cases) {
+  for (const { name, kept, logged, ...given } of cases) {
     it(name, async () => {
       const { bases, lines } = await retain(given);
-      assert.deepEqual(bases, stay);
-      if (told === undefined) return;
-      assert.equal(lines.length, told.length, lines.join("\n"));
-      for (const [index, words] of told.entries()) {
-        if (typeof words === "string") assert.equal(lines[index], words);
-        else assert.match(lines[index] ?? "", words);
+      assert.deepEqual(bases, kept);
+      if (logged === undefined) return;
+      assert.equal(lines.length, logged.length, lines.join("\n"));
+      for (const [index, expected] of logged.entries()) {
+        if (typeof expected === "string") assert.equal(lines[index], expected);
+        else assert.match(lines[index] ?? "", expected);
       }
     });
   }
@@ -168,7 +168,7 @@ describe("retainBackups", () => {
     assert.deepEqual(paths.sort(), ["c.manifest.json", "c.snapshot", "notes.txt"]);
   });
 
-  it("tells of files that no manifest names, a day after they were written, and leaves them", async () => {
+  it("reports day-old files without a manifest, but keeps them", async () => {
     const ports = disk(86_400_000);
     for (const revision of [1, 2, 3, 4, 5, 6]) {
       const name = `demo-${String(revision)}-20261123T013000Z.snapshot`;
@@ -183,7 +183,7 @@ describe("retainBackups", () => {
     assert.equal(ports.lines.length, 1);
     assert.match(
       ports.lines[0] ?? "",
-      /^\/srv\/backups holds demo-1-20261123T013000Z\.snapshot, .* and 1 more, which no manifest lists/,
+      /^\/srv\/backups contains demo-1-20261123T013000Z\.snapshot, .* and 1 more, which no manifest lists/,
     );
   });
 });
@@ -212,17 +212,17 @@ describe("chooseExpired", () => {
   const ofPairs = ["1.13.0", "1.12.0", "1.13.0", "1.12.0"].map((talos, index) =>
     taken(index + 1, talos),
   );
-  const broken = (days: number, talos?: string) => ({ ...taken(days, talos), isWhole: false });
+  const broken = (days: number, talos?: string) => ({ ...taken(days, talos), isComplete: false });
   const highestVersions = { talos: "1.13.0", kubernetes: "1.35.1" };
   const mixed = stored("d1", { ...taken(1).manifest, highestVersions });
   const newest = { newest: 1 };
   const pairs = { newest: 1, perVersionPair: true };
   const cases: readonly [string, typeof five, Partial<Retention>, string, string[]?][] = [
-    ["the newest so many", five, { newest: 2 }, "d3 d4 d5"],
-    ["all where there are fewer", five, { newest: 9 }, ""],
+    ["the newest N", five, { newest: 2 }, "d3 d4 d5"],
+    ["all if there are fewer than N", five, { newest: 9 }, ""],
     ["those of the last days", five, { youngerThanMs: 3 * day }, "d3 d4 d5"],
     ["the newest, however old", five, { youngerThanMs: day / 2 }, "d2 d3 d4 d5"],
-    ["young ones, which a new run may count on", hours, newest, `d${6 / 24} d${7 / 24}`],
+    ["recent ones, which a new run may depend on", hours, newest, `d${6 / 24} d${7 / 24}`],
     ["the newest of each version pair", ofPairs, pairs, "d3 d4"],
     [
       "the one from before an upgrade next to one with mixed versions",
@@ -231,9 +231,9 @@ describe("chooseExpired", () => {
       "d3",
     ],
     ["what an unfinished run needs", five, newest, "d2 d3 d4", ["d5", "d9"]],
-    ["the last whole one", [broken(1), broken(2), taken(3), taken(4)], newest, "d2 d4"],
+    ["the last complete one", [broken(1), broken(2), taken(3), taken(4)], newest, "d2 d4"],
     [
-      "the last whole one of a version pair",
+      "the last complete one of a version pair",
       [broken(1, "1.13.0"), taken(2, "1.13.0"), taken(3, "1.13.0")],
       pairs,
       "d3",
@@ -245,7 +245,7 @@ describe("chooseExpired", () => {
     });
   }
 
-  it("keeps the newest, what is needed, and whatever one rule keeps, with any rules", () => {
+  it("always keeps the newest, the needed, and anything that a rule keeps", () => {
     const backups = fc.uniqueArray(fc.integer({ min: 0, max: 400 }), { maxLength: 30 });
     const rules = fc.record({
       newest: fc.option(fc.integer({ min: 1, max: 40 }), { nil: undefined }),
@@ -274,19 +274,19 @@ describe("orphansAmong", () => {
   const base = "demo-7-20261123T013000Z";
   const configuration = `${base}.cp-1.example.machine-configuration.yaml`;
   const half = [`${base}.snapshot`, `${base}.snapshot.age`, configuration, `${configuration}.age`];
-  const whole = [...half, `${base}.manifest.json`];
+  const complete = [...half, `${base}.manifest.json`];
   const other = "demo-8-20261123T013000Z.snapshot";
   const foreign = ["demo-2-7-20261123T013000Z.snapshot", "other-7-20261123T013000Z.snapshot"];
   const odd = [`${base}.bad`, `${base}.tar`, "demo-7.snapshot", "snapshot"];
   const cases: readonly [string, string[], string[], number?][] = [
     ["the files of a backup without a manifest", half, half],
     ["none within a day after they were written", half, [], day - 1],
-    ["none of a backup that has its manifest", whole, []],
-    ["those of another backup beside it", [...whole, other], [other]],
-    ["nothing of other clusters and programs", [...foreign, ...odd], []],
+    ["none of a backup that has its manifest", complete, []],
+    ["only those of the backup without a manifest", [...complete, other], [other]],
+    ["no unrelated files", [...foreign, ...odd], []],
   ];
   for (const [title, names, orphans, now = day] of cases) {
-    it(`names ${title}`, () => {
+    it(`finds ${title}`, () => {
       const files = names.map((name) => ({ name, modified: 0 }));
       const found = orphansAmong(files, { clusterName: "demo", now });
       assert.deepEqual(

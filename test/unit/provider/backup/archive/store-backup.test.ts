@@ -1,16 +1,16 @@
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
-import { once, tallyOfBytes } from "../../../../../provider/backup/content";
+import { once, digestOfBytes } from "../../../../../provider/backup/content";
 import {
-  keepBackup,
+  storeBackup,
   requireStores,
-  type UnkeptBackup,
+  type PendingBackup,
 } from "../../../../../provider/backup/archive/store-backup";
 import { parseManifest } from "../../../../../provider/backup/manifest";
 import { type BackupStore, SealingError, StoreError } from "../../../../../provider/backup/ports";
 import type { StoreSetting } from "../../../../../provider/backup/settings";
-import { folderStore } from "../../../../../provider/backup/stores/folder-store";
+import { directoryStore } from "../../../../../provider/backup/stores/directory-store";
 import type { Files } from "../../../../../provider/ports";
 import { systemClock } from "../../../../../provider/adapters/system/clock";
 import { systemFiles } from "../../../../../provider/adapters/system/files";
@@ -18,7 +18,7 @@ import { exampleManifest } from "../../../cli/backup/restore/example-recovery";
 import { disk } from "../stored-backups";
 import { turned, withFolder } from "../support";
 
-const folder = (directory: string): StoreSetting => ({ kind: "folder", directory });
+const dir = (directory: string): StoreSetting => ({ kind: "folder", directory });
 
 describe("requireStores", () => {
   const nowhere: StoreSetting = { kind: "module", module: "gone", options: {} };
@@ -26,12 +26,24 @@ describe("requireStores", () => {
   const refusal =
     /\/bad, gone: \/bad: access is denied; no module store in memory\.[^]*BACKUP_STORE_UNUSABLE$/;
   const cases: readonly [string, StoreSetting[], number, string[], (RegExp | string)?][] = [
-    ["asks every store", [folder("/one"), folder("/two")], 2, ["/one", "/two"]],
-    ["asks nothing where no store is named", [], 1, []],
-    ["warns of one too many", [folder("/bad"), folder("/two")], 1, ["/bad", "/two"], warning],
-    ["refuses too few", [folder("/bad"), nowhere, folder("/two")], 2, ["/bad", "/two"], refusal],
+    ["checks every store", [dir("/one"), dir("/two")], 2, ["/one", "/two"]],
+    ["checks nothing if no store is configured", [], 1, []],
+    [
+      "warns about a failing store if enough remain",
+      [dir("/bad"), dir("/two")],
+      1,
+      ["/bad", "/two"],
+      warning,
+    ],
+    [
+      "fails if too few stores are writable",
+      [dir("/bad"), nowhere, dir("/two")],
+      2,
+      ["/bad", "/two"],
+      refusal,
+    ],
   ];
-  for (const [title, stores, required, asked, told = ""] of cases) {
+  for (const [title, stores, required, checked, expected = ""] of cases) {
     it(`${title}, and closes what it opened`, async () => {
       const ports = disk(0);
       const calls: string[] = [];
@@ -49,12 +61,12 @@ describe("requireStores", () => {
       };
       const backupStores = { ...ports.backupStores, open };
       const checking = requireStores({ ...ports, backupStores }, { stores, required });
-      if (told instanceof RegExp) await assert.rejects(checking, told);
+      if (expected instanceof RegExp) await assert.rejects(checking, expected);
       else await checking;
-      assert.equal(ports.lines.join("\n"), told instanceof RegExp ? "" : told);
+      assert.equal(ports.lines.join("\n"), expected instanceof RegExp ? "" : expected);
       assert.deepEqual(
         calls,
-        asked.flatMap((place) => [place, `closed ${place}`]),
+        checked.flatMap((place) => [place, `closed ${place}`]),
       );
     });
   }
@@ -62,25 +74,28 @@ describe("requireStores", () => {
 
 const base = "demo-7-20261123T013000Z";
 const clear = Buffer.from("the snapshot");
-const sealed = clear.map((byte) => byte ^ 255);
+const encrypted = clear.map((byte) => byte ^ 255);
 
 function localFile(directory: string, ending: string, content: Uint8Array) {
   const name = `${base}.${ending}`;
   const path = join(directory, name);
   writeFileSync(path, content, { mode: 0o600 });
-  return { path, name, ...tallyOfBytes(content) };
+  return { path, name, ...digestOfBytes(content) };
 }
 
 interface Given {
-  /** Names of folders in the backup folder, which is `.` itself. */
+  /** Store directories, relative to the backup directory. */
   readonly stores: readonly string[];
   /** Default: all. */
   readonly required?: number;
   /** Whether the snapshot is still to be encrypted. */
-  readonly isSealed?: boolean;
+  readonly isEncrypted?: boolean;
 }
 
-function unkept(directory: string, { stores, required, isSealed = false }: Given): UnkeptBackup {
+function pendingBackup(
+  directory: string,
+  { stores, required, isEncrypted = false }: Given,
+): PendingBackup {
   const configuration = localFile(
     directory,
     "cp-1.machine-configuration.yaml",
@@ -93,11 +108,11 @@ function unkept(directory: string, { stores, required, isSealed = false }: Given
       snapshot: localFile(directory, "snapshot", clear),
       machineConfigurations: [{ node: "cp-1", ...configuration }],
     },
-    facts: { ...exampleManifest, encryption: isSealed ? "age" : "none" },
-    seal: isSealed ? turned : undefined,
-    plain: tallyOfBytes(clear),
+    facts: { ...exampleManifest, encryption: isEncrypted ? "age" : "none" },
+    encrypt: isEncrypted ? turned : undefined,
+    plain: digestOfBytes(clear),
     keeping: {
-      stores: stores.map((name) => folder(join(directory, name))),
+      stores: stores.map((name) => dir(join(directory, name))),
       required: required ?? Math.max(1, stores.length),
     },
   };
@@ -105,13 +120,13 @@ function unkept(directory: string, { stores, required, isSealed = false }: Given
 
 type Defect = (store: BackupStore) => BackupStore;
 
-/** Opens each folder as a store. One that is called like a defect has it. */
+/** Opens each directory as a store, with the defect of the same name if there is one. */
 function portsWith(defects: Readonly<Record<string, Defect>> = {}, changed: Partial<Files> = {}) {
   const lines: string[] = [];
-  const say = (line: string): void => void lines.push(line);
+  const log = (line: string): void => void lines.push(line);
   const open = (setting: StoreSetting): Promise<BackupStore> => {
     assert.equal(setting.kind, "folder");
-    const store = folderStore(setting, { files: systemFiles, clock: systemClock });
+    const store = directoryStore(setting, { files: systemFiles, clock: systemClock });
     const defect = Object.entries(defects).find(([name]) => setting.directory.endsWith(name));
     return Promise.resolve(defect?.[1](store) ?? store);
   };
@@ -119,12 +134,12 @@ function portsWith(defects: Readonly<Record<string, Defect>> = {}, changed: Part
     lines,
     files: { ...systemFiles, ...changed },
     clock: systemClock,
-    reporter: { status: say, info: say, warn: say },
-    backupStores: { open, openSealing: () => Promise.reject(new Error("nothing is sealed")) },
+    reporter: { status: log, info: log, warn: log },
+    backupStores: { open, openSealing: () => Promise.reject(new Error("unexpected encryption")) },
   };
 }
 
-/** All files below a folder, without the start that their names share. */
+/** All files under a directory, without their base name. */
 function filesIn(directory: string): readonly string[] {
   return readdirSync(directory, { recursive: true, withFileTypes: true })
     .filter((entry) => entry.isFile() && entry.name !== ".gitignore")
@@ -133,8 +148,8 @@ function filesIn(directory: string): readonly string[] {
     .sort();
 }
 
-/** A whole backup in each of these stores. */
-const wholeIn = (stores: readonly string[], snapshot = "snapshot") =>
+/** The files of a complete backup in each of these stores. */
+const completeIn = (stores: readonly string[], snapshot = "snapshot") =>
   stores
     .flatMap((store) =>
       ["cp-1.machine-configuration.yaml", "manifest.json", snapshot].map((name) =>
@@ -143,7 +158,7 @@ const wholeIn = (stores: readonly string[], snapshot = "snapshot") =>
     )
     .sort();
 
-/** The manifest beside a snapshot must tell what lies there, and no path of this machine. */
+/** Asserts that the manifest matches the stored files and contains no local path. */
 function requireManifest(snapshotPath: string, content: Uint8Array, nodes = ["cp-1"]): void {
   assert.deepEqual(readFileSync(snapshotPath), Buffer.from(content));
   const directory = dirname(snapshotPath);
@@ -154,87 +169,103 @@ function requireManifest(snapshotPath: string, content: Uint8Array, nodes = ["cp
   assert.deepEqual(manifest, {
     ...exampleManifest,
     encryption: name.endsWith(".age") ? "age" : "none",
-    snapshot: { name, ...tallyOfBytes(content), plain: tallyOfBytes(clear) },
+    snapshot: { name, ...digestOfBytes(content), plain: digestOfBytes(clear) },
     machineConfigurations: nodes.map((node) => {
       const file = `${base}.${node}.machine-configuration.yaml`;
-      return { node, name: file, ...tallyOfBytes(readFileSync(join(directory, file))) };
+      return { node, name: file, ...digestOfBytes(readFileSync(join(directory, file))) };
     }),
   });
 }
 
-/** What a store does wrong. */
+/** Ways in which a store can fail. */
 const defects: Readonly<Record<string, Defect>> = {
-  refuses: (store) => ({
+  rejects: (store) => ({
     ...store,
     write: () => Promise.reject(new StoreError("access is denied")),
   }),
-  forgets: (store) => ({
+  loses: (store) => ({
     ...store,
     write: async (name, content, options) => {
       await store.write(name, content, options);
       await store.remove(name);
     },
   }),
-  alters: (store) => ({ ...store, read: () => once(Buffer.from("something else")) }),
-  cuts: (store) => ({
+  corrupts: (store) => ({ ...store, read: () => once(Buffer.from("something else")) }),
+  truncates: (store) => ({
     ...store,
     read: async function* (name) {
-      for await (const piece of store.read(name)) yield piece.subarray(0, piece.length - 1);
+      for await (const chunk of store.read(name)) yield chunk.subarray(0, chunk.length - 1);
     },
   }),
 };
 
-describe("keepBackup", () => {
-  // Its stores, where it is then, and how often something encrypted is written into the backup folder.
+describe("storeBackup", () => {
+  // Title, settings, expected locations, and the number of encrypted files written to the backup directory.
   const kept: readonly [string, Given, string[], number][] = [
-    ["in the backup folder where no store is named", { stores: [] }, ["."], 0],
-    ["in every store, and no longer here", { stores: ["one", "two"] }, ["one", "two"], 0],
-    ["encrypted, here", { stores: [], isSealed: true }, ["."], 1],
-    ["encrypted on the way to a single store", { stores: ["one"], isSealed: true }, ["one"], 0],
-    ["encrypted once for several", { stores: ["one", "."], isSealed: true }, [".", "one"], 1],
+    ["in the backup directory if no store is configured", { stores: [] }, ["."], 0],
+    ["in every store, and removes the local copy", { stores: ["one", "two"] }, ["one", "two"], 0],
+    ["encrypted in the backup directory", { stores: [], isEncrypted: true }, ["."], 1],
+    [
+      "in a single store, encrypting while streaming",
+      { stores: ["one"], isEncrypted: true },
+      ["one"],
+      0,
+    ],
+    [
+      "in several stores, encrypting once",
+      { stores: ["one", "."], isEncrypted: true },
+      [".", "one"],
+      1,
+    ],
   ];
-  for (const [title, given, stores, sealedHere] of kept) {
-    it(`keeps it ${title}`, async () => {
+  for (const [title, given, stores, localWrites] of kept) {
+    it(`stores the backup ${title}`, async () => {
       await withFolder(async (directory) => {
         let written = 0;
         const writeStream: Files["writeStream"] = (...file) => {
           written += 1;
           return systemFiles.writeStream(...file);
         };
-        const places = await keepBackup(portsWith({}, { writeStream }), unkept(directory, given));
-        const name = given.isSealed === true ? "snapshot.age" : "snapshot";
+        const places = await storeBackup(
+          portsWith({}, { writeStream }),
+          pendingBackup(directory, given),
+        );
+        const name = given.isEncrypted === true ? "snapshot.age" : "snapshot";
         assert.deepEqual(
           places,
           stores.map((store) => join(directory, store, `${base}.${name}`)),
         );
-        assert.deepEqual(filesIn(directory), wholeIn(stores, name));
+        assert.deepEqual(filesIn(directory), completeIn(stores, name));
         for (const place of places)
-          requireManifest(place, given.isSealed === true ? sealed : clear);
-        assert.equal(written, sealedHere);
+          requireManifest(place, given.isEncrypted === true ? encrypted : clear);
+        assert.equal(written, localWrites);
       });
     });
   }
 
-  it("keeps machine configurations off other machines in clear text", async () => {
+  it("does not upload unencrypted machine configurations", async () => {
     await withFolder(async (directory) => {
       const exposed = portsWith({ remote: (store) => ({ ...store, isRemote: true }) });
-      const [place = ""] = await keepBackup(exposed, unkept(directory, { stores: ["remote"] }));
-      assert.match(exposed.lines.join("\n"), /to .*remote unencrypted, .*set backup\.encryption/);
+      const [place = ""] = await storeBackup(
+        exposed,
+        pendingBackup(directory, { stores: ["remote"] }),
+      );
+      assert.match(exposed.lines.join("\n"), /to .*remote unencrypted\. .*Set backup\.encryption/);
       assert.deepEqual(filesIn(directory), ["remote/manifest.json", "remote/snapshot"]);
       requireManifest(place, clear, []);
     });
   });
 
-  it("leaves it whole in a store that is the backup folder by another path", async () => {
+  it("keeps the backup if a store is a symbolic link to the backup directory", async () => {
     await withFolder(async (directory) => {
       const store = `${directory}-link`;
       symlinkSync(directory, store);
       try {
-        const backup = unkept(directory, { stores: [], isSealed: true });
+        const backup = pendingBackup(directory, { stores: [], isEncrypted: true });
         rmSync(backup.files.machineConfigurations[0]?.path ?? "");
         const files = { ...backup.files, machineConfigurations: [] };
-        const keeping = { stores: [folder(store)], required: 1 };
-        await keepBackup(portsWith(), { ...backup, files, keeping });
+        const keeping = { stores: [dir(store)], required: 1 };
+        await storeBackup(portsWith(), { ...backup, files, keeping });
         assert.deepEqual(filesIn(directory), ["manifest.json", "snapshot.age"]);
       } finally {
         rmSync(store);
@@ -245,59 +276,62 @@ describe("keepBackup", () => {
   for (const [name, defect] of Object.entries(defects)) {
     const refused: readonly [string, Given, RegExp, string[]][] = [
       [
-        "stays here and in the good store",
+        "is kept locally and in the working store",
         { stores: ["good", name] },
         /1 of 2 required stores/,
-        wholeIn([".", "good"]),
+        completeIn([".", "good"]),
       ],
       [
-        "stays here, encrypted, where there is no other store",
-        { stores: [name], isSealed: true },
+        "is kept locally, encrypted, if there is no other store",
+        { stores: [name], isEncrypted: true },
         /0 of 1 required stores/,
-        wholeIn(["."], "snapshot.age"),
+        completeIn(["."], "snapshot.age"),
       ],
     ];
     for (const [title, given, message, left] of refused) {
-      it(`takes back what it wrote into a store that ${name}: the backup ${title}`, async () => {
+      it(`cleans up a store that ${name} files: the backup ${title}`, async () => {
         await withFolder(async (directory) => {
           const ports = portsWith({ [name]: defect });
-          await assert.rejects(keepBackup(ports, unkept(directory, given)), (error: Error) => {
-            assert.match(error.message, message);
-            assert.match(error.message, /Code: BACKUP_NOT_KEPT$/);
-            assert.ok(error.message.includes(`${join(directory, name)}: `));
-            assert.ok(error.message.includes(`stays at ${join(directory, base)}.snapshot`));
-            return true;
-          });
+          await assert.rejects(
+            storeBackup(ports, pendingBackup(directory, given)),
+            (error: Error) => {
+              assert.match(error.message, message);
+              assert.match(error.message, /Code: BACKUP_NOT_KEPT$/);
+              assert.ok(error.message.includes(`${join(directory, name)}: `));
+              assert.ok(error.message.includes(`${join(directory, base)}.snapshot`));
+              return true;
+            },
+          );
           assert.deepEqual(filesIn(directory), left);
-          if (given.isSealed === true)
-            requireManifest(join(directory, `${base}.snapshot.age`), sealed);
+          if (given.isEncrypted === true)
+            requireManifest(join(directory, `${base}.snapshot.age`), encrypted);
         });
       });
     }
 
-    it(`goes on without a store that ${name} where another one is enough`, async () => {
+    it(`skips a store that ${name} files if another store is enough`, async () => {
       await withFolder(async (directory) => {
         const ports = portsWith({ [name]: defect });
-        await keepBackup(ports, unkept(directory, { stores: [name, "good"], required: 1 }));
-        assert.deepEqual(filesIn(directory), wholeIn(["good"]));
+        await storeBackup(ports, pendingBackup(directory, { stores: [name, "good"], required: 1 }));
+        assert.deepEqual(filesIn(directory), completeIn(["good"]));
         const warning = `Cannot store the backup in ${join(directory, name)}`;
         assert.ok(ports.lines.some((line) => line.startsWith(warning)));
       });
     });
   }
 
-  const seal = () => Promise.reject(new SealingError("it is no key"));
-  const spoilt: readonly [string, string, Partial<UnkeptBackup>, RegExp][] = [
-    ["the snapshot changed since it was proven", "The snapshot", {}, /BACKUP_UNPROVEN$/],
-    ["it cannot be encrypted", "the snapshot", { seal }, /^SealingError: it is no key$/],
+  const encrypt = () => Promise.reject(new SealingError("it is no key"));
+  const failures: readonly [string, string, Partial<PendingBackup>, RegExp][] = [
+    ["the snapshot changed after verification", "The snapshot", {}, /BACKUP_UNPROVEN$/],
+    ["it cannot be encrypted", "the snapshot", { encrypt }, /^EncryptionError: it is no key$/],
   ];
-  for (const [title, content, change, message] of spoilt) {
+  for (const [title, content, change, message] of failures) {
     for (const stores of [[], ["store"]]) {
-      it(`keeps only the clear text where ${title}, for ${stores.join() || "no"} store`, async () => {
+      it(`keeps only the plaintext if ${title}, for ${stores.join() || "no"} store`, async () => {
         await withFolder(async (directory) => {
-          const backup = unkept(directory, { stores, isSealed: true });
+          const backup = pendingBackup(directory, { stores, isEncrypted: true });
           writeFileSync(backup.files.snapshot.path, content);
-          const keeping = keepBackup(portsWith(), { ...backup, ...change });
+          const keeping = storeBackup(portsWith(), { ...backup, ...change });
           await assert.rejects(keeping, (error) => message.test(String(error)));
           assert.equal(readFileSync(backup.files.snapshot.path, "utf8"), content);
           assert.deepEqual(filesIn(directory), ["cp-1.machine-configuration.yaml", "snapshot"]);
@@ -306,12 +340,12 @@ describe("keepBackup", () => {
     }
   }
 
-  it("keeps only the clear text where what is encrypted reads back differently", async () => {
+  it("keeps only the plaintext if the encrypted file reads back differently", async () => {
     await withFolder(async (directory) => {
       const stream = (path: string) =>
         path.endsWith(".age") ? once(Buffer.from("something else")) : systemFiles.stream(path);
-      const backup = unkept(directory, { stores: [], isSealed: true });
-      await assert.rejects(keepBackup(portsWith({}, { stream }), backup), /differs from what was/);
+      const backup = pendingBackup(directory, { stores: [], isEncrypted: true });
+      await assert.rejects(storeBackup(portsWith({}, { stream }), backup), /differs from what was/);
       assert.deepEqual(readFileSync(backup.files.snapshot.path), clear);
       assert.deepEqual(filesIn(directory), ["cp-1.machine-configuration.yaml", "snapshot"]);
     });

@@ -1,25 +1,25 @@
 import { join } from "node:path";
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
-import { folderStore } from "../../../../../provider/backup/stores/folder-store";
+import { directoryStore } from "../../../../../provider/backup/stores/directory-store";
 import { systemFiles } from "../../../../../provider/adapters/system/files";
 import { systemClock } from "../../../../../provider/adapters/system/clock";
 import type { BackupStore } from "../../../../../provider/backup/ports";
 import {
-  passAsIs,
-  type PassingFile,
-  passSealed,
-  passText,
+  uploadOfFile,
+  type UploadFile,
+  encryptedUploadOf,
+  uploadOfText,
   storeFiles,
 } from "../../../../../provider/backup/archive/store-files";
-import { tallyOfBytes } from "../../../../../provider/backup/content";
-import { gathered, turned, unheard, withFolder } from "../support";
+import { digestOfBytes } from "../../../../../provider/backup/content";
+import { collect, turned, unheard, withFolder } from "../support";
 
 describe("storeFiles", () => {
-  it("writes the manifest last, when all else was read back", async () => {
-    await withFolder(async (folder) => {
-      const inner = folderStore(
-        { kind: "folder", directory: join(folder, "store") },
+  it("writes the manifest last, after reading everything else back", async () => {
+    await withFolder(async (dir) => {
+      const inner = directoryStore(
+        { kind: "folder", directory: join(dir, "store") },
         { files: systemFiles, clock: systemClock },
       );
       const calls: string[] = [];
@@ -39,7 +39,7 @@ describe("storeFiles", () => {
         return "{}\n";
       };
       await storeFiles(unheard, store, {
-        files: [passText("a.snapshot", "etcd")],
+        files: [uploadOfText("a.snapshot", "etcd")],
         manifest: { name: "a.manifest.json", text },
       });
       assert.deepEqual(calls, [
@@ -55,28 +55,28 @@ describe("storeFiles", () => {
 
 const etcd = Buffer.from("etcd");
 
-/** Reads a file as a store does; it must be what is told of it. */
-async function passed({ name, content, tally }: PassingFile): Promise<readonly [string, Buffer]> {
-  const bytes = await gathered(content.pieces);
+/** Consumes a file like a store, and checks its size and checksum. */
+async function passed({ name, content, digest }: UploadFile): Promise<readonly [string, Buffer]> {
+  const bytes = await collect(content.pieces);
   assert.equal(bytes.length, content.size);
-  assert.deepEqual(tally(), tallyOfBytes(bytes));
-  // The manifest and the reading back both ask for the sums.
-  assert.deepEqual(tally(), tallyOfBytes(bytes));
+  assert.deepEqual(digest(), digestOfBytes(bytes));
+  // The digest is requested twice: for the manifest and for the read-back.
+  assert.deepEqual(digest(), digestOfBytes(bytes));
   return [name, bytes];
 }
 
-describe("a file on its way into a store", () => {
-  it("passes as it lies there, encrypted, or from a text", async () => {
-    await withFolder(async (folder) => {
-      const file = { path: join(folder, "working"), name: "a.snapshot", ...tallyOfBytes(etcd) };
+describe("a file to upload", () => {
+  it("is streamed unchanged, encrypted, or from a string", async () => {
+    await withFolder(async (dir) => {
+      const file = { path: join(dir, "working"), name: "a.snapshot", ...digestOfBytes(etcd) };
       writeFileSync(file.path, etcd);
-      assert.deepEqual(await passed(passAsIs(unheard, file)), ["a.snapshot", etcd]);
-      const sealed = Buffer.from(etcd.map((byte) => byte ^ 255));
-      assert.deepEqual(await passed(await passSealed(unheard, file, turned)), [
+      assert.deepEqual(await passed(uploadOfFile(unheard, file)), ["a.snapshot", etcd]);
+      const encrypted = Buffer.from(etcd.map((byte) => byte ^ 255));
+      assert.deepEqual(await passed(await encryptedUploadOf(unheard, file, turned)), [
         "a.snapshot.age",
-        sealed,
+        encrypted,
       ]);
-      assert.deepEqual(await passed(passText("a.json", "é")), ["a.json", Buffer.from("é")]);
+      assert.deepEqual(await passed(uploadOfText("a.json", "é")), ["a.json", Buffer.from("é")]);
     });
   });
 });

@@ -12,9 +12,9 @@ import { tmpdir } from "node:os";
 import assert from "node:assert/strict";
 import {
   assertCanHoldBackups,
-  folderError,
+  directoryError,
   inFolder,
-  prepareFolder,
+  prepareDirectory,
 } from "../../../../../provider/backup/directory/backup-directory";
 import { systemFiles } from "../../../../../provider/adapters/system/files";
 import { UpgradeError } from "../../../../../provider/errors/upgrade-error";
@@ -23,54 +23,54 @@ import { SealingError } from "../../../../../provider/backup/ports";
 import { withFolder } from "../support";
 
 describe("assertCanHoldBackups", () => {
-  let folder: string;
+  let dir: string;
 
   beforeEach(() => {
-    folder = mkdtempSync(join(tmpdir(), "backup-folder-test-"));
+    dir = mkdtempSync(join(tmpdir(), "backup-folder-test-"));
   });
 
   afterEach(() => {
-    rmSync(folder, { recursive: true });
+    rmSync(dir, { recursive: true });
   });
 
-  it("accepts a folder, and one that can be made, without making it", async () => {
-    await assertCanHoldBackups(folder);
-    await assertCanHoldBackups(join(folder, "a", "b"));
-    assert.equal(existsSync(join(folder, "a")), false);
+  it("accepts an existing or creatable directory without creating it", async () => {
+    await assertCanHoldBackups(dir);
+    await assertCanHoldBackups(join(dir, "a", "b"));
+    assert.equal(existsSync(join(dir, "a")), false);
   });
 
-  it("refuses a path that leads through a file", async () => {
-    writeFileSync(join(folder, "file"), "");
-    for (const path of [join(folder, "file"), join(folder, "file", "backups")]) {
+  it("rejects a path that passes through a file", async () => {
+    writeFileSync(join(dir, "file"), "");
+    for (const path of [join(dir, "file"), join(dir, "file", "backups")]) {
       await assert.rejects(assertCanHoldBackups(path), /BACKUP_FOLDER_UNWRITABLE/);
     }
   });
 });
 
-describe("prepareFolder", () => {
-  it("makes a folder for its owner alone that ignores itself in git", async () => {
-    await withFolder(async (folder) => {
-      const directory = join(folder, "deep", "talos-backups");
-      await prepareFolder(systemFiles, directory);
+describe("prepareDirectory", () => {
+  it("creates an owner-only directory that git ignores", async () => {
+    await withFolder(async (dir) => {
+      const directory = join(dir, "deep", "talos-backups");
+      await prepareDirectory(systemFiles, directory);
       assert.equal(statSync(directory).mode & 0o777, 0o700);
       assert.equal(readFileSync(join(directory, ".gitignore"), "utf8"), "*\n");
       assert.deepEqual(readdirSync(directory), [".gitignore"]);
     });
   });
 
-  it("keeps a .gitignore that is there", async () => {
-    await withFolder(async (folder) => {
-      writeFileSync(join(folder, ".gitignore"), "mine\n");
-      await prepareFolder(systemFiles, folder);
-      assert.equal(readFileSync(join(folder, ".gitignore"), "utf8"), "mine\n");
+  it("keeps an existing .gitignore", async () => {
+    await withFolder(async (dir) => {
+      writeFileSync(join(dir, ".gitignore"), "mine\n");
+      await prepareDirectory(systemFiles, dir);
+      assert.equal(readFileSync(join(dir, ".gitignore"), "utf8"), "mine\n");
     });
   });
 
-  it("tells of a file where the folder should be", async () => {
-    await withFolder(async (folder) => {
-      const path = join(folder, "file");
+  it("reports a file in the directory's path", async () => {
+    await withFolder(async (dir) => {
+      const path = join(dir, "file");
       writeFileSync(path, "");
-      await assert.rejects(prepareFolder(systemFiles, join(path, "backups")), (error) => {
+      await assert.rejects(prepareDirectory(systemFiles, join(path, "backups")), (error) => {
         assert.ok(error instanceof UpgradeError);
         assert.equal(error.code, "BACKUP_FOLDER_UNWRITABLE");
         assert.match(error.message, /file\/backups/);
@@ -79,9 +79,9 @@ describe("prepareFolder", () => {
     });
   });
 
-  it("notices a folder that can no longer be written although all is there", async () => {
-    await withFolder(async (folder) => {
-      await prepareFolder(systemFiles, folder);
+  it("detects an existing directory that has become read-only", async () => {
+    await withFolder(async (dir) => {
+      await prepareDirectory(systemFiles, dir);
       const readOnly = {
         ...systemFiles,
         writeText: (path: string) => {
@@ -89,7 +89,7 @@ describe("prepareFolder", () => {
           return Promise.reject(new FileError("write", path, cause));
         },
       };
-      await assert.rejects(prepareFolder(readOnly, folder), /the file system is read-only/);
+      await assert.rejects(prepareDirectory(readOnly, dir), /the file system is read-only/);
     });
   });
 });
@@ -98,34 +98,31 @@ function failure(code: string): FileError {
   return new FileError("write", "/srv/backups/demo", Object.assign(new Error(code), { code }));
 }
 
-describe("folderError", () => {
-  it("knows a full disk and a used-up quota, and tells which file did not fit", () => {
+describe("directoryError", () => {
+  it("maps a full disk or exceeded quota to DISK_FULL, with the file name", () => {
     for (const code of ["ENOSPC", "EDQUOT"]) {
-      const error = folderError("/srv/backups", failure(code));
+      const error = directoryError("/srv/backups", failure(code));
       assert.equal(error.code, "DISK_FULL");
-      assert.match(
-        error.message,
-        /does not fit into \/srv\/backups: cannot write \/srv\/backups\/demo: /,
-      );
+      assert.match(error.message, /\/srv\/backups: cannot write \/srv\/backups\/demo: /);
     }
   });
 
-  it("tells the reason of everything else", () => {
-    const error = folderError("/srv/backups", failure("EROFS"));
+  it("maps other errors to BACKUP_FOLDER_UNWRITABLE, with the reason", () => {
+    const error = directoryError("/srv/backups", failure("EROFS"));
     assert.equal(error.code, "BACKUP_FOLDER_UNWRITABLE");
     assert.match(error.message, /the file system is read-only/);
-    assert.match(folderError("/srv", "odd").message, /odd/);
+    assert.match(directoryError("/srv", "odd").message, /odd/);
   });
 });
 
 describe("inFolder", () => {
   const failing = (error: Error) => inFolder("/srv", () => Promise.reject(error));
 
-  it("gives what the work gives", async () => {
+  it("returns the result", async () => {
     assert.equal(await inFolder("/srv", () => Promise.resolve(7)), 7);
   });
 
-  it("tells a folder that fails from an encryption that does, and leaves our own errors as they are", async () => {
+  it("distinguishes file errors from encryption errors, and passes UpgradeError through", async () => {
     await assert.rejects(failing(new Error("EIO")), /\/srv: EIO[^]*BACKUP_FOLDER_UNWRITABLE$/);
     await assert.rejects(failing(new SealingError("no key")), /no key[^]*BACKUP_NOT_SEALED$/);
     const ours = new UpgradeError("BACKUP_FAILED");

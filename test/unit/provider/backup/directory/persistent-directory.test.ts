@@ -52,12 +52,12 @@ const laptop = `\
 31 28 0:52 / /srv/remote rw,nosuid - fuse.sshfs alice@nas:/srv rw
 `;
 
-/** A disk that is covered by what is written in memory, as on a live system. */
+/** An overlay with an in-memory upper layer, as on a live system. */
 const live =
   "22 1 0:21 / / rw,relatime - overlay overlay rw,lowerdir=/l,upperdir=/cow/upper,workdir=/w\n";
 
 interface Machine {
-  /** Undefined where the system has no list of mounts. */
+  /** Undefined on systems without a mount table. */
   readonly mounts?: string;
   readonly environment?: Readonly<Record<string, string>>;
   readonly programDirectory?: string;
@@ -68,7 +68,7 @@ const machines: Readonly<Record<string, Machine>> = {
   operator: { mounts: operator },
   docker: { mounts: docker },
   pod: { mounts: pod },
-  "pod that says so": { mounts: pod, environment: inPod },
+  "pod with its env": { mounts: pod, environment: inPod },
   "pod without mounts": { mounts: "", environment: inPod },
   "Kata pod": {
     mounts: "1 0 0:45 / / rw,relatime - virtiofs kataShared rw\n",
@@ -88,8 +88,8 @@ const machines: Readonly<Record<string, Machine>> = {
   },
 };
 
-/** What a preview warns of, and why a run is refused. */
-async function judge(backup: object, name: string) {
+/** Returns the preview's warnings and the run's error. */
+async function assess(backup: object, name: string) {
   const { mounts, ...changed } = machines[name] ?? assert.fail(name);
   const context = { ...inputContext, ...changed };
   const machine = {
@@ -104,25 +104,25 @@ async function judge(backup: object, name: string) {
   };
   const parsed = parseRequest({ ...leastInputs, backup }, context);
   assert.equal(parsed.kind, "request", JSON.stringify(parsed));
-  const told: string[] = [];
-  await tellLastingBackup(parsed.request, machine, { warn: (line) => void told.push(line) });
+  const warnings: string[] = [];
+  await tellLastingBackup(parsed.request, machine, { warn: (line) => void warnings.push(line) });
   const refusal = await requireLastingBackup(parsed.request, machine).then(
     () => "",
     (error: unknown) => String(error),
   );
-  return { told: told.join("\n"), refusal };
+  return { warnings: warnings.join("\n"), refusal };
 }
 
-describe("the place of a backup", () => {
-  // Where a backup would be lost, a run is refused. Where it may be lost, a preview only warns.
+describe("backup location persistence", () => {
+  // A run fails if the backup would be lost. If it only may be lost, the preview warns.
   const places = rowsOf(`
-    docker             | /srv/talos-backups          | would | container's own layer
+    docker             | /srv/talos-backups          | would | container's writable layer
     docker             | /program/talos-backups      | stays
-    docker             | /programs                   | would | container's own layer
+    docker             | /programs                   | would | container's writable layer
     docker             | /named                      | stays
     docker             | /unnamed/x                  | may   | docker run --rm
     docker             | /with blank/x               | would | memory only (tmpfs at /with blank)
-    pod                | /backups                    | would | container's own layer
+    pod                | /backups                    | would | container's writable layer
     pod                | /share/talos-backups        | would | emptyDir volume (/share)
     pod                | /on-talos                   | would | emptyDir
     pod                | /in-memory/x                | would | memory only
@@ -131,10 +131,10 @@ describe("the place of a backup", () => {
     pod                | /nfs                        | stays
     pod                | /host-path                  | stays
     pod                | /local-path                 | stays
-    pod that says so   | /claim                      | stays
+    pod with its env   | /claim                      | stays
     pod without mounts | /backups                    | stays
-    Kata pod           | /backups                    | would | container's own layer
-    podman             | /srv/x                      | would | container's own layer
+    Kata pod           | /backups                    | would | container's writable layer
+    podman             | /srv/x                      | would | container's writable layer
     laptop             | /srv/x                      | stays
     laptop             | /data/program/talos-backups | stays
     laptop             | /srv/remote                 | stays
@@ -143,44 +143,47 @@ describe("the place of a backup", () => {
     macOS              | /data/x                     | stays
     odd system         | /x                          | stays
     operator           | /link/talos                 | stays
-    operator           | /mnt/gone/talos             | would | lie on the system's disk: nothing is mounted at /mnt/gone
+    operator           | /mnt/gone/talos             | would | be on the system disk: nothing is mounted at /mnt/gone
     Jenkins            |                             | may   | CI job, which the next job may clean
     Jenkins            | /mnt/backups                | stays
-    Deployments        | /backups/talos              | would | goes with the runner of Pulumi Deployments
+    Deployments        | /backups/talos              | would | deleted with the Pulumi Deployments runner
     Deployments        | /nas/talos                  | stays
   `);
-  for (const [machine = "", directory = "", fate = "", reason = ""] of places) {
-    const outcome = fate === "stays" ? fate : `${fate} be lost`;
-    it(`${outcome}: ${directory || "the default folder"} on ${machine}`, async () => {
-      const { told, refusal } = await judge(directory === "" ? {} : { directory }, machine);
-      if (fate === "stays") assert.equal(told, "");
-      else assert.ok(told.startsWith(`A backup ${outcome}: ${directory}`), told);
-      assert.ok(told.includes(reason), told);
-      if (fate !== "would") assert.equal(refusal, "");
-      else assert.match(refusal, /backup\.directory is no place that keeps a backup: \//);
+  for (const [machine = "", directory = "", verdict = "", reason = ""] of places) {
+    const outcome = verdict === "stays" ? verdict : `${verdict} be lost`;
+    it(`${outcome}: ${directory || "the default directory"} on ${machine}`, async () => {
+      const { warnings, refusal } = await assess(directory === "" ? {} : { directory }, machine);
+      if (verdict === "stays") assert.equal(warnings, "");
+      else assert.ok(warnings.startsWith(`A backup ${outcome}: ${directory}`), warnings);
+      assert.ok(warnings.includes(reason), warnings);
+      if (verdict !== "would") assert.equal(refusal, "");
+      else assert.match(refusal, /backup\.directory is not persistent storage: \//);
     });
   }
 
-  it("tells what a preview expects of a run, and what to do", async () => {
-    const { told, refusal } = await judge({ directory: "/share/talos" }, "operator");
+  it("warns in a preview that the run will fail, with a remedy", async () => {
+    const { warnings, refusal } = await assess({ directory: "/share/talos" }, "operator");
     assert.equal(
-      told,
-      "A backup would be lost: /share/talos lies in an emptyDir volume (/share), which goes with this pod. " +
-        "pulumi up from here is refused before it changes anything. Set backup.directory to a folder on a disk or volume that stays, or add a bucket to backup.stores.",
+      warnings,
+      "A backup would be lost: /share/talos is in an emptyDir volume (/share), which is deleted with this pod. " +
+        "On this machine, pulumi up fails before it changes anything. Set backup.directory to a directory on a persistent disk or volume, or add a bucket to backup.stores.",
     );
     assert.match(refusal, /or add a bucket to backup\.stores\.\n/);
   });
 
-  it("may be lost as long as one store keeps the backup", async () => {
+  it("accepts ephemeral locations as long as one store is persistent", async () => {
     const s3 = { kind: "s3", bucket: "backups" };
     const lost = { kind: "folder", directory: "/share/x" };
-    const unharmed = await judge({ directory: "/share/x", stores: [s3] }, "operator");
-    assert.deepEqual(unharmed, { told: "", refusal: "" });
-    const partly = await judge({ stores: [lost, s3] }, "operator");
+    const unharmed = await assess({ directory: "/share/x", stores: [s3] }, "operator");
+    assert.deepEqual(unharmed, { warnings: "", refusal: "" });
+    const partly = await assess({ stores: [lost, s3] }, "operator");
     assert.equal(partly.refusal, "");
-    assert.match(partly.told, /^A backup would be lost: \/share\/x .* this pod\. Set backup\.dir/);
-    const wholly = await judge({ stores: [lost] }, "operator");
-    assert.match(wholly.refusal, /backup\.stores is no place that keeps a backup/);
+    assert.match(
+      partly.warnings,
+      /^A backup would be lost: \/share\/x .* this pod\. Set backup\.dir/,
+    );
+    const wholly = await assess({ stores: [lost] }, "operator");
+    assert.match(wholly.refusal, /backup\.stores is not persistent storage/);
   });
 });
 
@@ -199,14 +202,14 @@ UUID=2 none swap sw 0 0
 nas:/old\\040backups /srv/old\\040nas nfs nofail 0 0
 `;
 
-const folders = new Set([
+const directories = new Set([
   ...["/", "/srv", "/srv/program", "/srv/old nas", "/srv/old nas/talos", "/backup"],
   ...["/mnt", "/mnt/nas", "/mnt/plain", "/mnt/used", "/mnt/gone", "/media", "/media/me"],
   ...["/media/me/usb disk", "/mnt/plain/talos", "/Volumes", "/Volumes/Disk"],
 ]);
 
 const placeOf = (path: string) =>
-  folders.has(path) ? Promise.resolve({ path }) : Promise.reject(new Error("there is none"));
+  directories.has(path) ? Promise.resolve({ path }) : Promise.reject(new Error("there is none"));
 
 describe("missingMount", () => {
   const files = memoryFiles();
@@ -226,12 +229,12 @@ describe("missingMount", () => {
     Linux | /mnt/gone/talos            | nothing is mounted at /mnt/gone
     Linux | /mnt/never/talos           | nothing is mounted at /mnt/never
     Linux | /srv/old nas/talos         | nothing is mounted at /srv/old nas
-    Linux | /nonexistent/nas/talos     | there is no folder /nonexistent: mount or make it first
+    Linux | /nonexistent/nas/talos     | the directory /nonexistent does not exist: mount or create it first
     macOS | /Volumes/Disk/talos        |
     macOS | /Volumes/Away/talos        | nothing is mounted at /Volumes/Away
   `);
   for (const [system, directory = "", expected = ""] of rows) {
-    it(`says of ${directory}: ${expected || "all is well"}`, async () => {
+    it(`${directory}: ${expected || "accepted"}`, async () => {
       const readMounts = () => Promise.resolve(system === "Linux" ? linux : undefined);
       const missing = await missingMount(directory, { files, readMounts, placeOf });
       assert.equal(missing ?? "", expected);

@@ -9,7 +9,7 @@ import { rowsOf } from "../../../../support/rows-of";
 import { inputContext } from "../../inputs/least-inputs";
 
 describe("backupDirectory", () => {
-  it("lies beside the program by default, and a relative one too", () => {
+  it("resolves the default and relative paths against the program's directory", () => {
     assert.equal(backupDirectory(undefined, inputContext), "/srv/program/talos-backups");
     assert.equal(backupDirectory("../backups", inputContext), "/srv/backups");
     assert.equal(backupDirectory("/mnt/backups", inputContext), "/mnt/backups");
@@ -20,53 +20,53 @@ const programs: Readonly<Record<string, Partial<InputContext>>> = {
   "in /srv/program": {},
   "in /tmp": { programDirectory: "/tmp/program" },
   "in a build": { projectDirectory: "/srv/program", programDirectory: "/srv/program/dist" },
-  "in a folder called build": { programDirectory: "/opt/build/program" },
+  "in a directory named build": { programDirectory: "/opt/build/program" },
   "below its project": { projectDirectory: "/srv", programDirectory: "/srv/infra" },
 };
 
-/** The context of one of these programs, or of one in a job that sets a variable. */
+/** The context of one of these programs, or of a CI job that sets a variable. */
 function contextOf(program: string): InputContext {
   const [name = "", value] = program.split("=");
   if (value !== undefined) return { ...inputContext, environment: { [name]: value } };
   return { ...inputContext, ...(programs[program] ?? assert.fail(program)) };
 }
 
-describe("findBackupMistakes", () => {
-  // A program or its job, backup.directory, and what the mistake says of it.
+describe("validateBackup", () => {
+  // Program or CI variable, backup.directory, and the expected error.
   const rows = rowsOf(`
     in /srv/program | |
     in /srv/program | /mnt/backups |
     in /srv/program | /tmpfiles    |
-    in /srv/program | /tmp/backups | /tmp/backups lies in /tmp, which the system cleans
-    in /srv/program | /var/tmp     | lies in /var/tmp
-    in /srv/program | ../../tmp/x  | lies in /tmp
-    in /tmp         |              | lies in /tmp
-    in /srv/program | .            | holds the program itself
-    in /srv/program | /srv         | holds the program itself
-    in /srv/program | /            | holds the program itself
-    CI=true         |              | is required where CI is set
+    in /srv/program | /tmp/backups | /tmp/backups is in /tmp, which the system cleans
+    in /srv/program | /var/tmp     | is in /var/tmp
+    in /srv/program | ../../tmp/x  | is in /tmp
+    in /tmp         |              | is in /tmp
+    in /srv/program | .            | contains the program itself
+    in /srv/program | /srv         | contains the program itself
+    in /srv/program | /            | contains the program itself
+    CI=true         |              | is required when CI is set
     CI=true         | /mnt/backups |
     CI=             | |
     CI=0            | |
     CI=false        | |
     CI=False        | |
-    TF_BUILD=True             | | is required where TF_BUILD is set
-    CODEBUILD_BUILD_ARN=arn   | | is required where CODEBUILD_BUILD_ARN is set
-    PULUMI_CI_SYSTEM=Some     | | is required where PULUMI_CI_SYSTEM is set
-    BUILDER_OUTPUT=/out       | | is required where BUILDER_OUTPUT is set
-    HARNESS_BUILD_ID=7        | | is required where HARNESS_BUILD_ID is set
-    TF_VAR_spacelift_run_id=7 | | is required where TF_VAR_spacelift_run_id is set
-    in a build | | /srv/program/dist/talos-backups lies in /srv/program/dist, which the next clean build removes; write backup: { directory: "../talos-backups" }, and move the old backups there
+    TF_BUILD=True             | | is required when TF_BUILD is set
+    CODEBUILD_BUILD_ARN=arn   | | is required when CODEBUILD_BUILD_ARN is set
+    PULUMI_CI_SYSTEM=Some     | | is required when PULUMI_CI_SYSTEM is set
+    BUILDER_OUTPUT=/out       | | is required when BUILDER_OUTPUT is set
+    HARNESS_BUILD_ID=7        | | is required when HARNESS_BUILD_ID is set
+    TF_VAR_spacelift_run_id=7 | | is required when TF_VAR_spacelift_run_id is set
+    in a build | | /srv/program/dist/talos-backups is in /srv/program/dist, which the next clean build removes; set backup: { directory: "../talos-backups" } and move the existing backups there
     in a build | ../talos-backups            |
-    in /srv/program | node_modules/.cache/backups | lies in /srv/program/node_modules,
-    in a folder called build | |
+    in /srv/program | node_modules/.cache/backups | is in /srv/program/node_modules,
+    in a directory named build | |
     below its project | |
     below its project | /mnt/build/backups |
     below its project | out/backups        |
     below its project | ../dist/backups    |
   `);
   for (const [program = "", directory = "", reason = ""] of rows) {
-    it(`says of ${directory || "the default folder"} ${program}: ${reason || "nothing"}`, () => {
+    it(`${directory || "the default directory"} ${program}: ${reason || "valid"}`, () => {
       const given = directory === "" ? {} : { directory };
       const found = validateBackup(given, contextOf(program));
       assert.equal(found.length, reason === "" ? 0 : 1);
@@ -75,7 +75,7 @@ describe("findBackupMistakes", () => {
   }
 
   const s3 = { kind: "s3", bucket: "backups", directory: "/tmp" };
-  // A program or its job, backup.stores, and which of them are wrong.
+  // Program or CI variable, backup.stores, and the indexes of the invalid stores.
   const stores: readonly [string, readonly unknown[], readonly number[]][] = [
     ["CI=true", [s3], []],
     ["in a build", [s3], []],
@@ -94,7 +94,7 @@ describe("findBackupMistakes", () => {
     ],
   ];
   for (const [program, given, wrong] of stores) {
-    it(`looks at the folders among ${String(given.length)} stores ${program}`, () => {
+    it(`validates the directories among ${String(given.length)} stores ${program}`, () => {
       assert.deepEqual(
         validateBackup({ stores: given }, contextOf(program)).map(({ property }) => property),
         wrong.map((index) => `backup.stores[${String(index)}].directory`),
@@ -103,8 +103,8 @@ describe("findBackupMistakes", () => {
   }
 });
 
-describe("temporaryFolders", () => {
-  it("names each known folder once", () => {
+describe("temporaryDirectoriesOf", () => {
+  it("lists each known directory once", () => {
     assert.deepEqual(temporaryFolders({ XDG_RUNTIME_DIR: "/run/user/1000", TMPDIR: "" }, "/tmp"), [
       "/tmp",
       "/run/user/1000",

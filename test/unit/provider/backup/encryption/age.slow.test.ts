@@ -8,19 +8,19 @@ import type { Installation } from "../../../../../scripts/tool";
 import { findAge } from "../../../../../scripts/find-tools";
 import { isToolMissing } from "../../../../../scripts/tool";
 import { skipBecause } from "../../../../support/skip-because";
-import { gathered, pieces, withFolder } from "../support";
+import { collect, pieces, withFolder } from "../support";
 import { contentOf, failureOf, keyPair, sealed, sizes } from "./scenarios";
 
-// A passphrase takes a second or more each time, as it should.
-describe("what is encrypted with a passphrase", () => {
-  it("is a file that the library reads, and the other way round", async () => {
-    const [{ Decrypter, Encrypter }, sealing] = [
+// Slow by design: each passphrase operation takes a second or more.
+describe("passphrase encryption", () => {
+  it("is compatible with the library in both directions", async () => {
+    const [{ Decrypter, Encrypter }, cipher] = [
       await import("age-encryption"),
       await openSealing(),
     ];
     const passphrase = "correct horse battery";
     const content = contentOf(100_000);
-    const file = await sealed(sealing, content, { recipients: [], passphrase });
+    const file = await sealed(cipher, content, { recipients: [], passphrase });
     const decrypter = new Decrypter();
     decrypter.addPassphrase(passphrase);
     assert.ok(content.equals(await decrypter.decrypt(file)));
@@ -28,41 +28,41 @@ describe("what is encrypted with a passphrase", () => {
     encrypter.setPassphrase(passphrase);
     const theirs = await encrypter.encrypt(content);
     const by = { identities: "", passphrase };
-    assert.ok(content.equals(await gathered(sealing.unseal(pieces(theirs), by))));
-    const wrong = sealing.unseal(pieces(theirs), { identities: "", passphrase: "wrong horse" });
+    assert.ok(content.equals(await collect(cipher.unseal(pieces(theirs), by))));
+    const wrong = cipher.unseal(pieces(theirs), { identities: "", passphrase: "wrong horse" });
     const { given, message } = await failureOf(wrong);
     assert.equal(given.length, 0);
     assert.ok(!message.includes("horse"));
   });
 
-  it("is opened where an earlier release misread the passphrase in its file", async () => {
-    const sealing = await openSealing();
+  it("decrypts files whose passphrase an earlier release misread", async () => {
+    const cipher = await openSealing();
     const [passphrase, content] = ["größer", contentOf(10)];
     for (const misread of [`\ufeff${passphrase}`, "gr\ufffd\ufffder"]) {
-      const file = await sealed(sealing, content, { recipients: [], passphrase: misread });
+      const file = await sealed(cipher, content, { recipients: [], passphrase: misread });
       const by = { identities: "", passphrase };
-      assert.ok(content.equals(await gathered(sealing.unseal(pieces(file), by))));
+      assert.ok(content.equals(await collect(cipher.unseal(pieces(file), by))));
     }
   });
 
-  it("tells a wrong passphrase, and one that is missing", async () => {
-    const sealing = await openSealing();
+  it("reports a wrong or missing passphrase", async () => {
+    const cipher = await openSealing();
     const to = { recipients: [], passphrase: "correct horse battery" };
-    const file = await sealed(sealing, contentOf(10), to);
-    const complaint = async (by: Identities) =>
-      (await failureOf(sealing.unseal(pieces(file), by))).message;
+    const file = await sealed(cipher, contentOf(10), to);
+    const errorFor = async (by: Identities) =>
+      (await failureOf(cipher.unseal(pieces(file), by))).message;
     assert.equal(
-      await complaint({ identities: "", passphrase: "wrong horse" }),
+      await errorFor({ identities: "", passphrase: "wrong horse" }),
       "the passphrase is wrong",
     );
     assert.equal(
-      await complaint({ identities: (await keyPair()).identity, passphrase: undefined }),
-      "it needs a passphrase, and you gave none",
+      await errorFor({ identities: (await keyPair()).identity, passphrase: undefined }),
+      "it needs a passphrase, and none was provided",
     );
   });
 });
 
-describe("what age itself writes and reads", function () {
+describe("compatibility with the age CLI", function () {
   let found: Installation | undefined;
 
   before(async function () {
@@ -70,7 +70,7 @@ describe("what age itself writes and reads", function () {
       found = await findAge();
     } catch (error) {
       if (!isToolMissing(error)) throw error;
-      skipBecause(this, "age is not to be had here");
+      skipBecause(this, "age is not available");
     }
   });
 
@@ -92,19 +92,19 @@ describe("what age itself writes and reads", function () {
     return Buffer.from(stdout);
   }
 
-  const seal = async (content: Uint8Array, to: Recipients) =>
+  const encrypt = async (content: Uint8Array, to: Recipients) =>
     sealed(await openSealing(), content, to);
   const unseal = async (file: Uint8Array, by: Identities) =>
-    gathered((await openSealing()).unseal(pieces(file), by));
+    collect((await openSealing()).unseal(pieces(file), by));
 
-  it("is the same with recipients, at every size", async () => {
-    await withFolder(async (folder) => {
+  it("round-trips with recipients, at every size", async () => {
+    await withFolder(async (dir) => {
       const { identity, recipient } = await keyPair();
-      const key = join(folder, "key.txt");
+      const key = join(dir, "key.txt");
       writeFileSync(key, `${identity}\n`, { mode: 0o600 });
       for (const size of sizes) {
         const content = contentOf(size);
-        const ours = await seal(content, { recipients: [recipient], passphrase: undefined });
+        const ours = await encrypt(content, { recipients: [recipient], passphrase: undefined });
         assert.ok((await runAge(ours, ["-d", "-i", key])).equals(content), `ours, ${size}`);
         const theirs = await runAge(content, ["-e", "-r", recipient]);
         const read = await unseal(theirs, { identities: identity, passphrase: undefined });
@@ -113,27 +113,27 @@ describe("what age itself writes and reads", function () {
     });
   });
 
-  it("is the same with a passphrase", async () => {
+  it("round-trips with a passphrase", async () => {
     const passphrase = "correct horse battery";
     const content = contentOf(100_000);
-    const ours = await seal(content, { recipients: [], passphrase });
+    const ours = await encrypt(content, { recipients: [], passphrase });
     assert.ok((await runAge(ours, ["-d", "-j", "batchpass"], passphrase)).equals(content));
     const theirs = await runAge(content, ["-e", "-j", "batchpass"], passphrase);
     assert.ok((await unseal(theirs, { identities: "", passphrase })).equals(content));
   });
 
-  it("is read by age no more than by us once it was cut off", async () => {
-    await withFolder(async (folder) => {
+  it("rejects a truncated file, as age does", async () => {
+    await withFolder(async (dir) => {
       const { identity, recipient } = await keyPair();
-      const key = join(folder, "key.txt");
+      const key = join(dir, "key.txt");
       writeFileSync(key, `${identity}\n`, { mode: 0o600 });
       const to = { recipients: [recipient], passphrase: undefined };
-      const file = await seal(contentOf(131_072), to);
+      const file = await encrypt(contentOf(131_072), to);
       const cut = file.subarray(0, file.length - 65_552);
       await assert.rejects(runAge(cut, ["-d", "-i", key]), /age: error: /);
       await assert.rejects(
         unseal(cut, { identities: identity, passphrase: undefined }),
-        /altered or cut off/,
+        /corrupt or truncated/,
       );
     });
   });

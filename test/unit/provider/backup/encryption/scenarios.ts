@@ -1,20 +1,20 @@
 import assert from "node:assert/strict";
 import { type Recipients, type Sealing, SealingError } from "../../../../../provider/backup/ports";
-import { gathered, pieces } from "../support";
+import { collect, pieces } from "../support";
 
-/** A file as it is encrypted, which must be as long as was said before. */
+/** Encrypts content, and checks that the result has the announced size. */
 export async function sealed(
-  sealing: Sealing,
+  cipher: Sealing,
   content: Uint8Array,
   to: Recipients,
 ): Promise<Buffer> {
-  const told = await sealing.seal({ size: content.length, pieces: pieces(content) }, to);
-  const file = await gathered(told.pieces);
-  assert.equal(file.length, told.size);
+  const result = await cipher.encrypt({ size: content.length, pieces: pieces(content) }, to);
+  const file = await collect(result.pieces);
+  assert.equal(file.length, result.size);
   return file;
 }
 
-/** Bytes that differ from one place to the next, the same in every run. */
+/** Deterministic, non-uniform bytes. */
 export function contentOf(length: number): Buffer {
   const bytes = Buffer.allocUnsafe(length);
   for (let offset = 0; offset < length; offset += 1)
@@ -22,10 +22,10 @@ export function contentOf(length: number): Buffer {
   return bytes;
 }
 
-/** Sizes where chunks of 64 KiB begin and end. */
+/** Sizes around the boundaries of 64 KiB chunks. */
 export const sizes = [0, 1, 65_535, 65_536, 65_537, 131_072, 300_000, 2_097_152 + 7];
 
-/** What was given out until the error, and the error. */
+/** Returns the output before the error, and the error's message. */
 export async function failureOf(
   content: AsyncIterable<Uint8Array>,
 ): Promise<{ readonly given: Buffer; readonly message: string }> {
@@ -36,7 +36,7 @@ export async function failureOf(
     assert.ok(error instanceof SealingError, String(error));
     return { given: Buffer.concat(parts), message: error.message };
   }
-  throw new Error("it was read to its end");
+  throw new Error("expected an error");
 }
 
 interface KeyPair {

@@ -1,86 +1,92 @@
 import { join } from "node:path";
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import assert from "node:assert/strict";
-import { setAside, setAsideOnFailure } from "../../../../../provider/backup/snapshot/quarantine";
+import {
+  quarantine,
+  quarantineOnFailure,
+} from "../../../../../provider/backup/snapshot/quarantine";
 import { UpgradeError } from "../../../../../provider/errors/upgrade-error";
-import type { Seal } from "../../../../../provider/backup/encryption/encrypt";
+import type { Encrypt } from "../../../../../provider/backup/encryption/encrypt";
 import { once } from "../../../../../provider/backup/content";
 import { turned, unheard, withFolder } from "../support";
 
-/** What is told, and what lies there, when a backup fails with an error after its snapshot was taken. */
+/** Returns the message and the remaining files when a backup fails after its snapshot was taken. */
 async function failing(error: Error, change: { readonly signal?: AbortSignal } = {}) {
   const seen = { message: "", names: [""], folder: "" };
-  await withFolder(async (folder) => {
-    const base = join(folder, "demo");
-    const failed = setAsideOnFailure(unheard, { base, seal: turned, ...change }, () => {
+  await withFolder(async (dir) => {
+    const base = join(dir, "demo");
+    const failed = quarantineOnFailure(unheard, { base, encrypt: turned, ...change }, () => {
       writeFileSync(`${base}.unproven`, "etcd");
       return Promise.reject(error);
     });
-    await assert.rejects(failed, (told: Error) => {
-      seen.message = told.message.replaceAll(folder, "");
+    await assert.rejects(failed, (thrown: Error) => {
+      seen.message = thrown.message.replaceAll(dir, "");
       return true;
     });
-    seen.names = readdirSync(folder);
+    seen.names = readdirSync(dir);
   });
   return seen;
 }
 
-describe("setAsideOnFailure", () => {
-  it("gives what the work gives", async () => {
-    const place = { base: "/nowhere/demo", seal: undefined };
-    assert.equal(await setAsideOnFailure(unheard, place, () => Promise.resolve(7)), 7);
+describe("quarantineOnFailure", () => {
+  it("returns the result", async () => {
+    const place = { base: "/nowhere/demo", encrypt: undefined };
+    assert.equal(await quarantineOnFailure(unheard, place, () => Promise.resolve(7)), 7);
   });
 
-  it("leaves the snapshot encrypted, and names it in the error", async () => {
+  it("keeps the snapshot encrypted, and adds its path to the error", async () => {
     const full = new UpgradeError("DISK_FULL", { values: { directory: "/", reason: "ENOSPC" } });
     const { message, names } = await failing(full);
     assert.deepEqual(names, ["demo.untried.age"]);
     assert.match(
       message,
-      /ENOSPC\. The etcd snapshot stays at \/demo\.untried\.age, but is not a backup/,
+      /ENOSPC\. The etcd snapshot was kept at \/demo\.untried\.age, but is not a backup/,
     );
   });
 
-  it("leaves nothing of a backup that was ended, and hides no mistake", async () => {
+  it("removes the snapshot if aborted, and preserves unexpected errors", async () => {
     const { message, names } = await failing(new TypeError("x"), { signal: AbortSignal.abort() });
     assert.deepEqual([message, names], ["x", []]);
-    assert.match((await failing(new TypeError("y"))).message, /^y\. The etcd snapshot stays at /);
+    assert.match(
+      (await failing(new TypeError("y"))).message,
+      /^y\. The etcd snapshot was kept at /,
+    );
   });
 });
 
-/** What lies there after a snapshot was set aside as `.bad`, and what was warned of. */
-async function left(seal: Seal | undefined, files = unheard.files) {
+/** Quarantines a snapshot as `.bad`, and returns the remaining files and the warnings. */
+async function left(encrypt: Encrypt | undefined, files = unheard.files) {
   const seen = { names: [""], content: Buffer.alloc(0), warnings: [""].slice(1) };
-  await withFolder(async (folder) => {
-    const path = join(folder, "demo.unproven");
+  await withFolder(async (dir) => {
+    const path = join(dir, "demo.unproven");
     writeFileSync(path, "etcd");
     const reporter = { ...unheard.reporter, warn: (line: string) => void seen.warnings.push(line) };
-    const as = join(folder, "demo.bad");
-    const kept = await setAside({ ...unheard, files, reporter }, { path, as, seal });
-    seen.names = readdirSync(folder);
+    const as = join(dir, "demo.bad");
+    const kept = await quarantine({ ...unheard, files, reporter }, { path, as, encrypt });
+    seen.names = readdirSync(dir);
     seen.content = readFileSync(kept);
   });
   return seen;
 }
 
-describe("setAside", () => {
-  it("keeps it under its new name, encrypted where backups are", async () => {
+describe("quarantine", () => {
+  it("renames the snapshot, and encrypts it if configured", async () => {
     const clear = await left(undefined);
     assert.deepEqual([clear.names, clear.content.toString()], [["demo.bad"], "etcd"]);
-    const sealed = await left(turned);
-    assert.deepEqual(sealed.names, ["demo.bad.age"]);
-    assert.equal(sealed.content.map((byte) => byte ^ 255).toString(), "etcd");
-    assert.deepEqual([...clear.warnings, ...sealed.warnings], []);
+    const encrypted = await left(turned);
+    assert.deepEqual(encrypted.names, ["demo.bad.age"]);
+    assert.equal(encrypted.content.map((byte) => byte ^ 255).toString(), "etcd");
+    assert.deepEqual([...clear.warnings, ...encrypted.warnings], []);
   });
 
-  it("loses nothing where it cannot be encrypted, and warns of the clear text", async () => {
+  it("keeps the plaintext with a warning if encryption fails", async () => {
     const broken = await left(() => Promise.reject(new Error("it broke")));
     const stream = (path: string) =>
       path.endsWith(".age") ? once(Buffer.from("rubbish")) : unheard.files.stream(path);
     const altered = await left(turned, { ...unheard.files, stream });
     for (const { names, content, warnings } of [broken, altered]) {
       assert.deepEqual([names, content.toString()], [["demo.bad"], "etcd"]);
-      assert.match(warnings.join(), /demo\.bad stays unencrypted, because encrypting it failed: /);
+      assert.match(warnings.join(), /demo\.bad is left unencrypted, because encryption failed: /);
     }
   });
 });

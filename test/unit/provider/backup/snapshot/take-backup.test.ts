@@ -23,7 +23,7 @@ import { buildSnapshot } from "../../../../support/snapshot-builder";
 import { keyPair } from "../encryption/scenarios";
 import { withFolder } from "../support";
 
-/** What the etcd member at an address does when it is asked for a snapshot. */
+/** How an etcd member responds to a snapshot request. */
 type Member = (path: string) => Partial<CommandResult>;
 
 const [leader, first, second] = ["10.5.0.2", "10.5.0.3", "10.5.0.4"] as const;
@@ -45,39 +45,39 @@ const withWrites = (count: number): Uint8Array => {
   return withChecksum(buildEtcdHistory({ writes, memberIds }));
 };
 
-interface Asked {
+interface Scenario {
   readonly members: Readonly<Record<string, Member>>;
   readonly change?: Partial<BackupOptions>;
   readonly isEncrypted?: boolean;
-  /** Address of a node that gives no machine configuration. */
+  /** Address of a node that does not return its machine configuration. */
   readonly silent?: string;
 }
 
 interface Outcome {
   readonly backup: BackupState | undefined;
   readonly error: UpgradeError | undefined;
-  /** Addresses of the members that were asked. */
-  readonly asked: readonly string[];
+  /** Addresses of the members that received a request. */
+  readonly requested: readonly string[];
   readonly lines: readonly string[];
-  /** Files in the backup folder. */
+  /** Files in the backup directory. */
   readonly left: readonly string[];
 }
 
 async function take(
   directory: string,
-  { members, change, isEncrypted = false, silent }: Asked,
+  { members, change, isEncrypted = false, silent }: Scenario,
 ): Promise<Outcome> {
-  const asked: string[] = [];
+  const requested: string[] = [];
   const lines: string[] = [];
-  const say = (line: string): void => void lines.push(line);
+  const log = (line: string): void => void lines.push(line);
   const talosctl: Pick<Talosctl, "etcdSnapshot"> = {
     etcdSnapshot: (node, path) => {
-      asked.push(node);
+      requested.push(node);
       const member = members[node] ?? fails("connection refused");
       return Promise.resolve({ ...buildCommandResult({ durationMs: 1000 }), ...member(path) });
     },
   };
-  const unasked = () => Promise.reject(new Error("nothing is restored or compared"));
+  const unexpected = () => Promise.reject(new Error("nothing is restored or compared"));
   const encryption = isEncrypted
     ? { recipients: [(await keyPair()).recipient], passphrasePath: undefined }
     : undefined;
@@ -100,7 +100,7 @@ async function take(
       backupStores: backupStores({ files, clock: systemClock }),
       files,
       clock: { now: () => Date.UTC(2026, 10, 23, 1, 30), sleep: () => Promise.resolve() },
-      reporter: { status: say, info: say, warn: say },
+      reporter: { status: log, info: log, warn: log },
     },
     {
       subject: backupSubjectOf(buildSnapshot()),
@@ -108,10 +108,10 @@ async function take(
       clusterName: "demo",
       deadlineMs: 600_000,
       proof: "checksum",
-      countObjects: unasked,
+      countObjects: unexpected,
       keeping: { stores: [], required: 1, encryption },
       tool: "1.2.3",
-      restorations: { assertReady: unasked, restore: unasked },
+      restorations: { assertReady: unexpected, restore: unexpected },
       ...change,
     },
   );
@@ -123,7 +123,7 @@ async function take(
     },
   );
   const left = readdirSync(directory).filter((name) => name !== ".gitignore");
-  return { ...ended, asked, lines, left: left.sort() };
+  return { ...ended, requested, lines, left: left.sort() };
 }
 
 /** A cluster that had this revision before the snapshot. */
@@ -135,10 +135,12 @@ const comparedAt = (revision: number): Partial<BackupOptions> => ({
 const work = `demo.${buildSnapshot().clusterUid}-20261123T013000Z`;
 
 describe("takeBackup", () => {
-  it("leaves one proven file with its revision in its name", async () => {
-    await withFolder(async (folder) => {
-      const directory = join(folder, "talos-backups");
-      const { backup, asked, left } = await take(directory, { members: { [first]: saves(good) } });
+  it("writes one verified snapshot with its revision in the name", async () => {
+    await withFolder(async (dir) => {
+      const directory = join(dir, "talos-backups");
+      const { backup, requested, left } = await take(directory, {
+        members: { [first]: saves(good) },
+      });
       const base = "demo-77-20261123T013000Z";
       const path = join(directory, `${base}.snapshot`);
       const sha256 = createHash("sha256").update(good).digest("hex");
@@ -156,18 +158,18 @@ describe("takeBackup", () => {
       assert.equal(readFileSync(configuration, "utf8"), `machine of ${leader}\n`);
       for (const file of left)
         assert.equal(statSync(join(directory, file)).mode & 0o777, 0o600, file);
-      assert.deepEqual(asked, [first]);
+      assert.deepEqual(requested, [first]);
     });
   });
 
-  it("saves the machine configurations that it gets, and warns of control-plane nodes without", async () => {
-    await withFolder(async (folder) => {
+  it("saves the available machine configurations, and warns about missing control-plane ones", async () => {
+    await withFolder(async (dir) => {
       const reason = "no route to host";
       const unread = [
         { name: "demo-control-plane-4", role: "controlplane", reason } as const,
         { name: "demo-worker-3", role: "worker", reason } as const,
       ];
-      const { left, lines } = await take(folder, {
+      const { left, lines } = await take(dir, {
         members: { [first]: saves(good) },
         silent: first,
         change: { subject: { ...backupSubjectOf(buildSnapshot()), unread } },
@@ -186,21 +188,21 @@ describe("takeBackup", () => {
     });
   });
 
-  it("leaves nothing in clear text but the manifest where backups are encrypted", async () => {
-    await withFolder(async (folder) => {
+  it("leaves only the manifest in plaintext if backups are encrypted", async () => {
+    await withFolder(async (dir) => {
       const given = { members: { [first]: saves(good) }, isEncrypted: true };
-      const { backup, left } = await take(folder, given);
-      assert.equal(backup?.path, join(folder, "demo-77-20261123T013000Z.snapshot.age"));
+      const { backup, left } = await take(dir, given);
+      assert.equal(backup?.path, join(dir, "demo-77-20261123T013000Z.snapshot.age"));
       assert.equal(left.length, 5);
       for (const name of left) {
-        const isSealed = readFileSync(join(folder, name)).toString("latin1").startsWith("age-enc");
-        assert.equal(isSealed, !name.endsWith(".manifest.json"), name);
+        const isAgeFile = readFileSync(join(dir, name)).toString("latin1").startsWith("age-enc");
+        assert.equal(isAgeFile, !name.endsWith(".manifest.json"), name);
       }
     });
   });
 
   it("compares the snapshot with the cluster's objects before and after it", async () => {
-    await withFolder(async (folder) => {
+    await withFolder(async (dir) => {
       const writes = ["default", "web"].map((name) => ({ put: `/registry/namespaces/${name}` }));
       const snapshot = withChecksum(buildEtcdHistory({ writes, memberIds }));
       const order: string[] = [];
@@ -213,7 +215,7 @@ describe("takeBackup", () => {
         return Promise.resolve([{ resource: "namespaces" as const, count, revision: 3 }]);
       };
       const takeWith = (count: number) =>
-        take(folder, {
+        take(dir, {
           members: { [first]: save },
           change: { proof: "read", countObjects: countObjects(count) },
         });
@@ -222,12 +224,12 @@ describe("takeBackup", () => {
       assert.deepEqual([backup?.proof, backup?.keys, backup?.etcdRevision], ["read", 2, 3]);
       const { error } = await takeWith(40);
       assert.equal(error?.code, "BACKUP_UNPROVEN");
-      assert.match(error.message, /it holds 2 namespaces, and the cluster has 40/);
+      assert.match(error.message, /it contains 2 namespaces, but the cluster has 40/);
     });
   });
 
   const stopping = new AbortController();
-  const answers: Readonly<Record<string, Member>> = {
+  const responses: Readonly<Record<string, Member>> = {
     good: saves(good),
     "revision 2": saves(withWrites(1)),
     "revision 4": saves(withWrites(3)),
@@ -245,56 +247,60 @@ describe("takeBackup", () => {
       stopping.abort();
       return fails("signal: interrupt")(path);
     },
-    // How Go words these: os.PathError, "<operation> <path>: <errno text>".
+    // Go's format for os.PathError: "<operation> <path>: <errno text>".
     full: fails("error writing: write /srv/b c/x.part: no space left on device"),
     denied: fails("error creating: open /srv/b c/x.part: permission denied"),
     "read-only": fails("error creating: open /srv/x.part: read-only file system"),
   };
   const order = [first, second, leader];
-  /** The members that are asked, the leader last, with what each answers. */
+  /** Assigns the responses to the members in request order, the leader last. */
   const membersOf = (given: string): Readonly<Record<string, Member>> =>
     Object.fromEntries(
       given
         .split(", ")
         .filter((name) => name !== "")
-        .map((name, index) => [order[index] ?? "", answers[name] ?? assert.fail(name)]),
+        .map((name, index) => [order[index] ?? "", responses[name] ?? assert.fail(name)]),
     );
 
-  // What the members answer, what is told once each, and what is left beside the backup.
+  // Title, the members' responses, lines logged exactly once, options, and any extra file that remains.
   const successes: readonly [string, string, RegExp[], Partial<BackupOptions>?, string?][] = [
     [
-      "asks the next member when one fails",
+      "tries the next member if one fails",
       "refused, refused, good",
       [/control-plane-2: connection refused/, /control-plane-3: connection refused/],
     ],
     [
-      "asks the next member when a snapshot is too old",
+      "tries the next member if a snapshot is stale",
       "revision 4, revision 4, revision 5",
       [
-        /from demo-control-plane-2 is not good: its revision 4 is older than 5/,
-        /from demo-control-plane-3 is not good: .* Taking another from demo-control-plane-1/,
+        /from demo-control-plane-2 is stale: its revision 4 is older than 5/,
+        /from demo-control-plane-3 is stale: .* Taking another from demo-control-plane-1/,
       ],
       comparedAt(5),
     ],
-    ["takes an exit code without a file for a failure", "no file, good", [/without a file/]],
+    ["treats exit code 0 without a file as a failure", "no file, good", [/wrote no file/]],
     [
-      "keeps a file that talosctl found broken, but not as a backup",
+      "quarantines a file that talosctl rejected",
       "broken, good",
       [/integrity check failed/],
       {},
       `${work}.bad`,
     ],
-    ["removes what a killed talosctl left", "killed, good", [/did not end within/]],
+    ["removes what a killed talosctl left", "killed, good", [/timed out after/]],
   ];
-  for (const [title, given, told, change = {}, left] of successes) {
+  for (const [title, given, logged, change = {}, left] of successes) {
     it(title, async () => {
-      await withFolder(async (folder) => {
+      await withFolder(async (dir) => {
         const members = membersOf(given);
-        const outcome = await take(folder, { members, change });
+        const outcome = await take(dir, { members, change });
         assert.ok(outcome.backup?.path.endsWith(".snapshot"), outcome.error?.message);
-        assert.deepEqual(outcome.asked, Object.keys(members));
-        for (const words of told)
-          assert.equal(outcome.lines.filter((line) => words.test(line)).length, 1, words.source);
+        assert.deepEqual(outcome.requested, Object.keys(members));
+        for (const pattern of logged)
+          assert.equal(
+            outcome.lines.filter((line) => pattern.test(line)).length,
+            1,
+            pattern.source,
+          );
         const others = outcome.left.filter((file) => !/^demo-\d+-2026/.test(file));
         assert.deepEqual(others, left === undefined ? [] : [left]);
       });
@@ -310,68 +316,73 @@ describe("takeBackup", () => {
   const untried = () => Promise.resolve({ kind: "untried", reason: "the disk is full" } as const);
   const restorations = { assertReady: () => Promise.resolve(), restore: untried };
   const unhealthy = { ...backupSubjectOf(buildSnapshot()), etcd: [] };
-  // What the members answer, the error, and the only file that stays, which the error names.
-  const failures: readonly [string, string, RegExp, string?, Partial<Asked>?][] = [
+  // Title, the members' responses, the error, and the only remaining file, whose path the error includes.
+  const failures: readonly [string, string, RegExp, string?, Partial<Scenario>?][] = [
     [
       "fails with every member's reason",
       "refused, refused, refused",
       /(demo-control-plane-\d: connection refused[^]*){3}Code: BACKUP_FAILED$/,
     ],
     [
-      "keeps a snapshot that is too old where no member gives a newer one",
+      "keeps a stale snapshot if no member has a newer one",
       "revision 4, revision 4, revision 4",
       /its revision 4 is older than 5/,
       "untried",
       { change: comparedAt(5) },
     ],
     [
-      "keeps a snapshot that is too old where no other member gives any",
+      "keeps a stale snapshot if all other members fail",
       "revision 4, timed out, refused",
       /older than 5.*; no other member could provide one: [^]*timed out[^]*BACKUP_UNPROVEN$/,
       "untried",
       { change: comparedAt(5) },
     ],
     [
-      "leaves nothing of a snapshot that is too old where it is stopped at the next member",
+      "removes a stale snapshot if aborted at the next member",
       "revision 4, stopped",
       /Code: BACKUP_FAILED$/,
       undefined,
       { change: { ...comparedAt(5), signal: stopping.signal } },
     ],
-    ["keeps a file that fails its proof, and stops", "cut", /Code: BACKUP_UNPROVEN$/, "bad"],
     [
-      "encrypts such a file where backups are encrypted, and tells how to read it",
+      "quarantines a file that fails verification, and stops",
+      "cut",
+      /Code: BACKUP_UNPROVEN$/,
+      "bad",
+    ],
+    [
+      "encrypts a quarantined file if backups are encrypted, and explains how to read it",
       "cut",
       /\.bad\.age: its content[^]* --output (\S+\.bad) \1\.age [^]*snapshot status \1\./,
       "bad.age",
       { isEncrypted: true },
     ],
     [
-      "keeps a snapshot encrypted where Kubernetes fails after it",
+      "keeps the snapshot encrypted if Kubernetes fails afterwards",
       "good",
-      /refused\. The etcd snapshot stays at [^]*Code: CLUSTER_CALL_FAILED$/,
+      /refused\. The etcd snapshot was kept at [^]*Code: CLUSTER_CALL_FAILED$/,
       "untried.age",
       { isEncrypted: true, change: { proof: "read", countObjects: countOnce } },
     ],
     [
-      "calls no file bad where the restore could not be tried",
+      "keeps the snapshot as untried if the restore could not run",
       "revision 2",
       /\.untried: the disk is full[^]*Code: BACKUP_UNPROVEN$/,
       "untried",
       { change: { ...comparedAt(2), proof: "restore", restorations } },
     ],
-    ["asks no other member when the disk is full", "full", /DISK_FULL$/],
-    ["asks no other member without permission", "denied", /BACKUP_FOLDER_UNWRITABLE$/],
-    ["asks no other member on a read-only disk", "read-only", /BACKUP_FOLDER_UNWRITABLE$/],
+    ["tries no other member if the disk is full", "full", /DISK_FULL$/],
+    ["tries no other member if permission is denied", "denied", /BACKUP_FOLDER_UNWRITABLE$/],
+    ["tries no other member on a read-only disk", "read-only", /BACKUP_FOLDER_UNWRITABLE$/],
     [
-      "asks no member that is not healthy",
+      "skips unhealthy members",
       "",
       /Code: BACKUP_FAILED$/,
       undefined,
       { change: { subject: unhealthy } },
     ],
     [
-      "asks no member once it is stopped",
+      "sends no request once aborted",
       "",
       /Code: BACKUP_FAILED$/,
       undefined,
@@ -380,25 +391,25 @@ describe("takeBackup", () => {
   ];
   for (const [title, given, message, ending, more] of failures) {
     it(title, async () => {
-      await withFolder(async (folder) => {
-        const directory = join(folder, "backups");
+      await withFolder(async (dir) => {
+        const directory = join(dir, "backups");
         const members = membersOf(given);
         const outcome = await take(directory, { members, ...more });
         const left = ending === undefined ? [] : [`${work}.${ending}`];
         assert.match(outcome.error?.message ?? "", message);
-        assert.deepEqual(outcome.asked, Object.keys(members));
+        assert.deepEqual(outcome.requested, Object.keys(members));
         assert.deepEqual(outcome.left, left);
         for (const name of left) assert.ok(outcome.error?.message.includes(join(directory, name)));
       });
     });
   }
 
-  it("fails before it asks any member when the folder cannot be created", async () => {
-    await withFolder(async (folder) => {
-      writeFileSync(join(folder, "file"), "");
-      const directory = join(folder, "file", "backups");
-      const members = { [first]: () => assert.fail("it was asked") };
-      // The folder cannot be listed afterwards either.
+  it("fails before any request if the directory cannot be created", async () => {
+    await withFolder(async (dir) => {
+      writeFileSync(join(dir, "file"), "");
+      const directory = join(dir, "file", "backups");
+      const members = { [first]: () => assert.fail("unexpected request") };
+      // Listing the directory fails too.
       await assert.rejects(take(directory, { members }), /ENOTDIR/);
     });
   });

@@ -6,7 +6,7 @@ import type { CommandResult, Talosctl } from "../../../../../provider/ports";
 import {
   chooseMembers,
   describeFailure,
-  memberComplaints,
+  memberProblems,
   takeSnapshot,
 } from "../../../../../provider/backup/snapshot/take-snapshot";
 import { backupSubjectOf } from "../../../../../provider/backup/subject";
@@ -16,11 +16,11 @@ import { buildSnapshot, withEtcdView } from "../../../../support/snapshot-builde
 import { turned, unheard, withFolder } from "../support";
 
 describe("takeSnapshot", () => {
-  for (const [seal, name] of [
+  for (const [encrypt, name] of [
     [turned, "demo.bad.age"],
     [undefined, "demo.bad"],
   ] as const) {
-    it(`keeps what talosctl itself found broken as ${name}, and removes what it began`, async () => {
+    it(`keeps a file that talosctl rejected as ${name}, and removes the partial file`, async () => {
       await withFolder(async (directory) => {
         const talosctl: Pick<Talosctl, "etcdSnapshot"> = {
           etcdSnapshot: (_node, path) => {
@@ -32,7 +32,7 @@ describe("takeSnapshot", () => {
         const subject = backupSubjectOf(buildSnapshot());
         const taking = takeSnapshot(
           { ...unheard, talosctl: talosctl as Talosctl },
-          { subject, directory, base: join(directory, "demo"), deadlineMs: 1_000, seal },
+          { subject, directory, base: join(directory, "demo"), deadlineMs: 1_000, encrypt },
           chooseMembers(subject),
         );
         await assert.rejects(taking, /Code: BACKUP_FAILED/);
@@ -59,11 +59,11 @@ describe("chooseMembers", () => {
       "1",
     ],
     ["no learner", [{}, { isLearner: true }], "3 1"],
-    ["none that has not applied what the others know", [ahead, behind, ahead], "3 1"],
+    ["no member with unapplied entries", [ahead, behind, ahead], "3 1"],
     ["the leader when all others lag behind", [ahead, behind, behind], "1"],
   ];
   for (const [title, changes, names] of cases) {
-    it(`asks ${title}`, () => {
+    it(`selects ${title}`, () => {
       const snapshot = changes.reduce(
         (all, change, index) =>
           withEtcdView(all, `demo-control-plane-${String(index + 1)}`, change),
@@ -84,35 +84,34 @@ describe("chooseMembers", () => {
   });
 });
 
-describe("memberComplaints", () => {
+describe("memberProblems", () => {
   const { etcd } = buildSnapshot();
   const [healthy] = etcd;
   assert.ok(healthy);
-  const complaintsOf = (change: Partial<EtcdView>) =>
-    memberComplaints({ ...healthy, ...change }, etcd);
+  const problemsOf = (change: Partial<EtcdView>) => memberProblems({ ...healthy, ...change }, etcd);
 
-  it("are none about a healthy member, nor about one without space, which gives all that it holds", () => {
-    assert.deepEqual(complaintsOf({}), []);
-    assert.deepEqual(complaintsOf({ alarms: ["NOSPACE 8e9e05c521646940"] }), []);
+  it("finds none for a healthy member or a NOSPACE alarm", () => {
+    assert.deepEqual(problemsOf({}), []);
+    assert.deepEqual(problemsOf({ alarms: ["NOSPACE 8e9e05c521646940"] }), []);
   });
 
-  it("name all that may keep a snapshot from being whole", () => {
+  it("lists everything that could make a snapshot incomplete", () => {
     const errors = ["etcdserver: something new"];
     const alarms = ["NOSPACE 8e9e05c521646940", "CORRUPT 0000000000000000"];
     const raftAppliedIndex = healthy.raftIndex - 1;
-    const degradation = {
+    const fault = {
       isLearner: true,
       leaderId: "0000000000000000",
       errors,
       alarms,
       raftAppliedIndex,
     };
-    assert.deepEqual(complaintsOf(degradation), [
+    assert.deepEqual(problemsOf(fault), [
       "it is a learner",
-      "it knows no leader",
+      "it has no leader",
       "it still has to apply 1 committed entries",
       "etcdserver: something new",
-      "etcd raises the alarm CORRUPT 0000000000000000",
+      "etcd has raised the alarm CORRUPT 0000000000000000",
     ]);
   });
 });
@@ -121,19 +120,19 @@ describe("describeFailure", () => {
   const ended = { exitCode: undefined };
   const cases: readonly [string, Partial<CommandResult>, string][] = [
     [
-      "takes the last words",
+      "quotes the last line",
       { stderr: "WARNING: server is older\nerror reading: rpc error: unavailable\n" },
       "error reading: rpc error: unavailable",
     ],
-    ["stays one short line", { stderr: "x".repeat(5000) }, "x".repeat(300)],
-    ["tells an exit code", {}, "talosctl ended with exit code 1"],
-    ["tells a deadline", { ...ended, timedOut: true }, "talosctl did not end within 600 s"],
-    ["tells a signal", { ...ended, signal: "SIGINT" }, "talosctl was ended by SIGINT"],
+    ["truncates a long line", { stderr: "x".repeat(5000) }, "x".repeat(300)],
+    ["reports an exit code", {}, "talosctl exited with code 1"],
+    ["reports a timeout", { ...ended, timedOut: true }, "talosctl timed out after 600 s"],
+    ["reports a signal", { ...ended, signal: "SIGINT" }, "talosctl was terminated by SIGINT"],
   ];
-  for (const [title, end, told] of cases) {
+  for (const [title, end, expected] of cases) {
     it(title, () => {
       const failed = buildCommandResult({ exitCode: 1, durationMs: 600_000, ...end });
-      assert.equal(describeFailure(failed), told);
+      assert.equal(describeFailure(failed), expected);
     });
   }
 });

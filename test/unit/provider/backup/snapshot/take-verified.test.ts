@@ -2,14 +2,14 @@ import { readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import assert from "node:assert/strict";
 import type { Talosctl } from "../../../../../provider/ports";
-import { takeProven } from "../../../../../provider/backup/snapshot/take-verified";
+import { takeVerifiedSnapshot } from "../../../../../provider/backup/snapshot/take-verified";
 import { backupSubjectOf } from "../../../../../provider/backup/subject";
 import { buildCommandResult } from "../../../../support/command-result-builder";
 import { buildSnapshot } from "../../../../support/snapshot-builder";
 import { buildEtcdDatabase, withChecksum } from "../../../../support/bbolt-builder";
 import { unheard, withFolder } from "../support";
 
-const unasked = () => Promise.reject(new Error("nobody asks"));
+const unexpected = () => Promise.reject(new Error("unexpected call"));
 
 function take(directory: string, saved: Uint8Array) {
   const talosctl: Pick<Talosctl, "etcdSnapshot"> = {
@@ -18,25 +18,25 @@ function take(directory: string, saved: Uint8Array) {
       return Promise.resolve(buildCommandResult({ durationMs: 1 }));
     },
   };
-  const talos = { machineConfiguration: unasked };
-  const backupStores = { open: unasked, openSealing: unasked };
-  return takeProven(
+  const talos = { machineConfiguration: unexpected };
+  const backupStores = { open: unexpected, openSealing: unexpected };
+  return takeVerifiedSnapshot(
     { ...unheard, talosctl: talosctl as Talosctl, talos, backupStores },
     {
       subject: backupSubjectOf(buildSnapshot()),
       directory,
       base: join(directory, "demo"),
       deadlineMs: 1_000,
-      seal: undefined,
+      encrypt: undefined,
       proof: "checksum",
-      restorations: { assertReady: unasked, restore: unasked },
-      countObjects: unasked,
+      restorations: { assertReady: unexpected, restore: unexpected },
+      countObjects: unexpected,
     },
   );
 }
 
-describe("takeProven", () => {
-  it("leaves a working file that is proven, or one that is no good", async () => {
+describe("takeVerifiedSnapshot", () => {
+  it("leaves a verified working file, or quarantines a corrupt one", async () => {
     await withFolder(async (directory) => {
       const good = withChecksum(buildEtcdDatabase(77));
       assert.equal((await take(directory, good)).etcdRevision, 77);

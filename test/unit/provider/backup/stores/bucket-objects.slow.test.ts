@@ -6,12 +6,12 @@ import { StoreError } from "../../../../../provider/backup/ports";
 import { contentOf, textOf } from "../support";
 import { tallyOf } from "../../../../../provider/backup/content";
 import {
-  type HostileProxy,
-  type Degradation,
-  impatient,
+  type FaultProxy,
+  type ProxyFault,
+  shortLimits,
   s3Error,
   type SeenRequest,
-  startHostileProxy,
+  startFaultProxy,
 } from "./hostile-proxy";
 import { useRealS3 } from "./real-bucket";
 
@@ -20,7 +20,7 @@ const size = 12_000_000;
 describe("readObject", function () {
   const s3 = useRealS3();
   let setting: S3Setting;
-  let proxies: HostileProxy[];
+  let proxies: FaultProxy[];
   let pauses: number[];
 
   before(async () => {
@@ -38,15 +38,15 @@ describe("readObject", function () {
   });
 
   const readThrough = async (
-    degradationOf: (request: SeenRequest) => Degradation | undefined,
+    faultFor: (request: SeenRequest) => ProxyFault | undefined,
     signal?: AbortSignal,
   ) => {
-    const proxy = await startHostileProxy(s3.server(), degradationOf);
+    const proxy = await startFaultProxy(s3.server(), faultFor);
     proxies.push(proxy);
     const { credentials } = s3.server();
     const bucket = await openBucket(
       { ...setting, endpoint: proxy.endpoint },
-      { credentials, limits: impatient },
+      { credentials, limits: shortLimits },
     );
     const clock = {
       now: () => 0,
@@ -59,10 +59,10 @@ describe("readObject", function () {
     return { proxy, pieces };
   };
 
-  const ranges = (proxy: HostileProxy) => proxy.seen.map(({ headers }) => headers.range);
+  const ranges = (proxy: FaultProxy) => proxy.seen.map(({ headers }) => headers.range);
 
   for (const kind of ["cut", "stuck"] as const) {
-    it(`reads on where a connection was ${kind}`, async () => {
+    it(`resumes after the connection is ${kind}`, async () => {
       let requests = 0;
       const { proxy, pieces } = await readThrough(() =>
         requests++ < 2 ? { kind, after: 3_000_000 } : undefined,
@@ -77,7 +77,7 @@ describe("readObject", function () {
     });
   }
 
-  it("gives up on a store that gives nothing more, in words", async () => {
+  it("gives up with an explanation if the store makes no progress", async () => {
     const { pieces } = await readThrough(() => ({ kind: "cut", after: 10 }));
     await assert.rejects(tallyOf(pieces), {
       name: "StoreError",
@@ -86,7 +86,7 @@ describe("readObject", function () {
     assert.deepEqual(pauses, [500, 1_000, 2_000, 4_000]);
   });
 
-  it("does not put two objects together", async () => {
+  it("fails if the object is replaced between requests", async () => {
     const own = await s3.server().newBucket();
     const store = await s3.open(own);
     await store.write("a", contentOf(size), {});
@@ -107,17 +107,17 @@ describe("readObject", function () {
     }
   });
 
-  it("takes no answer from the beginning for the rest", async () => {
+  it("rejects a response that ignores the range", async () => {
     let requests = 0;
     const { pieces } = await readThrough(() =>
       requests++ === 0
         ? { kind: "cut", after: 3_000_000 }
         : { kind: "answer", status: 200, body: "from the beginning" },
     );
-    await assert.rejects(tallyOf(pieces), /the store does not return parts of a file\.$/);
+    await assert.rejects(tallyOf(pieces), /the store does not support range requests\.$/);
   });
 
-  it("stops at once when it is aborted while nothing comes", async () => {
+  it("stops immediately if aborted while stalled", async () => {
     const controller = new AbortController();
     const { pieces } = await readThrough(
       () => ({ kind: "stuck", after: 100_000 }),
@@ -135,18 +135,18 @@ const mebibyte = 1_048_576;
 describe("writeObject", function () {
   const s3 = useRealS3();
 
-  it("refuses a name that is there, whichever size comes", async () => {
+  it("rejects an existing name", async () => {
     const store = await s3.open(await s3.server().newBucket());
     await store.write("a", contentOf(10), {});
     await store.write("ab", contentOf(10), {});
     const refusal = new StoreError(
-      `${store.place}/a: a file with this name already exists there. It stays.`,
+      `${store.place}/a: a file with this name already exists and was not overwritten.`,
     );
     await assert.rejects(store.write("a", contentOf(20), {}), refusal);
     assert.deepEqual(await tallyOf(store.read("a")), await tallyOf(contentOf(10)));
   });
 
-  it("refuses a name that another writer took while it wrote, and leaves no parts", async () => {
+  it("rejects a name that another writer takes meanwhile, and leaves no parts", async () => {
     const setting = await s3.server().newBucket();
     const store = await s3.open(setting);
     for (const size of [10, 20 * mebibyte]) {
@@ -155,13 +155,16 @@ describe("writeObject", function () {
         await store.write(name, contentOf(5), {});
         yield* contentOf(size);
       };
-      await assert.rejects(store.write(name, overtaken(), {}), /already exists there\. It stays/);
+      await assert.rejects(
+        store.write(name, overtaken(), {}),
+        /already exists and was not overwritten/,
+      );
       assert.deepEqual(await tallyOf(store.read(name)), await tallyOf(contentOf(5)));
     }
     assert.deepEqual(await s3.uploadsIn(setting), []);
   });
 
-  it("leaves neither object nor parts of a write that is aborted, fails or ends too early", async () => {
+  it("leaves no object or parts after an aborted, failed or short write", async () => {
     const setting = await s3.server().newBucket();
     const store = await s3.open(setting);
     for (const size of [10, 30 * mebibyte]) {
@@ -178,13 +181,13 @@ describe("writeObject", function () {
       const { signal } = controller;
       await assert.rejects(store.write("a", aborting(), { signal }), /^Error: stopped$/);
       await assert.rejects(store.write("a", broken(), {}), /^Error: the member went away$/);
-      await assert.rejects(store.write("a", contentOf(size), { size: size + 1 }), /in place of/);
+      await assert.rejects(store.write("a", contentOf(size), { size: size + 1 }), /instead of/);
     }
     assert.deepEqual(await s3.keysIn(setting), []);
     assert.deepEqual(await s3.uploadsIn(setting), []);
   });
 
-  it("takes nothing up once it is aborted", async () => {
+  it("starts nothing once aborted", async () => {
     const setting = await s3.server().newBucket();
     const store = await s3.open(setting);
     await store.write("a", contentOf(10), {});
@@ -200,10 +203,10 @@ describe("writeObject", function () {
     [10, ({ method }: SeenRequest) => method === "PUT"],
     [20 * mebibyte, isCompletion],
   ] as const) {
-    it(`knows its own object of ${size.toString()} bytes again when the answer was lost`, async () => {
+    it(`recognizes its own object of ${size.toString()} bytes after a lost response`, async () => {
       const setting = await s3.server().newBucket();
       let losses = 0;
-      const proxy = await startHostileProxy(s3.server(), (request) =>
+      const proxy = await startFaultProxy(s3.server(), (request) =>
         isLast(request) && losses++ === 0 ? { kind: "lost" } : undefined,
       );
       const store = await s3.open({ ...setting, endpoint: proxy.endpoint });
@@ -214,10 +217,10 @@ describe("writeObject", function () {
     });
   }
 
-  it("knows its own object again when the upload is gone that a lost answer had ended", async () => {
+  it("recognizes its own object if a lost response had completed the upload", async () => {
     const setting = await s3.server().newBucket();
     let completions = 0;
-    const proxy = await startHostileProxy(s3.server(), (request) => {
+    const proxy = await startFaultProxy(s3.server(), (request) => {
       if (!isCompletion(request)) return undefined;
       return completions++ === 0 ? { kind: "lost" } : s3Error(404, "NoSuchUpload");
     });
@@ -229,24 +232,24 @@ describe("writeObject", function () {
     await proxy.close();
   });
 
-  it("leaves nothing in a store that gets full, or refuses", async () => {
+  it("leaves nothing in a store that fills up or denies access", async () => {
     const setting = await s3.server().newBucket();
-    const answers = [
+    const responses = [
       [s3Error(507, "InsufficientStorage"), /the store is full\. Free space there/],
       [s3Error(403, "QuotaExceeded"), /the store is full\. Free space there/],
-      [s3Error(403, "AccessDenied"), /access is denied\. Allow/],
+      [s3Error(403, "AccessDenied"), /access is denied\. Grant/],
       [s3Error(400, "ExpiredToken"), /the credentials have expired\. Renew them/],
     ] as const;
-    for (const [answer, words] of answers) {
+    for (const [response, pattern] of responses) {
       for (const isRefused of [
         ({ url }: SeenRequest) => url.includes("partNumber=2&"),
         isCompletion,
       ]) {
-        const proxy = await startHostileProxy(s3.server(), (request) =>
-          isRefused(request) ? answer : undefined,
+        const proxy = await startFaultProxy(s3.server(), (request) =>
+          isRefused(request) ? response : undefined,
         );
         const store = await s3.open({ ...setting, endpoint: proxy.endpoint });
-        await assert.rejects(store.write("a", contentOf(20 * mebibyte), {}), words);
+        await assert.rejects(store.write("a", contentOf(20 * mebibyte), {}), pattern);
         await proxy.close();
       }
     }
@@ -254,13 +257,13 @@ describe("writeObject", function () {
     assert.deepEqual(await s3.uploadsIn(setting), []);
   });
 
-  it("asks for no more content than it sends at once when the store falls silent, and fails in time", async () => {
+  it("applies backpressure and times out if the store stops responding", async () => {
     const setting = await s3.server().newBucket();
-    const proxy = await startHostileProxy(s3.server(), ({ url }) =>
+    const proxy = await startFaultProxy(s3.server(), ({ url }) =>
       url.includes("partNumber=") ? { kind: "silence" } : undefined,
     );
     const { credentials } = s3.server();
-    const limits = { ...impatient, idleMs: 1_000 };
+    const limits = { ...shortLimits, idleMs: 1_000 };
     const bucket = await openBucket(
       { ...setting, endpoint: proxy.endpoint },
       { credentials, limits },
@@ -268,16 +271,16 @@ describe("writeObject", function () {
     const passing = counted(contentOf(100 * mebibyte));
     await assert.rejects(
       writeObject(bucket, "a", passing.content, {}),
-      /the store did not answer in time\. Check the network/,
+      /the request timed out\. Check the network/,
     );
     assert.ok(passing.bytes() <= 25 * mebibyte, passing.bytes().toString());
     assert.deepEqual(await s3.uploadsIn(setting), []);
     await proxy.close();
   });
 
-  it("ends with the first part that fails", async () => {
+  it("stops at the first failed part", async () => {
     const setting = await s3.server().newBucket();
-    const proxy = await startHostileProxy(s3.server(), ({ url }) =>
+    const proxy = await startFaultProxy(s3.server(), ({ url }) =>
       url.includes("partNumber=3&") ? s3Error(403, "AccessDenied") : undefined,
     );
     const store = await s3.open({ ...setting, endpoint: proxy.endpoint });
@@ -288,10 +291,10 @@ describe("writeObject", function () {
     await proxy.close();
   });
 
-  it("ends at once when it is aborted while the store is silent", async () => {
+  it("stops immediately if aborted while the store is unresponsive", async () => {
     const setting = await s3.server().newBucket();
     const controller = new AbortController();
-    const proxy = await startHostileProxy(s3.server(), ({ url }) => {
+    const proxy = await startFaultProxy(s3.server(), ({ url }) => {
       if (!url.includes("partNumber=2&")) return undefined;
       setTimeout(() => {
         controller.abort(new Error("stopped"));
@@ -311,13 +314,13 @@ describe("writeObject", function () {
   });
 });
 
-/** The same content, and how much of it was asked for. */
+/** Passes content through and counts the bytes consumed. */
 function counted(content: AsyncIterable<Uint8Array>) {
   let bytes = 0;
   const passing = async function* () {
-    for await (const piece of content) {
-      bytes += piece.length;
-      yield piece;
+    for await (const chunk of content) {
+      bytes += chunk.length;
+      yield chunk;
     }
   };
   return { content: passing(), bytes: () => bytes };

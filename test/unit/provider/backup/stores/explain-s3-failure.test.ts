@@ -29,17 +29,17 @@ describe("explainFailure", () => {
     [{ name: "CredentialsProviderError" }, "no credentials were found"],
     [
       { name: "InvalidAccessKeyId", status: 403 },
-      "the store does not know the credentials (InvalidAccessKeyId)",
+      "the store rejected the credentials (InvalidAccessKeyId)",
     ],
     [
       { name: "RequestTimeTooSkewed", status: 403 },
       "the clocks of this machine and of the store differ too much",
     ],
-    [{ name: "NoSuchBucket", status: 404 }, "there is no such bucket"],
-    [{ name: "NoSuchKey", status: 404 }, "the file is not there"],
+    [{ name: "NoSuchBucket", status: 404 }, "the bucket does not exist"],
+    [{ name: "NoSuchKey", status: 404 }, "the file does not exist"],
     [
       { name: "InvalidObjectState", status: 403 },
-      "the file is in an archive, from which it must be restored first",
+      "the file is in an archive storage class and must be restored first",
     ],
     [
       { name: "PermanentRedirect", status: 301, region: "eu-west-1" },
@@ -52,22 +52,22 @@ describe("explainFailure", () => {
       { name: "KMS.DisabledException", status: 400 },
       "the key for encrypting backups cannot be used (KMS.DisabledException)",
     ],
-    [{ name: "TimeoutError" }, "the store did not answer in time"],
-    [{ code: "ENOTFOUND" }, "the store's host has no address here (ENOTFOUND)"],
-    [{ code: "ECONNREFUSED" }, "nothing listens at the store's address"],
+    [{ name: "TimeoutError" }, "the request timed out"],
+    [{ code: "ENOTFOUND" }, "the store's host name cannot be resolved (ENOTFOUND)"],
+    [{ code: "ECONNREFUSED" }, "the store refused the connection"],
     [{ code: "ECONNRESET" }, "the store cannot be reached (ECONNRESET)"],
     [{ code: "CERT_HAS_EXPIRED" }, "the store's certificate is not trusted (CERT_HAS_EXPIRED)"],
     [{ status: 403 }, "access is denied"],
     [{ status: 403, action: "s3:GetObject" }, "access is denied (s3:GetObject)"],
     [
       { name: "SlowDown", status: 503 },
-      "the store is overloaded or broken (SlowDown), and stayed so",
+      "the store is overloaded or unavailable (SlowDown), even after retries",
     ],
     [{ name: "MalformedXML", status: 400 }, "the request failed: MalformedXML (HTTP 400)"],
     [{ code: "EMFILE" }, "the request failed: EMFILE"],
   ];
   for (const [facts, why] of cases) {
-    it(`says that ${why}`, () => {
+    it(`explains that ${why}`, () => {
       assert.equal(explain(facts), why);
     });
   }
@@ -77,7 +77,7 @@ const facts = (message: string, fields: object) =>
   failureFacts(Object.assign(new Error(message), fields));
 
 describe("failureFacts", () => {
-  it("reads what an answer of S3 says", () => {
+  it("extracts the details of an S3 error response", () => {
     const message =
       "User: arn:aws:iam::1:user/ci is not authorized to perform: s3:PutObject on resource: x";
     const fields = { name: "AccessDenied", $metadata: { httpStatusCode: 403 } };
@@ -91,29 +91,29 @@ describe("failureFacts", () => {
     });
   });
 
-  it("reads why no answer came, also from the error below", () => {
+  it("extracts the network error code, also from the cause", () => {
     assert.equal(facts("connect", { code: "ECONNREFUSED" }).code, "ECONNREFUSED");
     const cause = Object.assign(new Error("dns"), { code: "ENOTFOUND" });
     assert.equal(facts("failed", { cause }).code, "ENOTFOUND");
     assert.equal(facts("failed", {}).status, undefined);
   });
 
-  it("finds the bucket's region wherever a store tells it", () => {
+  it("finds the bucket's region in a header, a field or the message", () => {
     const headers = { "x-amz-bucket-region": "eu-west-1" };
     assert.equal(facts("", { $response: { headers } }).region, "eu-west-1");
     assert.equal(facts("", { Region: "us-west-2" }).region, "us-west-2");
-    const words = "the region 'eu-west-1' is wrong; expecting 'us-east-1'";
-    assert.equal(facts(words, {}).region, "us-east-1");
+    const message = "the region 'eu-west-1' is wrong; expecting 'us-east-1'";
+    assert.equal(facts(message, {}).region, "us-east-1");
     assert.equal(facts("", { Region: "no region at all" }).region, undefined);
   });
 
-  it("knows a lock by the store's words", () => {
+  it("detects an object lock from the message", () => {
     assert.equal(facts("Object is WORM protected and cannot be overwritten", {}).isLock, true);
     assert.equal(facts("object protected by object lock", {}).isLock, true);
     assert.equal(facts("Access Denied", {}).isLock, false);
   });
 
-  it("keeps nothing else of a name, and takes whatever is thrown", () => {
+  it("drops values that are not identifiers, and accepts any thrown value", () => {
     assert.equal(facts("", { name: "a secret, repeated" }).name, "an unknown error");
     assert.equal(failureFacts("text").name, "an unknown error");
     assert.equal(failureFacts(undefined).code, "");
@@ -122,24 +122,24 @@ describe("failureFacts", () => {
 });
 
 describe("ask", () => {
-  it("gives the answer, or tells the failure in words at its place", async () => {
+  it("returns the response, or explains the failure with its location", async () => {
     assert.equal(await ask("s3://a", () => Promise.resolve("yes")), "yes");
     const error = Object.assign(new Error("secret words"), { code: "ECONNREFUSED" });
     await assert.rejects(
       ask("s3://a", () => Promise.reject(error)),
-      (told: unknown) => {
-        assert.ok(told instanceof RequestError && told instanceof StoreError);
-        assert.equal(told.cause, undefined);
+      (thrown: unknown) => {
+        assert.ok(thrown instanceof RequestError && thrown instanceof StoreError);
+        assert.equal(thrown.cause, undefined);
         assert.equal(
-          told.message,
-          "s3://a: nothing listens at the store's address. Correct the endpoint, or start the store.",
+          thrown.message,
+          "s3://a: the store refused the connection. Correct the endpoint, or start the store.",
         );
-        return told.facts.code === "ECONNREFUSED";
+        return thrown.facts.code === "ECONNREFUSED";
       },
     );
   });
 
-  it("asks nothing once it is aborted, and tells the reason whatever the request made of it", async () => {
+  it("rejects with the abort reason, and sends nothing once aborted", async () => {
     const controller = new AbortController();
     const stopped = ask(
       "s3://a",
@@ -150,12 +150,12 @@ describe("ask", () => {
       controller.signal,
     );
     await assert.rejects(stopped, /^Error: stopped$/);
-    let isAsked = false;
+    let isSent = false;
     const never = () => {
-      isAsked = true;
+      isSent = true;
       return Promise.resolve();
     };
     await assert.rejects(ask("s3://a", never, controller.signal), /^Error: stopped$/);
-    assert.equal(isAsked, false);
+    assert.equal(isSent, false);
   });
 });

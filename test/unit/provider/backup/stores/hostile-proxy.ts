@@ -9,10 +9,10 @@ import type { AddressInfo } from "node:net";
 import { s3Limits } from "../../../../../provider/backup/stores/open-bucket";
 
 /**
- * Limits under which a silent store is given up soon. A busy machine keeps a good one waiting for
- * up to a second, which must not pass for silence.
+ * Limits that give up on an unresponsive store quickly. On a busy machine a healthy store can take up to a second,
+ * which must not count as a timeout.
  */
-export const impatient = {
+export const shortLimits = {
   ...s3Limits,
   connectMs: 10_000,
   idleMs: 10_000,
@@ -20,16 +20,16 @@ export const impatient = {
   attempts: 1,
 };
 
-/** What becomes of a request instead of its way to the server and back. */
-export type Degradation =
+/** A fault to inject into a request. */
+export type ProxyFault =
   | { readonly kind: "answer"; readonly status: number; readonly body: string }
-  /** It is never answered. */
+  /** The request never gets a response. */
   | { readonly kind: "silence" }
-  /** It is done, and its answer is lost. */
+  /** The request is executed, but its response is lost. */
   | { readonly kind: "lost" }
-  /** Its answer ends after so many bytes of the body. */
+  /** The connection closes after this many bytes of the response body. */
   | { readonly kind: "cut"; readonly after: number }
-  /** Its answer stops after so many bytes of the body, and the connection stays. */
+  /** The response stalls after this many bytes of the body, and the connection stays open. */
   | { readonly kind: "stuck"; readonly after: number };
 
 export interface SeenRequest {
@@ -39,35 +39,33 @@ export interface SeenRequest {
   readonly headers: IncomingMessage["headers"];
 }
 
-/** A server that stands before another, or before none, and does ill to some requests. */
-export interface HostileProxy {
+/** A proxy that injects faults into selected requests. */
+export interface FaultProxy {
   readonly endpoint: string;
   readonly seen: readonly SeenRequest[];
   close(): Promise<void>;
 }
 
-export async function startHostileProxy(
+export async function startFaultProxy(
   target: { readonly endpoint: string },
-  degradationOf: (request: SeenRequest) => Degradation | undefined,
-): Promise<HostileProxy> {
+  faultFor: (request: SeenRequest) => ProxyFault | undefined,
+): Promise<FaultProxy> {
   const seen: SeenRequest[] = [];
   const server = createServer((incoming, outgoing) => {
     const { method = "", url = "", headers } = incoming;
     const request = { method, url, headers };
     seen.push(request);
-    const degradation = degradationOf(request);
-    if (degradation?.kind === "silence") return;
-    if (degradation?.kind === "answer") {
+    const fault = faultFor(request);
+    if (fault?.kind === "silence") return;
+    if (fault?.kind === "answer") {
       incoming.resume().on("end", () => {
-        outgoing
-          .writeHead(degradation.status, { "content-type": "application/xml" })
-          .end(degradation.body);
+        outgoing.writeHead(fault.status, { "content-type": "application/xml" }).end(fault.body);
       });
       return;
     }
-    forward({ incoming, outgoing, target: target.endpoint, degradation });
+    forward({ incoming, outgoing, target: target.endpoint, fault });
   });
-  // A test that fails before it closes this keeps no process alive.
+  // A test that fails before closing the proxy must not keep the process alive.
   server.unref();
   server.listen(0, "127.0.0.1");
   await once(server, "listening");
@@ -83,34 +81,34 @@ export async function startHostileProxy(
   };
 }
 
-/** An error as S3 tells it. */
-export function s3Error(status: number, code: string, message = "no"): Degradation {
+/** An S3 error response. */
+export function s3Error(status: number, code: string, message = "no"): ProxyFault {
   const body = `<?xml version="1.0"?><Error><Code>${code}</Code><Message>${message}</Message></Error>`;
   return { kind: "answer", status, body };
 }
 
-function forward(way: {
+function forward(exchange: {
   readonly incoming: IncomingMessage;
   readonly outgoing: ServerResponse;
   readonly target: string;
-  readonly degradation: Exclude<Degradation, { kind: "silence" | "answer" }> | undefined;
+  readonly fault: Exclude<ProxyFault, { kind: "silence" | "answer" }> | undefined;
 }): void {
-  const { incoming, outgoing, target, degradation } = way;
+  const { incoming, outgoing, target, fault } = exchange;
   const { method, url, headers } = incoming;
-  const passed = send(`${target}${url ?? ""}`, { method, headers }, (answer) => {
-    if (degradation?.kind === "lost") {
-      answer.resume().on("end", () => outgoing.destroy());
+  const passed = send(`${target}${url ?? ""}`, { method, headers }, (response) => {
+    if (fault?.kind === "lost") {
+      response.resume().on("end", () => outgoing.destroy());
       return;
     }
-    outgoing.writeHead(answer.statusCode ?? 0, answer.headers);
-    let left = degradation?.after ?? Number.POSITIVE_INFINITY;
-    answer.on("data", (piece: Buffer) => {
-      outgoing.write(piece.subarray(0, left));
-      left = Math.max(0, left - piece.length);
-      if (left === 0 && degradation?.kind === "cut") setImmediate(() => outgoing.destroy());
+    outgoing.writeHead(response.statusCode ?? 0, response.headers);
+    let left = fault?.after ?? Number.POSITIVE_INFINITY;
+    response.on("data", (chunk: Buffer) => {
+      outgoing.write(chunk.subarray(0, left));
+      left = Math.max(0, left - chunk.length);
+      if (left === 0 && fault?.kind === "cut") setImmediate(() => outgoing.destroy());
     });
-    answer.on("end", () => {
-      if (degradation === undefined) outgoing.end();
+    response.on("end", () => {
+      if (fault === undefined) outgoing.end();
     });
   });
   passed.on("error", () => outgoing.destroy());

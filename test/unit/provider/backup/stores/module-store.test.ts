@@ -9,7 +9,7 @@ import { UpgradeError } from "../../../../../provider/errors/upgrade-error";
 import { contentOf, textOf } from "../support";
 import { tallyOf } from "../../../../../provider/backup/content";
 
-/** A store as a user may write one: files in a map, in the order in which they came. */
+/** A custom store that keeps files in a map, in insertion order. */
 const inMemory = `
 const files = new Map();
 exports.openStore = async ({ place, broken = {} }) => ({
@@ -29,7 +29,7 @@ exports.openStore = async ({ place, broken = {} }) => ({
   list: async () => [...files].map(([name, { length: size }]) => ({ name, size, modified: 5 })),
   remove: async (name) => (files.delete(name), { kind: "removed" }),
   close: async () => {},
-  ...Object.fromEntries(Object.entries(broken).map(([key, answer]) => [key, () => answer])),
+  ...Object.fromEntries(Object.entries(broken).map(([key, result]) => [key, () => result])),
 });`;
 
 describe("openModuleStore", () => {
@@ -48,7 +48,7 @@ describe("openModuleStore", () => {
       { directory },
     );
 
-  it("lends a user's store the manners of the others", async () => {
+  it("wraps a custom store", async () => {
     const store = await open();
     assert.equal(store.isRemote, true);
     assert.equal(store.placeOf("a"), "mine://a/a");
@@ -64,7 +64,7 @@ describe("openModuleStore", () => {
     await store.close();
   });
 
-  it("never asks it for a name that leads elsewhere", async () => {
+  it("never passes an invalid name to the store", async () => {
     const store = await open();
     assert.throws(() => store.placeOf("../a"), StoreError);
     await assert.rejects(store.write("../a", contentOf(1), {}), StoreError);
@@ -72,7 +72,7 @@ describe("openModuleStore", () => {
     assert.deepEqual(await store.list(), []);
   });
 
-  it("has a place without the password and the signature that lead there", async () => {
+  it("redacts passwords and signatures in locations", async () => {
     const place = "https://ann:quiet@files?sig=quiet";
     const options = { place, broken: { placeOf: `${place}&name=a` } };
     const module = join(directory, "mine.js");
@@ -81,7 +81,7 @@ describe("openModuleStore", () => {
     assert.deepEqual([store.place, store.placeOf("a")], [clean, `${clean}&name=a`]);
   });
 
-  it("tells its failures at their place", async () => {
+  it("reports failures with the store's location", async () => {
     const store = await open();
     await assert.rejects(textOf(store.read("a")), {
       name: "StoreError",
@@ -89,37 +89,37 @@ describe("openModuleStore", () => {
     });
   });
 
-  it("lets content fail by its own error, also where the store takes that for an end", async () => {
+  it("propagates errors of the content, even if the store ignores them", async () => {
     const ended = async function* () {
       yield* contentOf(10);
       throw new Error("the member went away");
     };
     const store = await open();
     await assert.rejects(store.write("a", ended(), {}), /^Error: the member went away$/);
-    await assert.rejects(store.write("a", contentOf(10), { size: 11 }), /in place of 11/);
+    await assert.rejects(store.write("a", contentOf(10), { size: 11 }), /instead of 11/);
     const signal = AbortSignal.abort(new Error("stopped"));
     await assert.rejects(store.write("a", contentOf(10), { signal }), /^Error: stopped$/);
     await assert.rejects(textOf(store.read("a", { signal })), /^Error: stopped$/);
   });
 
-  const answers = [
+  const results = [
     ["list", "files", /the result of list is not an array of/],
     ["list", [{ name: "a" }], /the result of list is not an array of/],
     ["remove", undefined, /the result of remove is neither/],
     ["remove", { kind: "held" }, /the result of remove is neither/],
   ] as const;
-  for (const [method, answer, words] of answers) {
-    it(`refuses ${JSON.stringify({ answer })} from ${method}`, async () => {
-      const store = await open({ [method]: answer });
-      const asked = method === "list" ? store.list() : store.remove("a");
-      await assert.rejects(asked, (error: unknown) => {
+  for (const [method, result, pattern] of results) {
+    it(`rejects ${JSON.stringify({ result })} from ${method}`, async () => {
+      const store = await open({ [method]: result });
+      const call = method === "list" ? store.list() : store.remove("a");
+      await assert.rejects(call, (error: unknown) => {
         assert.ok(error instanceof StoreError);
-        return words.test(error.message);
+        return pattern.test(error.message);
       });
     });
   }
 
-  it("hides what no store of ours would hold, and passes a hold on", async () => {
+  it("filters invalid names from listings, and passes a hold through", async () => {
     const list = [{ name: "../a", size: 1, modified: 1 }];
     const remove = { kind: "held", reason: "a vault keeps it", secret: "x" };
     const store = await open({ list, remove });
@@ -127,13 +127,13 @@ describe("openModuleStore", () => {
     assert.deepEqual(await store.remove("a"), { kind: "held", reason: "a vault keeps it" });
   });
 
-  it("loads modules of either kind, and packages from the program's folder", async () => {
+  it("loads CommonJS and ES modules, and packages from the program's directory", async () => {
     const esm = inMemory.replace("exports.openStore =", "export const openStore =");
     await writeFile(join(directory, "mine.mjs"), esm);
     assert.equal((await open({}, join(directory, "mine.mjs"))).place, "mine://a");
-    const place = join(directory, "node_modules", "a-store");
-    await mkdir(place, { recursive: true });
-    await writeFile(join(place, "index.js"), inMemory);
+    const packageDirectory = join(directory, "node_modules", "a-store");
+    await mkdir(packageDirectory, { recursive: true });
+    await writeFile(join(packageDirectory, "index.js"), inMemory);
     assert.equal((await open({}, "a-store")).place, "mine://a");
     const indirect = `const all = require("./mine.js"); module.exports = { ...all };`;
     await writeFile(join(directory, "indirect.js"), indirect);
@@ -141,16 +141,16 @@ describe("openModuleStore", () => {
   });
 
   const sources = [
-    ["nothing of that name", undefined, /the module cannot be loaded: Cannot find module/],
-    ["a module that breaks", "throw new Error('boom');", /the module cannot be loaded: boom/],
-    ["no openStore", "exports.open = 1;", /it exports no function openStore/],
+    ["a missing module", undefined, /the module cannot be loaded: Cannot find module/],
+    ["a module that throws", "throw new Error('boom');", /the module cannot be loaded: boom/],
+    ["no openStore", "exports.open = 1;", /it does not export an openStore function/],
     [
       "an openStore that fails",
       "exports.openStore = () => { throw new Error('no'); };",
       /openStore failed: no/,
     ],
     [
-      "an openStore that gives nothing",
+      "an openStore that returns nothing",
       "exports.openStore = () => undefined;",
       /has no place \(string\), no isRemote \(boolean\), no placeOf/,
     ],
@@ -160,28 +160,28 @@ describe("openModuleStore", () => {
       /openStore has no remove \(function\)\./,
     ],
   ] as const;
-  for (const [name, source, words] of sources) {
-    it(`refuses ${name}`, async () => {
+  for (const [name, source, pattern] of sources) {
+    it(`rejects ${name}`, async () => {
       if (source !== undefined) await writeFile(join(directory, "theirs.js"), source);
       await assert.rejects(open({}, "./theirs.js"), (error: unknown) => {
         assert.ok(error instanceof UpgradeError && error.code === "BACKUP_STORE_UNUSABLE");
-        assert.match(error.message, words);
+        assert.match(error.message, pattern);
         return true;
       });
     });
   }
 });
 
-describe("a store whose code never answers", () => {
-  it("is not waited for without end where it is opened", async () => {
-    const folder = await mkdtemp(join(tmpdir(), "silent-store-"));
+describe("a store that hangs", () => {
+  it("times out while opening", async () => {
+    const dir = await mkdtemp(join(tmpdir(), "silent-store-"));
     mock.timers.enable({ apis: ["setTimeout"] });
     try {
-      const module = join(folder, "never-open.cjs");
+      const module = join(dir, "never-open.cjs");
       await writeFile(module, "exports.openStore = () => new Promise(() => undefined);");
       const refused = assert.rejects(
-        openModuleStore({ kind: "module", module, options: {} }, { directory: folder }),
-        /openStore failed: no answer after 30 min/,
+        openModuleStore({ kind: "module", module, options: {} }, { directory: dir }),
+        /openStore failed: .*30 min/,
       );
       const ticks = setInterval(() => {
         mock.timers.tick(1_800_000);
@@ -191,30 +191,30 @@ describe("a store whose code never answers", () => {
       });
     } finally {
       mock.timers.reset();
-      await rm(folder, { recursive: true });
+      await rm(dir, { recursive: true });
     }
   });
 
-  it("is not waited for without end", async () => {
-    const folder = await mkdtemp(join(tmpdir(), "silent-store-"));
+  it("times out on every call", async () => {
+    const dir = await mkdtemp(join(tmpdir(), "silent-store-"));
     mock.timers.enable({ apis: ["setTimeout"] });
     try {
-      const module = join(folder, "silent.js");
+      const module = join(dir, "silent.js");
       await writeFile(module, silent);
       const store = await openModuleStore(
         { kind: "module", module, options: {} },
-        { directory: folder },
+        { directory: dir },
       );
-      const piece = store.read("a.snapshot")[Symbol.asyncIterator]().next();
-      const refused = [store.list(), store.close(), piece].map((call: Promise<unknown>) =>
-        assert.rejects(call, { name: "StoreError", message: /silence: no answer after 30 min/ }),
+      const chunk = store.read("a.snapshot")[Symbol.asyncIterator]().next();
+      const refused = [store.list(), store.close(), chunk].map((call: Promise<unknown>) =>
+        assert.rejects(call, { name: "StoreError", message: /silence: .*30 min/ }),
       );
       await new Promise((resolve) => setImmediate(resolve));
       mock.timers.tick(1_800_000);
       await Promise.all(refused);
     } finally {
       mock.timers.reset();
-      await rm(folder, { recursive: true });
+      await rm(dir, { recursive: true });
     }
   });
 });

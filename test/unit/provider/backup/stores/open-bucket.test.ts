@@ -14,17 +14,17 @@ import { openS3Store } from "../../../../../provider/backup/stores/s3-store";
 import { systemClock } from "../../../../../provider/adapters/system/clock";
 import { contentOf } from "../support";
 import { tallyOf } from "../../../../../provider/backup/content";
-import { type Degradation, type SeenRequest, startHostileProxy } from "./hostile-proxy";
+import { type ProxyFault, type SeenRequest, startFaultProxy } from "./hostile-proxy";
 import { settingOf } from "./s3-server";
 import { type PlainS3, type Refusal, startPlainS3 } from "./plain-s3";
 
-// No host can have a name below .invalid (RFC 2606).
+// Names under .invalid never resolve (RFC 2606).
 const setting = settingOf({ endpoint: "https://s3.invalid" });
-const told = ["AWS_REGION", "AWS_DEFAULT_REGION", "AWS_CONFIG_FILE", "AWS_PROFILE"];
+const regionVariables = ["AWS_REGION", "AWS_DEFAULT_REGION", "AWS_CONFIG_FILE", "AWS_PROFILE"];
 
 async function withoutRegion(test: () => Promise<void>): Promise<void> {
-  const before = told.map((name) => [name, process.env[name]] as const);
-  for (const name of told) Reflect.deleteProperty(process.env, name);
+  const before = regionVariables.map((name) => [name, process.env[name]] as const);
+  for (const name of regionVariables) Reflect.deleteProperty(process.env, name);
   process.env["AWS_CONFIG_FILE"] = "/dev/null";
   try {
     await test();
@@ -38,29 +38,29 @@ async function withoutRegion(test: () => Promise<void>): Promise<void> {
 
 describe("openBucket", () => {
   const reasons = [
-    ["s3.example.com", /the endpoint is no URL such as https:\/\/s3\.example\.com\./],
-    ["https://key:secret@s3.example.com", /the endpoint holds credentials or a query\./],
-    ["https://s3.example.com/?sig=secret", /the endpoint holds credentials or a query\./],
-    ["ftp://s3.example.com", /the endpoint begins neither with https:\/\/ nor with http:\/\/\./],
+    ["s3.example.com", /the endpoint is not a URL such as https:\/\/s3\.example\.com\./],
+    ["https://key:secret@s3.example.com", /the endpoint contains credentials or a query string\./],
+    ["https://s3.example.com/?sig=secret", /the endpoint contains credentials or a query string\./],
+    ["ftp://s3.example.com", /the endpoint must start with https:\/\/ or http:\/\/\./],
   ] as const;
-  for (const [endpoint, words] of reasons) {
-    it(`refuses an endpoint of which ${words.source}`, async () => {
+  for (const [endpoint, expected] of reasons) {
+    it(`rejects the endpoint ${endpoint}`, async () => {
       await assert.rejects(openBucket({ ...setting, endpoint }, {}), (error: unknown) => {
         assert.ok(error instanceof UpgradeError && error.code === "BACKUP_STORE_UNUSABLE");
-        assert.match(error.message, words);
+        assert.match(error.message, expected);
         return !error.message.includes("secret");
       });
     });
   }
 
-  it("takes the region that is set, and asks nobody", async () => {
+  it("uses the configured region", async () => {
     const bucket = await openBucket({ ...setting, region: "eu-west-1" }, {});
     assert.equal(await bucket.client.config.region(), "eu-west-1");
     assert.equal(bucket.client.config.forcePathStyle, true);
     assert.equal(bucket.place, "s3://backups/clusters/demo");
   });
 
-  it("takes the region of the chain before one that an endpoint of its own would do with", async () => {
+  it("prefers the SDK's region to the fallback for custom endpoints", async () => {
     await withoutRegion(async () => {
       const unset = { ...setting, region: undefined };
       assert.equal(await (await openBucket(unset, {})).client.config.region(), "us-east-1");
@@ -69,18 +69,18 @@ describe("openBucket", () => {
     });
   });
 
-  it("does not wait for ever for credentials", async () => {
+  it("times out while loading credentials", async () => {
     const limits = { ...s3Limits, credentialsMs: 1 };
     const credentials = () => new Promise<never>(() => undefined);
     const { client, sdk } = await openBucket(setting, { limits, credentials });
     const request = () => client.send(new sdk.ListBucketsCommand({}));
-    await assert.rejects(ask("s3://backups", request), /no credentials came in time\. See/);
+    await assert.rejects(ask("s3://backups", request), /loading the credentials timed out\. Check/);
   });
 
-  it("goes by the proxy that talosctl would take, and names it where it does not help", async () => {
-    const asked: string[] = [];
+  it("uses HTTPS_PROXY, and names it in errors", async () => {
+    const tunnels: string[] = [];
     const proxy = createServer().on("connect", ({ url = "" }, socket) => {
-      asked.push(url);
+      tunnels.push(url);
       socket.end("HTTP/1.1 502 Bad Gateway\r\n\r\n");
     });
     await new Promise<void>((resolve) => proxy.listen(0, "127.0.0.1", resolve));
@@ -90,24 +90,21 @@ describe("openBucket", () => {
       NO_PROXY: "direct.invalid",
     };
     const limits = { ...s3Limits, attempts: 1, connectMs: 1_000 };
-    const credentials = { accessKeyId: "key", secretAccessKey: "not-told" };
+    const credentials = { accessKeyId: "key", secretAccessKey: "secret-key" };
     const { client, sdk } = await openBucket(setting, { limits, credentials, variables });
     const request = () => client.send(new sdk.ListBucketsCommand({}));
-    await assert.rejects(
-      ask("s3://b", request),
-      /HTTPS_PROXY does not lead to the store\. Correct/,
-    );
-    assert.deepEqual(asked, ["s3.invalid:443"]);
+    await assert.rejects(ask("s3://b", request), /through the proxy in HTTPS_PROXY\. Correct/);
+    assert.deepEqual(tunnels, ["s3.invalid:443"]);
     client.destroy();
     proxy.close();
   });
 
-  it("wants a region of AWS itself", async () => {
+  it("requires a region for AWS", async () => {
     await withoutRegion(async () => {
       const unset = { ...setting, region: undefined, endpoint: undefined };
       await assert.rejects(openBucket(unset, {}), (error: unknown) => {
         assert.ok(error instanceof UpgradeError && error.code === "BACKUP_STORE_UNUSABLE");
-        return error.message.includes("neither AWS_REGION nor the profile names one");
+        return error.message.includes("no region is set");
       });
     });
   });
@@ -117,7 +114,7 @@ describe("describeObject", () => {
   const described = (changed: Partial<S3Setting>) =>
     describeObject({ setting: { ...setting, ...changed } }, "a");
 
-  it("puts the prefix before the name, where there is one", () => {
+  it("prepends the prefix, if any", () => {
     assert.deepEqual(described({}), {
       Bucket: "backups",
       Key: "clusters/demo/a",
@@ -126,7 +123,7 @@ describe("describeObject", () => {
     assert.equal(described({ prefix: "" }).Key, "a");
   });
 
-  it("asks for the encryption that is wanted", () => {
+  it("requests the configured server-side encryption", () => {
     const encryptionOf = (serverSideEncryption: ServerSideEncryption) => {
       const { ServerSideEncryption, SSEKMSKeyId } = described({ serverSideEncryption });
       return [ServerSideEncryption, SSEKMSKeyId];
@@ -137,25 +134,25 @@ describe("describeObject", () => {
   });
 });
 
-describe("a store that accepts connections and falls silent", () => {
+describe("a store that accepts connections but never responds", () => {
   const limits = { ...s3Limits, connectMs: 1_000, idleMs: 300, answerMs: 1_000, attempts: 2 };
-  const nothing: Degradation = { kind: "answer", status: 200, body: "<ListBucketResult/>" };
-  const begun: Degradation = {
+  const nothing: ProxyFault = { kind: "answer", status: 200, body: "<ListBucketResult/>" };
+  const begun: ProxyFault = {
     kind: "answer",
     status: 200,
     body: "<InitiateMultipartUploadResult><UploadId>1</UploadId></InitiateMultipartUploadResult>",
   };
-  const silent = /: the store did not answer in time\. Check the network/;
+  const silent = /: the request timed out\. Check the network/;
 
-  const asked = async (
-    degradationOf: (request: SeenRequest) => Degradation | undefined,
+  const withStalledStore = async (
+    faultFor: (request: SeenRequest) => ProxyFault | undefined,
     call: (store: BackupStore) => Promise<unknown>,
   ) => {
-    const proxy = await startHostileProxy(
+    const proxy = await startFaultProxy(
       { endpoint: "" },
-      (request) => degradationOf(request) ?? { kind: "silence" },
+      (request) => faultFor(request) ?? { kind: "silence" },
     );
-    const credentials = { accessKeyId: "key", secretAccessKey: "not-told" };
+    const credentials = { accessKeyId: "key", secretAccessKey: "secret-key" };
     const clock = { ...systemClock, sleep: () => Promise.resolve() };
     const store = await openS3Store(settingOf(proxy), { credentials, limits, clock });
     try {
@@ -174,27 +171,27 @@ describe("a store that accepts connections and falls silent", () => {
     remove: (store) => store.remove("a"),
   };
   for (const [name, call] of Object.entries(calls)) {
-    it(`is given up by ${name}`, async () => {
+    it(`makes ${name} time out`, async () => {
       await assert.rejects(
-        asked(() => undefined, call),
+        withStalledStore(() => undefined, call),
         silent,
       );
     });
   }
 
-  it("is given up while it is written to, in one request or in parts", async () => {
+  it("makes single and multipart uploads time out", async () => {
     for (const size of [10, 30_000_000]) {
-      const degradationOf = ({ method, url }: SeenRequest) => {
+      const faultFor = ({ method, url }: SeenRequest) => {
         if (url.includes("list-type=2")) return nothing;
         return method === "POST" ? begun : undefined;
       };
       const write = (store: BackupStore) => store.write("a", contentOf(size), {});
-      await assert.rejects(asked(degradationOf, write), silent);
+      await assert.rejects(withStalledStore(faultFor, write), silent);
     }
   });
 });
 
-const credentials = { accessKeyId: "key", secretAccessKey: "not-told" };
+const credentials = { accessKeyId: "key", secretAccessKey: "secret-key" };
 const limits = { ...s3Limits, connectMs: 10_000, idleMs: 10_000, answerMs: 60_000, attempts: 1 };
 
 const refusals: Readonly<Record<string, Refusal>> = {
@@ -215,25 +212,25 @@ const refusals: Readonly<Record<string, Refusal>> = {
   },
 };
 
-describe("doWithoutNewerFeatures", function () {
+describe("compatibility fallbacks", function () {
   const open = ({ endpoint }: PlainS3) =>
     openS3Store(settingOf({ endpoint }), { credentials, limits, clock: systemClock });
 
   for (const [who, refusal] of Object.entries(refusals)) {
-    it(`keeps backups where ${who} refuses the checksum headers`, async () => {
+    it(`stores backups if ${who} rejects the checksum headers`, async () => {
       const server = await startPlainS3(refusal);
       try {
         const store = await open(server);
         await store.assertWritable();
-        assert.equal(server.refused.length, 1, "it is told once");
+        assert.equal(server.refused.length, 1, "only the first request is rejected");
         const size = 6_000_000;
         await store.write("in-parts", contentOf(size), { size });
-        await store.write("whole", contentOf(10), { size: 10 });
+        await store.write("single", contentOf(10), { size: 10 });
         assert.deepEqual(await tallyOf(store.read("in-parts")), await tallyOf(contentOf(size)));
         assert.equal(server.refused.length, 1);
-        assert.deepEqual(server.unproven, [], "the MD5 stands for the checksum");
+        assert.deepEqual(server.unproven, [], "Content-MD5 replaces the checksum");
         const reader = await open(server);
-        assert.deepEqual(await tallyOf(reader.read("whole")), await tallyOf(contentOf(10)));
+        assert.deepEqual(await tallyOf(reader.read("single")), await tallyOf(contentOf(10)));
         await Promise.all([store.close(), reader.close()]);
       } finally {
         await server.close();
@@ -241,7 +238,7 @@ describe("doWithoutNewerFeatures", function () {
     });
   }
 
-  it("writes without a condition where the store knows none", async () => {
+  it("writes unconditionally if conditional writes are unsupported", async () => {
     const server = await startPlainS3({
       headers: /^if-none-match$/,
       status: 501,
@@ -259,12 +256,12 @@ describe("doWithoutNewerFeatures", function () {
     await server.close();
   });
 
-  it("takes damaged content and other refusals for what they are", async () => {
-    for (const [status, code, words] of [
+  it("does not fall back on corrupt content or other errors", async () => {
+    for (const [status, code, expected] of [
       [400, "BadDigest", "The x-amz-checksum-crc32 that you sent did not match."],
       [403, "AccessDenied", "Access Denied"],
     ] as const) {
-      const server = await startPlainS3({ status, code, message: () => words });
+      const server = await startPlainS3({ status, code, message: () => expected });
       const store = await open(server);
       await assert.rejects(store.assertWritable(), StoreError);
       assert.equal(server.refused.length, 1);

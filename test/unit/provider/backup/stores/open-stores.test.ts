@@ -6,17 +6,17 @@ import { backupStores, openStore } from "../../../../../provider/backup/stores/o
 import { systemFiles } from "../../../../../provider/adapters/system/files";
 import { systemClock } from "../../../../../provider/adapters/system/clock";
 import type { StoreSetting } from "../../../../../provider/backup/settings";
-import { startHostileProxy } from "./hostile-proxy";
+import { startFaultProxy } from "./hostile-proxy";
 import { settingOf } from "./s3-server";
 
 describe("backupStores", () => {
-  it("opens stores and the encryption", async () => {
+  it("opens stores and the cipher", async () => {
     const stores = backupStores({ files: systemFiles, clock: systemClock });
     const store = await stores.open({ kind: "folder", directory: "/srv/backups" });
     assert.equal(store.placeOf("a"), "/srv/backups/a");
-    const sealing = await stores.openSealing();
+    const cipher = await stores.openSealing();
     assert.throws(() => {
-      sealing.assertRecipients({ recipients: [], passphrase: undefined });
+      cipher.assertRecipients({ recipients: [], passphrase: undefined });
     });
   });
 });
@@ -25,14 +25,14 @@ const open = (setting: StoreSetting) =>
   openStore(setting, { files: systemFiles, clock: systemClock });
 
 describe("openStore", () => {
-  it("opens a folder without touching it", async () => {
+  it("opens a directory without touching it", async () => {
     const store = await open({ kind: "folder", directory: "/no/such" });
     assert.equal(store.place, "/no/such");
     assert.equal(await systemFiles.size("/no"), undefined);
   });
 
-  it("opens a bucket without asking anybody", async () => {
-    const server = await startHostileProxy({ endpoint: "" }, () => ({ kind: "silence" }));
+  it("opens a bucket without sending a request", async () => {
+    const server = await startFaultProxy({ endpoint: "" }, () => ({ kind: "silence" }));
     const store = await open(settingOf(server));
     assert.equal(store.place, "s3://backups/clusters/demo");
     await store.close();

@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { createServer, type IncomingHttpHeaders } from "node:http";
 import type { AddressInfo } from "node:net";
 
-/** What a store says to a request with a header that it does not know. */
+/** A store's response to an unsupported header. */
 export interface Refusal {
   /** Default: the checksum headers. */
   readonly headers?: RegExp;
@@ -12,25 +12,25 @@ export interface Refusal {
   readonly message: (header: string) => string;
 }
 
-/** A store on loopback that speaks S3 as it was before the checksum headers, in memory, for one bucket by path. */
+/** An in-memory, path-style S3 server on loopback that predates the checksum headers. */
 export interface PlainS3 {
   readonly endpoint: string;
   readonly objects: ReadonlyMap<string, Buffer>;
   /** Methods of the requests that were refused. */
   readonly refused: readonly string[];
-  /** Requests with a body and without its MD5. */
+  /** Requests with a body but no valid Content-MD5. */
   readonly unproven: readonly string[];
   close(): Promise<void>;
 }
 
-interface Asked {
+interface S3Request {
   readonly method: string;
   readonly url: URL;
   readonly headers: IncomingHttpHeaders;
   readonly body: Buffer;
 }
 
-interface Answered {
+interface S3Response {
   readonly status: number;
   readonly headers?: Record<string, string>;
   readonly body?: string | Buffer;
@@ -39,12 +39,12 @@ interface Answered {
 export async function startPlainS3(refusal: Refusal): Promise<PlainS3> {
   const { headers: unknown = /^x-amz-(?:checksum|sdk-checksum|trailer)/ } = refusal;
   const objects = new Map<string, Buffer>();
-  const marks = new Map<string, string>();
+  const writeIds = new Map<string, string>();
   const parts = new Map<string, Buffer>();
   const refused: string[] = [];
   const unproven: string[] = [];
 
-  const answerTo = ({ method, url, headers, body }: Asked): Answered => {
+  const respond = ({ method, url, headers, body }: S3Request): S3Response => {
     const key = url.pathname;
     const header = Object.keys(headers).find((name) => unknown.test(name));
     if (header !== undefined) {
@@ -61,7 +61,7 @@ export async function startPlainS3(refusal: Refusal): Promise<PlainS3> {
       if (headers["content-md5"] !== md5) unproven.push(key);
       if (part !== null) parts.set(part, body);
       else objects.set(key, body);
-      if (part === null) marks.set(key, String(headers["x-amz-meta-write-mark"]));
+      if (part === null) writeIds.set(key, String(headers["x-amz-meta-write-mark"]));
       return { status: 200, headers: { etag: `"${md5}"` } };
     }
     if (method === "POST" && url.searchParams.has("uploads")) {
@@ -89,22 +89,26 @@ export async function startPlainS3(refusal: Refusal): Promise<PlainS3> {
     if (found === undefined) {
       return { status: 404, body: "<Error><Code>NoSuchKey</Code></Error>" };
     }
-    return { status: 200, headers: { "x-amz-meta-write-mark": marks.get(key) ?? "" }, body: found };
+    return {
+      status: 200,
+      headers: { "x-amz-meta-write-mark": writeIds.get(key) ?? "" },
+      body: found,
+    };
   };
 
   const server = createServer((incoming, outgoing) => {
     const pieces: Buffer[] = [];
-    incoming.on("data", (piece: Buffer) => pieces.push(piece));
+    incoming.on("data", (chunk: Buffer) => pieces.push(chunk));
     incoming.on("end", () => {
       const { method = "", url = "/", headers } = incoming;
-      const asked = {
+      const request = {
         method,
         url: new URL(url, "http://store"),
         headers,
         body: Buffer.concat(pieces),
       };
-      const { status, headers: told, body = "" } = answerTo(asked);
-      outgoing.writeHead(status, { "content-length": Buffer.byteLength(body), ...told });
+      const { status, headers: responseHeaders, body = "" } = respond(request);
+      outgoing.writeHead(status, { "content-length": Buffer.byteLength(body), ...responseHeaders });
       outgoing.end(method === "HEAD" ? undefined : body);
     });
   });

@@ -9,17 +9,17 @@ import { openS3Store } from "../../../../../provider/backup/stores/s3-store";
 import { systemClock } from "../../../../../provider/adapters/system/clock";
 import { type S3Server, startS3Server } from "./s3-server";
 
-/** Stores in a real S3 server, which runs while the tests of a suite do. */
+/** Stores on a real S3 server that runs for the duration of a suite. */
 export interface RealS3 {
   readonly server: () => S3Server;
-  /** Opened by the server's keys, at another time where one is given. */
+  /** Opens a store with the server's credentials, optionally with a fixed clock. */
   readonly open: (setting: S3Setting, now?: number) => Promise<BackupStore>;
   readonly keysIn: (setting: S3Setting) => Promise<readonly string[]>;
   /** Keys of unfinished uploads. */
   readonly uploadsIn: (setting: S3Setting) => Promise<readonly string[]>;
 }
 
-/** To be called in a suite. */
+/** Call it inside `describe`. */
 export function useRealS3(): RealS3 {
   let server: S3Server;
   before(async () => {

@@ -16,13 +16,13 @@ export interface Credentials {
   readonly secretAccessKey: string;
 }
 
-/** A real S3 server on loopback, with a folder and keys of its own. */
+/** A real S3 server on loopback, with its own directory and credentials. */
 export interface S3Server {
   readonly endpoint: string;
   readonly credentials: Credentials;
-  /** For what stores do not do, such as making buckets. */
+  /** For operations that stores do not offer, such as creating buckets. */
   readonly client: S3Client;
-  /** Makes a bucket of a new name, and tells the setting of a store in it. */
+  /** Creates a bucket with a unique name, and returns the setting of a store in it. */
   newBucket(options?: {
     readonly withLocks?: boolean;
     readonly prefix?: string;
@@ -30,21 +30,21 @@ export interface S3Server {
   close(): Promise<void>;
 }
 
-/** Starts versitygw, whose objects lie in a new folder of `directory`. */
+/** Starts versitygw, which stores its objects in a new subdirectory of `directory`. */
 export async function startS3Server(directory = tmpdir()): Promise<S3Server> {
-  const program = await findVersitygw();
-  const folder = await mkdtemp(join(directory, "s3-server-"));
-  for (const name of ["objects", "versions"]) await mkdir(join(folder, name));
+  const binary = await findVersitygw();
+  const root = await mkdtemp(join(directory, "s3-server-"));
+  for (const name of ["objects", "versions"]) await mkdir(join(root, name));
   const [port = 0] = await freePorts(1);
   const credentials = {
     accessKeyId: randomBytes(8).toString("hex"),
     secretAccessKey: randomBytes(16).toString("hex"),
   };
   const process = spawn(
-    program,
+    binary,
     [
       ...["--port", `127.0.0.1:${port.toString()}`, "--quiet"],
-      ...["posix", "--versioning-dir", join(folder, "versions"), join(folder, "objects")],
+      ...["posix", "--versioning-dir", join(root, "versions"), join(root, "objects")],
     ],
     {
       stdio: "ignore",
@@ -72,7 +72,7 @@ export async function startS3Server(directory = tmpdir()): Promise<S3Server> {
       client.destroy();
       process.kill();
       await exit;
-      await rm(folder, { recursive: true });
+      await rm(root, { recursive: true });
     },
   };
 }

@@ -18,7 +18,7 @@ import type { S3Setting } from "../../../../../provider/backup/settings";
 import { openBucket } from "../../../../../provider/backup/stores/open-bucket";
 import { contentOf, textOf } from "../support";
 import { tallyOf } from "../../../../../provider/backup/content";
-import { type Degradation, impatient, s3Error, startHostileProxy } from "./hostile-proxy";
+import { type ProxyFault, shortLimits, s3Error, startFaultProxy } from "./hostile-proxy";
 import { useRealS3 } from "./real-bucket";
 import type { S3Server } from "./s3-server";
 
@@ -28,7 +28,7 @@ const dayMs = 86_400_000;
 describe("openS3Store", function () {
   const s3 = useRealS3();
 
-  it("gives back 40 MiB sent in parts, and lists them", async () => {
+  it("round-trips and lists a 40 MiB multipart upload", async () => {
     const setting = await s3.server().newBucket();
     const store = await s3.open(setting);
     const size = 40 * mebibyte + 1;
@@ -58,7 +58,7 @@ describe("openS3Store", function () {
     await store.close();
   });
 
-  it("is told by its URL", async () => {
+  it("is identified by its URL", async () => {
     const setting = await s3.server().newBucket({ prefix: "" });
     const store = await s3.open(setting);
     assert.equal(store.place, `s3://${setting.bucket}`);
@@ -69,29 +69,32 @@ describe("openS3Store", function () {
     await assert.rejects(store.write("b/c", contentOf(1), {}), StoreError);
   });
 
-  it("tells what is wrong: bucket, keys, region, file", async () => {
+  it("explains a wrong bucket, region, file or credentials", async () => {
     const setting = await s3.server().newBucket();
     const elsewhere = await s3.open({ ...setting, bucket: "not-there" });
     await assert.rejects(elsewhere.assertWritable(), {
       name: "StoreError",
       message:
-        "s3://not-there/clusters/demo: there is no such bucket. Create it, or correct bucket, region or endpoint.",
+        "s3://not-there/clusters/demo: the bucket does not exist. Create it, or correct bucket, region or endpoint.",
     });
     const far = await s3.open({ ...setting, region: "eu-west-1" });
     await assert.rejects(far.list(), /the bucket is in another region: us-east-1\. Set region/);
     const store = await s3.open(setting);
-    await assert.rejects(textOf(store.read("a")), /demo\/a: the file is not there\. Check whether/);
+    await assert.rejects(
+      textOf(store.read("a")),
+      /demo\/a: the file does not exist\. Check whether/,
+    );
     const secretAccessKey = "a-secret-that-is-wrong";
     const credentials = { ...s3.server().credentials, secretAccessKey };
     const stranger = await openS3Store(setting, { credentials, clock: systemClock });
     await assert.rejects(stranger.write("a", contentOf(1), {}), (error: Error) => {
-      assert.match(error.message, /does not know the credentials \(SignatureDoesNotMatch\)/);
+      assert.match(error.message, /rejected the credentials \(SignatureDoesNotMatch\)/);
       assert.ok(!error.message.includes(secretAccessKey));
       return !error.message.includes(credentials.accessKeyId);
     });
   });
 
-  it("lists more than one page, and nothing of other folders or names", async () => {
+  it("paginates, and skips other prefixes and invalid names", async () => {
     const setting = await s3.server().newBucket();
     const names = Array.from({ length: 1_005 }, (_, index) => `f-${index.toString()}`);
     const others = ["clusters/demo/below/x", "clusters/demo-2/x", "clusters/demo/with space"];
@@ -113,7 +116,7 @@ describe("openS3Store", function () {
 describe("remove", function () {
   const s3 = useRealS3();
 
-  it("keeps earlier versions where the bucket does", async () => {
+  it("keeps earlier versions in a versioned bucket", async () => {
     const setting = await s3.server().newBucket();
     const { bucket: Bucket } = setting;
     const VersioningConfiguration = { Status: "Enabled" } as const;
@@ -133,7 +136,7 @@ describe("remove", function () {
     assert.deepEqual(Versions.map(({ Size }) => Size).sort(), [10, 20]);
   });
 
-  it("leaves what a lock or a legal hold keeps, and removes the rest", async () => {
+  it("keeps objects under a lock or legal hold, and removes the rest", async () => {
     const setting = await s3.server().newBucket({ withLocks: true });
     const store = await s3.open(setting);
     for (const name of ["locked", "held", "free"]) await store.write(name, contentOf(10), {});
@@ -155,8 +158,11 @@ describe("remove", function () {
       );
     const locked = await store.remove("locked");
     assert.equal(locked.kind, "held");
-    assert.match(locked.reason, /^a governance lock keeps it until 20\d\d-.*Z$/);
-    assert.deepEqual(await store.remove("held"), { kind: "held", reason: "a legal hold keeps it" });
+    assert.match(locked.reason, /^it is locked in governance mode until 20\d\d-.*Z$/);
+    assert.deepEqual(await store.remove("held"), {
+      kind: "held",
+      reason: "it is under a legal hold",
+    });
     assert.deepEqual(await store.remove("free"), { kind: "removed" });
     assert.deepEqual(await store.remove("never-there"), { kind: "removed" });
     const names = (await store.list()).map(({ name }) => name);
@@ -165,38 +171,38 @@ describe("remove", function () {
     assert.deepEqual(await later.remove("locked"), { kind: "removed" });
   });
 
-  it("tells a lock that only the removal meets from a right that is missing", async () => {
+  it("distinguishes a lock reported on deletion from a missing permission", async () => {
     const setting = await s3.server().newBucket();
     await (await s3.open(setting)).write("a", contentOf(10), {});
-    const answers = [
+    const responses = [
       s3Error(403, "AccessDenied", "Object is WORM protected and cannot be overwritten"),
       s3Error(403, "AccessDenied", "not authorized to perform: s3:DeleteObject on resource"),
     ];
-    const proxy = await startHostileProxy(s3.server(), ({ method }) =>
-      method === "DELETE" ? answers.shift() : undefined,
+    const proxy = await startFaultProxy(s3.server(), ({ method }) =>
+      method === "DELETE" ? responses.shift() : undefined,
     );
     const store = await s3.open({ ...setting, endpoint: proxy.endpoint });
-    const reason = "the store says that a lock keeps it";
+    const reason = "the store reports that it is locked";
     assert.deepEqual(await store.remove("a"), { kind: "held", reason });
     await assert.rejects(
       store.remove("a"),
-      /demo\/a: access is denied \(s3:DeleteObject\)\. Allow/,
+      /demo\/a: access is denied \(s3:DeleteObject\)\. Grant/,
     );
     assert.deepEqual(await store.remove("a"), { kind: "removed" });
     await proxy.close();
   });
 });
 
-const limits = { ...impatient, attempts: 2 };
+const limits = { ...shortLimits, attempts: 2 };
 
 describe("assertWritable", function () {
   const s3 = useRealS3();
 
-  /** Tries a bucket of which some requests meet an ill; tells how often one did. */
-  const tryWith = async (method: string, degradation: Degradation): Promise<number> => {
+  /** Probes a bucket with a fault in every request of one method, and returns the number of such requests. */
+  const tryWith = async (method: string, fault: ProxyFault): Promise<number> => {
     const setting = await s3.server().newBucket();
-    const proxy = await startHostileProxy(s3.server(), (request) =>
-      request.method === method ? degradation : undefined,
+    const proxy = await startFaultProxy(s3.server(), (request) =>
+      request.method === method ? fault : undefined,
     );
     const { credentials } = s3.server();
     const bucket = await openBucket(
@@ -212,8 +218,8 @@ describe("assertWritable", function () {
     return proxy.seen.filter((request) => request.method === method).length;
   };
 
-  const scenarios: readonly (readonly [string, string, Degradation, RegExp])[] = [
-    ["is read-only", "PUT", s3Error(403, "AccessDenied"), /: access is denied\. Allow /],
+  const scenarios: readonly (readonly [string, string, ProxyFault, RegExp])[] = [
+    ["is read-only", "PUT", s3Error(403, "AccessDenied"), /: access is denied\. Grant /],
     ["is full", "PUT", s3Error(507, "InsufficientStorage"), /: the store is full\. Free space/],
     ["is over its quota", "PUT", s3Error(403, "QuotaExceeded"), /: the store is full\. Free/],
     [
@@ -226,41 +232,46 @@ describe("assertWritable", function () {
       "deletes what was just written",
       "GET",
       s3Error(404, "NoSuchKey"),
-      /: a file written there disappeared at once\. Check the store/,
+      /: a test file disappeared right after it was written\. Check the store/,
     ],
     [
-      "answers another object",
+      "returns another object",
       "GET",
       { kind: "answer", status: 200, body: "another" },
-      /: a file written there reads back differently\. Check the store/,
+      /: a test file read back differently than it was written\. Check the store/,
     ],
     ["may be written but not read", "GET", s3Error(403, "AccessDenied"), /: access is denied\./],
-    ["is silent", "PUT", { kind: "silence" }, /: the store did not answer in time\. Check/],
-    ["stays broken", "PUT", s3Error(503, "SlowDown"), /overloaded or broken \(SlowDown\)/],
+    ["never responds", "PUT", { kind: "silence" }, /: the request timed out\. Check/],
+    [
+      "stays unavailable",
+      "PUT",
+      s3Error(503, "SlowDown"),
+      /overloaded or unavailable \(SlowDown\)/,
+    ],
   ];
-  for (const [name, method, degradation, words] of scenarios) {
-    it(`refuses a store that ${name}`, async () => {
-      await assert.rejects(tryWith(method, degradation), (error: unknown) => {
+  for (const [name, method, fault, pattern] of scenarios) {
+    it(`rejects a store that ${name}`, async () => {
+      await assert.rejects(tryWith(method, fault), (error: unknown) => {
         assert.ok(error instanceof StoreError);
         assert.match(error.message, /^s3:\/\/bucket-[0-9a-f]+\/clusters\/demo: /);
-        assert.match(error.message, words);
+        assert.match(error.message, pattern);
         return true;
       });
     });
   }
 
-  it("refuses a store at whose address nothing listens", async () => {
+  it("rejects a store that refuses connections", async () => {
     const { credentials } = s3.server();
     const bucket = await openBucket(await s3.server().newBucket(), { credentials, limits });
     const refused = Object.assign(new Error("connect ECONNREFUSED"), { code: "ECONNREFUSED" });
     bucket.client.config.requestHandler.handle = () => Promise.reject(refused);
     await assert.rejects(
       assertWritable(bucket, Date.now()),
-      /: nothing listens at the store's address\. Correct/,
+      /: the store refused the connection\. Correct/,
     );
   });
 
-  it("takes a store from which nobody may delete", async () => {
+  it("accepts a store that denies deletion", async () => {
     assert.equal(await tryWith("DELETE", s3Error(403, "AccessDenied")), 1);
   });
 
@@ -270,7 +281,7 @@ describe("assertWritable", function () {
     assert.deepEqual(await s3.keysIn(setting), []);
   });
 
-  it("clears the parts of a process that was killed, once they are a day old, and nothing of others", async () => {
+  it("aborts day-old uploads of killed processes, and no others", async () => {
     const setting = await s3.server().newBucket();
     await uploadAndDie(s3.server(), setting);
     assert.deepEqual(await s3.uploadsIn(setting), [
@@ -293,9 +304,9 @@ describe("assertWritable", function () {
     assert.deepEqual((await s3.uploadsIn(setting)).toSorted(), others);
   });
 
-  it("is content with a store that does not let it look", async () => {
+  it("tolerates a store that denies listing uploads", async () => {
     const setting = await s3.server().newBucket();
-    const proxy = await startHostileProxy(s3.server(), ({ url }) =>
+    const proxy = await startFaultProxy(s3.server(), ({ url }) =>
       /[?&]uploads\b/.test(url) ? s3Error(403, "AccessDenied") : undefined,
     );
     await (await s3.open({ ...setting, endpoint: proxy.endpoint })).assertWritable();
@@ -315,7 +326,7 @@ describe("assertWritable", function () {
     return { setting, names, left };
   }
 
-  it("clears the probes of killed processes once they are a day old, and nothing else", async () => {
+  it("removes day-old probe files, and nothing else", async () => {
     const { setting, names, left } = await bucketWithProbes();
     await (await s3.open(setting, Date.now() + dayMs - 60_000)).assertWritable();
     assert.deepEqual(await left(), names.toSorted());
@@ -323,22 +334,22 @@ describe("assertWritable", function () {
     assert.deepEqual(await left(), [".other", "a.snapshot"]);
   });
 
-  it("asks no further where nothing may be removed", async () => {
+  it("stops removing probe files once deletion is denied", async () => {
     const { setting, left } = await bucketWithProbes();
     const denied = (url: string) => /write-probe-[ab]\b/.test(url);
-    const proxy = await startHostileProxy(s3.server(), ({ method, url }) =>
+    const proxy = await startFaultProxy(s3.server(), ({ method, url }) =>
       method === "DELETE" && denied(url) ? s3Error(403, "AccessDenied") : undefined,
     );
     const store = await s3.open({ ...setting, endpoint: proxy.endpoint }, Date.now() + dayMs);
     await store.assertWritable();
-    const asked = proxy.seen.filter(({ method, url }) => method === "DELETE" && denied(url));
-    assert.equal(asked.length, 1);
+    const deletions = proxy.seen.filter(({ method, url }) => method === "DELETE" && denied(url));
+    assert.equal(deletions.length, 1);
     assert.equal((await left()).length, 4);
     await proxy.close();
   });
 });
 
-/** Uploads in a process of its own, which is killed when its parts are on their way. */
+/** Uploads from a child process, and kills it while parts are in flight. */
 async function uploadAndDie(server: S3Server, setting: S3Setting): Promise<void> {
   const script = join(__dirname, "upload-for-ever.js");
   const child = spawn(process.execPath, [script, JSON.stringify(setting)], {

@@ -9,31 +9,31 @@ import {
 import { contentOf, textOf } from "../support";
 import { tallyOf } from "../../../../../provider/backup/content";
 
-async function* piecesOf(...texts: readonly string[]): AsyncGenerator<Uint8Array> {
+async function* chunksOf(...texts: readonly string[]): AsyncGenerator<Uint8Array> {
   for (const text of texts) yield await Promise.resolve(Buffer.from(text));
 }
 
 describe("watchContent", () => {
-  it("passes content on as it is", async () => {
-    const watched = watchContent(piecesOf("ab", "c"), { size: 3 });
+  it("passes content through unchanged", async () => {
+    const watched = watchContent(chunksOf("ab", "c"), { size: 3 });
     assert.equal(await textOf(watched.pieces), "abc");
     watched.rethrow();
   });
 
-  it("ends content that is longer or shorter than was said", async () => {
+  it("fails if the content is longer or shorter than expected", async () => {
     for (const size of [2, 4]) {
-      const watched = watchContent(piecesOf("ab", "c"), { size });
+      const watched = watchContent(chunksOf("ab", "c"), { size });
       await assert.rejects(textOf(watched.pieces), {
         name: "StoreError",
-        message: `What was to be written has 3 bytes in place of ${size.toString()}.`,
+        message: `The content to write has 3 bytes instead of ${size.toString()}.`,
       });
       assert.throws(watched.rethrow, /3 bytes/);
     }
   });
 
-  it("keeps the content's own error, whatever is made of it", async () => {
+  it("remembers the content's own error", async () => {
     const broken = async function* () {
-      yield* piecesOf("a");
+      yield* chunksOf("a");
       throw new Error("the member went away");
     };
     const watched = watchContent(broken(), {});
@@ -41,15 +41,15 @@ describe("watchContent", () => {
     assert.throws(watched.rethrow, /^Error: the member went away$/);
   });
 
-  it("is not at fault for what its reader throws into it", async () => {
-    const watched = watchContent(piecesOf("a", "b"), {});
+  it("ignores errors that the reader throws into it", async () => {
+    const watched = watchContent(chunksOf("a", "b"), {});
     const pieces = watched.pieces[Symbol.asyncIterator]();
     await pieces.next();
     await assert.rejects(async () => pieces.throw?.(new Error("nobody reads on")));
     watched.rethrow();
   });
 
-  it("ends at once when it is aborted while no piece comes", async () => {
+  it("fails immediately if aborted while stalled", async () => {
     const controller = new AbortController();
     const stuck = async function* () {
       yield Buffer.from("a");
@@ -62,17 +62,17 @@ describe("watchContent", () => {
     assert.throws(watched.rethrow, /^Error: stopped$/);
   });
 
-  it("lets its source end when nobody reads on", async () => {
+  it("closes its source when the reader stops", async () => {
     let isClosed = false;
     const source = async function* () {
       try {
-        yield* piecesOf("a", "b");
+        yield* chunksOf("a", "b");
       } finally {
         isClosed = true;
       }
     };
-    for await (const piece of watchContent(source(), {}).pieces) {
-      assert.equal(piece.length, 1);
+    for await (const chunk of watchContent(source(), {}).pieces) {
+      assert.equal(chunk.length, 1);
       break;
     }
     assert.equal(isClosed, true);
@@ -80,14 +80,14 @@ describe("watchContent", () => {
 });
 
 describe("untilAborted", () => {
-  it("passes on what comes", async () => {
+  it("passes content through", async () => {
     const { signal } = new AbortController();
     const expected = await tallyOf(contentOf(600_000));
     assert.deepEqual(await tallyOf(untilAborted(contentOf(600_000), signal)), expected);
     assert.deepEqual(await tallyOf(untilAborted(contentOf(600_000), undefined)), expected);
   });
 
-  it("ends by the signal's reason, before the first piece and while none comes", async () => {
+  it("fails with the abort reason, before the first chunk and while stalled", async () => {
     const reason = new Error("stopped");
     await assert.rejects(textOf(untilAborted(contentOf(1), AbortSignal.abort(reason))), reason);
     const controller = new AbortController();
@@ -104,14 +104,14 @@ describe("untilAborted", () => {
 const never = new Promise<string>(() => undefined);
 
 describe("unlessAborted", () => {
-  it("gives what the promise gives, or its error", async () => {
+  it("returns the promise's result or error", async () => {
     const { signal } = new AbortController();
     assert.equal(await unlessAborted(Promise.resolve("a"), signal), "a");
     assert.equal(await unlessAborted(Promise.resolve("a"), undefined), "a");
     await assert.rejects(unlessAborted(Promise.reject(new Error("b")), signal), /^Error: b$/);
   });
 
-  it("gives the reason of the signal, also while the promise never answers", async () => {
+  it("rejects with the abort reason, even if the promise never settles", async () => {
     const controller = new AbortController();
     const waiting = unlessAborted(never, controller.signal);
     controller.abort(new Error("stopped here"));
@@ -121,7 +121,7 @@ describe("unlessAborted", () => {
 });
 
 describe("throwIfAborted", () => {
-  it("throws the reason of an aborted signal alone", () => {
+  it("throws only for an aborted signal", () => {
     throwIfAborted(undefined);
     throwIfAborted(new AbortController().signal);
     assert.throws(() => {
@@ -131,9 +131,9 @@ describe("throwIfAborted", () => {
 });
 
 describe("abortReason", () => {
-  it("is an error, whatever the signal was given", () => {
+  it("returns an Error for any reason", () => {
     const reason = new Error("mine");
     assert.equal(abortReason(AbortSignal.abort(reason)), reason);
-    assert.equal(abortReason(AbortSignal.abort("words")).message, "It was stopped.");
+    assert.equal(abortReason(AbortSignal.abort("words")).message, "The operation was aborted.");
   });
 });

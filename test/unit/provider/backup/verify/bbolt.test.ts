@@ -22,9 +22,9 @@ const open = (bytes: Buffer): Promise<BboltFile> => openBbolt(readerOf(bytes));
 
 describe("openBbolt", () => {
   const cases: readonly (readonly [string, number, bigint, (bytes: Buffer) => unknown])[] = [
-    ["takes the newest of the two states", 4096, 8n, () => undefined],
+    ["uses the newer of the two meta pages", 4096, 8n, () => undefined],
     [
-      "takes the older state when the newer is broken",
+      "uses the older meta page if the newer is corrupt",
       4096,
       7n,
       (bytes) => bytes.writeUInt8(0xff, 4096 + 16 + 20),
@@ -32,23 +32,23 @@ describe("openBbolt", () => {
     ...[1024, 4096, 16_384].map(
       (pageSize) =>
         [
-          `finds the second state after ${String(pageSize)} bytes although the first is broken`,
+          `finds the second meta page at ${String(pageSize)} bytes if the first is corrupt`,
           pageSize,
           8n,
           (bytes: Buffer) => bytes.fill(0, 16, 80),
         ] as const,
     ),
   ];
-  for (const [title, pageSize, transaction, spoil] of cases) {
+  for (const [title, pageSize, transaction, corrupt] of cases) {
     it(title, async () => {
       const bytes = buildEtcdDatabase(5, { pageSize });
-      spoil(bytes);
+      corrupt(bytes);
       const file = await open(bytes);
       assert.deepEqual([file.transaction, file.pageSize], [transaction, pageSize]);
     });
   }
 
-  it("refuses what is no database", async () => {
+  it("rejects files that are not databases", async () => {
     for (const bytes of [Buffer.alloc(0), Buffer.alloc(65_536), Buffer.from("kind: Secret\n")])
       await assert.rejects(open(bytes), BboltError);
   });
@@ -56,7 +56,7 @@ describe("openBbolt", () => {
 
 describe("fnv64a", () => {
   // Vectors of the FNV-1a reference by Fowler, Noll and Vo.
-  it("gives the values of its reference", () => {
+  it("matches the reference vectors", () => {
     assert.equal(fnv64a(Buffer.from("")), 0xcbf29ce484222325n);
     assert.equal(fnv64a(Buffer.from("a")), 0xaf63dc4c8601ec8cn);
     assert.equal(fnv64a(Buffer.from("foobar")), 0x85944171f73967e8n);
@@ -68,41 +68,41 @@ describe("bbolt page", () => {
   const database = buildBbolt({ key: [[Buffer.from("a"), large]] });
 
   describe("readPage", () => {
-    it("reads a page at once, and again only where it overflows into the next", async () => {
-      const asked: number[] = [];
+    it("reads a page once, and again only if it overflows", async () => {
+      const reads: number[] = [];
       const file = await openBbolt((offset, length) => {
-        asked.push(length);
+        reads.push(length);
         return readerOf(database)(offset, length);
       });
-      asked.length = 0;
+      reads.length = 0;
       const root = await readPage(file, file.root);
       assert.equal(root.kind, "leaf");
-      assert.deepEqual(asked, [4096]);
+      assert.deepEqual(reads, [4096]);
       const leaf = await readPage(file, 3n);
-      assert.deepEqual(asked, [4096, 4096, 5 * 4096]);
+      assert.deepEqual(reads, [4096, 4096, 5 * 4096]);
       assert.ok(leaf.kind === "leaf" && large.equals(leaf.entries[0]?.value ?? Buffer.alloc(0)));
     });
 
-    it("refuses pages outside of the database, of another number, and of absurd length", async () => {
+    it("rejects pages that are out of range, have the wrong ID or an invalid length", async () => {
       const file = await open(database);
       for (const id of [0n, 1n, file.highWaterMark])
-        await assert.rejects(readPage(file, id), /lies outside of the database/);
+        await assert.rejects(readPage(file, id), /is outside the database/);
       const renamed = Buffer.from(database);
       renamed.writeBigUInt64LE(9n, 3 * 4096);
       const long = Buffer.from(database);
       long.writeUInt32LE(0xffffff, 3 * 4096 + 12);
       for (const [bytes, problem] of [
-        [renamed, /page 3 is another page/],
-        [long, /claims to be too long/],
-        [database.subarray(0, 5 * 4096), /page 3 is cut off/],
+        [renamed, /page 3 has the wrong page ID/],
+        [long, /has an invalid length/],
+        [database.subarray(0, 5 * 4096), /page 3 is truncated/],
       ] as const)
         await assert.rejects(readPage(await open(bytes), 3n), problem);
     });
   });
 
   describe("parsePage", () => {
-    it("refuses what is neither branch nor leaf, and entries that point outside", () => {
-      assert.throws(() => parsePage(Buffer.alloc(10), "it"), new BboltError("it is cut off"));
+    it("rejects unknown page types and out-of-bounds entries", () => {
+      assert.throws(() => parsePage(Buffer.alloc(10), "it"), new BboltError("it is truncated"));
       assert.throws(() => parsePage(Buffer.alloc(32), "it"), /it is neither branch nor leaf/);
       const page = Buffer.alloc(64);
       page.writeUInt16LE(2, 8);
@@ -164,8 +164,8 @@ describe("bbolt tree", () => {
     });
   });
 
-  describe("a broken tree", () => {
-    it("ends in a BboltError, wherever a byte is wrong", async () => {
+  describe("a corrupt tree", () => {
+    it("throws only BboltError, for any corrupt byte", async () => {
       const good = buildEtcdDatabase(40, { pageSize: 1024, keysPerPage: 5 });
       await fc.assert(
         fc.asyncProperty(
@@ -188,23 +188,23 @@ describe("bbolt tree", () => {
     });
 
     // What the first child of the root branch becomes: the root itself, or the second child as well.
-    const circles: readonly [string, (bytes: Buffer, root: number) => bigint, string][] = [
-      ["that runs in a circle", (bytes, root) => bytes.readBigUInt64LE(root), "abcd"],
-      // Without a limit, 64 levels of four ways each would never end.
+    const cycles: readonly [string, (bytes: Buffer, root: number) => bigint, string][] = [
+      ["with a cycle", (bytes, root) => bytes.readBigUInt64LE(root), "abcd"],
+      // Without a limit, 64 levels with four paths each would never finish.
       [
-        "that leads to one page in two ways",
+        "with two paths to one page",
         (bytes, root) => bytes.readBigUInt64LE(root + 16 + 16 + 8),
         "abcdefgh",
       ],
     ];
-    for (const [title, childOf, names] of circles) {
-      it(`${title} is noticed`, async () => {
+    for (const [title, childOf, names] of cycles) {
+      it(`${title} is detected`, async () => {
         const buckets = Object.fromEntries([...names].map((name) => [name, []]));
         const bytes = buildBbolt(buckets, { keysPerPage: 2 });
         const file = await open(bytes);
         const root = Number(file.root) * file.pageSize;
         bytes.writeBigUInt64LE(childOf(bytes, root), root + 16 + 8);
-        await assert.rejects(topLevelBuckets(file), /runs in a circle/);
+        await assert.rejects(topLevelBuckets(file), /contains a cycle/);
       });
     }
   });
@@ -213,7 +213,7 @@ describe("bbolt tree", () => {
 const bytes = Buffer.from(Array.from({ length: 300_000 }, (_, index) => (index * 7) % 251));
 
 describe("withBlockCache", () => {
-  it("reads what it would read without, at the end of the file and across blocks too", async () => {
+  it("returns the same bytes as uncached reads, also at the end of the file and across blocks", async () => {
     const plain = readerOf(bytes);
     const cached = withBlockCache(plain);
     const range = fc.tuple(fc.nat(310_000), fc.integer({ min: 1, max: 200_000 }));
@@ -225,18 +225,18 @@ describe("withBlockCache", () => {
     );
   });
 
-  it("asks once for neighbours, and again for what was not asked for the longest", async () => {
-    const asked: number[] = [];
+  it("reads adjacent pages once, and evicts the least recently used block", async () => {
+    const reads: number[] = [];
     const cached = withBlockCache((offset, length) => {
-      asked.push(offset / length);
+      reads.push(offset / length);
       return Promise.resolve(new Uint8Array(length));
     });
     for (let page = 0; page < 32; page += 1) await cached(page * 4096, 4096);
-    assert.deepEqual(asked, [0, 1]);
+    assert.deepEqual(reads, [0, 1]);
     for (let block = 2; block < 257; block += 1) await cached(block * 65_536, 16);
     await cached(65_536, 16);
-    assert.equal(asked.length, 257);
+    assert.equal(reads.length, 257);
     await cached(0, 16);
-    assert.deepEqual(asked.slice(257), [0]);
+    assert.deepEqual(reads.slice(257), [0]);
   });
 });

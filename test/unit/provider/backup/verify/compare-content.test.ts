@@ -3,7 +3,7 @@ import fc from "fast-check";
 import type { DatabaseContent } from "../../../../../provider/backup/verify/read-content";
 import type { CountedResource, ObjectCount } from "../../../../../provider/ports/object-counts";
 import {
-  ageOf,
+  stalenessOf,
   comparedPrefixes,
   differencesAfterRestore,
   differencesIn,
@@ -28,11 +28,11 @@ const after = [counted("namespaces", 5, 110), counted("services", 4, 111)];
 const memberIds = ["00000000000000a1", "00000000000000c3"];
 
 describe("differencesIn", () => {
-  it("are none for a snapshot of this cluster, taken in between", () => {
+  it("finds none for a snapshot of this cluster taken between the counts", () => {
     assert.deepEqual(differencesIn(content, { before, after, memberIds }), []);
   });
 
-  it("tell a snapshot that is newer than the look after it, and none that is older than the one before", () => {
+  it("reports a snapshot newer than the later count, but not a stale one", () => {
     const around = { before, after, memberIds };
     assert.deepEqual(differencesIn({ ...content, revision: 90 }, around), []);
     assert.deepEqual(differencesIn({ ...content, revision: 112 }, around), [
@@ -40,7 +40,7 @@ describe("differencesIn", () => {
     ]);
   });
 
-  it("tell a snapshot of another cluster by its members; one in common will do", () => {
+  it("reports a snapshot without any member in common with the cluster", () => {
     const strange = differencesIn({ ...content, memberIds: ["d4"] }, { before, after, memberIds });
     assert.deepEqual(strange, [
       "it lists no member of this cluster's etcd, so it belongs to another cluster",
@@ -48,21 +48,21 @@ describe("differencesIn", () => {
     assert.deepEqual(differencesIn(content, { before, after, memberIds: [] }), []);
   });
 
-  it("tell what is missing, by kind", () => {
+  it("reports mismatched counts by resource", () => {
     const more = [...before, counted("secrets", 400, 92)];
     assert.deepEqual(differencesIn(content, { before: more, after, memberIds }), [
-      "it holds 0 secrets, and the cluster has 400",
+      "it contains 0 secrets, but the cluster has 400",
     ]);
   });
 
-  it("need a revision to compare with", () => {
+  it("requires a revision to compare with", () => {
     assert.match(
       differencesIn(content, { before: [], after, memberIds }).join(),
       /reports no revision/,
     );
   });
 
-  it("are none for any history between two looks, and some as soon as one look does not fit", () => {
+  it("accepts any history between two counts, and detects lost objects", () => {
     // Each step creates an object, removes one, or writes something else.
     const steps = fc.array(fc.constantFrom(1, -1, 0), { minLength: 3, maxLength: 60 });
     fc.assert(
@@ -72,13 +72,13 @@ describe("differencesIn", () => {
           .sort((x, y) => x - y) as [number, number, number];
         const at = (index: number) =>
           1_000 + changes.slice(0, index).reduce((sum: number, change) => sum + change, 0);
-        const look = (index: number) => [counted("namespaces", at(index), index + 1)];
+        const countsAt = (index: number) => [counted("namespaces", at(index), index + 1)];
         const snapshot = {
           ...content,
           revision: taken + 1,
           counts: { "/registry/namespaces/": at(taken) },
         };
-        const around = { before: look(first), after: look(last), memberIds };
+        const around = { before: countsAt(first), after: countsAt(last), memberIds };
         assert.deepEqual(differencesIn(snapshot, around), []);
         const lost = { ...snapshot, counts: { "/registry/namespaces/": at(taken) - 200 } };
         assert.notDeepEqual(differencesIn(lost, around), []);
@@ -87,11 +87,11 @@ describe("differencesIn", () => {
   });
 });
 
-describe("ageOf", () => {
-  it("tells a snapshot that is older than the look before it", () => {
-    assert.equal(ageOf({ ...content, revision: 91 }, { before }), undefined);
+describe("stalenessOf", () => {
+  it("reports a snapshot older than the earlier count", () => {
+    assert.equal(stalenessOf({ ...content, revision: 91 }, { before }), undefined);
     assert.equal(
-      ageOf({ ...content, revision: 90 }, { before }),
+      stalenessOf({ ...content, revision: 90 }, { before }),
       "its revision 90 is older than 91, which etcd had before it was taken",
     );
   });
@@ -108,16 +108,16 @@ describe("comparedPrefixes", () => {
 const file = { keys: 30, counts: { "/registry/pods/": 12, "/registry/secrets/": 4 } };
 
 describe("differencesAfterRestore", () => {
-  it("are none where the same is served", () => {
+  it("finds none if the restored etcd matches", () => {
     assert.deepEqual(differencesAfterRestore(file, { ...file }), []);
   });
 
-  it("tell all that is missing, or too much", () => {
+  it("reports every missing or extra key count", () => {
     const served = { keys: 29, counts: { "/registry/pods/": 13 } };
     assert.deepEqual(differencesAfterRestore(file, served), [
-      "restored, it serves 29 keys of 30",
-      "restored, it serves 13 keys below /registry/pods/ of 12",
-      "restored, it serves 0 keys below /registry/secrets/ of 4",
+      "the restored etcd has 29 of 30 keys",
+      "the restored etcd has 13 of 12 keys under /registry/pods/",
+      "the restored etcd has 0 of 4 keys under /registry/secrets/",
     ]);
   });
 });

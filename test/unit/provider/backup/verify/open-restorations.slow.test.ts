@@ -19,10 +19,10 @@ async function restorationsWith(variables: Readonly<Record<string, string>>) {
 }
 
 describe("openRestorations", function () {
-  it("restores with the programs of the environment, and leaves nothing beside the snapshot", async () => {
-    await withFolder(async (folder) => {
+  it("restores with the binaries from the environment, and cleans up afterwards", async () => {
+    await withFolder(async (dir) => {
       const { sim, controlPlane } = smallSimulated();
-      const backups = join(folder, "backups");
+      const backups = join(dir, "backups");
       mkdirSync(backups);
       const path = join(backups, "demo.snapshot");
       writeFileSync(path, snapshotEtcd(sim, controlPlane(1)));
@@ -39,7 +39,7 @@ describe("openRestorations", function () {
     });
   });
 
-  it("says before anything is taken that a program is missing", async () => {
+  it("reports a missing binary before a snapshot is taken", async () => {
     const restorations = await restorationsWith({
       PULUMI_TALOS_UPGRADE_ETCDUTL: "/absent/etcdutl",
     });

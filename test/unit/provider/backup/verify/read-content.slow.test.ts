@@ -12,7 +12,7 @@ const writes = Array.from({ length: 120 }, (_, index) => ({
 }));
 const snapshot = withChecksum(buildEtcdHistory({ writes }));
 
-/** One file in memory, which reads as it would from a disk. */
+/** An in-memory file. */
 function fileOf(bytes: Uint8Array): Pick<Files, "size" | "stream" | "readBytes"> {
   return {
     size: () => Promise.resolve(bytes.length),
@@ -23,11 +23,11 @@ function fileOf(bytes: Uint8Array): Pick<Files, "size" | "stream" | "readBytes">
   };
 }
 
-async function isProven(bytes: Uint8Array, level: ProofLevel): Promise<boolean> {
+async function isVerified(bytes: Uint8Array, level: ProofLevel): Promise<boolean> {
   return (await proveSnapshot(fileOf(bytes), "it", { level, restore })).kind === "proven";
 }
 
-/** As etcd does what is whole; a damaged snapshot is not to come so far. */
+/** Simulates a successful restore. A corrupt snapshot must be rejected before this point. */
 async function restore(): Promise<RestoreResult> {
   const { keys, counts } = await readContent(
     (offset, length) => Promise.resolve(snapshot.subarray(offset, offset + length)),
@@ -36,23 +36,23 @@ async function restore(): Promise<RestoreResult> {
   return { kind: "restored", content: { keys, counts, durationMs: 1 } };
 }
 
-describe("a damaged snapshot", function () {
+describe("a corrupt snapshot", function () {
   for (const level of proofLevels) {
-    it(`is noticed by ${level} wherever it is cut off, at 100 places`, async () => {
-      assert.equal(await isProven(snapshot, level), true);
-      for (let place = 0; place < 100; place += 1) {
-        const length = Math.floor((snapshot.length * place) / 100);
+    it(`is detected at level ${level} when truncated at any of 100 positions`, async () => {
+      assert.equal(await isVerified(snapshot, level), true);
+      for (let step = 0; step < 100; step += 1) {
+        const length = Math.floor((snapshot.length * step) / 100);
         const cut = snapshot.subarray(0, length);
-        assert.equal(await isProven(cut, level), false, `cut off at ${length}`);
+        assert.equal(await isVerified(cut, level), false, `cut off at ${length}`);
       }
     });
 
-    it(`is noticed by ${level} whichever of 10,000 single bytes is changed`, async () => {
-      for (let place = 0; place < 10_000; place += 1) {
-        const at = Math.floor((snapshot.length * place) / 10_000);
+    it(`is detected at level ${level} when any of 10,000 bytes is changed`, async () => {
+      for (let step = 0; step < 10_000; step += 1) {
+        const at = Math.floor((snapshot.length * step) / 10_000);
         const changed = Buffer.from(snapshot);
-        changed.writeUInt8(changed.readUInt8(at) ^ (1 + (place % 255)), at);
-        assert.equal(await isProven(changed, level), false, `changed at ${at}`);
+        changed.writeUInt8(changed.readUInt8(at) ^ (1 + (step % 255)), at);
+        assert.equal(await isVerified(changed, level), false, `changed at ${at}`);
       }
     });
   }

@@ -38,7 +38,7 @@ const write: fc.Arbitrary<Write> = fc.oneof(
 );
 
 describe("readContent", () => {
-  it("counts what is there after any history, compacted or not", async () => {
+  it("counts the live keys after any history, compacted or not", async () => {
     const writes = fc.array(write, { minLength: 1, maxLength: 80 });
     await fc.assert(
       fc.asyncProperty(
@@ -48,19 +48,19 @@ describe("readContent", () => {
         async (list, at, keysPerPage) => {
           const compactedAt = Math.min(at, list.length + 1);
           const database = buildEtcdHistory({ writes: list, compactedAt }, { keysPerPage });
-          const there = new Set<string>();
+          const live = new Set<string>();
           for (const each of list) {
-            if ("put" in each) there.add(each.put);
-            else there.delete(each.remove);
+            if ("put" in each) live.add(each.put);
+            else live.delete(each.remove);
           }
           const counted = (prefix: string) =>
-            [...there].filter((key) => key.startsWith(prefix)).length;
+            [...live].filter((key) => key.startsWith(prefix)).length;
           assert.deepEqual(await contentOf(database), {
             revision: list.length + 1,
             compactedRevision: compactedAt,
             etcdVersion: undefined,
             memberIds: [],
-            keys: there.size,
+            keys: live.size,
             counts: Object.fromEntries(prefixes.map((prefix) => [prefix, counted(prefix)])),
           });
         },
@@ -68,13 +68,13 @@ describe("readContent", () => {
     );
   });
 
-  it("tells the members, sorted", async () => {
+  it("returns the member IDs, sorted", async () => {
     const memberIds = ["f00d", "8e9e05c52164694d"];
     const { memberIds: read } = await contentOf(buildEtcdHistory({ writes: [], memberIds }));
     assert.deepEqual(read, ["8e9e05c52164694d", "f00d"]);
   });
 
-  it("refuses a database without etcd's buckets, and writes out of order", async () => {
+  it("rejects a database without etcd's buckets, and writes out of order", async () => {
     await assert.rejects(
       contentOf(buildBbolt({ meta: [] })),
       new BboltError('it has no bucket "key"'),
@@ -86,7 +86,7 @@ describe("readContent", () => {
     await assert.rejects(contentOf(database), /are out of order/);
   });
 
-  it("ends in a value or a BboltError, wherever a byte is wrong", async () => {
+  it("returns a value or throws BboltError, for any corrupt byte", async () => {
     const writes = Array.from({ length: 60 }, (_, index) => ({
       put: `/registry/pods/${String(index)}`,
     }));
@@ -106,7 +106,7 @@ describe("readContent", () => {
 });
 
 describe("liveKeys", () => {
-  it("counts a key once, by its prefix, for as long as it is there", () => {
+  it("counts each live key once, by prefix", () => {
     const keys = liveKeys(["/registry/pods/", "/registry/secrets/"]);
     for (const name of ["pods/a", "pods/b", "pods/a", "secrets/a", "podsets/a"]) {
       keys.put(Buffer.from(`/registry/${name}`));
@@ -117,7 +117,7 @@ describe("liveKeys", () => {
     assert.equal(keys.total(), 3);
   });
 
-  it("tells a quarter of a million keys apart that are as alike as Kubernetes' are", () => {
+  it("has no collisions among 250,000 Kubernetes-like keys", () => {
     const keys = liveKeys([]);
     for (let index = 0; index < 250_000; index += 1) {
       keys.put(Buffer.from(`/registry/pods/namespace-${String(index % 97)}/web-${String(index)}`));
@@ -137,7 +137,7 @@ describe("openEtcdDatabase", () => {
     assert.equal((await open(buildEtcdDatabase(5))).pageSize, 4096);
   });
 
-  it("refuses another database", async () => {
+  it("rejects other databases", async () => {
     await assert.rejects(open(buildBbolt({ key: [] })), new BboltError('it has no bucket "meta"'));
     await assert.rejects(open(buildBbolt({ meta: [] })), new BboltError('it has no bucket "key"'));
     await assert.rejects(open(Buffer.alloc(8192)), BboltError);
@@ -159,17 +159,23 @@ describe("keyRecord", () => {
     assert.equal(Buffer.from(key).toString(), "/registry/pods/default/web");
   });
 
-  it("reads one that was deleted, whose value is the key alone", () => {
+  it("reads a tombstone, whose value contains only the key", () => {
     const tombstone = Buffer.concat([revisionKey(9), Buffer.from("t")]);
     assert.equal(keyRecord(entry(tombstone, put(0))).isDeletion, true);
   });
 
-  it("refuses what contradicts itself or is no record", () => {
-    assert.throws(() => keyRecord(entry(revisionKey(9), put(8))), /revision 9 says that it is 8/);
-    assert.throws(() => keyRecord(entry(revisionKey(9), put(9, ""))), /revision 9 names no key/);
+  it("rejects inconsistent and malformed records", () => {
+    assert.throws(
+      () => keyRecord(entry(revisionKey(9), put(8))),
+      /revision 9 has the mismatched mod_revision 8/,
+    );
+    assert.throws(() => keyRecord(entry(revisionKey(9), put(9, ""))), /revision 9 has no key/);
     const broken = put(9).subarray(0, 7);
-    assert.throws(() => keyRecord(entry(revisionKey(9), broken)), /9 holds no key with a value/);
-    assert.throws(() => keyRecord(entry(Buffer.from("short"), put(9))), /is no revision/);
+    assert.throws(
+      () => keyRecord(entry(revisionKey(9), broken)),
+      /9 is not a valid key-value record/,
+    );
+    assert.throws(() => keyRecord(entry(Buffer.from("short"), put(9))), /is not a revision/);
   });
 });
 

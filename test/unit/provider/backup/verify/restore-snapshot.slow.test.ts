@@ -10,7 +10,7 @@ import { findEtcd, findEtcdutl } from "../../../../../scripts/find-tools";
 import { brokenLease, withChecksum } from "../../../../support/bbolt-builder";
 import { smallSimulated } from "../../../simulator/cluster/fixtures/small-world";
 import { withFolder } from "../support";
-import { writeProgram } from "./support";
+import { writeScript } from "./support";
 
 const prefixes = ["/registry/pods/", "/registry/secrets/"];
 
@@ -23,13 +23,13 @@ interface Given {
 }
 
 async function restore(
-  folder: string,
+  dir: string,
   file: Uint8Array,
   { etcd, etcdutl, revision, deadlineMs = 300_000, signal }: Given,
 ) {
-  const folders = { data: join(folder, "data"), sockets: join(folder, "sockets") };
+  const folders = { data: join(dir, "data"), sockets: join(dir, "sockets") };
   for (const each of Object.values(folders)) mkdirSync(each);
-  const path = join(folder, "demo.snapshot");
+  const path = join(dir, "demo.snapshot");
   writeFileSync(path, file);
   const programs = { etcd: etcd ?? (await findEtcd()), etcdutl: etcdutl ?? (await findEtcdutl()) };
   const task = { path, etcdVersion: undefined, revision, prefixes, deadlineMs, signal };
@@ -42,67 +42,67 @@ describe("restoreSnapshot", function () {
   const file = snapshotEtcd(sim, controlPlane(1));
   const { revision } = sim.etcd;
 
-  it("lets a real etcd serve what a real etcdutl restored, on socket files alone", async () => {
-    await withFolder(async (folder) => {
-      const { result, folders } = await restore(folder, file, { revision });
+  it("restores with a real etcdutl and etcd, using only Unix sockets", async () => {
+    await withFolder(async (dir) => {
+      const { result, folders } = await restore(dir, file, { revision });
       assert.ok(result.kind === "restored", JSON.stringify(result));
       const { keys, counts, durationMs } = result.content;
       const [pods = 0, secrets] = ["Pod", "Secret"].map((kind) => sim.kubernetes.list(kind).length);
       assert.deepEqual(counts, { "/registry/pods/": pods, "/registry/secrets/": secrets });
       assert.ok(keys > pods && durationMs > 0);
-      // The server has ended: its sockets are gone.
+      // The server has exited, so its sockets are gone.
       assert.deepEqual(readdirSync(folders.sockets), []);
     });
   });
 
-  it("tells why etcdutl does not restore what is damaged", async () => {
-    await withFolder(async (folder) => {
+  it("reports why etcdutl rejects a corrupt snapshot", async () => {
+    await withFolder(async (dir) => {
       const damaged = Uint8Array.from(file);
       damaged[9_000] = (damaged[9_000] ?? 0) ^ 1;
-      const { result } = await restore(folder, damaged, { revision });
+      const { result } = await restore(dir, damaged, { revision });
       assert.ok(result.kind === "failed");
-      assert.match(result.reason, /^etcdutl does not restore it: .*sha256/);
+      assert.match(result.reason, /^etcdutl failed to restore it: .*sha256/);
     });
   });
 
-  it("tells why etcd does not serve it", async () => {
-    await withFolder(async (folder) => {
-      const etcd = writeProgram(join(folder, "etcd"), "echo 'panic: no' >&2; exit 2");
-      const { result } = await restore(folder, file, { revision, etcd });
-      const reason = "etcd does not serve what was restored: panic: no";
+  it("reports why etcd fails to start", async () => {
+    await withFolder(async (dir) => {
+      const etcd = writeScript(join(dir, "etcd"), "echo 'panic: no' >&2; exit 2");
+      const { result } = await restore(dir, file, { revision, etcd });
+      const reason = "etcd failed to start on the restored data: panic: no";
       assert.deepEqual(result, { kind: "failed", reason });
     });
   });
 
-  it("tells what kept it from trying, which says nothing about the snapshot", async () => {
+  it("returns untried for a timeout, an abort or a full disk", async () => {
     const stopped = AbortSignal.abort();
     const cases = [
-      ["exec sleep 30", { deadlineMs: 300 }, /it did not end within/],
+      ["exec sleep 30", { deadlineMs: 300 }, /it timed out after/],
       ["exec sleep 30", { signal: stopped }, /it was stopped/],
       ["echo 'Error: write db: no space left on device' >&2; exit 1", {}, /no space left/],
     ] as const;
     for (const [script, given, reason] of cases) {
-      await withFolder(async (folder) => {
-        const etcdutl = writeProgram(join(folder, "etcdutl"), script);
-        const { result } = await restore(folder, file, { revision, etcdutl, ...given });
+      await withFolder(async (dir) => {
+        const etcdutl = writeScript(join(dir, "etcdutl"), script);
+        const { result } = await restore(dir, file, { revision, etcdutl, ...given });
         assert.ok(result.kind === "untried", JSON.stringify(result));
         assert.match(result.reason, reason);
       });
     }
   });
 
-  it("tells what a real etcd does not serve though every checksum is right", async () => {
-    await withFolder(async (folder) => {
+  it("detects a database that a real etcd rejects despite valid checksums", async () => {
+    await withFolder(async (dir) => {
       const database = writeDatabase([...etcdBuckets(sim), brokenLease]);
-      const { result } = await restore(folder, withChecksum(database), { revision });
+      const { result } = await restore(dir, withChecksum(database), { revision });
       assert.ok(result.kind === "failed");
-      assert.match(result.reason, /^etcd does not serve what was restored: panic: .*lease/);
+      assert.match(result.reason, /^etcd failed to start on the restored data: panic: .*lease/);
     });
   });
 
-  it("tells what etcd says of a revision that it does not have", async () => {
-    await withFolder(async (folder) => {
-      const { result } = await restore(folder, file, { revision: revision + 5 });
+  it("reports etcd's error for a missing revision", async () => {
+    await withFolder(async (dir) => {
+      const { result } = await restore(dir, file, { revision: revision + 5 });
       assert.ok(result.kind === "failed");
       assert.match(result.reason, /future revision/);
     });

@@ -2,12 +2,12 @@ import assert from "node:assert/strict";
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import {
-  askEtcd,
+  requestEtcd,
   countKeys,
-  type ProgramTask,
+  type ProcessTask,
   runProgram,
 } from "../../../../../provider/backup/verify/restore-snapshot";
-import { withSocketServer, writeProgram } from "./support";
+import { withSocketServer, writeScript } from "./support";
 import { waitUntil } from "../../../../integration/wire/wait-until";
 import { withFolder } from "../support";
 
@@ -41,7 +41,7 @@ describe("countKeys", () => {
     assert.deepEqual(ranges.toSorted(), ["\0 \0", "/a/ /a0", "/b/ /b0"]);
   });
 
-  it("rejects with etcd's words where it refuses", async () => {
+  it("rejects with etcd's error message", async () => {
     await withSocketServer(
       (_path, _body, response) => {
         response.end('{"code":11,"message":"required revision has been compacted"}');
@@ -53,30 +53,30 @@ describe("countKeys", () => {
   });
 });
 
-describe("askEtcd", () => {
-  it("asks over a socket file, with a body as JSON", async () => {
-    const asked: string[] = [];
+describe("requestEtcd", () => {
+  it("sends a JSON request over a Unix socket", async () => {
+    const requests: string[] = [];
     await withSocketServer(
       (path, body, response) => {
-        asked.push(`${path} ${body}`);
+        requests.push(`${path} ${body}`);
         response.end('{"health":"true"}');
       },
       async (socket) => {
-        assert.deepEqual(await askEtcd(socket, "/health"), { health: "true" });
-        await askEtcd(socket, "/v3/kv/range", { count_only: true });
+        assert.deepEqual(await requestEtcd(socket, "/health"), { health: "true" });
+        await requestEtcd(socket, "/v3/kv/range", { count_only: true });
       },
     );
-    assert.deepEqual(asked, ["/health ", '/v3/kv/range {"count_only":true}']);
+    assert.deepEqual(requests, ["/health ", '/v3/kv/range {"count_only":true}']);
   });
 
-  it("rejects where nobody answers, or not with JSON", async () => {
-    await assert.rejects(askEtcd("/nowhere/localhost:1", "/health"), /ENOENT/);
+  it("rejects without a response, or if it is not JSON", async () => {
+    await assert.rejects(requestEtcd("/nowhere/localhost:1", "/health"), /ENOENT/);
     await withSocketServer(
       (_path, _body, response) => {
         response.writeHead(503).end("no");
       },
       async (socket) => {
-        await assert.rejects(askEtcd(socket, "/health"), /etcd answers 503/);
+        await assert.rejects(requestEtcd(socket, "/health"), /etcd returned HTTP 503/);
       },
     );
     await withSocketServer(
@@ -84,7 +84,7 @@ describe("askEtcd", () => {
         response.destroy();
       },
       async (socket) => {
-        await assert.rejects(askEtcd(socket, "/health"), /socket hang up/);
+        await assert.rejects(requestEtcd(socket, "/health"), /socket hang up/);
       },
     );
   });
@@ -92,12 +92,12 @@ describe("askEtcd", () => {
 
 const endless = "echo $$ > pid; while true; do sleep 0.05; done";
 
-function run(folder: string, script: string, given: Partial<ProgramTask> = {}) {
+function run(dir: string, script: string, given: Partial<ProcessTask> = {}) {
   return runProgram({
-    path: writeProgram(join(folder, "program"), script),
+    path: writeScript(join(dir, "program"), script),
     arguments: [],
-    directory: folder,
-    secretsFolder: folder,
+    directory: dir,
+    secretsFolder: dir,
     deadlineMs: 30_000,
     signal: undefined,
     ...given,
@@ -105,58 +105,58 @@ function run(folder: string, script: string, given: Partial<ProgramTask> = {}) {
 }
 
 describe("runProgram", () => {
-  it("tells nothing of one that ended well, which ran in its folder without our variables", async () => {
-    await withFolder(async (folder) => {
-      const { ended } = run(folder, 'pwd > where; env > variables; echo "$@" > given', {
+  it("runs in the given directory with an empty environment", async () => {
+    await withFolder(async (dir) => {
+      const { ended } = run(dir, 'pwd > where; env > variables; echo "$@" > given', {
         arguments: ["a", "b c"],
       });
       assert.equal(await ended, undefined);
-      assert.ok(readFileSync(join(folder, "where"), "utf8").trim().endsWith(folder));
-      assert.equal(readFileSync(join(folder, "given"), "utf8"), "a b c\n");
-      assert.doesNotMatch(readFileSync(join(folder, "variables"), "utf8"), /^HOME=/m);
+      assert.ok(readFileSync(join(dir, "where"), "utf8").trim().endsWith(dir));
+      assert.equal(readFileSync(join(dir, "given"), "utf8"), "a b c\n");
+      assert.doesNotMatch(readFileSync(join(dir, "variables"), "utf8"), /^HOME=/m);
     });
   });
 
-  it("tells the last words of one that failed", async () => {
-    await withFolder(async (folder) => {
-      const failing = run(folder, "echo first >&2; echo 'Error: no hash' >&2; exit 1");
+  it("returns the error line of a failed process", async () => {
+    await withFolder(async (dir) => {
+      const failing = run(dir, "echo first >&2; echo 'Error: no hash' >&2; exit 1");
       assert.equal(await failing.ended, "Error: no hash");
       const trace = "for line in $(seq 200); do echo /main.go:$line >&2; done";
-      const panicking = run(folder, `echo 'panic: no lease' >&2; ${trace}; exit 2`);
+      const panicking = run(dir, `echo 'panic: no lease' >&2; ${trace}; exit 2`);
       assert.equal(await panicking.ended, "panic: no lease");
-      const silent = run(folder, "exit 3");
-      assert.equal(await silent.ended, "it ended with exit code 3");
+      const silent = run(dir, "exit 3");
+      assert.equal(await silent.ended, "it exited with code 3");
     });
   });
 
-  it("tells of one that cannot be started", async () => {
-    await withFolder(async (folder) => {
-      const directory = join(folder, "absent");
-      assert.match((await run(folder, "true", { directory }).ended) ?? "", /does not start it/);
-      const path = join(folder, "no-program");
-      assert.match((await run(folder, "true", { path }).ended) ?? "", /does not start it: ENOENT/);
+  it("reports a process that cannot be started", async () => {
+    await withFolder(async (dir) => {
+      const directory = join(dir, "absent");
+      assert.match((await run(dir, "true", { directory }).ended) ?? "", /could not be started/);
+      const path = join(dir, "no-program");
+      assert.match((await run(dir, "true", { path }).ended) ?? "", /could not be started: ENOENT/);
     });
   });
 
-  it("ends one that is to end, and waits until it has", async () => {
-    await withFolder(async (folder) => {
-      const program = run(folder, endless);
-      const pidFile = join(folder, "pid");
+  it("stops a process and waits for it to exit", async () => {
+    await withFolder(async (dir) => {
+      const child = run(dir, endless);
+      const pidFile = join(dir, "pid");
       const hasBegun = () => existsSync(pidFile) && readFileSync(pidFile, "utf8").endsWith("\n");
       await waitUntil("it runs", hasBegun);
-      await program.end();
-      assert.equal(await program.ended, undefined);
+      await child.end();
+      assert.equal(await child.ended, undefined);
       const pid = Number(readFileSync(pidFile, "utf8"));
       assert.throws(() => process.kill(pid, 0), { code: "ESRCH" });
     });
   });
 
-  it("ends one that takes too long, and one whose run is stopped", async () => {
-    await withFolder(async (folder) => {
-      const slow = run(folder, endless, { deadlineMs: 1_000 });
-      assert.equal(await slow.ended, "it did not end within 1 s");
+  it("stops a process on timeout and on abort", async () => {
+    await withFolder(async (dir) => {
+      const slow = run(dir, endless, { deadlineMs: 1_000 });
+      assert.equal(await slow.ended, "it timed out after 1 s");
       const stop = new AbortController();
-      const stopped = run(folder, endless, { signal: stop.signal });
+      const stopped = run(dir, endless, { signal: stop.signal });
       stop.abort();
       assert.equal(await stopped.ended, "it was stopped");
     });

@@ -4,25 +4,25 @@ import { createServer, type IncomingMessage, type ServerResponse } from "node:ht
 import { withFolder } from "../support";
 
 /** Writes an executable script. */
-export function writeProgram(path: string, script: string): string {
+export function writeScript(path: string, script: string): string {
   mkdirSync(dirname(path), { recursive: true });
   writeFileSync(path, `#!/bin/sh\n${script}\n`);
   chmodSync(path, 0o755);
   return path;
 }
 
-type Answer = (path: string, body: string, response: ServerResponse) => void;
+type Handler = (path: string, body: string, response: ServerResponse) => void;
 
-/** Serves HTTP on a socket file for as long as the test runs. */
+/** Serves HTTP on a Unix socket for the duration of the test. */
 export async function withSocketServer(
-  answer: Answer,
+  handler: Handler,
   test: (socket: string) => Promise<void>,
 ): Promise<void> {
-  await withFolder(async (folder) => {
-    const socket = join(folder, "localhost:1");
+  await withFolder(async (dir) => {
+    const socket = join(dir, "localhost:1");
     const server = createServer((request, response) => {
       void readBody(request).then((body) => {
-        answer(request.url ?? "", body, response);
+        handler(request.url ?? "", body, response);
       });
     });
     await new Promise<void>((resolve) => server.listen(socket, resolve));

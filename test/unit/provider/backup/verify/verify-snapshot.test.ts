@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import fc from "fast-check";
 import {
-  type ClusterAround,
+  type LiveClusterCounts,
   comparedPrefixes,
 } from "../../../../../provider/backup/verify/compare-content";
 import {
@@ -21,15 +21,15 @@ import {
 } from "../../../../support/bbolt-builder";
 import { withFile, withFolder } from "../support";
 
-/** The proof of a file with these bytes. */
-async function proofOf(
+/** Verifies a file with these bytes. */
+async function verify(
   bytes: Uint8Array,
-  wanted: Parameters<typeof proveSnapshot>[2],
+  options: Parameters<typeof proveSnapshot>[2],
   files: Partial<typeof systemFiles> = {},
 ): Promise<SnapshotProof> {
   let proof: SnapshotProof | undefined;
   await withFile(bytes, async (path) => {
-    proof = await proveSnapshot({ ...systemFiles, ...files }, path, wanted);
+    proof = await proveSnapshot({ ...systemFiles, ...files }, path, options);
   });
   return proof ?? assert.fail();
 }
@@ -42,9 +42,9 @@ describe("proveSnapshot", () => {
   const noRecord = buildBbolt({ key: [[revisionKey(2), Buffer.from("value")]], meta: [] });
 
   for (const revision of [0, 4321]) {
-    it(`proves a good snapshot and reads its revision ${String(revision)}`, async () => {
+    it(`verifies a valid snapshot and reads its revision ${String(revision)}`, async () => {
       const bytes = withChecksum(buildEtcdDatabase(revision));
-      assert.deepEqual(await proofOf(bytes, { level: "checksum" }), {
+      assert.deepEqual(await verify(bytes, { level: "checksum" }), {
         kind: "proven",
         size: bytes.length,
         sha256: sumOf(bytes),
@@ -56,40 +56,40 @@ describe("proveSnapshot", () => {
   }
 
   const broken: readonly [string, Buffer, RegExp, ("checksum" | "read")?][] = [
-    ["without a checksum", good.subarray(0, good.length - 32), /does not fit a database/],
-    ["cut off anywhere", good.subarray(0, 1000), /does not fit a database/],
-    ["that is empty", Buffer.alloc(0), /does not fit a database/],
+    ["without a checksum", good.subarray(0, good.length - 32), /is not valid for a database/],
+    ["truncated at any position", good.subarray(0, 1000), /is not valid for a database/],
+    ["that is empty", Buffer.alloc(0), /is not valid for a database/],
     [
-      "cut off at a size that talosctl accepts",
+      "truncated at a size that talosctl accepts",
       good.subarray(0, 4096 + 32),
       /does not match the checksum/,
     ],
     ["with one changed byte", changed, /does not match the checksum/],
-    ["that is no database", withChecksum(Buffer.alloc(8192)), /it is not a bbolt database/],
+    ["that is not a database", withChecksum(Buffer.alloc(8192)), /it is not a bbolt database/],
     ["without meta", withChecksum(buildBbolt({ key: [] })), /has no bucket "meta"/],
     ["without keys", withChecksum(buildBbolt({ meta: [] })), /has no bucket "key"/],
-    ["of something else than revisions", withChecksum(noRevision), /is no revision/],
+    ["whose keys are not revisions", withChecksum(noRevision), /is not a revision/],
     [
-      "with a record that is none",
+      "with a malformed record",
       withChecksum(noRecord),
-      /revision 2 holds no key with a value/,
+      /revision 2 is not a valid key-value record/,
       "read",
     ],
   ];
   for (const [title, bytes, problem, level = "checksum"] of broken) {
-    it(`refuses a file ${title}`, async () => {
-      const proof = await proofOf(bytes, { level });
+    it(`rejects a file ${title}`, async () => {
+      const proof = await verify(bytes, { level });
       assert.match(proof.kind === "unproven" ? proof.problem : "", problem);
     });
   }
 
-  it("refuses a file that is not there, and one that grows while it is read", async () => {
-    await withFolder(async (folder) => {
-      const proof = await proveSnapshot(systemFiles, `${folder}/absent`, { level: "read" });
-      assert.deepEqual(proof, { kind: "unproven", problem: "the file is not there" });
+  it("rejects a missing file, and one that grows while it is read", async () => {
+    await withFolder(async (dir) => {
+      const proof = await proveSnapshot(systemFiles, `${dir}/absent`, { level: "read" });
+      assert.deepEqual(proof, { kind: "unproven", problem: "the file does not exist" });
     });
-    const stream = () => piecesOf([good, good]);
-    const proof = await proofOf(good, { level: "checksum" }, { stream });
+    const stream = () => chunksOf([good, good]);
+    const proof = await verify(good, { level: "checksum" }, { stream });
     assert.deepEqual(proof, { kind: "unproven", problem: "it changed while it was read" });
   });
 
@@ -98,22 +98,22 @@ describe("proveSnapshot", () => {
   }));
   const bytes = withChecksum(buildEtcdHistory({ writes, memberIds: ["f00d"] }));
 
-  const around = (count: number, memberId: string): ClusterAround => {
+  const around = (count: number, memberId: string): LiveClusterCounts => {
     const counted = [{ resource: "namespaces", count, revision: 4 } as const];
     return { before: counted, after: counted, memberIds: [memberId] };
   };
-  const compared: readonly [string, ClusterAround | undefined, string][] = [
-    ["takes what the cluster has", around(3, "000000000000f00d"), ""],
-    ["compares nothing where no cluster is known", undefined, ""],
+  const compared: readonly [string, LiveClusterCounts | undefined, string][] = [
+    ["accepts a snapshot that matches the cluster", around(3, "000000000000f00d"), ""],
+    ["skips the comparison without a cluster", undefined, ""],
     [
-      "refuses what is not of this cluster, whole as it is",
+      "rejects an intact snapshot of another cluster",
       around(41, "bad"),
-      "it lists no member of this cluster's etcd, so it belongs to another cluster; it holds 3 namespaces, and the cluster has 41",
+      "it lists no member of this cluster's etcd, so it belongs to another cluster; it contains 3 namespaces, but the cluster has 41",
     ],
   ];
   for (const [title, cluster, problem] of compared) {
-    it(`${title}, to the level read`, async () => {
-      const proof = await proofOf(bytes, { level: "read", around: cluster });
+    it(`${title}, at level read`, async () => {
+      const proof = await verify(bytes, { level: "read", around: cluster });
       if (proof.kind === "proven") assert.deepEqual([proof.etcdRevision, proof.keys], [4, 3]);
       assert.equal(proof.kind === "proven" ? "" : proof.problem, problem);
     });
@@ -125,55 +125,60 @@ describe("proveSnapshot", () => {
     return { kind: "restored", content: { keys, counts, durationMs: 1_200 } };
   };
   const restored: readonly [string, RestoreResult, SnapshotProof["kind"], string | number][] = [
-    ["proves what is served as it was read", serving(3), "proven", 1_200],
+    ["accepts a restored etcd that matches the snapshot", serving(3), "proven", 1_200],
     [
-      "judges none that could not be tried",
+      "is inconclusive if the restore could not run",
       { kind: "untried", reason: "the disk is full" },
       "untried",
       "the disk is full",
     ],
     [
-      "refuses what is not restored",
+      "rejects a snapshot that fails to restore",
       { kind: "failed", reason: "etcdutl does not restore it" },
       "unproven",
       "etcdutl does not restore it",
     ],
-    ["refuses what is served otherwise", serving(1), "unproven", "restored, it serves 1 keys of 3"],
+    [
+      "rejects a restored etcd that differs",
+      serving(1),
+      "unproven",
+      "the restored etcd has 1 of 3 keys",
+    ],
   ];
-  for (const [title, result, kind, told] of restored) {
-    it(`${title}, to the level restore`, async () => {
-      const asked: unknown[] = [];
+  for (const [title, result, kind, expected] of restored) {
+    it(`${title}, at level restore`, async () => {
+      const tasks: unknown[] = [];
       const restore = (task: { readonly revision: number; readonly etcdVersion?: unknown }) => {
-        asked.push([task.revision, task.etcdVersion]);
+        tasks.push([task.revision, task.etcdVersion]);
         return Promise.resolve(result);
       };
-      const proof = await proofOf(bytes, { level: "restore", restore });
-      assert.deepEqual(asked, [[4, undefined]]);
+      const proof = await verify(bytes, { level: "restore", restore });
+      assert.deepEqual(tasks, [[4, undefined]]);
       assert.equal(proof.kind, kind);
-      assert.equal(proof.kind === "proven" ? proof.restoreMs : proof.problem, told);
+      assert.equal(proof.kind === "proven" ? proof.restoreMs : proof.problem, expected);
     });
   }
 });
 
 const sumOf = (bytes: Uint8Array): string => createHash("sha256").update(bytes).digest("hex");
 
-async function* piecesOf(pieces: readonly Uint8Array[]): AsyncGenerator<Uint8Array> {
-  for (const piece of pieces) yield await Promise.resolve(piece);
+async function* chunksOf(pieces: readonly Uint8Array[]): AsyncGenerator<Uint8Array> {
+  for (const chunk of pieces) yield await Promise.resolve(chunk);
 }
 
 describe("snapshotSums", () => {
-  it("tells the sums of both parts and of the whole, in whichever pieces it comes", async () => {
+  it("hashes the database and the entire file, for any chunking", async () => {
     await fc.assert(
       fc.asyncProperty(
         fc.array(fc.uint8Array({ maxLength: 40 })),
         fc.nat({ max: 100 }),
         async (pieces, databaseBytes) => {
-          const whole = Buffer.concat(pieces);
-          const database = whole.subarray(0, databaseBytes);
-          assert.deepEqual(await snapshotSums(piecesOf(pieces), databaseBytes), {
+          const file = Buffer.concat(pieces);
+          const database = file.subarray(0, databaseBytes);
+          assert.deepEqual(await snapshotSums(chunksOf(pieces), databaseBytes), {
             database: sumOf(database),
-            whole: sumOf(whole),
-            size: whole.length,
+            file: sumOf(file),
+            size: file.length,
           });
         },
       ),
@@ -185,7 +190,7 @@ describe("snapshotSums", () => {
     const content = {
       [Symbol.asyncIterator]: () => {
         times += 1;
-        return piecesOf([Buffer.alloc(3)]);
+        return chunksOf([Buffer.alloc(3)]);
       },
     };
     await snapshotSums(content, 1);

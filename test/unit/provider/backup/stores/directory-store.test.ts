@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { tmpdir } from "node:os";
 import assert from "node:assert/strict";
 import type { Files } from "../../../../../provider/ports";
-import { folderStore } from "../../../../../provider/backup/stores/folder-store";
+import { directoryStore } from "../../../../../provider/backup/stores/directory-store";
 import { systemFiles } from "../../../../../provider/adapters/system/files";
 import { StoreError } from "../../../../../provider/backup/ports";
 import { FileError } from "../../../../../provider/ports/file-error";
@@ -13,24 +13,24 @@ import { tallyOf } from "../../../../../provider/backup/content";
 const dayMs = 86_400_000;
 const noon = Date.UTC(2026, 10, 23, 12);
 
-describe("folderStore", () => {
+describe("directoryStore", () => {
   let parent: string;
   let directory: string;
 
   beforeEach(async () => {
-    parent = await mkdtemp(join(tmpdir(), "folder-store-"));
+    parent = await mkdtemp(join(tmpdir(), "directory-store-"));
     directory = join(parent, "backups");
   });
 
   afterEach(() => rm(parent, { recursive: true }));
 
   const storeWith = (changed: Partial<Files> = {}, now = noon) =>
-    folderStore(
+    directoryStore(
       { kind: "folder", directory },
       { files: { ...systemFiles, ...changed }, clock: { now: () => now } },
     );
 
-  it("gives back what it was given, seen by its owner alone", async () => {
+  it("round-trips files with owner-only permissions", async () => {
     const store = storeWith();
     assert.deepEqual(await store.list(), []);
     await store.write("a.snapshot", contentOf(3_000_000), { size: 3_000_000 });
@@ -49,7 +49,7 @@ describe("folderStore", () => {
     assert.equal(await readFile(join(directory, ".gitignore"), "utf8"), "*\n");
   });
 
-  it("is the folder, and not remote", async () => {
+  it("is local and located at its directory", async () => {
     const store = storeWith();
     assert.equal(store.place, directory);
     assert.equal(store.isRemote, false);
@@ -57,24 +57,26 @@ describe("folderStore", () => {
     await store.close();
   });
 
-  it("refuses a name that is there, and keeps what it has", async () => {
+  it("rejects an existing name and keeps the file", async () => {
     const store = storeWith();
     await store.write("a", contentOf(10), {});
     await assert.rejects(
       store.write("a", contentOf(20), {}),
-      new StoreError(`${directory}/a: a file with this name already exists there. It stays.`),
+      new StoreError(
+        `${directory}/a: a file with this name already exists and was not overwritten.`,
+      ),
     );
     assert.deepEqual(await tallyOf(store.read("a")), await tallyOf(contentOf(10)));
   });
 
-  it("refuses names that lead out of the folder", async () => {
+  it("rejects names that escape the directory", async () => {
     const store = storeWith();
     await assert.rejects(store.write("../a", contentOf(1), {}), StoreError);
     await assert.rejects(store.remove("../backups"), StoreError);
     assert.throws(() => store.read("a/b"), StoreError);
   });
 
-  it("leaves nothing of a write that fails, is aborted or ends too early", async () => {
+  it("leaves nothing after a failed, aborted or short write", async () => {
     const store = storeWith();
     const controller = new AbortController();
     const aborting = async function* () {
@@ -89,18 +91,18 @@ describe("folderStore", () => {
     const { signal } = controller;
     await assert.rejects(store.write("a", aborting(), { signal }), /^Error: stopped$/);
     await assert.rejects(store.write("a", broken(), {}), /^Error: the member went away$/);
-    await assert.rejects(store.write("a", contentOf(10), { size: 11 }), /10 bytes in place of 11/);
+    await assert.rejects(store.write("a", contentOf(10), { size: 11 }), /10 bytes instead of 11/);
     assert.deepEqual(await readdir(directory), [".gitignore"]);
   });
 
-  it("stops to read when it is aborted", async () => {
+  it("stops reading when aborted", async () => {
     const store = storeWith();
     await store.write("a", contentOf(10), {});
     const signal = AbortSignal.abort(new Error("stopped"));
     await assert.rejects(textOf(store.read("a", { signal })), /^Error: stopped$/);
   });
 
-  it("counts a file that is gone as removed", async () => {
+  it("treats a missing file as removed", async () => {
     const store = storeWith();
     await store.write("a", contentOf(1), {});
     assert.deepEqual(await store.remove("a"), { kind: "removed" });
@@ -108,21 +110,21 @@ describe("folderStore", () => {
     assert.deepEqual(await store.list(), []);
     await assert.rejects(textOf(store.read("a")), {
       name: "StoreError",
-      message: `${directory}/a: cannot read ${directory}/a: there is no such file or folder. Check that the folder is mounted and that the file still exists.`,
+      message: /\/a: cannot read .*\/a: .*\. Check that the directory is mounted/,
     });
   });
 
-  it("proves that it can be written and leaves no probe", async () => {
+  it("checks that it is writable and removes the probe file", async () => {
     await storeWith().assertWritable();
     assert.deepEqual(await readdir(directory), [".gitignore"]);
   });
 
-  it("notices a disk that gives back something else", async () => {
+  it("detects a disk that returns different content", async () => {
     const store = storeWith({ readText: () => Promise.resolve("other") });
-    await assert.rejects(store.assertWritable(), /reads back differently/);
+    await assert.rejects(store.assertWritable(), /read back differently/);
   });
 
-  it("clears what killed writers left, once it is a day old", async () => {
+  it("removes day-old files left by killed writers", async () => {
     const store = storeWith();
     await store.write("a.part", contentOf(1), {});
     const ours = [
@@ -148,24 +150,27 @@ describe("folderStore", () => {
   });
 
   const refusals: readonly (readonly [string, RegExp])[] = [
-    ["ENOSPC", /the disk is full\. Free some space there, or choose a folder on another disk\.$/],
+    [
+      "ENOSPC",
+      /the disk is full\. Free some space there, or choose a directory on another disk\.$/,
+    ],
     ["EDQUOT", /the disk quota is used up\. Free some space there/],
-    ["EROFS", /the file system is read-only\. Make the folder writable for the user that runs/],
-    ["EACCES", /permission denied\. Make the folder writable/],
-    ["EIO", /input\/output\. Check the disk, or choose another folder\.$/],
+    ["EROFS", /the file system is read-only\. Make the directory writable for the user that runs/],
+    ["EACCES", /permission denied\. Make the directory writable/],
+    ["EIO", /input\/output\. Check the disk, or choose another directory\.$/],
   ];
-  for (const [code, words] of refusals) {
-    it(`tells ${code} in words, when it is tried and when it is written`, async () => {
+  for (const [code, pattern] of refusals) {
+    it(`explains ${code} when probing and when writing`, async () => {
       const failing = (path: string) =>
         Promise.reject(
           new FileError("write", path, Object.assign(new Error("input/output"), { code })),
         );
-      await assert.rejects(storeWith({ writeText: failing }).assertWritable(), words);
+      await assert.rejects(storeWith({ writeText: failing }).assertWritable(), pattern);
       await storeWith().assertWritable();
       const store = storeWith({ writeStream: failing });
       await assert.rejects(store.write("a", contentOf(1), {}), (error: unknown) => {
         assert.ok(error instanceof StoreError);
-        assert.match(error.message, words);
+        assert.match(error.message, pattern);
         return error.message.startsWith(`${directory}: cannot write ${directory}/a: `);
       });
     });

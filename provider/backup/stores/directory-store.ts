@@ -4,19 +4,19 @@ import type { Clock, Files } from "../../ports";
 import { codeOf } from "../../ports/file-error";
 import {
   assertStoredName,
-  halfWrittenName,
+  finalNameOfPartial,
   isBackupFile,
   isStoredName,
-  leftoverMs,
+  leftoverAgeMs,
 } from "../file-names";
 import { makeFolder } from "../directory/backup-directory";
 import { type BackupStore, StoreError } from "../ports";
-import type { FolderSetting } from "../settings";
+import type { DirectorySetting } from "../settings";
 import { throwIfAborted, watchContent } from "./watch-content";
 
-/** Backups in a folder that only its owner can open and that git ignores. */
-export function folderStore(
-  { directory }: FolderSetting,
+/** Stores backups in an owner-only directory that git ignores. */
+export function directoryStore(
+  { directory }: DirectorySetting,
   { files, clock }: { readonly files: Files; readonly clock: Pick<Clock, "now"> },
 ): BackupStore {
   const placeOf = (name: string): string => {
@@ -28,68 +28,68 @@ export function folderStore(
     isRemote: false,
     placeOf,
     assertWritable: () =>
-      told(directory, async () => {
-        await tryFolder(files, directory);
+      withStoreErrors(directory, async () => {
+        await probeDirectory(files, directory);
         await clearLeftovers(files, directory, clock.now());
       }),
     write: async (name, content, options) => {
       const path = placeOf(name);
-      await told(directory, () => makeFolder(files, directory));
+      await withStoreErrors(directory, () => makeFolder(files, directory));
       await assertAbsent(files, path);
       const watched = watchContent(content, options);
       try {
         await files.writeStream(path, watched.pieces, 0o600);
       } catch (error) {
         watched.rethrow();
-        throw folderFailure(directory, error);
+        throw toStoreError(directory, error);
       }
     },
-    read: (name, options) => readPieces(files, placeOf(name), options?.signal),
+    read: (name, options) => readChunks(files, placeOf(name), options?.signal),
     list: async () => {
-      const found = await told(directory, () => files.list(directory));
+      const found = await withStoreErrors(directory, () => files.list(directory));
       return found.filter(({ name }) => isStoredName(name));
     },
     remove: async (name) => {
       const path = placeOf(name);
-      await told(directory, () => files.remove(path));
+      await withStoreErrors(directory, () => files.remove(path));
       return { kind: "removed" };
     },
     close: () => Promise.resolve(),
   };
 }
 
-// A mode tells nothing about read-only file systems, nor about those that corrupt files.
-async function tryFolder(files: Files, directory: string): Promise<void> {
+// Writes a probe file, because the mode does not reveal a read-only or corrupting file system.
+async function probeDirectory(files: Files, directory: string): Promise<void> {
   await makeFolder(files, directory);
-  const mark = randomBytes(8).toString("hex");
-  const probe = join(directory, `.write-probe-${mark}`);
+  const token = randomBytes(8).toString("hex");
+  const probe = join(directory, `.write-probe-${token}`);
   try {
-    await files.writeText(probe, mark, 0o600);
-    if ((await files.readText(probe)) === mark) return;
+    await files.writeText(probe, token, 0o600);
+    if ((await files.readText(probe)) === token) return;
   } finally {
     await files.remove(probe).catch(() => undefined);
   }
   throw new StoreError(
-    `${directory}: a file written there reads back differently. Check the disk, or choose another folder.`,
+    `${directory}: a test file read back differently than it was written. Check the disk, or choose another directory.`,
   );
 }
 
 const probeName = /^\.write-probe-[0-9a-f]{16}$/;
 
-/** Removes what killed writers left more than a day ago. Other hidden files may belong to other programs. */
+/** Removes files left by killed writers more than a day ago. Other hidden files may belong to other software. */
 async function clearLeftovers(files: Files, directory: string, now: number): Promise<void> {
   for (const { name, modified } of await files.list(directory)) {
-    const isOurs = probeName.test(name) || isBackupFile(halfWrittenName(name) ?? "");
-    if (isOurs && now - modified >= leftoverMs) await files.remove(join(directory, name));
+    const isOurs = probeName.test(name) || isBackupFile(finalNameOfPartial(name) ?? "");
+    if (isOurs && now - modified >= leftoverAgeMs) await files.remove(join(directory, name));
   }
 }
 
 async function assertAbsent(files: Files, path: string): Promise<void> {
-  if ((await told(path, () => files.size(path))) === undefined) return;
-  throw new StoreError(`${path}: a file with this name already exists there. It stays.`);
+  if ((await withStoreErrors(path, () => files.size(path))) === undefined) return;
+  throw new StoreError(`${path}: a file with this name already exists and was not overwritten.`);
 }
 
-async function* readPieces(
+async function* readChunks(
   files: Files,
   path: string,
   signal: AbortSignal | undefined,
@@ -98,7 +98,7 @@ async function* readPieces(
   try {
     for (;;) {
       throwIfAborted(signal);
-      const next = await told(path, () => pieces.next());
+      const next = await withStoreErrors(path, () => pieces.next());
       if (next.done === true) return;
       yield next.value;
     }
@@ -107,31 +107,31 @@ async function* readPieces(
   }
 }
 
-async function told<T>(place: string, operation: () => Promise<T>): Promise<T> {
+async function withStoreErrors<T>(place: string, operation: () => Promise<T>): Promise<T> {
   try {
     return await operation();
   } catch (error) {
-    throw folderFailure(place, error);
+    throw toStoreError(place, error);
   }
 }
 
-function folderFailure(place: string, error: unknown): StoreError {
+function toStoreError(place: string, error: unknown): StoreError {
   if (error instanceof StoreError) return error;
   const reason = error instanceof Error ? error.message : String(error);
-  const next = remedies[codeOf(error)] ?? "Check the disk, or choose another folder.";
+  const next = remedies[codeOf(error)] ?? "Check the disk, or choose another directory.";
   return new StoreError(`${place}: ${reason}. ${next}`);
 }
 
 const makeWritable =
-  "Make the folder writable for the user that runs Pulumi, or choose another folder.";
-const makeRoom = "Free some space there, or choose a folder on another disk.";
+  "Make the directory writable for the user that runs Pulumi, or choose another directory.";
+const freeSpace = "Free some space there, or choose a directory on another disk.";
 
 const remedies: Readonly<Record<string, string>> = {
   EACCES: makeWritable,
   EPERM: makeWritable,
   EROFS: makeWritable,
-  ENOSPC: makeRoom,
-  EDQUOT: makeRoom,
-  ENODEV: "Mount it, or choose another folder.",
-  ENOENT: "Check that the folder is mounted and that the file still exists.",
+  ENOSPC: freeSpace,
+  EDQUOT: freeSpace,
+  ENODEV: "Mount it, or choose another directory.",
+  ENOENT: "Check that the directory is mounted and that the file still exists.",
 };
