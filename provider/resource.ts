@@ -14,8 +14,8 @@ import { warnOfIgnoredSettings } from "./settings";
 import { shell } from "./shell";
 
 /**
- * Access to Talos: the output `clientConfiguration` of `machine.Secrets` from `@pulumiverse/talos`. Base64, as in a
- * talosconfig.
+ * Talos API credentials: the `clientConfiguration` output of `machine.Secrets` from `@pulumiverse/talos`. Values are
+ * base64-encoded, as in a talosconfig.
  */
 export interface ClientConfigurationArgs {
   caCertificate: pulumi.Input<string>;
@@ -23,39 +23,39 @@ export interface ClientConfigurationArgs {
   clientKey: pulumi.Input<string>;
 }
 
-/** A folder on this machine or a mounted one, absolute or relative to the program's folder. */
+/** A local or mounted directory, absolute or relative to the program's directory. */
 export interface FolderStoreArgs {
   kind: "folder";
   directory: pulumi.Input<string>;
 }
 
 /**
- * A bucket of S3 or a compatible server. Credentials come from the usual chain of the AWS SDK (environment, shared
- * files, the machine's or the pod's identity), never from an argument.
+ * A bucket on S3 or an S3-compatible server. Credentials come from the AWS SDK's default provider chain (environment,
+ * shared files, instance or pod identity), never from an argument.
  */
 export interface S3StoreArgs {
   kind: "s3";
   bucket: pulumi.Input<string>;
-  /** Prefix of every key. Default: none. */
+  /** Prefix for all object keys. Default: none. */
   prefix?: pulumi.Input<string>;
-  /** Default: from the AWS settings. */
+  /** Default: from the AWS configuration. */
   region?: pulumi.Input<string>;
-  /** URL of a server other than AWS. */
+  /** URL of an S3-compatible server. */
   endpoint?: pulumi.Input<string>;
-  /** `https://host/bucket/key` instead of `https://bucket.host/key`. Default: true with an endpoint. */
+  /** Use `https://host/bucket/key` instead of `https://bucket.host/key`. Default: true if `endpoint` is set. */
   pathStyle?: pulumi.Input<boolean>;
-  /** Default `none`: the bucket's own setting. */
+  /** Default `none`, which uses the bucket's own setting. */
   serverSideEncryption?: pulumi.Input<"none" | "s3" | "kms">;
-  /** With `kms`. Default: the account's key. */
+  /** Key to use with `kms`. Default: the account's default key. */
   kmsKeyId?: pulumi.Input<string>;
 }
 
-/** A store of your own: a module whose export `openStore(options)` gives a BackupStore. */
+/** A custom store: a module that exports `openStore(options)`, which returns a BackupStore. */
 export interface ModuleStoreArgs {
   kind: "module";
   /**
-   * A path that begins with a dot is relative to the program's folder. Anything else is a package, which `require`
-   * must find too.
+   * A path that starts with a dot is relative to the program's directory. Anything else is a package name, which
+   * must be resolvable with `require`.
    */
   module: pulumi.Input<string>;
   options?: pulumi.Input<Record<string, unknown>>;
@@ -63,57 +63,57 @@ export interface ModuleStoreArgs {
 
 /** How to encrypt backups with age. Set one of the two. */
 export interface BackupEncryptionArgs {
-  /** Public keys `age1…`. */
+  /** age public keys (`age1…`). */
   recipients?: pulumi.Input<pulumi.Input<string>[]>;
-  /** A file on this machine whose first line is the passphrase. */
+  /** Path of a local file whose first line is the passphrase. */
   passphrasePath?: pulumi.Input<string>;
 }
 
 /** Which backups to keep: those that match any rule. Set at least `newest` or `days`. */
 export interface RetentionArgs {
-  /** Keep this many of the newest. */
+  /** Keep this many of the most recent backups. */
   newest?: pulumi.Input<number>;
-  /** Keep all of the last this many days. */
+  /** Keep all backups from the last this many days. */
   days?: pulumi.Input<number>;
-  /** Keep the newest of each pair of Talos and Kubernetes versions. Default false. */
+  /** Keep the most recent backup of each combination of Talos and Kubernetes versions. Default false. */
   perVersionPair?: pulumi.Input<boolean>;
 }
 
-/** Where the etcd backup of a run goes, and how thoroughly it is proven. */
+/** Where the pre-upgrade etcd backup is stored, and how thoroughly it is verified. */
 export interface BackupArgs {
   /**
-   * Folder, absolute or relative to the program's folder. It contains every Secret of the cluster and has mode
-   * 0700. Default: `talos-backups` beside the program, which git ignores. Required in a CI job (`CI`,
-   * `PULUMI_CI_SYSTEM`, `TF_BUILD` or the like is set). A folder that does not outlive the run, such as /tmp, dist
-   * or an emptyDir volume, and one that cannot be written are refused.
+   * Backup directory, absolute or relative to the program's directory. It contains every Secret of the cluster and
+   * has mode 0700. Default: `talos-backups` next to the program, ignored by git. Required in CI (when `CI`,
+   * `PULUMI_CI_SYSTEM`, `TF_BUILD` or a similar variable is set). Unwritable and ephemeral directories, such as /tmp,
+   * dist or an emptyDir volume, are rejected.
    */
   directory?: pulumi.Input<string>;
   /**
-   * How thoroughly to prove the snapshot before the first change. `checksum`: its size, etcd's own checksum, and
-   * that it opens. `read`: it is read from its first write to its last, and its members, its revision and its
-   * number of objects of each kind are compared with the live cluster. `restore`: it is restored besides, by
-   * etcdutl and etcd of this machine, and what is served then is compared. Default `read`.
+   * How thoroughly to verify the snapshot before the first change. `checksum`: check its size and etcd's checksum, and
+   * that it opens. `read`: read the whole snapshot and compare its members, revision and object counts by kind with
+   * the live cluster. `restore`: also restore it with the local etcdutl and etcd, and compare what the restored etcd
+   * serves. Default `read`.
    */
   proof?: pulumi.Input<ProofLevel>;
   /**
-   * Where to keep backups. Each is read back before the first change. Default: only `directory`. If you set stores and
-   * `directory` is not one of them, the backup is there only until the stores have it.
+   * Where to store backups. Each copy is read back before the first change. Default: only `directory`. If `directory`
+   * is not one of the stores, it holds the backup only until the stores have it.
    */
   stores?: pulumi.Input<(FolderStoreArgs | S3StoreArgs | ModuleStoreArgs)[]>;
   /** How many of the stores must have the backup before the first change. Default: all. */
   storesRequired?: pulumi.Input<number>;
-  /** Default: no encryption. Without it, machine configurations go to no store outside this machine. */
+  /** Default: no encryption. Without encryption, machine configurations are not uploaded to remote stores. */
   encryption?: pulumi.Input<BackupEncryptionArgs>;
   /**
-   * Use a proven backup again if it is younger than this and has the same cluster, versions and level. Default:
-   * always take a new one.
+   * Reuse a verified backup that is younger than this and has the same cluster, versions and verification level.
+   * Default: always take a new backup.
    */
   maxAgeSeconds?: pulumi.Input<number>;
   /** Default: keep all backups. */
   retention?: pulumi.Input<RetentionArgs>;
 }
 
-/** Kubernetes' own form. */
+/** A Kubernetes label selector. */
 export interface LabelSelectorArgs {
   matchLabels?: pulumi.Input<Record<string, pulumi.Input<string>>>;
   matchExpressions?: pulumi.Input<
@@ -126,13 +126,13 @@ export interface LabelSelectorArgs {
 }
 
 /**
- * A condition of your own. It has `apiVersion`, `kind` and `expr`, or `prometheus`, or `command`. What cannot be
- * answered does not pass.
+ * A custom health check. Set `apiVersion`, `kind` and `expr`, or `prometheus`, or `command`. A check that cannot be
+ * evaluated fails.
  */
 export interface HealthCheckArgs {
-  /** Such as `ceph.rook.io/v1`. */
+  /** For example `ceph.rook.io/v1`. */
   apiVersion?: pulumi.Input<string>;
-  /** Such as `CephCluster`. */
+  /** For example `CephCluster`. */
   kind?: pulumi.Input<string>;
   /** Default: all objects of the kind. */
   name?: pulumi.Input<string>;
@@ -140,9 +140,9 @@ export interface HealthCheckArgs {
   namespace?: pulumi.Input<string>;
   /** `"tier=critical"`, or an object with `matchLabels` and `matchExpressions`. */
   labelSelector?: pulumi.Input<string | LabelSelectorArgs>;
-  /** CEL over `object`, `spec`, `status` and `metadata`, which must be true for each object. */
+  /** A CEL expression over `object`, `spec`, `status` and `metadata`. It must be true for every object. */
   expr?: pulumi.Input<string>;
-  /** A query whose results must be `"empty"`, `{ below: 5 }` or `{ above: 0 }`. */
+  /** A Prometheus query and its expected result: `"empty"`, `{ below: 5 }` or `{ above: 0 }`. */
   prometheus?: pulumi.Input<{
     url: pulumi.Input<string>;
     query: pulumi.Input<string>;
@@ -150,317 +150,317 @@ export interface HealthCheckArgs {
       "empty" | { below: pulumi.Input<number> } | { above: pulumi.Input<number> }
     >;
   }>;
-  /** A program with its arguments that ends with 0. No shell reads it. */
+  /** A command and its arguments, run without a shell. The check passes if it exits with 0. */
   command?: pulumi.Input<pulumi.Input<string>[]>;
-  /** How long it may fail before it ends the run, such as `"90s"`. Default `"10m"`. */
+  /** How long the check may keep failing before the run stops, such as `"90s"`. Default `"10m"`. */
   timeout?: pulumi.Input<string>;
-  /** What messages call it. */
+  /** Name of the check in messages. */
   description?: pulumi.Input<string>;
-  /** Do not ask it once the hooks `beforeRun` have run. Default false. */
+  /** Skip this check after the `beforeRun` hooks have run. Default false. */
   skipAfterPreHooks?: pulumi.Input<boolean>;
 }
 
 /** Either `command` or `webhook`. */
 export interface HookArgs {
-  /** A program with its arguments. No shell reads it. */
+  /** A command and its arguments, run without a shell. */
   command?: pulumi.Input<pulumi.Input<string>[]>;
-  /** Longest time for the command. Default `"5m"`. */
+  /** Timeout for the command. Default `"5m"`. */
   timeout?: pulumi.Input<string>;
-  /** Address that gets a JSON message, as Slack and Mattermost take it. The upgrade does not wait for it. */
+  /** URL that receives a JSON message in the format of Slack and Mattermost. The upgrade does not wait for it. */
   webhook?: pulumi.Input<string>;
 }
 
-/** What to run at each moment of an upgrade. */
+/** Commands and webhooks to run at each stage of an upgrade. */
 export interface HooksArgs {
-  /** Once the backup is proven. A command that fails ends the run. */
+  /** After the backup is verified. A failing command stops the run. */
   beforeRun?: pulumi.Input<pulumi.Input<HookArgs>[]>;
-  /** Before a node is drained. A command that fails ends the run there. */
+  /** Before a node is drained. A failing command stops the run. */
   beforeNode?: pulumi.Input<pulumi.Input<HookArgs>[]>;
-  /** When the node is back, or failed. */
+  /** After a node is back or has failed. */
   afterNode?: pulumi.Input<pulumi.Input<HookArgs>[]>;
-  /** At the end, however it is. If the run is killed, the next `pulumi up` makes up for it. */
+  /** At the end of the run, whatever the outcome. If the run is killed, the next `pulumi up` runs these hooks. */
   afterRun?: pulumi.Input<pulumi.Input<HookArgs>[]>;
 }
 
-/** Alerts to silence while an upgrade is at work. */
+/** Alerts to silence during an upgrade. */
 export interface SilencesArgs {
-  /** Address of the Alertmanager. */
+  /** URL of the Alertmanager. */
   alertmanager: pulumi.Input<string>;
-  /** One per item, with Alertmanager's syntax and escapes, such as `alertname=~"Kube.*"`. An alert is silent if all match. */
+  /** One matcher per item, in Alertmanager syntax (including escapes), such as `alertname=~"Kube.*"`. An alert is silenced if all match. */
   matchers: pulumi.Input<pulumi.Input<string>[]>;
 }
 
-/** How workers are upgraded. Control-plane nodes always go one at a time. */
+/** How workers are upgraded. Control-plane nodes are always upgraded one at a time. */
 export interface WorkersArgs {
   /**
-   * At most this many at once: a number from 1 on, or a share of all workers such as `"25%"`, rounded down, at
-   * least 1. Default 1.
+   * Maximum number of workers to upgrade at once: a positive number, or a percentage of all workers such as `"25%"`
+   * (rounded down, at least 1). Default 1.
    */
   parallel?: pulumi.Input<number | string>;
   /**
-   * Label selectors, such as `["zone=a", "zone=b"]`: one group is finished before the next starts. Workers that
-   * no selector matches come last. Default: one group, in the order of the names.
+   * Label selectors, such as `["zone=a", "zone=b"]`. Each group finishes before the next starts. Workers that match
+   * no selector go last. Default: one group, ordered by name.
    */
   groups?: pulumi.Input<pulumi.Input<string>[]>;
   /**
-   * How long to watch the first upgraded worker of a group, and each group, before the next worker. In a cluster
-   * without workers: the first control-plane node. In seconds, default 0.
+   * How long to monitor the cluster after the first worker of a group, and after each group, before continuing. In a
+   * cluster without workers, it applies to the first control-plane node. In seconds. Default 0.
    */
   soakSeconds?: pulumi.Input<number>;
 }
 
-/** How to drain a node before it goes down. Disruption budgets are respected, unless `allow` has `force-drain`. */
+/** How nodes are drained. PodDisruptionBudgets are respected unless `allow` contains `force-drain`. */
 export interface DrainArgs {
   /**
-   * Time to drain one node, in seconds. It is granted up to twelve times while the remaining pods only wait for an
-   * operator, a starting replica or their grace period. Default 300.
+   * Timeout for draining one node, in seconds. It is extended to at most twelve times this value while the remaining
+   * pods are only waiting for an operator, a starting replica or their grace period. Default 300.
    */
   timeoutSeconds?: pulumi.Input<number>;
   /**
-   * Longest wait before a node is cordoned, in seconds: for storage that is rebuilding, a PodDisruptionBudget that
-   * will reopen, or a pod that is about to finish. Default 3600.
+   * Maximum wait before a node is cordoned, in seconds: for storage to rebuild, a PodDisruptionBudget to allow
+   * disruptions again, or a pod to complete. Default 3600.
    */
   waitSeconds?: pulumi.Input<number>;
   /**
-   * What to do with pods that no controller recreates. With `refuse`, those that run to completion, such as CI jobs,
-   * are waited for. Default `refuse`.
+   * What to do with pods that have no controller. With `refuse`, the drain waits for those that run to completion, such
+   * as CI jobs. Default `refuse`.
    */
   barePods?: pulumi.Input<DrainPolicy>;
   /** What to do with pods that have emptyDir volumes, whose data is lost. Default `evict`. */
   localData?: pulumi.Input<DrainPolicy>;
   /**
-   * Pods that stay and go down with the node: `"app=cache"`, or an object with `matchLabels`. Up to 1.12 Talos
-   * evicts them all the same. Default: none.
+   * Pods that are not evicted and go down with the node: `"app=cache"`, or an object with `matchLabels`. Talos 1.12
+   * and earlier evicts them anyway. Default: none.
    */
   leave?: pulumi.Input<string | LabelSelectorArgs>;
 }
 
-/** Longest time for each kind of step, in seconds. */
+/** Timeouts for each kind of step, in seconds. */
 export interface TimeoutsArgs {
   /** `talosctl health` at the start. Default 300. */
   healthSeconds?: pulumi.Input<number>;
   /** The etcd snapshot. Default 600. */
   backupSeconds?: pulumi.Input<number>;
-  /** `talosctl upgrade-k8s` on the whole cluster. Default 3600, in clusters of more than 30 nodes 120 for each. */
+  /** `talosctl upgrade-k8s` for the whole cluster. Default 3600, or 120 per node in clusters of more than 30 nodes. */
   kubernetesSeconds?: pulumi.Input<number>;
-  /** One node, from the start of its upgrade until it is back and in sync, the drain not included. Default 1800. */
+  /** One node, from the start of its upgrade until it is back and in sync, excluding the drain. Default 1800. */
   nodeSeconds?: pulumi.Input<number>;
   /** Each verification. Default 600. */
   verifySeconds?: pulumi.Input<number>;
-  /** Until an upgraded node has its ready pods, GPUs and huge pages back. Default: as `verifySeconds`. */
+  /** Recovery of an upgraded node's ready pods, GPUs and huge pages. Default: the value of `verifySeconds`. */
   recoverySeconds?: pulumi.Input<number>;
   /**
-   * The whole run. When it is over, the run starts no new node, finishes and verifies the current one, and ends
-   * with what was reached. The next `pulumi up` continues. Choose it shorter than the limit of the CI job. Default:
-   * no limit.
+   * The whole run. After this time, the run finishes and verifies the current node, starts no other, and stops. The
+   * next `pulumi up` continues from there. Set it below the timeout of your CI job. Default: no limit.
    */
   runSeconds?: pulumi.Input<number>;
 }
 
 /**
- * When new changes may start. When it closes, the current node or Kubernetes upgrade is still finished and
- * verified, so leave time for it.
+ * A period in which changes may start. A node or Kubernetes upgrade that is in progress when the window closes is
+ * still finished and verified, so leave time for it.
  */
 export interface MaintenanceWindowArgs {
-  /** Days on which it opens: `mon`, `tue`, `wed`, `thu`, `fri`, `sat`, `sun`. Default: every day. */
+  /** Days on which the window opens: `mon`, `tue`, `wed`, `thu`, `fri`, `sat`, `sun`. Default: every day. */
   days?: pulumi.Input<pulumi.Input<Weekday>[]>;
-  /** When it opens, such as `22:00`. */
+  /** Opening time, such as `22:00`. */
   start: pulumi.Input<string>;
-  /** When it closes, such as `05:00`. If that is not after the start, it means the next day. */
+  /** Closing time, such as `05:00`. If it is not after `start`, the window closes on the next day. */
   end: pulumi.Input<string>;
-  /** Time zone of both, such as `Europe/Berlin`. Default `UTC`. */
+  /** Time zone of `start` and `end`, such as `Europe/Berlin`. Default `UTC`. */
   timeZone?: pulumi.Input<string>;
 }
 
-/** The Kubernetes Lease that allows one upgrade of a cluster at a time. */
+/** The Kubernetes Lease that prevents concurrent upgrades of a cluster. */
 export interface LeaseArgs {
-  /** Default `pulumi-talos-upgrade`. Everyone who upgrades a cluster must use the same one. */
+  /** Default `pulumi-talos-upgrade`. All stacks that upgrade a cluster must use the same name. */
   name?: pulumi.Input<string>;
   /** Default `kube-system`. */
   namespace?: pulumi.Input<string>;
   /**
-   * This long after its last renewal the lease counts as abandoned: 15 to 3600 seconds. A run renews it every third
-   * of that. Raise it if the Kubernetes API is often unreachable. Default 120.
+   * How long after its last renewal the Lease counts as abandoned: 15 to 3600 seconds. A run renews it three times
+   * per duration. Increase it if the Kubernetes API is often unreachable. Default 120.
    */
   durationSeconds?: pulumi.Input<number>;
-  /** How long to wait for another run to finish, in seconds. Default 0: fail at once. */
+  /** How long to wait for another run to finish, in seconds. Default 0: fail immediately. */
   waitSeconds?: pulumi.Input<number>;
 }
 
 /**
- * The request. Every mistake in it is reported at once, by argument, before the cluster is touched. Names that are
- * not listed here are mistakes too.
+ * The arguments of the resource. All validation errors are reported together, before the cluster is changed. Unknown
+ * arguments are rejected.
  */
 export interface TalosClusterVersionArgs {
   /**
-   * The requested Talos version for every node, with or without `v`: `1.13.0`. Required for the upgrade types `os`
-   * and `both`, ignored for `k8s`. It may be many minors ahead: the plan goes hop by hop. A version below a running
-   * one needs the hazard `downgrade`; pre-releases and versions with a build suffix are mistakes.
+   * Target Talos version for every node, with or without `v`, such as `1.14.8`. Required for upgrade types `os` and
+   * `both`, ignored for `k8s`. It may be several minor versions ahead: the upgrade proceeds hop by hop. A version
+   * older than a running one requires the `downgrade` hazard. Pre-releases and build suffixes are rejected.
    */
   talosVersion?: pulumi.Input<string>;
   /**
-   * The requested Kubernetes version, with or without `v`: `1.35.1`. Required for the upgrade types `k8s` and
-   * `both`, ignored for `os`. It may be many minors ahead: the plan goes hop by hop. A minor below a running one is
-   * refused.
+   * Target Kubernetes version, with or without `v`, such as `1.36.8`. Required for upgrade types `k8s` and `both`,
+   * ignored for `os`. It may be several minor versions ahead: the upgrade proceeds hop by hop. Downgrades to an
+   * earlier minor version are refused.
    */
   kubernetesVersion?: pulumi.Input<string>;
   /**
-   * `os`: Talos only. `k8s`: Kubernetes only. `both` (default): both, Kubernetes first wherever both orders are
-   * possible.
+   * What to upgrade. `os`: Talos only. `k8s`: Kubernetes only. `both` (default): both, with Kubernetes first where
+   * either order is supported.
    */
   upgradeType?: pulumi.Input<UpgradeType>;
   /**
-   * Content of a talosconfig with the role os:admin; kept as a secret. Exactly one of this and `talosconfigPath` is
-   * required. One without context, without endpoints or with an expired certificate is an error.
+   * Content of a talosconfig with the os:admin role. Stored as a secret. Set one of `talosconfig`,
+   * `talosconfigPath` and `clientConfiguration`, unless ClusterUpgrade reads it from `clusterStack`. A talosconfig with
+   * no context, no endpoints or an expired certificate is rejected.
    */
   talosconfig?: pulumi.Input<string>;
   /**
-   * Path of a talosconfig file: absolute, starting with `~/`, or relative to the program's folder. Its content does
-   * not enter the state.
+   * Path of a talosconfig file: absolute, starting with `~/`, or relative to the program's directory. Its content is
+   * not stored in the state.
    */
   talosconfigPath?: pulumi.Input<string>;
-  /** In place of a talosconfig, with `endpoints`; kept as a secret. */
+  /** Credentials to use with `endpoints` instead of a talosconfig. Stored as a secret. */
   clientConfiguration?: pulumi.Input<ClientConfigurationArgs>;
-  /** Addresses of the control-plane nodes. Only with `clientConfiguration`: a talosconfig has its own. */
+  /** Addresses of the control-plane nodes. Only valid with `clientConfiguration`; a talosconfig has its own. */
   endpoints?: pulumi.Input<pulumi.Input<string>[]>;
-  /** Context of the talosconfig. Default: its current context, or its only one. */
+  /** The talosconfig context to use. Default: the current context, or the only one. */
   context?: pulumi.Input<string>;
   /**
-   * Content of a kubeconfig; kept as a secret. Default: the admin kubeconfig from Talos. One of another
-   * cluster than the talosconfig is refused. Set at most one of this and `kubeconfigPath`.
+   * Content of a kubeconfig. Stored as a secret. It must belong to the same cluster as the talosconfig. Set at most
+   * one of `kubeconfig` and `kubeconfigPath`. Default: the admin kubeconfig from Talos.
    */
   kubeconfig?: pulumi.Input<string | undefined>;
   /**
-   * Path of a kubeconfig file: absolute, starting with `~/`, or relative to the program's folder. Its content does
-   * not enter the state.
+   * Path of a kubeconfig file: absolute, starting with `~/`, or relative to the program's directory. Its content is
+   * not stored in the state.
    */
   kubeconfigPath?: pulumi.Input<string>;
   /**
-   * Image-factory schematic for every node, as a customization: an object or YAML text. If the factory does not
-   * know it, `pulumi up` posts it there. Set at most one of this, `schematicId` and `installerImage`. Kept as a
-   * secret. Default: each node keeps its own.
+   * Image Factory schematic for every node, as an object or YAML text. `pulumi up` uploads it if the factory does not
+   * have it. Set at most one of `schematic`, `schematicId` and `installerImage`. Stored as a secret. Default: each
+   * node keeps its own.
    */
   schematic?: pulumi.Input<string | Readonly<Record<string, unknown>>>;
-  /** The same by id, 64 hexadecimal digits. Default: each node keeps its own. */
+  /** Image Factory schematic ID for every node (64 hexadecimal digits). Default: each node keeps its own. */
   schematicId?: pulumi.Input<string>;
-  /** Installer image without tag for every node: `ghcr.io/siderolabs/installer`. Default: each node keeps its own. */
+  /** Installer image for every node, without a tag, such as `ghcr.io/siderolabs/installer`. Default: each node keeps its own. */
   installerImage?: pulumi.Input<string>;
-  /** Host of the image factory. Default: the one that each node's image came from, else `factory.talos.dev`. */
+  /** Host of the Image Factory. Default: the one that each node's image came from, otherwise `factory.talos.dev`. */
   factory?: pulumi.Input<string>;
   /** Names or addresses of the nodes on which to upgrade Talos. Default: every node of the cluster. */
   nodes?: pulumi.Input<pulumi.Input<string>[]>;
   /**
-   * Path of a file that names the versions of the cluster: a cluster profile (`talos.version`,
+   * Path of a file that contains the cluster's versions: a cluster profile (`talos.version`,
    * `talos.kubernetes_version`), talhelper's `talconfig.yaml` or `talenv.yaml`, an Omni cluster template, or any
-   * YAML with `talosVersion` and `kubernetesVersion`. A version that you do not set as an argument comes from
-   * there; a finished upgrade writes the others into it. Default: none.
+   * YAML file with `talosVersion` and `kubernetesVersion`. Versions that are not set as arguments are read from it.
+   * The others are written to it after a successful upgrade. Default: none.
    */
   profile?: pulumi.Input<string>;
   /**
-   * Also take the schematic from the profile, `talos.factory.schematic_id`. Default false: a preview says where it
-   * differs from the one that counts.
+   * Also read the schematic from the profile (`talos.factory.schematic_id`). Default false: a preview reports when it
+   * differs from the schematic in use.
    */
   profileSchematic?: pulumi.Input<boolean>;
   /**
-   * Commit the profile with your git once an upgrade has written it. Nothing else is committed, and nothing is
-   * pushed. Default false.
+   * Commit the profile with git after an upgrade updates it. No other file is committed, and nothing is pushed.
+   * Default false.
    */
   profileCommit?: pulumi.Input<boolean>;
   /**
-   * Path of a YAML file with newer or corrected entries of the support matrix, absolute or relative to the
-   * program's folder: lists `talos` (minor, latest, hosts, kubernetes, etcd, upgradeApi, installers) and
-   * `kubernetes` (minor, latest, kubeletSkew, removedApis). Default: only what this release knows.
+   * Path of a YAML file that adds or corrects support matrix entries, absolute or relative to the program's
+   * directory. It has the lists `talos` (minor, latest, hosts, kubernetes, etcd, upgradeApi, installers) and
+   * `kubernetes` (minor, latest, kubeletSkew, removedApis). Default: the built-in matrix only.
    */
   supportMatrix?: pulumi.Input<string>;
-  /** Where the etcd backup goes. */
+  /** Where the etcd backup is stored, and how it is verified. */
   backup?: pulumi.Input<BackupArgs>;
   /** How workers are upgraded. */
   workers?: pulumi.Input<WorkersArgs>;
   /**
-   * How nodes reboot into their new system: `default` by kexec if they can, `powercycle` through the firmware,
-   * which is slower but shows problems that kexec hides.
+   * How nodes reboot after the installation. `default` uses kexec where available. `powercycle` goes through the
+   * firmware, which is slower but reveals problems that kexec hides.
    */
   rebootMode?: pulumi.Input<RebootMode>;
-  /** The same for the first node of each role that boots a new version, alone. Default: `rebootMode`. */
+  /** Reboot mode for the canary: the first node of each role to boot a new version, which is upgraded alone. Default: `rebootMode`. */
   canaryRebootMode?: pulumi.Input<RebootMode>;
   /** How nodes are drained. */
   drain?: pulumi.Input<DrainArgs>;
   /**
-   * Pods that may stay unready after an upgrade: `"app=flaky"`, or an object with `matchLabels`. The upgrade waits
-   * for all others that were ready on a node before the next node goes down. Default: none.
+   * Pods that may stay unready after an upgrade: `"app=flaky"`, or an object with `matchLabels`. All other pods that
+   * were ready on a node must recover before the next node goes down. Default: none.
    */
   brokenPods?: pulumi.Input<string | LabelSelectorArgs>;
   /**
-   * Node resources whose allocatable amount changes by itself, such as `example.org/spare-cpu`. They are not compared
-   * after a node's upgrade. Default: none.
+   * Node resources whose allocatable quantity varies on its own, such as `example.org/spare-cpu`. They are not
+   * compared after a node's upgrade. Default: none.
    */
   varyingResources?: pulumi.Input<pulumi.Input<string>[]>;
-  /** How long each kind of step may take. */
+  /** Timeouts for each kind of step. */
   timeouts?: pulumi.Input<TimeoutsArgs>;
   /**
-   * When changes of the cluster may start. Outside them `pulumi preview` still shows what is pending, and a `pulumi
-   * up` that would change the cluster fails before it does. Default: always.
+   * When changes to the cluster may start. Outside these windows, `pulumi preview` still shows what is pending, and
+   * `pulumi up` fails before making any change. Default: any time.
    */
   maintenanceWindows?: pulumi.Input<pulumi.Input<MaintenanceWindowArgs>[]>;
-  /** Also start no change that is not expected to be done before the window closes. Default false. */
+  /** Do not start a change that is expected to finish after the window closes. Default false. */
   finishInWindow?: pulumi.Input<boolean>;
-  /** Conditions that must hold before the first change and before each node. Kept as a secret. Default: none. */
+  /** Checks that must pass before the first change and before each node. Stored as a secret. Default: none. */
   healthChecks?: pulumi.Input<pulumi.Input<HealthCheckArgs>[]>;
-  /** Commands and webhooks of your own. Kept as a secret. Default: none. */
+  /** Commands and webhooks to run during an upgrade. Stored as a secret. Default: none. */
   hooks?: pulumi.Input<HooksArgs>;
-  /** Kept as a secret. Default: no alert is silenced. */
+  /** Alertmanager silences for the duration of an upgrade. Stored as a secret. Default: none. */
   silences?: pulumi.Input<SilencesArgs>;
   /**
-   * What to do if a volume of Longhorn or Rook Ceph would lose its last good copy with a node. `warn` (default)
-   * waits only where the storage would block the drain anyway, `wait` always waits for another copy, `off` does not check.
+   * What to do if a node has the last healthy replica of a Longhorn or Rook Ceph volume. `warn` (default) waits only
+   * if the storage would block the drain anyway. `wait` always waits for another replica. `off` skips the check.
    */
   storage?: pulumi.Input<"warn" | "wait" | "off">;
-  /** The lease that prevents two upgrades at once. */
+  /** The Lease that prevents concurrent upgrades. */
   lease?: pulumi.Input<LeaseArgs>;
   /**
    * Hazards that you accept: `control-plane-downtime`, `skip-talos-minor`, `downgrade`, `etcd-minor-crossing`,
    * `force-drain`, `unproven-backup`, `generic-image`, `prune-manifests`, `downgrade-manifests`, `cluster-changed`,
-   * `manual-step`. A plan with one that is not listed is refused with the command to run. `retry-fallback:<node>`
-   * retries the same image on a node that fell back. Default: none.
+   * `manual-step`. A plan with any other hazard is refused, and the error shows the command that allows it.
+   * `retry-fallback:<node>` retries the same image on a node that fell back. Default: none.
    */
   allow?: pulumi.Input<pulumi.Input<Hazard | `retry-fallback:${string}`>[]>;
   /**
-   * What a preview does if it cannot reach the cluster. `warn` (default): it keeps the old values and plans
-   * nothing, and an `up` with requested versions that differ from the state fails before it changes anything.
-   * `fail`: it is an error.
+   * What a preview does if the cluster is unreachable. `warn` (default): keep the previous values and plan nothing;
+   * `pulumi up` fails before making any change if the requested versions differ from the state. `fail`: report an
+   * error.
    */
   onUnreachable?: pulumi.Input<"warn" | "fail">;
 }
 
 /**
- * A Talos cluster at the requested versions. `pulumi preview` shows what is pending on the live cluster as the
- * property `plan`; `pulumi up` takes an etcd backup, upgrades, verifies, and stores what is really there. Creating
- * it on a running cluster adopts that cluster; deleting it touches nothing on the cluster.
+ * A Talos cluster at the requested versions. `pulumi preview` shows the pending changes of the live cluster in the
+ * `plan` property. `pulumi up` takes an etcd backup, upgrades and verifies the cluster, and stores the observed
+ * state. Creating the resource adopts a running cluster. Deleting it does not change the cluster.
  */
 export class TalosClusterVersion extends pulumi.dynamic.Resource {
   /** Lowest Talos version that a node runs. */
   declare public readonly talosVersion: pulumi.Output<string>;
   /** Lowest Kubernetes version that a component or kubelet runs. */
   declare public readonly kubernetesVersion: pulumi.Output<string>;
-  /** Every node as it was seen last, sorted by name. */
+  /** Every node as last observed, sorted by name. */
   declare public readonly nodes: pulumi.Output<NodeState[]>;
-  /** What is pending, hop by hop, in at most 40 short lines; empty when nothing is pending. */
+  /** Pending changes, hop by hop, in at most 40 short lines. Empty when nothing is pending. */
   declare public readonly plan: pulumi.Output<string[]>;
   /**
-   * The last run that changed something, with its etcd backup; null before the first. One that went on from a run
-   * that ended early tells of both.
+   * The last run that changed the cluster, with its etcd backup; null before the first. If it resumed an interrupted
+   * run, it covers both.
    */
   declare public readonly lastUpgrade: pulumi.Output<LastUpgrade | null>;
-  /** The talosctl in use, with advice if it does not fit the cluster; null if none was needed yet. */
+  /** The talosctl in use, with advice if its version does not suit the cluster; null if none has been needed yet. */
   declare public readonly talosctl: pulumi.Output<TalosctlState | null>;
   /**
    * Nodes that did not come back with their new image. They are not retried until you request another image or
-   * `allow` names them.
+   * list them in `allow`.
    */
   declare public readonly fallbacks: pulumi.Output<FallbackState[]>;
-  /** How the last upgrade went, step by step; undefined before the first. `pulumi-talos-upgrade report` shows it. */
+  /** Step-by-step report of the last upgrade; undefined before the first. View it with `pulumi-talos-upgrade report`. */
   declare public readonly report: pulumi.Output<UpgradeReport | undefined>;
-  /** UID of the namespace kube-system: the cluster's identity. */
+  /** UID of the kube-system namespace, which identifies the cluster. */
   declare public readonly clusterUid: pulumi.Output<string>;
 
   constructor(name: string, args: TalosClusterVersionArgs, opts?: pulumi.CustomResourceOptions) {
@@ -474,22 +474,22 @@ export class TalosClusterVersion extends pulumi.dynamic.Resource {
       shell,
       name,
       {
-        ...noOutputYet,
-        ...keptSecret({
+        ...outputPlaceholders,
+        ...markSecrets({
           ...request,
-          // Beside a talosconfig each is a mistake, and told as one.
+          // Passed through next to a talosconfig, so that validation rejects the combination.
           ...(generated === undefined ? { clientConfiguration, endpoints } : {}),
           talosconfig: request.talosconfig ?? generated,
         }),
-        // Progress reaches the resource's row only with its URN, which Pulumi does not tell to dynamic providers.
-        __urn: pulumi.createUrn(name, resourceType, opts?.parent && urnAlone(opts.parent)),
+        // Progress is logged to the resource's row by URN, which Pulumi does not pass to dynamic providers.
+        __urn: pulumi.createUrn(name, resourceType, opts?.parent && urnWithoutDependency(opts.parent)),
       },
       pulumi.mergeOptions(
         {
           additionalSecretOutputs: secretOutputs,
-          // Otherwise `pulumi up --diff` ends with hundreds of lines of it. SDKs without this option ignore it.
+          // Otherwise `pulumi up --diff` prints hundreds of lines of report. SDKs without this option ignore it.
           hideDiffs: ["report"],
-          aliases: [{ type: firstResourceType }],
+          aliases: [{ type: legacyResourceType }],
         },
         opts,
       ),
@@ -500,13 +500,13 @@ export class TalosClusterVersion extends pulumi.dynamic.Resource {
   }
 }
 
-/** A copy of the SDK that no engine knows takes resources, registers nothing and reports no error. */
+/** A copy of the SDK that is not connected to an engine accepts resources silently and registers nothing. */
 function assertEngine(): void {
   if (pulumi.runtime.getMonitor() !== undefined) return;
   throw programError(
     "TalosClusterVersion has no connection to Pulumi, so nothing would be upgraded.\n" +
       "Why: the program loads a second copy of @pulumi/pulumi, or runs without pulumi.\n" +
-      "Do next: `npm ls @pulumi/pulumi` shows the copies; give all packages one version. In a unit test call pulumi.runtime.setMocks first.",
+      "Do next: `npm ls @pulumi/pulumi` lists the copies; make all packages use one version. In a unit test, call pulumi.runtime.setMocks first.",
   );
 }
 
@@ -515,21 +515,21 @@ function assertEngine(): void {
  * Type.DisplayName). It is short because progress follows it in the same row.
  */
 const resourceType = "pulumi-nodejs:dynamic/talos:Talos";
-/** As release 667e5c5 stored it. */
-const firstResourceType = "pulumi-nodejs:dynamic/talos:TalosClusterVersion";
+/** The type that release 667e5c5 stored. */
+const legacyResourceType = "pulumi-nodejs:dynamic/talos:TalosClusterVersion";
 
 /**
- * A URN without the dependency that an output carries. Depending on a component means on all its children: two
- * clusters below one parent would wait for each other for ever (pulumi/pulumi sdk/nodejs/runtime/dependsOn.ts).
+ * A URN without the dependency that an output carries. Depending on a component means depending on all its children,
+ * so two clusters with the same parent would deadlock (pulumi/pulumi sdk/nodejs/runtime/dependsOn.ts).
  */
-function urnAlone({ urn }: pulumi.Resource): Promise<string> {
+function urnWithoutDependency({ urn }: pulumi.Resource): Promise<string> {
   return new Promise((resolve) => {
     urn.apply(resolve);
   });
 }
 
-/** Only what stands in the properties becomes an output. */
-const noOutputYet = {
+/** Pulumi creates outputs only for keys that are present in the properties. */
+const outputPlaceholders = {
   talosVersion: undefined,
   kubernetesVersion: undefined,
   nodes: undefined,
@@ -541,14 +541,14 @@ const noOutputYet = {
   clusterUid: undefined,
 };
 
-/** JSON is YAML, too. */
+/** Builds a talosconfig as JSON, which is valid YAML. */
 function talosconfigOf(
   context: string,
   access: pulumi.Input<ClientConfigurationArgs>,
   endpoints: NonNullable<TalosClusterVersionArgs["endpoints"]>,
 ): pulumi.Output<string> {
   return pulumi.output({ access, endpoints }).apply(({ access: given, endpoints: listed }) => {
-    // Stack configuration may give text in place of a list.
+    // Stack configuration may provide a string instead of a list.
     const addresses = typeof listed === "string" ? splitNames(listed) : listed;
     const { caCertificate: ca, clientCertificate: crt, clientKey: key } = given;
     const needed = {
@@ -558,10 +558,10 @@ function talosconfigOf(
       endpoints: addresses[0],
     };
     const missing = Object.entries(needed).flatMap(([argument, value]) => (value ? [] : argument));
-    // The talosconfig that comes of it has other names for them.
+    // Checked here, because the generated talosconfig uses different field names.
     if (missing.length > 0) {
       throw programError(
-        `TalosClusterVersion "${context}" lacks ${missing.join(" and ")}. Give clientConfiguration as machine.Secrets of @pulumiverse/talos has it, and the addresses of the control-plane nodes as endpoints.`,
+        `TalosClusterVersion "${context}" is missing ${missing.join(" and ")}. Set clientConfiguration to the output of machine.Secrets from @pulumiverse/talos, and endpoints to the addresses of the control-plane nodes.`,
       );
     }
     const contexts = { [context]: { endpoints: addresses, ca, crt, key } };
@@ -570,10 +570,10 @@ function talosconfigOf(
 }
 
 /**
- * Arguments that may be read in previews and in the state. All others are kept secret, also new ones until they are
- * known to hold no access, key, token or address with a password.
+ * Arguments that are shown in previews and stored in clear text. All others are secret, including new ones until
+ * they are known to contain no credentials.
  */
-const open: ReadonlySet<string> = new Set<keyof TalosClusterVersionArgs>([
+const nonSecretArguments: ReadonlySet<string> = new Set<keyof TalosClusterVersionArgs>([
   "talosVersion",
   "kubernetesVersion",
   "upgradeType",
@@ -604,21 +604,21 @@ const open: ReadonlySet<string> = new Set<keyof TalosClusterVersionArgs>([
   "onUnreachable",
 ]);
 
-/** Earlier releases stored them in clear text. `requested` repeats arguments that a program may have made secret. */
+/** Earlier releases stored these in clear text. `requested` repeats arguments that a program may have made secret. */
 const secretOutputs = [
   ...["talosconfig", "kubeconfig", "schematic", "backup", "healthChecks", "hooks", "silences"],
   "requested",
 ];
 
-function keptSecret(given: Readonly<Record<string, unknown>>): Record<string, unknown> {
+function markSecrets(given: Readonly<Record<string, unknown>>): Record<string, unknown> {
   const entries = Object.entries(given).map(([name, value]) => {
-    if (value === undefined || value === null || open.has(name)) return [name, value];
+    if (value === undefined || value === null || nonSecretArguments.has(name)) return [name, value];
     return [name, name === "backup" ? withSecretStores(value) : pulumi.secret(value)];
   });
   return Object.fromEntries(entries) as Record<string, unknown>;
 }
 
-/** A preview shows where a backup goes; only the options of a store may hold a secret. */
+/** A preview shows where the backup is stored. Only store options can contain secrets. */
 function withSecretStores(backup: unknown): unknown {
   const isPlain = Object.getPrototypeOf(backup) === Object.prototype;
   if (!isPlain) return pulumi.secret(backup);

@@ -8,7 +8,7 @@ import { talosctlErrors } from "./catalogue/talosctl-errors";
 import { rebootErrors, rollErrors } from "./catalogue/node-errors";
 import { runErrors } from "./catalogue/run-errors";
 
-/** Every error of this package, by its permanent code. One file a stage of the pipeline. */
+/** Every error of this package, by code. Codes never change. */
 export const catalogue = {
   ...inputsErrors,
   ...observeErrors,

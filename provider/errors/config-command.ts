@@ -22,14 +22,14 @@ export function allowCommand(allowed: readonly string[], ...added: readonly stri
   return configSetCommand("allow", [...new Set([...allowed, ...added])]);
 }
 
-/** Advice that says to add a hazard to `allow`, followed by the command that does so. Other advice is unchanged. */
+/** Appends the `allow` command to advice of the form `add "x" to allow`. Other advice is unchanged. */
 export function withAllowCommand(advice: string, allowed: readonly string[]): string {
   const hazard = /add "([\w.:-]+)" to allow/.exec(advice)?.[1];
   if (hazard === undefined || advice.includes("pulumi config set allow")) return advice;
   return `${advice} To allow it: ${allowCommand(allowed, hazard)}`;
 }
 
-/** The text as one word of a POSIX shell, quoted only if it has to be. */
+/** Quotes the text as one POSIX shell word, if necessary. */
 export function shellQuote(text: string): string {
   return /^[\w./:@%+,-][\w./:@%+=,-]*$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
 }

@@ -1,95 +1,95 @@
-const mark = "[redacted]";
+const placeholder = "[redacted]";
 
-/** They go first and whole: what is known of one may be its beginning. */
+/** Redacted first and in full, because a remembered secret may be only a prefix of one of these. */
 const keys: readonly RegExp[] = [
-  // A whole PEM block, or what is left of one after its beginning.
+  // A PEM block, complete or truncated.
   /-----BEGIN [A-Z0-9 ]+-----[\s\S]*?(?:-----END [A-Z0-9 ]+-----|$)/g,
-  // The base64 of PEM, as talosconfig and kubeconfig hold it: it begins with the base64 of five hyphens.
+  // Base64-encoded PEM, as in a talosconfig or kubeconfig. It starts with the encoding of five hyphens.
   /LS0tLS1[A-Za-z0-9+/=]+/g,
   /AGE-SECRET-KEY-[A-Z0-9-]+/gi,
-  // A token as Kubernetes and most servers give it: JSON in base64, signed.
+  // A JWT.
   /\beyJ[\w-]{10,}\.[\w-]+\.[\w-]*/g,
 ];
 
-/** What looks like a secret by its place, behind what is kept of it. */
+/** Secrets recognized by their context. The first group is the context, which is kept. */
 const secrets: readonly RegExp[] = [
   // Values of keys that hold secrets in the configuration of Talos and Kubernetes. A lookbehind would be quadratic.
   /(\b(?:key|crt|token|secret|password|client-key-data|client-certificate-data|bootstraptoken|aescbcEncryptionSecret|secretboxEncryptionSecret)["']?:\s*["']?)[A-Za-z0-9+/=._-]{16,}/gi,
-  // The user and password of an address, which may hold a slash, and what signs it.
+  // URL credentials (a password may contain a slash) and signatures.
   /(:\/\/)[^\s/@:"'?#]{0,200}:(?!\d{1,5}(?:[/?#]|$))[^\s"']{1,500}(?=@)/g,
   /(:\/\/)[^\s/@"'?#]{1,500}(?=@)/g,
   /([?&](?:[\w-]{0,50}[-_])?(?:token|secret|sig|signature|password|credential|key)=)[^&\s"'#]+/gi,
-  // JSON.parse quotes the text that it cannot read.
+  // JSON.parse quotes the input that it cannot parse.
   /(Unexpected .{1,40}?, )(?:\.\.\.)?"[\s\S]{0,100}?"(?:\.\.\.)?(?= is not valid JSON)/g,
 ];
 
-/** Long enough for the line of a key whose beginning was cut off. */
+/** Long enough to match one line of a key whose header was cut off. */
 const longRun = /(?<![A-Za-z0-9+/])[A-Za-z0-9+/]{64,}={0,2}(?![A-Za-z0-9+/])/g;
 
-/** A SHA-256, such as a schematic id or that of an image, is no secret. */
+/** A SHA-256 digest, such as a schematic ID or an image digest, is not a secret. */
 const digest = /(?<![0-9a-f])[0-9a-f]{64}(?![0-9a-f])/g;
 
 const names =
   "(?:token|secret|passw(?:or)?d|passphrase|credentials?|signature|(?:api|access|private|client|secret|account)[-_]?key(?:-data)?|(?<![a-z])(?:pass|auth))";
 
-/** Where secrets stand in settings, as the group of each match. Shorter ones would take parts out of ordinary words. */
-const places: readonly RegExp[] = [
-  // Behind a name, in YAML, JSON or an address, and behind a flag.
+/** Each pattern captures a secret in settings. Minimum lengths keep parts of ordinary words from being redacted. */
+const secretPatterns: readonly RegExp[] = [
+  // After a key in YAML, JSON or a URL, and after a flag.
   new RegExp(`${names}[\\\\"']*\\s*[:=]{1,2}\\s*[\\\\"']*([^\\s\\\\"'&,]{6,})`, "gi"),
   new RegExp(
     `(?<=^|\\\\n|[^\\w-])--?[\\w-]{0,50}${names}[\\s\\\\"',]+([^\\s\\\\"'&,-][^\\s\\\\"'&,]{5,})`,
     "gi",
   ),
-  // Of a variable of a credential plugin: `name: VAULT_TOKEN`, with its value in the next line (`\n` in JSON).
+  // A credential plugin's variable: `name: VAULT_TOKEN`, with its value on the next line (`\n` in JSON).
   new RegExp(`${names}[\\s\\\\n"',]{1,100}value[\\\\"']*:\\s*[\\\\"']*([^\\s\\\\"',]{6,})`, "gi"),
   /\bkey[\\"']*\s*:\s*[\\"']*([A-Za-z0-9+/=_-]{20,}(?:\.\w+)?)/gi,
-  // Of a variable, and of a user as curl takes it.
+  // An environment variable, and curl's `-u user:password`.
   /\b[A-Z0-9_]{1,50}(?:PASS|AUTH)[\\"']*[:=][\\"']*([^\s\\"',;]{6,})/g,
   /-u[\s\\"',]+[^\s\\"':]{1,100}:(?!\/\/)([^\s\\"']{6,})/g,
   /\b(?:bearer|basic)\s+(?!auth)([^\s\\"']{6,})/gi,
-  // The password of an address, behind a user and not a port, or the token in the place of both.
+  // The password in a URL (not a port), or a token used as the whole userinfo.
   /:\/\/[^\s\\"'/:@]{0,200}:(?!\d{1,5}[/?#])([^\s\\"':@]{6,500})@/g,
   /:\/\/([^\s\\"'/:@]{6,500})@/g,
-  // The end of a webhook's address is its password.
+  // The last path segment of a webhook URL is its credential.
   /webhook[\\"']*\s*:\s*[\\"']*https?:\/\/[^\s\\"']{1,500}\/([^\s\\"'/]{6,})/gi,
 ];
 
 /** An ordinary word (`POSTGRES_PASSWORD=postgres`), the first key below `auth:`, or the name of a file. */
-const noSecret = /^(?:[a-z]{1,11}|[\w-]+:|[\w./~-]+\.(?:crt|json|key|pem|ya?ml))$/i;
+const notSecret = /^(?:[a-z]{1,11}|[\w-]+:|[\w./~-]+\.(?:crt|json|key|pem|ya?ml))$/i;
 
-/** The secrets that stand in a text of settings: YAML, JSON, or one within the other. */
+/** Finds the secrets in settings text: YAML, JSON, or one nested in the other. */
 export function findSecrets(settings: string): readonly string[] {
-  return places
-    .flatMap((place) => Array.from(settings.matchAll(place), ([, secret = ""]) => secret))
-    .filter((secret) => !noSecret.test(secret));
+  return secretPatterns
+    .flatMap((pattern) => Array.from(settings.matchAll(pattern), ([, secret = ""]) => secret))
+    .filter((secret) => !notSecret.test(secret));
 }
 
 const known = new Set<string>();
 
-/** From now on `redact` also finds these secrets where a library, a server or a program quotes them alone. */
+/** Makes `redact` remove these secrets even where a library, server or command prints them without context. */
 export function rememberSecrets(settings: string): void {
   for (const secret of findSecrets(settings)) known.add(secret);
 }
 
-/** The text with `[redacted]` in place of remembered secrets, and of what looks like a key, certificate or token. */
+/** Replaces remembered secrets, and anything that looks like a key, certificate or token, with `[redacted]`. */
 export function redact(text: string): string {
-  const withoutKeys = keys.reduce((clean, key) => clean.replace(key, mark), text);
+  const withoutKeys = keys.reduce((clean, key) => clean.replace(key, placeholder), text);
   const withoutKnown = [...known]
     .filter((secret) => withoutKeys.includes(secret))
-    // One may be a part of another.
+    // Longest first: one secret may contain another.
     .sort((left, right) => right.length - left.length)
-    .reduce((clean, secret) => clean.replaceAll(secret, mark), withoutKeys);
-  return secrets.reduce((clean, secret) => clean.replace(secret, `$1${mark}`), withoutKnown);
+    .reduce((clean, secret) => clean.replaceAll(secret, placeholder), withoutKeys);
+  return secrets.reduce((clean, secret) => clean.replace(secret, `$1${placeholder}`), withoutKnown);
 }
 
-/** The value of a JSON text, each text in it redacted by itself: with a key that is cut off goes all that follows. */
+/** Parses JSON and redacts each string separately, since redacting a truncated key removes everything after it. */
 export function redactJson(json: string): unknown {
   return JSON.parse(json, (_name, value: unknown) =>
     typeof value === "string" ? redact(value) : value,
   );
 }
 
-/** `redact` for what a program prints, where also the middle of a key may stand: a long path looks alike. */
+/** `redact` for command output, which may contain fragments of a key. A long path may be redacted too. */
 export function redactOutput(text: string): string {
-  return redact(text).replace(longRun, (run) => (run.replace(digest, "").length < 64 ? run : mark));
+  return redact(text).replace(longRun, (run) => (run.replace(digest, "").length < 64 ? run : placeholder));
 }

@@ -4,30 +4,30 @@ import type { ErrorEntry, ErrorValues } from "./error-entry";
 import { redact, redactJson } from "./redact";
 
 export interface UpgradeErrorOptions {
-  /** Not the ErrorOptions of ES2022: programs with an older `lib` read these types too. */
+  /** Not ES2022's ErrorOptions: programs with an older `lib` also compile against these types. */
   readonly cause?: unknown;
   readonly values?: ErrorValues;
   /** What this run has changed on the cluster so far, one sentence each. */
   readonly changed?: readonly string[];
-  /** Those of the cluster, so that advice for talosctl names their addresses. */
+  /** The cluster's nodes, so that talosctl commands in the advice use their addresses. */
   readonly nodes?: readonly NodeAddress[];
 }
 
 /**
- * The only error that this package throws on purpose. Its message stands alone, since nothing but the message
- * of an error survives the way through the Pulumi engine.
+ * The only error that this package throws on purpose. Its message is self-contained, because the Pulumi engine
+ * passes on nothing else.
  */
 export class UpgradeError extends Error {
   declare readonly code: ErrorCode;
-  /** As they were given, since a run goes on with some of them: only the message is without secrets. */
+  /** Not redacted, because a run continues with some of them. Only the message is redacted. */
   declare readonly values: ErrorValues;
   declare readonly changed: readonly string[];
 
   constructor(code: ErrorCode, options: UpgradeErrorOptions = {}) {
     const { values = {}, changed = [], nodes = [], cause } = options;
-    // A reason is often what a library, a server or a program says, and these quote what they were given.
-    const told = redactJson(JSON.stringify(values)) as ErrorValues;
-    const text = renderError(code, told, changed.map(redact));
+    // A reason often comes from a library, server or command, which may quote its input.
+    const redacted = redactJson(JSON.stringify(values)) as ErrorValues;
+    const text = renderError(code, redacted, changed.map(redact));
     super(shorten(withAddresses(text, nodes)), { cause });
     this.name = "UpgradeError";
     this.code = code;
@@ -35,19 +35,19 @@ export class UpgradeError extends Error {
     this.changed = changed;
   }
 
-  /** The same failure. If its advice names a hazard, it prints the command that adds it to these. */
+  /** A copy whose advice, if it names a hazard, includes the command that adds the hazard to `allow`. */
   withAllowed(allow: readonly string[]): UpgradeError {
     const values = { ...this.values, allowed: allow.join(" ") };
     return new UpgradeError(this.code, { values, changed: this.changed, cause: this.cause });
   }
 
-  /** The same failure, told together with what the run had changed before it. */
+  /** A copy that lists what the run changed before it failed. */
   withChanged(changed: readonly string[], nodes: readonly NodeAddress[] = []): UpgradeError {
     return new UpgradeError(this.code, { values: this.values, changed, nodes, cause: this.cause });
   }
 }
 
-/** Title, why, what has been changed so far, what to do next, code: one text for people. */
+/** Renders the message: title, cause, changes so far, advice and code. */
 export function renderError(
   code: ErrorCode,
   values: ErrorValues,
@@ -71,7 +71,7 @@ export function adviceOf(code: ErrorCode, values: ErrorValues): string {
   return withAllowCommand(next(values), String(allowed).match(/\S+/g) ?? []);
 }
 
-/** For a warning in the middle of a run: only the error at its end knows what has been changed. */
+/** The message without "Changed so far", for warnings: the changes are known only when the run ends. */
 export function withoutChanges({ message }: UpgradeError): string {
   return message.replace(/^Changed so far: .*\n/m, "");
 }
@@ -81,18 +81,18 @@ export function withSingleStops(text: string): string {
   return text.replace(/(?<=[^\s.])\.\.(?=\s|$)/g, ".");
 }
 
-/** Pulumi gets an error in one HTTP/2 header, and Node.js sends none above 64 KiB: the engine would wait for ever. */
-const longestBegin = 5_000;
-const longestEnd = 3_000;
+/** Pulumi receives an error in one HTTP/2 header. Node.js does not send headers over 64 KiB, so the engine would hang. */
+const maxHeadLength = 5_000;
+const maxTailLength = 3_000;
 
-/** Without its middle where it is long: what happened stands at the begin, and what to do next at the end. */
+/** Truncates the middle of a long message, keeping what happened (head) and what to do next (tail). */
 function shorten(text: string): string {
-  if (text.length <= longestBegin + longestEnd) return text;
-  // Between words, so that no character is cut in two.
-  const begin = text.slice(0, longestBegin).replace(/\S+$/, "");
-  const end = text.slice(-longestEnd).replace(/^\S+/, "");
-  const left = text.length - begin.length - end.length;
-  return `${begin}… (${String(left)} characters are left out here) …${end}`;
+  if (text.length <= maxHeadLength + maxTailLength) return text;
+  // Cut between words, so that no surrogate pair is split.
+  const head = text.slice(0, maxHeadLength).replace(/\S+$/, "");
+  const tail = text.slice(-maxTailLength).replace(/^\S+/, "");
+  const omitted = text.length - head.length - tail.length;
+  return `${head}… (${String(omitted)} characters omitted) …${tail}`;
 }
 
 /** What is known of a node that cannot be read. */
@@ -111,7 +111,7 @@ const codes: Readonly<Record<string, ErrorCode>> = {
   spared: "WORKER_MISSING",
 };
 
-/** The error that such a node is, by what keeps us from reading it. */
+/** The error code and values for an unreadable node. */
 export function whyUnreadable({ name, address, role = "", reason, cause = "" }: Unreadable): {
   readonly code: ErrorCode;
   readonly values: ErrorValues;
@@ -122,22 +122,18 @@ export function whyUnreadable({ name, address, role = "", reason, cause = "" }: 
   };
 }
 
-/** A node as far as talosctl is told of it. */
 interface NodeAddress {
   readonly name: string;
   readonly address: string;
 }
 
-/** The text with addresses in what is to be typed: `talosctl -n <name>` fails where DNS does not know the name. */
+/** Replaces node names with addresses in commands: `talosctl -n <name>` fails if the name does not resolve. */
 export function withAddresses(text: string, nodes: readonly NodeAddress[]): string {
   const addresses = new Map(nodes.map(({ name, address }) => [name, address]));
   return text.replace(/(?<= -n )[\w.-]*\w/g, (name) => addresses.get(name) ?? name);
 }
 
-/**
- * Why something failed, for a sentence of ours: of an error of the catalogue its reason alone, without title and
- * advice.
- */
+/** The reason for a failure, as a clause. For an UpgradeError, this omits the title and advice. */
 export function reasonOf(error: unknown): string {
   if (error instanceof UpgradeError) {
     const { reason } = error.values;

@@ -4,32 +4,28 @@ const setDirectory = "pulumi config set --path backup.directory <directory>";
 
 export const backupErrors = {
   BACKUP_FOLDER_UNWRITABLE: {
-    title: "Cannot write to the backup folder.",
+    title: "Cannot write to the backup directory.",
     why: ({ directory = "", reason = "it cannot be opened" }) => `${directory}: ${reason}.`,
-    next: ({ directory = "the folder", cause }) =>
-      `${cause === "ENODEV" ? "Mount it" : `Make ${directory} writable for the user that runs Pulumi`}, or set backup.directory to another folder (${setDirectory}), then run pulumi up again.`,
-    blame: "operator",
+    next: ({ directory = "the directory", cause }) =>
+    `${cause === "ENODEV" ? "Mount it" : `Make ${directory} writable for the user that runs Pulumi`}, or set backup.directory to another directory (${setDirectory}), then run pulumi up again.`,
   },
   DISK_FULL: {
-    title: "The disk of the backup folder is full.",
+    title: "The disk of the backup directory is full.",
     why: ({ directory = "", reason = "talosctl could not write the etcd snapshot" }) =>
       `The backup does not fit into ${directory}: ${reason}.`,
-    next: ({ directory = "the folder" }) =>
-      `Free some space (check with: df -h ${directory}), or set backup.directory to a folder on another disk (${setDirectory}), then run pulumi up again.`,
-    blame: "operator",
+    next: ({ directory = "the directory" }) =>
+    `Free some space (check with: df -h ${directory}), or set backup.directory to a directory on another disk (${setDirectory}), then run pulumi up again.`,
   },
   BACKUP_FAILED: {
     title: "Could not take an etcd snapshot.",
-    why: ({ reason = "no member gave one" }) => `${reason}.`,
+    why: ({ reason = "no member returned one" }) => `${reason}.`,
     next: () =>
       "Check etcd with: talosctl etcd status -n <control-plane node>, and talosctl service etcd -n <control-plane node>. Repair it, then run pulumi up again.",
-    blame: "cluster",
   },
   BACKUP_STORE_UNUSABLE: {
     title: "Cannot use a backup store.",
     why: ({ store = "a store", reason = "it cannot be opened" }) => `${store}: ${reason}.`,
     next: () => "Fix the cause, or choose another backup store, then run pulumi up again.",
-    blame: "operator",
   },
   ETCD_PROGRAMS_MISSING: {
     title: "etcd or etcdutl is missing on this machine.",
@@ -37,36 +33,32 @@ export const backupErrors = {
       `backup.proof: restore needs ${missing}. Searched: ${looked}. Found: ${seen}.`,
     next: () =>
       "Install etcd and etcdutl from https://github.com/etcd-io/etcd/releases, or set PULUMI_TALOS_UPGRADE_ETCD and PULUMI_TALOS_UPGRADE_ETCDUTL to their paths, then run pulumi up again. backup.proof: read needs neither: pulumi config set --path backup.proof read",
-    blame: "operator",
   },
   BACKUP_UNPROVEN: {
-    title: "The etcd snapshot was taken, but it is not proven to be good.",
+    title: "The etcd snapshot was taken, but could not be verified.",
     why: ({ path = "the file", problem = "it cannot be read" }) => `${path}: ${problem}.`,
     next: ({ path = "the file" }) =>
-      `${howToLookAt(String(path))} Check the disk and the network, then run pulumi up again: it takes a new snapshot. To continue without proof, add "unproven-backup" to allow.`,
-    blame: "cluster",
+      `${inspectionAdvice(String(path))} Check the disk and the network, then run pulumi up again: it takes a new snapshot. To continue with an unverified backup, add "unproven-backup" to allow.`,
   },
   BACKUP_NOT_SEALED: {
     title: "Cannot encrypt the backup.",
     why: ({ reason = "its recipients cannot be read" }) => `${reason}.`,
     next: () =>
       "Correct backup.encryption: recipients lists age1… keys as age-keygen prints them; passphrasePath names a file on this machine with the passphrase in its first line. Then run pulumi up again.",
-    blame: "operator",
   },
   BACKUP_NOT_KEPT: {
-    title: "Too few stores have the backup.",
-    why: ({ kept = "0", required = "1", reasons = "no store took it" }) =>
+    title: "The backup was saved to too few stores.",
+    why: ({ kept = "0", required = "1", reasons = "no store accepted it" }) =>
       `${kept} of ${required} required stores have it. ${reasons}.`,
-    next: ({ path = "the backup folder" }) =>
+    next: ({ path = "the backup directory" }) =>
       `Nothing was changed, and the backup stays at ${path}. Correct backup.stores, or lower backup.storesRequired (pulumi config set --path backup.storesRequired <count>), then run pulumi up again.`,
-    blame: "operator",
   },
 } as const satisfies Record<string, ErrorEntry>;
 
-function howToLookAt(path: string): string {
-  const clear = path.replace(/\.age$/, "");
-  const look = `Check the file with: etcdutl snapshot status ${clear}.`;
-  return clear === path
-    ? look
-    : `Decrypt the file with: age --decrypt --identity <key file> --output ${clear} ${path} (without --identity if it has a passphrase). ${look}`;
+function inspectionAdvice(path: string): string {
+  const decrypted = path.replace(/\.age$/, "");
+  const check = `Check the file with: etcdutl snapshot status ${decrypted}.`;
+  return decrypted === path
+    ? check
+    : `Decrypt the file with: age --decrypt --identity <key file> --output ${decrypted} ${path} (without --identity if it has a passphrase). ${check}`;
 }

@@ -1,12 +1,11 @@
 import type { ErrorEntry } from "../error-entry";
 
-/** The command line `pulumi-talos-upgrade` and the files that it reads. */
+/** Errors of the `pulumi-talos-upgrade` CLI. */
 export const commandLineErrors = {
   COMMAND_LINE_WRONG: {
-    title: "The command line is wrong.",
+    title: "Invalid command line.",
     why: ({ list = "it cannot be read" }) => `\n${list}\n`,
-    next: ({ help = "pulumi-talos-upgrade --help" }) => `Correct it. For help, type: ${help}`,
-    blame: "operator",
+    next: ({ help = "pulumi-talos-upgrade --help" }) => `Correct it. For help, run: ${help}`,
   },
   STACK_FILE_UNUSABLE: {
     title: "The stack's configuration file cannot be used.",
@@ -19,51 +18,44 @@ export const commandLineErrors = {
         return "Pass the Pulumi.<stack>.yaml of a project with --stack-file, or pass the settings as flags.";
       return "Make pulumi config work without prompts (log in, set PULUMI_CONFIG_PASSPHRASE), or choose another stack with --stack. To run without pulumi, pass --stack-file, or --talosconfig and the other settings as flags.";
     },
-    blame: "operator",
   },
   COMMAND_FILE_UNUSABLE: {
     title: "The command cannot use a file.",
     why: ({ reason = "it cannot be read" }) => `${reason}.`,
     next: ({ cause }) =>
       cause === "EFBIG"
-        ? "Check that the path names the right file. docs/command-line.md lists the size limits."
+        ? "Check that the path is correct. docs/command-line.md lists the size limits."
         : "Check the path, its permissions and the free disk space.",
-    blame: "operator",
   },
   BACKUP_UNREADABLE: {
     title: "The backup cannot be read.",
-    why: ({ place = "the file", reason = "it is not there" }) => `${place}: ${reason}.`,
+    why: ({ place = "the file", reason = "it does not exist" }) => `${place}: ${reason}.`,
     next: () =>
-      "Check that it exists and that you may read it. An encrypted one (.age) needs --identity with an age identity file, or --passphrase-file. A bucket may need --endpoint, --region or --path-style.",
-    blame: "operator",
+      "Check that it exists and that you have permission to read it. An encrypted backup (.age) needs --identity with an age identity file, or --passphrase-file. A bucket may need --endpoint, --region or --path-style.",
   },
   BACKUP_UNTRIED: {
     title: "Could not test the backup.",
-    why: ({ place = "the file", reason = "this machine does not restore it" }) =>
+    why: ({ place = "the file", reason = "the test restore failed on this machine" }) =>
       `${place}: ${reason}.`,
     next: () =>
-      "The backup may still be good. Check that this machine has disk space for the restored database and is not busy, then run the command again. --level read restores nothing.",
-    blame: "operator",
+      "The backup may still be valid. Check that this machine has disk space for the restored database and is not overloaded, then run the command again. --level read skips the test restore.",
   },
   BACKUP_FOREIGN: {
     title: "The backup belongs to another cluster.",
     why: ({ place = "the file", reason = "its manifest names another one" }) =>
       `${place}: ${reason}.`,
     next: () =>
-      "Nothing was changed. Find a backup of this cluster with npx pulumi-talos-upgrade list-backups, or pass the other cluster's talosconfig. If it does belong to this cluster, whose certificate authority was renewed since, add --other-cluster.",
-    blame: "operator",
+      "Nothing was changed. Find a backup of this cluster with npx pulumi-talos-upgrade list-backups, or pass the other cluster's talosconfig. If the backup does belong to this cluster and the CA has been rotated since, add --other-cluster.",
   },
   BACKUP_BAD: {
-    title: "The backup is not good.",
-    why: ({ place = "the file", problems = "it cannot be proven" }) => `${place}: ${problems}.`,
+    title: "The backup failed verification.",
+    why: ({ place = "the file", problems = "it cannot be verified" }) => `${place}: ${problems}.`,
     next: () =>
       "Do not rely on it. Take another one with npx pulumi-talos-upgrade backup, and list the others with npx pulumi-talos-upgrade list-backups.",
-    blame: "cluster",
   },
   COMMAND_BROKE: {
     title: "The command crashed.",
-    why: ({ reason = "it does not tell" }) => `${reason}`,
+    why: ({ reason = "unknown error" }) => `${reason}`,
     next: () => "Try again. If it crashes again, report it: it is a bug in pulumi-talos-upgrade.",
-    blame: "us",
   },
 } as const satisfies Record<string, ErrorEntry>;

@@ -10,9 +10,9 @@ export function talosconfigAdvice({
 }: ErrorValues): string {
   switch (cause) {
     case "file":
-      return `Give the path of a readable talosconfig, in --talosconfig or in the stack. For the one that talosctl uses by default, run: ${useTalosconfig("~/.talos/config", path)}`;
+      return `Set the path of a readable talosconfig, with --talosconfig or in the stack. To use talosctl's default, run: ${useTalosconfig("~/.talos/config", path)}`;
     case "other-file":
-      return `Give the file that talosctl uses, in --talosconfig or in the stack. For its default one, run: ${useTalosconfig("~/.talos/config", path)}`;
+      return `Set the file that talosctl uses, with --talosconfig or in the stack. To use talosctl's default, run: ${useTalosconfig("~/.talos/config", path)}`;
     case "syntax":
       return path === undefined
         ? "Correct the YAML in a file, then run: pulumi config set --secret talosconfig < <file>"
@@ -20,12 +20,12 @@ export function talosconfigAdvice({
     case "context":
       return `Select the context of this cluster, with --context or in the stack. For example: ${configSetCommand("context", context)}`;
     case "endpoints":
-      return `Set its endpoints: talosctl --talosconfig ${fileWord(path)} config endpoint <control-plane addresses>${storeAgain("talosconfig", path)}`;
+      return `Set its endpoints: talosctl --talosconfig ${fileArgument(path)} config endpoint <control-plane addresses>${storeAgain("talosconfig", path)}`;
     case "clock":
       return "Correct the clock of this machine, or wait until the certificate is valid.";
     default:
       return [
-        "Take it from the stack that created the cluster, or create a new one.",
+        "Get the talosconfig from the stack that created the cluster, or create a new one.",
         "  With another valid talosconfig: talosctl config new talosconfig.new -n <control-plane node>",
         "  Without one: talosctl gen config --with-secrets secrets.yaml --output-types talosconfig --output talosconfig.new <cluster> https://<endpoint>:6443",
         `  Then set its endpoints: talosctl --talosconfig talosconfig.new config endpoint ${endpoints}`,
@@ -43,12 +43,12 @@ export function kubeconfigAdvice({ cause, path, context }: ErrorValues): string 
     case "no-pod":
       return "Give the pod a service account, or set kubeconfigPath instead of inCluster.";
     case "context":
-      return `Select the context of this cluster, for example: kubectl config use-context ${context === undefined ? "<name>" : shellQuote(String(context))} --kubeconfig ${fileWord(path)}${store}`;
+      return `Select the context of this cluster, for example: kubectl config use-context ${context === undefined ? "<name>" : shellQuote(String(context))} --kubeconfig ${fileArgument(path)}${store}`;
     case "file":
     case "other-file":
-      return `Give the file that kubectl uses, by default ~/.kube/config, or leave it out: Talos then provides one. To leave it out of the stack, run: pulumi config rm ${path === undefined ? "kubeconfig" : "kubeconfigPath"}`;
+      return `Set the file that kubectl uses (by default ~/.kube/config), or omit it to get a kubeconfig from Talos. To remove it from the stack, run: pulumi config rm ${path === undefined ? "kubeconfig" : "kubeconfigPath"}`;
     default:
-      return "Correct it, or leave it out: Talos then provides one.";
+      return "Correct it, or omit it to get a kubeconfig from Talos.";
   }
 }
 
@@ -59,7 +59,7 @@ function useTalosconfig(file: string, path: string | number | undefined): string
     : configSetCommand("talosconfigPath", file);
 }
 
-function fileWord(path: string | number | undefined): string {
+function fileArgument(path: string | number | undefined): string {
   return path === undefined ? "<file>" : shellQuote(String(path));
 }
 

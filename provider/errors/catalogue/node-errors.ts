@@ -2,131 +2,119 @@ import type { ErrorEntry, ErrorValues } from "../error-entry";
 
 const again = "run pulumi up again: it skips what is done.";
 
-// A node that fell back is not written to again: its last good slot is all it has.
-const clear = ({ node = "<node>" }: ErrorValues): string =>
+// A node that fell back is not upgraded again automatically: it has only one working boot slot left.
+const retryAdvice = ({ node = "<node>" }: ErrorValues): string =>
   `It is not upgraded again until you request another image, or add "retry-fallback:${node}" to allow.`;
 
 export const rebootErrors = {
   LEADER_NOT_HANDED_OFF: {
-    title: "The etcd leader did not hand off its leadership.",
-    why: ({ node = "the node", reason = "it still leads" }) =>
-      `${node} must not reboot while it leads etcd; ${reason}.`,
+    title: "The etcd leader did not transfer its leadership.",
+    why: ({ node = "the node", reason = "it is still the leader" }) =>
+    `${node} must not reboot while it is the etcd leader; ${reason}.`,
     next: ({ node = "<node>" }) =>
-      `Check the members with: talosctl etcd status -n <control-plane node>. Try: talosctl etcd forfeit-leadership -n ${node}. When another member leads, ${again}`,
-    blame: "cluster",
+      `Check the members with: talosctl etcd status -n <control-plane node>. Try: talosctl etcd forfeit-leadership -n ${node}. When another member is the leader, ${again}`,
   },
   NODE_NOT_UPGRADED: {
     title: "A node did not upgrade.",
     why: ({ node = "the node", to = "", image = "the image", outcome = "" }) =>
       `${node} has not rebooted into Talos ${to} (${image}); ${outcome}.`,
     next: ({ node = "the node" }) =>
-      `Check with: talosctl dmesg -n ${node}. Repair the cause, then ${again}`,
-    blame: "cluster",
+      `Check with: talosctl dmesg -n ${node}. Fix the cause, then ${again}`,
   },
   NODE_BUSY: {
-    title: "Someone else is changing a node.",
+    title: "Another operation is in progress on a node.",
     why: ({ node = "the node", outcome = "", tries = "all" }) =>
       `${node} refused the upgrade ${tries} times; ${outcome}.`,
     next: ({ node = "<node>" }) =>
-      `See who it is: talosctl events -n ${node}, talosctl etcd members -n <control-plane node>. When that has ended, ${again}`,
-    blame: "cluster",
+      `Find the operation with: talosctl events -n ${node}, talosctl etcd members -n <control-plane node>. When it has finished, ${again}`,
   },
   NODE_FELL_BACK: {
-    title: "A node came back on its old system.",
+    title: "A node fell back to its previous Talos installation.",
     why: ({ node = "the node", runs = "", to = "", image = "its image" }) =>
-      `${node} has rebooted and runs Talos ${runs} from its old slot, not ${image} with Talos ${to}: the new system did not boot.`,
+      `${node} has rebooted and runs Talos ${runs} from its previous boot slot, not ${image} with Talos ${to}: the new installation did not boot.`,
     next: (values) =>
-      `See why the new system does not boot: look at its console, talosctl -n ${values["node"] ?? "<node>"} dmesg, talosctl -n ${values["node"] ?? "<node>"} get metakeys. ${clear(values)}`,
-    blame: "cluster",
+      `Find out why the new installation does not boot: check the console, talosctl -n ${values["node"] ?? "<node>"} dmesg, talosctl -n ${values["node"] ?? "<node>"} get metakeys. ${retryAdvice(values)}`,
   },
   NODE_CAME_BACK_DIFFERENT: {
-    title: "A node came back with a different image than it was given.",
+    title: "A node booted a different image than the one requested.",
     why: ({ node = "the node", to = "", found = "another image" }) =>
       `${node} has rebooted and runs Talos ${to}, but ${found}.`,
     next: (values) =>
-      `Check with: talosctl -n ${values["node"] ?? "<node>"} get extensions. Check what the factory or the registry delivers for ${values["image"] ?? "the image"}. ${clear(values)}`,
-    blame: "cluster",
+      `Check with: talosctl -n ${values["node"] ?? "<node>"} get extensions. Check what the factory or the registry serves for ${values["image"] ?? "the image"}. ${retryAdvice(values)}`,
   },
   NODE_IN_MAINTENANCE: {
     title: "A node came back without its machine configuration.",
     why: ({ node = "the node", reason = "it is in maintenance mode" }) =>
       `${node} has rebooted and waits for a configuration; ${reason}.`,
     next: (values) =>
-      `Check with: talosctl -n ${values["node"] ?? "<node>"} get volumestatus --insecure. Bring its STATE partition back, or apply its configuration again with talosctl apply-config --insecure. ${clear(values)}`,
-    blame: "cluster",
+      `Check with: talosctl -n ${values["node"] ?? "<node>"} get volumestatus --insecure. Restore its STATE partition, or apply its configuration again with talosctl apply-config --insecure. ${retryAdvice(values)}`,
   },
   NODE_RENAMED: {
-    title: "A node came back from its upgrade under another name.",
+    title: "A node came back from its upgrade with a different hostname.",
     why: ({ node = "The node", name = "another name", to = "" }) =>
-      `${node} runs Talos ${to} and is called ${name} now, as happens where the machine configuration sets no name. Other nodes may lose theirs, too.`,
+      `${node} runs Talos ${to} and is now named ${name}. This can happen when the machine configuration sets no hostname, so other nodes may be renamed too.`,
     next: ({ node = "<node>", name = "the new name" }) =>
-      `Set the name of every node in its machine configuration (HostnameConfig, before Talos 1.12 machine.network.hostname). If this one stays ${name}, type kubectl delete node ${node}. If it gets its old name back, delete ${name} instead. Then ${again}`,
-    blame: "cluster",
+      `Set the hostname of every node in its machine configuration (HostnameConfig, before Talos 1.12 machine.network.hostname). If this node keeps the name ${name}, run kubectl delete node ${node}. If it gets its old name back, delete ${name} instead. Then ${again}`,
   },
   NODE_NOT_BACK: {
     title: "A node did not come back from its upgrade in time.",
-    why: ({ node = "the node", to = "", lastAnswer = "it does not answer" }) =>
+    why: ({ node = "the node", to = "", lastAnswer = "it is unreachable" }) =>
       `Waited for ${node} to boot Talos ${to}: ${lastAnswer}.`,
     next: (values) =>
-      `Look at the console of ${values["node"] ?? "the node"} and bring it back. Once it answers, see why: talosctl -n ${values["node"] ?? "<node>"} dmesg. ${clear(values)}`,
-    blame: "cluster",
+      `Check the console of ${values["node"] ?? "the node"} and get it running again. Once it is reachable, find the cause: talosctl -n ${values["node"] ?? "<node>"} dmesg. ${retryAdvice(values)}`,
   },
 } as const satisfies Record<string, ErrorEntry>;
 
-const less = {
+const notRecovered = {
   why: ({ missing = "something that was ready", after = "until the timeout" }) =>
     `Waited ${after} for pods and resources to recover. Still missing: ${missing}.`,
   next: ({ node = "<node>", cordoned, ignorePods, ignoreResources }) => {
     if (cordoned !== undefined) {
-      return `Someone had cordoned ${cordoned} before the run, so no pod can start there. If these can run nowhere else, type kubectl uncordon ${cordoned}, then ${again}`;
+      return `${cordoned} was already cordoned before the run, so no pod can be scheduled there. If these pods can run nowhere else, run kubectl uncordon ${cordoned}, then ${again}`;
     }
     return [
       `Find the cause (kubectl describe) and fix it, then ${again}`,
-      ignorePods !== undefined && `If those pods were broken anyway, ignore them (${ignorePods}).`,
+      ignorePods !== undefined && `If those pods were already broken, ignore them (${ignorePods}).`,
       ignoreResources !== undefined &&
-        `If those amounts change by themselves, ignore them (${ignoreResources}).`,
+        `If those quantities vary on their own, ignore them (${ignoreResources}).`,
       node !== "" &&
-        `If something is gone for good, accept that: kubectl annotate node ${node} talos-upgrade.pulumi.com/belongings-`,
+        `If something is gone permanently, clear the workload baseline: kubectl annotate node ${node} talos-upgrade.pulumi.com/belongings-`,
     ]
       .filter((sentence) => sentence !== false)
       .join(" ");
   },
-  blame: "cluster",
 } as const satisfies Omit<ErrorEntry, "title">;
 
-/** What stops the roll over the nodes, beside the drain itself and the reboot. */
+/** Errors of the rolling upgrade, other than the reboot errors above and the drain errors in run-errors.ts. */
 export const rollErrors = {
   DRAIN_HAS_MANY_BUDGETS: {
-    title: "More than one disruption budget guards a pod, so Kubernetes does not evict it.",
-    why: ({ node = "the node", pod = "a pod", budgets = "several budgets" }) =>
-      `Pod ${pod} on ${node} is guarded by ${budgets}. For such a pod the eviction API always answers with an internal error.`,
-    next: ({ budgets = "the budgets" }) =>
-      `Narrow the selectors of ${budgets} until only one guards the pod, or add "force-drain" to allow to delete such pods, then ${again}`,
-    blame: "cluster",
+    title: "A pod is covered by more than one PodDisruptionBudget and cannot be evicted.",
+    why: ({ node = "the node", pod = "a pod", budgets = "several PDBs" }) =>
+    `Pod ${pod} on ${node} is covered by ${budgets}. The Eviction API always returns an internal error for such a pod.`,
+    next: ({ budgets = "the PDBs" }) =>
+    `Narrow the selectors of ${budgets} until only one covers the pod, or add "force-drain" to allow to delete such pods, then ${again}`,
   },
   DRAIN_OVERRULED: {
-    title: "Someone uncordoned or locked a node during its drain.",
+    title: "A node was uncordoned or locked during its drain.",
     why: ({ node = "the node", reason = "it was uncordoned" }) =>
-      `${node}: ${reason} while its pods were leaving. The node stays up.`,
+      `${node}: ${reason} while its pods were being evicted. The node stays up.`,
     next: ({ node = "<node>" }) =>
       `Find out who did it and why: kubectl describe node ${node}. When the node may reboot, ${again}`,
-    blame: "operator",
   },
-  NODE_HAS_LESS: { title: "Pods or resources did not recover after a node's upgrade.", ...less },
+  NODE_HAS_LESS: { title: "Pods or resources did not recover after a node's upgrade.", ...notRecovered },
   LAST_REPLICA_NOT_BACK: {
     title: "A workload has no ready replica since its node was drained.",
-    ...less,
+    ...notRecovered,
   },
   SOAK_FAILED: {
-    title: "Something stopped being ready while upgraded nodes were watched.",
-    ...less,
+    title: "Something became unready during the soak period.",
+    ...notRecovered,
   },
   CLUSTER_KEEPS_CHANGING: {
     title: "New nodes that need the upgrade keep joining the cluster.",
     why: ({ times = 0, nodes = "nodes" }) =>
       `The plan grew ${times} times during this run, most recently by ${nodes}.`,
     next: () =>
-      "Create new nodes with the requested Talos version and image, or create none for a while, then run pulumi up again.",
-    blame: "cluster",
+      "Create new nodes with the requested Talos version and image, or pause adding nodes, then run pulumi up again.",
   },
 } as const satisfies Record<string, ErrorEntry>;

@@ -2,11 +2,11 @@ import type { ErrorEntry } from "../error-entry";
 
 type Values = Readonly<Record<string, string | number>>;
 
-const getOne = ({ download = "a talosctl", failed }: Values): string =>
+const installAdvice = ({ download = "a talosctl", failed }: Values): string =>
   `Install ${download} from https://github.com/siderolabs/talos/releases on PATH, or set PULUMI_TALOS_UPGRADE_TALOSCTL to its path.` +
   (failed === undefined
     ? ""
-    : " To download it from a mirror or a folder, set PULUMI_TALOS_UPGRADE_TALOS_RELEASES to that.");
+    : " To download it from a mirror or a directory, set PULUMI_TALOS_UPGRADE_TALOS_RELEASES to that location.");
 
 const whyNotDownloaded = ({ failed }: Values): string =>
   failed === undefined ? "" : ` Download failed: ${failed}.`;
@@ -16,27 +16,23 @@ export const talosctlErrors = {
     title: "Cannot find talosctl.",
     why: ({ wanted = "any version", looked = "", seen = "", ...rest }) =>
       `This upgrade needs talosctl ${wanted}. Searched: ${looked}. Found: ${seen}.${whyNotDownloaded(rest)}`,
-    next: getOne,
-    blame: "operator",
+    next: installAdvice,
   },
   TALOSCTL_TOO_OLD: {
     title: "talosctl is too old for this upgrade.",
     why: ({ wanted = "a newer version", looked = "", seen = "", ...rest }) =>
-      `This upgrade needs talosctl ${wanted}, the newest minor among the requested Talos and the nodes. Searched: ${looked}. Found: ${seen}.${whyNotDownloaded(rest)}`,
-    next: getOne,
-    blame: "operator",
+      `This upgrade needs talosctl ${wanted}, the newest minor version that is requested or that a node runs. Searched: ${looked}. Found: ${seen}.${whyNotDownloaded(rest)}`,
+    next: installAdvice,
   },
   TALOSCTL_NOT_STARTED: {
     title: "Cannot start talosctl.",
-    why: ({ path = "talosctl", reason = "the system refused it" }) => `${path}: ${reason}.`,
+    why: ({ path = "talosctl", reason = "it could not be executed" }) => `${path}: ${reason}.`,
     next: ({ path = "talosctl" }) => `Try: ${path} version --client`,
-    blame: "operator",
   },
   TALOSCTL_UNREADABLE: {
     title: "Cannot read the version of talosctl.",
     why: ({ path = "talosctl" }) => `"${path} version --client --short" printed no Talos version.`,
     next: ({ path = "talosctl" }) =>
       `Check that ${path} is talosctl, or set PULUMI_TALOS_UPGRADE_TALOSCTL to the right one.`,
-    blame: "operator",
   },
 } as const satisfies Record<string, ErrorEntry>;

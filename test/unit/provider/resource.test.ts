@@ -24,13 +24,13 @@ describe("TalosClusterVersion", () => {
     return { cluster, urn, inputs: last.inputs, type: last.type };
   };
 
-  it("has the type that state knows it by", async () => {
+  it("has the type that existing state refers to", async () => {
     const { type, urn, inputs } = await make({ talosVersion: "1.13.0" });
     assert.equal(type, "pulumi-nodejs:dynamic/talos:Talos");
     assert.equal(inputs["__urn"], urn);
   });
 
-  it("makes a talosconfig of what @pulumiverse/talos gives, and keeps it secret", async () => {
+  it("builds a secret talosconfig from the clientConfiguration of @pulumiverse/talos", async () => {
     const clientConfiguration = {
       caCertificate: "Y2E=",
       clientCertificate: "Y3J0",
@@ -44,25 +44,25 @@ describe("TalosClusterVersion", () => {
     assert.equal("clientConfiguration" in inputs || "endpoints" in inputs, false);
   });
 
-  it("leaves it to the arguments' check that there are two kinds of access", async () => {
+  it("passes clientConfiguration on to validation when talosconfig is also set", async () => {
     const clientConfiguration = { caCertificate: "", clientCertificate: "", clientKey: "" };
     const { inputs } = await make({ clientConfiguration, talosconfig: "text" });
     assert.ok("clientConfiguration" in inputs);
   });
 
-  it("leaves it to that check, too, that a talosconfig has endpoints of its own", async () => {
+  it("passes endpoints on to validation when talosconfig is also set", async () => {
     const { inputs } = await make({ endpoints: ["10.5.0.2"], talosconfig: "text" });
     assert.deepEqual(inputs["endpoints"], ["10.5.0.2"]);
   });
 
-  it("tells its URN below a parent too", async () => {
+  it("passes its URN to the provider when it has a parent", async () => {
     const parent = new pulumi.ComponentResource("talos:index:ClusterUpgrade", "parent");
     const { urn, inputs } = await make({}, { parent });
     assert.match(urn, /ClusterUpgrade\$pulumi-nodejs/);
     assert.equal(inputs["__urn"], urn);
   });
 
-  it("waits for no other resource below its parent", async () => {
+  it("does not depend on other children of its parent", async () => {
     class Platform extends pulumi.ComponentResource {
       readonly urns: readonly Output<string>[];
 
@@ -81,8 +81,8 @@ describe("TalosClusterVersion", () => {
     assert.deepEqual(names, ["a", "b", "next"]);
   });
 
-  it("refuses to be declared where no engine would hear of it", () => {
-    // Another process, since mocks stay.
+  it("throws when it is not connected to an engine", () => {
+    // In another process, because mocks cannot be removed.
     const program = `new (require(${JSON.stringify(require.resolve("../../../provider"))}).TalosClusterVersion)("cluster", {})`;
     const { status, stderr } = spawnSync(process.execPath, ["-e", program], { encoding: "utf8" });
     assert.notEqual(status, 0);
@@ -97,18 +97,18 @@ describe("TalosClusterVersion", () => {
     hooks: { beforeRun: [{ command }] },
     healthChecks: [{ command }],
     silences: { alertmanager: "https://a:1@alerts", matchers: ["a=b"] },
-    // A misspelt name is refused, and its value may be anything.
+    // A misspelled argument is rejected, but its value may be a secret.
     talosconifg: "1",
   };
   for (const [name, value] of Object.entries(secret))
-    it(`makes a secret of ${name}`, async () => {
+    it(`marks ${name} as secret`, async () => {
       const { cluster } = await make({ [name]: value, context: "demo" });
       const outputs = cluster as unknown as Record<string, Output<unknown>>;
       const given = [name, "context"].map((each) => isSecret(outputs[each] as Output<unknown>));
       assert.deepEqual(await Promise.all(given), [true, false]);
     });
 
-  it("makes a secret of what backup stores are given, and shows where a backup goes", async () => {
+  it("marks backup stores as secret, but not the backup directory", async () => {
     const stores = [{ kind: "module", module: "./store", options: { token: "1" } }] as const;
     const backup = { directory: "backups", stores: [...stores] };
     const kept = async (given: TalosClusterVersionArgs["backup"]) => {
@@ -123,7 +123,7 @@ describe("TalosClusterVersion", () => {
     }
   });
 
-  it("sends nothing for what is not given, and has every output", async () => {
+  it("omits unset arguments and defines every output", async () => {
     const { cluster, inputs } = await make({ context: "demo" });
     assert.deepEqual(Object.keys(inputs).sort(), ["__provider", "__urn", "context"]);
     for (const output of ["nodes", "plan", "lastUpgrade", "talosctl", "clusterUid"] as const) {
@@ -131,7 +131,7 @@ describe("TalosClusterVersion", () => {
     }
   });
 
-  it("declares the very arguments that are parsed", () => {
+  it("declares exactly the arguments that are parsed", () => {
     const source = readFileSync(join(projectRoot(), "provider", "resource.ts"), "utf8");
     const body = /interface TalosClusterVersionArgs \{(.*?)\n\}/s.exec(source)?.[1] ?? "";
     const declared = [...body.matchAll(/^ {2}(\w+)\?:/gm)].map(([, name]) => name);

@@ -13,19 +13,19 @@ function textOf(code: ErrorCode, values: ErrorValues): string {
   return [entry.why(values), entry.next(values)].join("\n");
 }
 
-/** Everything in provider/, components/ and cli/ but the catalogue itself. */
+/** All source text in provider/, components/ and cli/, except the catalogue. */
 function throwingText(): string {
   return ["provider", "components", "cli"]
-    .map((room) => join(projectRoot(process.cwd()), room))
-    .flatMap((room) =>
-      readdirSync(room, { recursive: true, encoding: "utf8" })
+    .map((directory) => join(projectRoot(process.cwd()), directory))
+    .flatMap((directory) =>
+      readdirSync(directory, { recursive: true, encoding: "utf8" })
         .filter((file) => file.endsWith(".ts") && !file.startsWith(join("errors", "catalogue")))
-        .map((file) => readFileSync(join(room, file), "utf8")),
+        .map((file) => readFileSync(join(directory, file), "utf8")),
     )
     .join("\n");
 }
 
-// Each error, and the values that it tells.
+// Each error code, and the values that its message includes.
 const rows = rowsOf(`
   INPUTS_WRONG             | list
   PROFILE_UNUSABLE         | path problem
@@ -140,7 +140,7 @@ const rows = rowsOf(`
   COMMAND_FILE_UNUSABLE    | reason
 `);
 
-describe("the catalogue of errors", () => {
+describe("the error catalogue", () => {
   it("has titles of one short sentence with a full stop", () => {
     for (const code of codes) {
       const { title } = catalogue[code];
@@ -149,11 +149,11 @@ describe("the catalogue of errors", () => {
     }
   });
 
-  it("has codes of words in capitals", () => {
+  it("has codes in upper snake case", () => {
     for (const code of codes) assert.match(code, /^[A-Z][A-Z0-9]*(?:_[A-Z0-9]+)*$/);
   });
 
-  it("reads well also when no value is known", () => {
+  it("renders without any values", () => {
     for (const code of codes) {
       const text = textOf(code, {});
       assert.doesNotMatch(text, /undefined|NaN|\[object/, code);
@@ -162,7 +162,7 @@ describe("the catalogue of errors", () => {
     }
   });
 
-  it("holds no code that nothing throws", () => {
+  it("has no unused code", () => {
     const text = throwingText();
     assert.deepEqual(
       codes.filter((code) => !text.includes(`"${code}"`)),
@@ -170,26 +170,26 @@ describe("the catalogue of errors", () => {
     );
   });
 
-  it("tells every value that it is given", () => {
+  it("includes every value in the message", () => {
     assert.deepEqual(rows.map(([code]) => code).sort(), [...codes].sort());
     for (const [code = "", names = ""] of rows) {
       const values = Object.fromEntries(names.split(" ").map((name) => [name, `<${name}>`]));
       const text = textOf(code as ErrorCode, values);
       for (const name of names.split(" "))
-        assert.ok(names === "" || text.includes(`<${name}>`), `${code} does not tell ${name}`);
+        assert.ok(names === "" || text.includes(`<${name}>`), `${code} does not include ${name}`);
     }
   });
 });
 
-// Values of an error, and a pattern of what it tells then.
+// Code, values, and a pattern that the message must match.
 const remedies = rowsOf(`
   CLUSTER_UNREACHABLE | reason=10.5.0.2: the proxy http://127.0.0.1:9 refuses connections | Start the proxy .*NO_PROXY
   ACCESS_REJECTED | api=Talos API; reason=certificate has expired | compare date on this machine with talosctl time
   ACCESS_REJECTED | api=Talos API; reason=certificate is not yet valid | a clock is wrong
-  ACCESS_REJECTED | api=Talos API; reason=certificate signature failure | belongs to another cluster than the talosconfig
+  ACCESS_REJECTED | api=Talos API; reason=certificate signature failure | belongs to a different cluster than the talosconfig
   ACCESS_REJECTED | api=Talos API; reason=Hostname/IP does not match certificate's altnames | machine.certSANs
   ACCESS_REJECTED | api=Talos API; reason=List Members: not authorized | The talosconfig lacks a role
-  ACCESS_REJECTED | api=Talos API; reason=it rejects the client certificate | of another cluster, has expired, or is older
+  ACCESS_REJECTED | api=Talos API; reason=it rejects the client certificate | another cluster, has expired, or predates
   ACCESS_REJECTED | api=Kubernetes API; reason=401 Unauthorized | talosctl kubeconfig -n
   CONTROL_PLANE_DOWNTIME | | allow: ."control-plane-downtime".
   CONTROL_PLANE_DOWNTIME | voters=1; quorum=1 | one control-plane node
@@ -204,13 +204,13 @@ const remedies = rowsOf(`
   NODE_NOT_BACK | node=w-1 | "retry-fallback:w-1" to allow
 `);
 
-/** `node=w-1; voters=2`, with numbers as numbers. */
+/** Parses `node=w-1; voters=2`. Numeric values become numbers. */
 function valuesIn(cell: string): ErrorValues {
   const pairs = cell.split("; ").map((pair) => pair.split("=") as [string, string?]);
   return Object.fromEntries(pairs.map(([name, value = ""]) => [name, Number(value) || value]));
 }
 
-describe("what an error tells", () => {
+describe("error advice", () => {
   for (const [code = "", given = "", words = ""] of remedies) {
     it(`${code} ${given}: ${words}`, () => {
       assert.match(textOf(code as ErrorCode, valuesIn(given)), RegExp(words));

@@ -9,7 +9,7 @@ describe("programError", () => {
     assert.equal(error.stack, "Error: The stack dev has no output.\nExport it there.");
   });
 
-  it("tells no secret that stands in the place of a name", () => {
+  it("redacts a secret that was passed as a name", () => {
     const { message, stack } = programError('no output "context: a\nkey: LS0tLS1CRUdJTiBLRVk="');
     assert.equal(message, 'no output "context: a\nkey: [redacted]"');
     assert.equal(stack, `Error: ${message}`);

@@ -15,23 +15,23 @@ const pem = generateKeyPairSync("rsa", { modulusLength: 2048 })
 describe("redact", () => {
   const bodyLine = pem.split("\n")[3] ?? "";
 
-  it("takes out PEM blocks, whole, cut off, and as base64", () => {
+  it("redacts complete, truncated and base64-encoded PEM blocks", () => {
     assert.equal(redact(`before ${pem.trim()} after`), "before [redacted] after");
     assert.equal(redact(`before ${pem.slice(0, 300)}`), "before [redacted]");
     const encoded = Buffer.from(pem).toString("base64");
     assert.equal(redact(`key: ${encoded} end`), "key: [redacted] end");
   });
 
-  it("takes out a line of a key whose beginning is lost, where a program printed it", () => {
+  it("redacts a single line of a key in command output", () => {
     assert.equal(redactOutput(`${bodyLine}\nnext`), "[redacted]\nnext");
   });
 
-  it("takes out tokens and secrets by the name of their key", () => {
+  it("redacts tokens and secrets by their key name", () => {
     assert.equal(redact("token: abcdef.0123456789abcdef"), "token: [redacted]");
     assert.equal(redact('"secret": "c2VjcmV0c2VjcmV0c2VjcmV0"'), '"secret": "[redacted]"');
   });
 
-  it("leaves what a reader needs", () => {
+  it("keeps digests, addresses and paths", () => {
     const text = [
       "image factory.talos.dev/metal-installer/376567988ad370138ad8b2698212367b8edcb69b5fd68c80be1f2ec7d603b4ba:v1.13.0",
       "ghcr.io/siderolabs/installer@sha256:376567988ad370138ad8b2698212367b8edcb69b5fd68c80be1f2ec7d603b4ba",
@@ -50,11 +50,11 @@ describe("redact", () => {
     ["https://s3/b?X-Amz-Signature=1f&part=2", "https://s3/b?X-Amz-Signature=[redacted]&part=2"],
     ["https://talos/x?region=eu#a@b", "https://talos/x?region=eu#a@b"],
   ] as const)
-    it(`tells of ${address} only what is no secret`, () => {
+    it(`redacts only the credentials in ${address}`, () => {
       assert.equal(redact(`fetch ${address} failed`), `fetch ${clean} failed`);
     });
 
-  it("lets no line of any key through, wherever it stands", () => {
+  it("redacts any line of a key in any context", () => {
     const lines = pem.split("\n").filter((line) => line.length === 64);
     fc.assert(
       fc.property(fc.constantFrom(...lines), fc.lorem(), (line, words) => {
@@ -64,7 +64,7 @@ describe("redact", () => {
     );
   });
 
-  it("comes to its end with a megabyte of anything that a pattern begins with", () => {
+  it("terminates on a megabyte of repeated pattern prefixes", () => {
     for (const piece of [" ", "key: ", "key:   ", "-----BEGIN ", "-----END A", "a", "=", '"'])
       assert.ok(redactOutput(`key: ${piece.repeat(1_000_000 / piece.length)}`).length > 0);
   });
@@ -110,13 +110,13 @@ describe("rememberSecrets", () => {
       assert.deepEqual(findSecrets(settings), []);
     });
 
-  it("takes out a key whole, though only its first line was found in a folded text", () => {
+  it("redacts a whole key when only its first line was remembered from folded text", () => {
     const key = Buffer.from(pem).toString("base64");
     rememberSecrets(`key: ${key.slice(0, 80)}\n  ${key.slice(80)}`);
     assert.equal(redact(`it says ${key}`), "it says [redacted]");
   });
 
-  it("finds them where they are quoted alone, and nothing else", () => {
+  it("redacts remembered secrets without their context, and nothing else", () => {
     const names = "one two three four five six seven eight nine ten eleven".split(" ");
     const quoted = names.map((name) => `it says "unsaid-${name}"`);
     for (const text of quoted) assert.equal(redact(text), text);
@@ -126,7 +126,7 @@ describe("rememberSecrets", () => {
     assert.equal(redact(known), known);
   });
 
-  it("comes to its end with a megabyte of anything that a place begins with", () => {
+  it("terminates on a megabyte of repeated pattern prefixes", () => {
     for (const piece of ["token", "token: ", "--token ", "-", "://", "://a:", "key:", "bearer "])
       assert.ok(
         findSecrets(`${piece.repeat(1_000_000 / piece.length)}"\n"password: unsaid-last`).includes(

@@ -4,20 +4,20 @@ import { reasonOf, renderError, UpgradeError } from "../../../../provider/errors
 const values = { directory: "/srv/backups", reason: "permission denied" };
 
 describe("UpgradeError", () => {
-  it("stands alone: title, why, what was changed, what to do next, code", () => {
+  it("renders the title, cause, changes, advice and code", () => {
     const error = new UpgradeError("BACKUP_FOLDER_UNWRITABLE", { values });
     assert.deepEqual(error.message.split("\n"), [
-      "Cannot write to the backup folder.",
+      "Cannot write to the backup directory.",
       "Why: /srv/backups: permission denied.",
       "Changed so far: nothing.",
-      "Do next: Make /srv/backups writable for the user that runs Pulumi, or set backup.directory to another folder (pulumi config set --path backup.directory <directory>), then run pulumi up again.",
+      "Do next: Make /srv/backups writable for the user that runs Pulumi, or set backup.directory to another directory (pulumi config set --path backup.directory <directory>), then run pulumi up again.",
       "Code: BACKUP_FOLDER_UNWRITABLE",
     ]);
     assert.equal(error.name, "UpgradeError");
     assert.equal(error.code, "BACKUP_FOLDER_UNWRITABLE");
   });
 
-  it("tells what was changed before it and keeps the rest", () => {
+  it("adds the changes so far and keeps the code, values and cause", () => {
     const cause = new Error("below");
     const error = new UpgradeError("BACKUP_FOLDER_UNWRITABLE", { values, cause });
     const later = error.withChanged(["Kubernetes runs 1.35.1", "worker-1 runs Talos 1.13.0"]);
@@ -30,7 +30,7 @@ describe("UpgradeError", () => {
     assert.equal(later.cause, cause);
   });
 
-  it("names addresses to talosctl, which may not find a node by its name", () => {
+  it("uses node addresses in talosctl commands, since names may not resolve", () => {
     const error = new UpgradeError("NODE_FELL_BACK", { values: { node: "w-1.lan" } });
     const nodes = [
       { name: "w-1", address: "10.5.0.9" },
@@ -41,7 +41,7 @@ describe("UpgradeError", () => {
     assert.match(message, /retry-fallback:w-1\.lan/);
   });
 
-  it("tells no secret, and keeps its values: a run goes on with the path of a snapshot", () => {
+  it("redacts the message but not the values", () => {
     const given = { directory: "/srv/a?token=b", reason: "-----BEGIN KEY-----\nAbCd" };
     const error = new UpgradeError("BACKUP_FOLDER_UNWRITABLE", { values: given });
     assert.match(error.message, /^Why: \/srv\/a\?token=\[redacted\]: \[redacted\]\.$/m);
@@ -49,7 +49,7 @@ describe("UpgradeError", () => {
     assert.deepEqual(error.values, given);
   });
 
-  it("ends a reason that is a sentence already with one full stop", () => {
+  it("does not double the full stop after a reason", () => {
     const message = (reason: string) =>
       renderError("BACKUP_FOLDER_UNWRITABLE", { directory: "../talos", reason }, []);
     assert.match(message("It is full."), /Why: \.\.\/talos: It is full\.$/m);
@@ -61,18 +61,18 @@ describe("UpgradeError", () => {
     assert.equal(renderError("DISK_FULL", { directory: "/srv" }, []), error.message);
   });
 
-  it("leaves out the middle of what a large cluster gives reasons for, and keeps what to do next", () => {
+  it("truncates the middle of a long message and keeps the advice", () => {
     const list = Array.from({ length: 500 }, (_, index) => `worker-${String(index)} is away`);
     const { message } = new UpgradeError("PLAN_REFUSED", { values: { list: list.join("\n") } });
     assert.ok(message.length < 8_100, String(message.length));
     assert.match(message, /worker-0 is away/);
-    assert.match(message, /\(\d+ characters are left out here\)/);
+    assert.match(message, /\(\d+ characters omitted\)/);
     assert.match(message, /worker-499 is away[^]*Do next: [^]*Code: PLAN_REFUSED$/);
   });
 });
 
 describe("reasonOf", () => {
-  it("is a clause for any failure", () => {
+  it("returns a clause for any failure", () => {
     const values = { store: "s3://backups", reason: "no region is set" };
     assert.equal(
       reasonOf(new UpgradeError("BACKUP_STORE_UNUSABLE", { values })),
